@@ -92,7 +92,7 @@ pub(crate) fn page() -> AnyView {
             </div>
             <div class="ways">
                 {way(Way { text: &lesson, ..LESSON }, view! { <a href=short_route::path_of(1)>{shorter}</a> }.into_any())}
-                {way(LAB, "Nobody asks you questions".into_any())}
+                {way(LAB, "You can start without the lesson".into_any())}
                 {way(OWN_JOB, view! { <a href="/own-lock">"Or test only your lock"</a> }.into_any())}
             </div>
         </main>

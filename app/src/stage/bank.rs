@@ -163,7 +163,8 @@ pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>) -> AnyView {
     .into_any()
 }
 
-pub(super) fn audit(scene: Scene) -> AnyView {
+/// `place` says where the table is kept.
+pub(super) fn audit(scene: Scene, place: Option<&'static str>) -> AnyView {
     let rows = memo(move || {
         let frame = scene.frame.read();
         let rows = &frame.audit;
@@ -187,7 +188,7 @@ pub(super) fn audit(scene: Scene) -> AnyView {
     };
     view! {
         <div class=move || classes("st-card st-audit", [("wrong", has_repeat())])>
-            {header("table", "Audit table", (earlier, move || has_repeat().then(|| alarm("One tick, two runs"))).into_any())}
+            {header("table", "Audit table", (earlier, move || has_repeat().then(|| alarm("One tick, two runs")), place).into_any())}
             <table class="st-row">
                 <thead><tr><th>"tick"</th><th>"instance"</th><th>"task state"</th></tr></thead>
                 <tbody><Keyed each=move || rows.get() key=Clone::clone children=row /></tbody>

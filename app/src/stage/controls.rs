@@ -17,7 +17,9 @@ pub(crate) fn Controls(
     /// The id of the run whose listing is shown, once it has begun.
     #[prop(into)]
     run: Signal<Option<String>>,
-    view: ViewChoice,
+    /// `None` for a picture that has only one view.
+    #[prop(into)]
+    view: Option<ViewChoice>,
 ) -> impl IntoView {
     let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
     Effect::new(move |_| {
@@ -32,12 +34,12 @@ pub(crate) fn Controls(
         move || run.read().is_some().then(|| view! { <a href=address target="_blank">"See the real commands"</a> });
     view! {
         <div class="st-controls">
-            {view.switch()}
+            {view.map(ViewChoice::switch)}
             // A screen reader hears a caption when the learner steps to it, and is not interrupted during playback.
             <p class="st-caption" aria-live=move || if is_playing(player, is_complete) { "off" } else { "polite" }>
                 {reactive(move || player.caption())}
             </p>
-            <p class="st-sketch"><span>"The code is a sketch. "</span>{reactive(commands)}</p>
+            <p class="st-sketch"><span>{view.is_some().then_some("The code is a sketch. ")}</span>{reactive(commands)}</p>
             {scrubber(player, is_complete)}
         </div>
     }

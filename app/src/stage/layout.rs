@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::marks::classes;
 use super::player::{Motion, Player};
-use super::{View, ViewChoice, bank, fleet, listing, others, replica, store, wires};
+use super::{View, ViewChoice, bank, fleet, flow, listing, others, replica, store, wires};
 use crate::ui::{client, memo, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
@@ -40,8 +40,8 @@ pub(crate) enum Extent {
     Whole,
     /// Only the store's card, to compare it with that of another run.
     Store,
-    /// Only the lock's state machine, likewise.
-    Lock,
+    /// All commands beside all data, without the replicas.
+    Flow,
 }
 
 /// What every part of the stage is drawn from.
@@ -104,7 +104,7 @@ pub(crate) fn Stage(
                 rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| parts(scene, view, breach))
             }
             Extent::Store => store::card(scene),
-            Extent::Lock => store::lock_state(scene),
+            Extent::Flow => flow::view(scene),
         }
     };
     view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any()
@@ -116,7 +116,7 @@ fn parts(scene: Scene, view: View, breach: Option<(Promise, u64)>) -> AnyView {
         View::Machine => fleet::view(scene),
     };
     let books = match scene.cast() {
-        Cast::Jobs => (store::done_marks(scene), bank::bank(scene, view), bank::audit(scene)).into_any(),
+        Cast::Jobs => (store::done_marks(scene), bank::bank(scene, view), bank::audit(scene, None)).into_any(),
         Cast::Application => bank::bank(scene, view),
         Cast::Calls => bank::promise(scene, breach),
     };

@@ -16,6 +16,10 @@ pub(super) const OLD_CHECK_MS: i64 = 500;
 /// What the call that asks for the lock does by itself after a timeout.
 const CLEAN_UP: &str = "  ↳ on timeout: cleanUp(JOB, me);";
 
+/// As a context, marks each line that contains one of these texts as new in the job.
+#[derive(Clone, Copy)]
+pub(crate) struct AddedCode(pub Memo<Vec<String>>);
+
 /// The listing with the markers of these replicas. If there are several, each marker is its replica's letter.
 pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
     let scenery = scene.scenery.read_value().of_replica(names.first().map_or("", String::as_str)).clone();
@@ -44,6 +48,8 @@ pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
 
 fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anchor, text }: Line) -> AnyView {
     let is_shared = names.read_value().len() > 1;
+    let added = use_context::<AddedCode>().map(|added| added.0.get_untracked()).unwrap_or_default();
+    let is_added = added.iter().any(|code| text.contains(code));
     let is_own = move |replica: &&Replica| names.read_value().contains(&replica.name);
     let here = memo(move || {
         let frame = scene.frame.read();
@@ -64,9 +70,11 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
         let moving: Vec<&String> =
             here.iter().filter(|(_, health)| *health == Health::Up).map(|(name, _)| name).collect();
         let colour = colour(if let [one] = moving[..] { one } else { "" });
-        classes(&format!("st-line {colour}"), [("here", !moving.is_empty()), ("held", paused().is_some())])
+        let states = [("here", !moving.is_empty()), ("held", paused().is_some()), ("added", is_added)];
+        classes(&format!("st-line {colour}"), states)
     };
     let gutter = move || match here.get().as_slice() {
+        [] if is_added => view! { <b role="img" aria-label="New line">"+"</b> }.into_any(),
         [] => (number + 1).to_string().into_any(),
         here if is_shared => here.iter().map(|(name, _)| badge(name)).collect_view().into_any(),
         _ => view! { <i class="st-marker" role="img" aria-label="Next line"></i> }.into_any(),

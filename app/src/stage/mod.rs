@@ -6,6 +6,7 @@
 //! | `layout` | lays out the parts, and has the slots for a page's controls |
 //! | `view`, `fleet` | the choice between code and state machine, and the middle of the latter |
 //! | `replica`, `others`, `store`, `command`, `bank`, `wires`, `message` | one part each |
+//! | `flow` | all commands of a tick beside all its data, in the place of the two views |
 //! | `history` | what has happened to the store during this tick |
 //! | `listing`, `script`, `journal` | the body of a replica's card: its code, or what a user's program has done |
 //! | `machine` | the state machines, small and large |
@@ -23,6 +24,7 @@ mod bank;
 mod command;
 pub(crate) mod controls;
 mod fleet;
+mod flow;
 mod history;
 mod journal;
 mod layout;
@@ -41,5 +43,6 @@ mod view;
 mod wires;
 
 pub(crate) use layout::{Extent, Slots, Stage, WireTo};
+pub(crate) use listing::AddedCode;
 pub use view::View;
 pub(crate) use view::{MachineKind, ViewChoice};

@@ -22,7 +22,7 @@ type Column = (&'static str, &'static str, AnyView);
 pub(super) fn card(scene: Scene) -> AnyView {
     let Scenery { store: kind, store_name, stores, cast, .. } = scene.scenery.get_value();
     let remark = |class: &'static str, text: &'static str| view! { <p class=class>{text}</p> }.into_any();
-    let data = move || reactive(move || table(columns(&scene.scenery.read_value(), &scene.frame.read())));
+    let data = move || data(scene, kind);
     let body = match kind {
         StoreKind::Catalog => (
             data(),
@@ -64,7 +64,8 @@ pub(super) fn card(scene: Scene) -> AnyView {
     let name = if cast == Cast::Application && stores.is_empty() { "No store" } else { &store_name };
     // In the other view, each node's wires show its vote, and the code tells the runs apart.
     let aside = move || {
-        (scene.view.shown.get() == View::Machine).then(|| (votes(&scene.frame.read()), scene.title.get_value()))
+        let votes = Some(votes(&scene.frame.read())).filter(|votes| !votes.is_empty());
+        votes.or_else(|| scene.title.get_value()).filter(|_| scene.view.shown.get() == View::Machine)
     };
     let past = memo(move || history::line(&scene.scenery.read_value(), &scene.frame.read()));
     view! {
@@ -105,6 +106,11 @@ fn votes(Frame { store, replicas, .. }: &Frame) -> String {
     voted_for.map(|(name, votes)| format!("{name} has {votes} of {}", store.nodes.len())).collect::<Vec<_>>().join(", ")
 }
 
+/// The row or key of the lock, or the job's row in the catalog.
+pub(super) fn data(scene: Scene, kind: StoreKind) -> AnyView {
+    reactive(move || table(columns(kind, &scene.scenery.read_value(), &scene.frame.read())))
+}
+
 fn table(columns: Vec<Column>) -> AnyView {
     let cells =
         |(class, name, value): Column| (view! { <th class=class>{name}</th> }, view! { <td class=class>{value}</td> });
@@ -113,7 +119,7 @@ fn table(columns: Vec<Column>) -> AnyView {
 }
 
 /// The lock's row, or its key. An expired row keeps its values, and an expired key is gone.
-fn columns(scenery: &Scenery, frame: &Frame) -> Vec<Column> {
+fn columns(kind: StoreKind, scenery: &Scenery, frame: &Frame) -> Vec<Column> {
     let store = &frame.store;
     let or_else = |word: &'static str, value: Option<AnyView>| {
         value.unwrap_or_else(|| view! { <span class="muted">{word}</span> }.into_any())
@@ -123,7 +129,7 @@ fn columns(scenery: &Scenery, frame: &Frame) -> Vec<Column> {
     let (holder, tenant) = (store.holder(), store.tenant.as_ref());
     let left = text("expires in", holder.and_then(|holder| holder.left_ms(frame.time_ms)).map(seconds));
     let job = Some(scenery.schedule.clone());
-    let mut columns = match scenery.store {
+    let mut columns = match kind {
         StoreKind::Catalog => {
             let heading = if scenery.ignores_cron { "cron (timers off)" } else { "cron" };
             return vec![text("name", job), text(heading, Some(scenery.cron.clone()))];
@@ -132,7 +138,7 @@ fn columns(scenery: &Scenery, frame: &Frame) -> Vec<Column> {
             let key = if scenery.cast == Cast::Calls { job } else { job.map(|job| format!("lock:{job}")) };
             let value = holder.map(|holder| (badge(&holder.replica), format!(" {}", holder.token)).into_any());
             let mut columns = vec![text("Redis key", key), ("", "owner token", or_else("nil", value))];
-            columns.extend((scenery.store == StoreKind::LeaseKey && !scenery.is_fenced()).then_some(left));
+            columns.extend((kind == StoreKind::LeaseKey && !scenery.is_fenced()).then_some(left));
             columns
         }
         StoreKind::LeaseRow => {
@@ -167,7 +173,7 @@ fn columns(scenery: &Scenery, frame: &Frame) -> Vec<Column> {
     columns
 }
 
-pub(super) fn lock_state(scene: Scene) -> AnyView {
+fn lock_state(scene: Scene) -> AnyView {
     let Scenery { store: kind, has_lease, cast, rules, .. } = scene.scenery.get_value();
     let marker = memo(move || {
         let Frame { store, change, .. } = &*scene.frame.read();

@@ -26,7 +26,9 @@ pub(crate) struct Run {
 /// Takes one run for each of the player's reels. `opened` is the one on the stage.
 pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Option<usize>>, runs: Vec<Run>) -> AnyView {
     let stages: Vec<_> = runs.iter().map(|run| (run.title.clone(), run.look)).collect();
-    let count = runs.len();
+    // The nodes of a quorum lock leave room for no second timeline.
+    let has_nodes = player.show.read_untracked().reels.iter().any(|reel| reel.scenery.stores.len() > 1);
+    let is_crowded = runs.len() > BELOW_STAGE || has_nodes;
     let row = |(reel, run): (usize, Run)| {
         let is_open = move || (opened.get() == Some(reel)).to_string();
         let title = view! {
@@ -37,7 +39,7 @@ pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Opti
         let class = move || match opened.get() {
             None => run.class.get(),
             Some(other) if other == reel => "picked",
-            Some(_) if count > BELOW_STAGE => "left-out",
+            Some(_) if is_crowded => "left-out",
             Some(_) => "",
         };
         Row { head: view! { <h2>{title}</h2>{run.why} }.into_any(), result: run.result, class: Signal::derive(class) }

@@ -261,6 +261,8 @@ pub enum Gate {
     Leave,
     /// The replica waits after the attempt has reached its final outcome.
     Done,
+    /// The replica waits after its work, before its last check. Only a set-up that asks for it has this gate.
+    Check,
 }
 
 impl Gate {
@@ -292,6 +294,7 @@ impl fmt::Display for Gate {
             Gate::Send(None) => f.write_str("send"),
             Gate::Send(Some(command)) => write!(f, "send:{command}"),
             Gate::Enter => f.write_str("enter"),
+            Gate::Check => f.write_str("check"),
             Gate::Effect => f.write_str("effect"),
             Gate::Leave => f.write_str("leave"),
             Gate::Done => f.write_str("done"),
@@ -305,6 +308,7 @@ impl FromStr for Gate {
         Ok(match text {
             "send" => Gate::Send(None),
             "enter" => Gate::Enter,
+            "check" => Gate::Check,
             "effect" => Gate::Effect,
             "leave" => Gate::Leave,
             "done" => Gate::Done,
@@ -313,9 +317,9 @@ impl FromStr for Gate {
                 _ => {
                     return Err(InvalidName {
                         text: text.to_owned(),
-                        wanted: "a gate: send, send:<command>, enter, effect, leave or done; commands: acquire, \
-                                 renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, \
-                                 expire, confirm, reap, wait",
+                        wanted: "a gate: send, send:<command>, enter, check, effect, leave or done; commands: \
+                                 acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, \
+                                 rollback, expire, confirm, reap, wait",
                     });
                 }
             },

@@ -114,7 +114,8 @@ pub enum Gated {
     /// Attempts never stop at a gate.
     No,
     /// Attempts stop at the default gates, and also before the listed commands. If a listed command is not in
-    /// [`Gate::OPEN_BY_DEFAULT`], it has a gate already, and listing it adds one before each retry.
+    /// [`Gate::OPEN_BY_DEFAULT`], it has a gate already, and listing it adds one before each retry. Listing
+    /// [`CommandName::Effect`] adds [`Gate::Check`].
     Yes(Vec<CommandName>),
 }
 
@@ -124,6 +125,7 @@ impl Gated {
         let Gated::Yes(further) = self else { return false };
         match gate {
             Gate::Send(Some(command)) if retry || Gate::OPEN_BY_DEFAULT.contains(command) => further.contains(command),
+            Gate::Check => further.contains(&CommandName::Effect),
             _ => true,
         }
     }

@@ -90,6 +90,14 @@ impl Clock {
     }
 }
 
+/// The time after which a tick is named, if it was planned for `planned_ms` and fires at `now_ms`. A script takes a
+/// moment to fire a tick, which must not turn 02:01 into 02:01:01.
+pub(crate) fn tick_ms(planned_ms: i64, now_ms: i64) -> i64 {
+    const SCRIPT_LAG_MS: i64 = 10_000;
+    let is_on_the_minute = planned_ms % 60_000 == 0 && now_ms.saturating_sub(planned_ms) < SCRIPT_LAG_MS;
+    if is_on_the_minute { planned_ms } else { now_ms.max(planned_ms) }
+}
+
 /// The time that an event skips.
 pub(crate) fn skip_ms(event: &Event) -> u64 {
     match event.kind {
@@ -110,4 +118,15 @@ fn skips<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<(u64, u64)> {
         }
     }
     skips.into_iter().map(|(_, skip)| skip).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_script_does_not_rename_a_tick_but_skipped_time_does() {
+        assert_eq!([59_000, 61_200, 660_000].map(|now_ms| tick_ms(60_000, now_ms)), [60_000, 60_000, 660_000]);
+        assert_eq!(tick_ms(5000, 7000), 7000);
+    }
 }

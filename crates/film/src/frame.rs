@@ -64,6 +64,8 @@ pub enum Change {
     /// A link lets go of a request that it held back.
     ArrivesLate,
     Starts,
+    /// The replica has done its work, and waits before its last check.
+    HasWorked,
     Checked,
     /// The replica leaves the job before the bank has answered a payment.
     GivesUp,

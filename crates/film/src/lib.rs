@@ -17,6 +17,7 @@
 //! | `names` | the titles of locks, stores and the bank's checks |
 //! | `show` | one run, or several that advance together |
 //! | [`timeline`] | what happened when, in lanes on the stage's clock |
+//! | [`lease_choice`] | the leases that step 5 offers |
 //! | `moves` | a learner's moves on the timeline, and what came of each |
 //!
 //! The course and the browser both need these types. They have their own crate, so that the browser needs no course.
@@ -32,6 +33,7 @@ mod focus;
 mod frame;
 mod index;
 mod journal;
+pub mod lease_choice;
 mod message;
 mod moves;
 mod names;
@@ -49,6 +51,8 @@ mod tally;
 mod tests;
 pub mod timeline;
 mod wires;
+
+use std::collections::BTreeMap;
 
 pub use blow::Blow;
 pub use clock::Clock;
@@ -84,6 +88,8 @@ pub struct Film {
     /// Never empty: the first frame shows the moment before the tick.
     pub frames: Vec<Frame>,
     pub timeline: Timeline,
+    /// The statement with which each replica has written its latest audit row, with its values.
+    pub audit_statements: BTreeMap<String, String>,
     /// How many steps of the scenario's script have ended.
     pub steps: u32,
     pub is_over: bool,

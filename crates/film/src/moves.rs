@@ -91,7 +91,7 @@ fn weight(change: Change) -> u8 {
         Change::Replied(Verb::Pay, _) => 6,
         Change::Expired | Change::GivesUp | Change::StoreBack(_) => 5,
         Change::Replied(Verb::Upkeep(_), _) => 2,
-        Change::Replied(..) | Change::Checked => 4,
+        Change::Replied(..) | Change::HasWorked | Change::Checked => 4,
         Change::Ends | Change::Sent(_) | Change::Due => 1,
         Change::TimeSkips(_) | Change::TimePasses | Change::StoreChanged => 0,
         _ => 3,

@@ -96,6 +96,7 @@ impl Replica {
                     }
                 }
                 Gate::Enter => self.reach_work(scenery),
+                Gate::Check => self.marker = Some(Anchor::Check),
                 Gate::Effect => {
                     self.reach_payment(scenery);
                     self.next = Some(format!("pay {}", euros(AMOUNT)));

@@ -1,6 +1,8 @@
 //! What the scrubber moves through: the frames of one run, or of several runs that advance together. Several runs
 //! differ in their frames, so they are kept in step by named beats, such as "A pays".
 
+use std::collections::BTreeMap;
+
 use domain::event::{CommandName, Fault};
 use domain::machine::TaskState;
 use domain::strategy::Anchor;
@@ -23,6 +25,9 @@ pub struct Reel {
     pub frames: Vec<Frame>,
     #[serde(default)]
     pub timeline: Timeline,
+    /// As in [`Film`].
+    #[serde(default)]
+    pub audit_statements: BTreeMap<String, String>,
 }
 
 /// One position of the scrubber.
@@ -34,6 +39,9 @@ pub struct Cut {
     /// The index of the beat, in a show that moves beat by beat.
     #[serde(default)]
     pub beat: usize,
+    /// The only reel that moves, in a show whose runs take turns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub turn: Option<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,6 +49,8 @@ pub struct Beat {
     pub moment: Moment,
     /// The replica that the moment is about. Empty if it is about none.
     pub replica: String,
+    /// The index of the only run that moves. `None` if all move together.
+    pub run: Option<usize>,
     pub caption: String,
     /// If the scene is a test, the statements that bring the moment about.
     pub code: Vec<String>,
@@ -50,6 +60,7 @@ pub struct Beat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Moment {
+    /// Nothing moves, and only the caption is new.
     Start,
     Due,
     /// The run's next command, whoever sends it, has been answered.
@@ -95,7 +106,9 @@ pub enum Picture {
     Stages,
     /// Like `Wires`, for the votes of a quorum lock's nodes.
     Votes,
-    /// The path of a tick through the scheduler, with a timeline for each place of the lock.
+    /// The map of the scheduler, through which the tick of one run travels.
+    Way,
+    /// That map, with a timeline for each place of the lock.
     Places,
     /// Each run as the list of its commands.
     Orders,
@@ -105,16 +118,31 @@ pub enum Picture {
     Switches,
     /// A stack of timelines, each with its store's card.
     Wires,
-    /// A stack of timelines below the stage of the first run, which shows the machine of the task.
-    Machines,
+    /// The runs take turns on the stage, each in the state machine of its lock.
+    Turns,
     /// Like `Switches`, with a whole fleet in the lock's state machine.
     Fleet,
+    /// All commands of a tick beside all its data. A switch chooses the lock's store.
+    Flow,
+    /// A run in the state machines. A switch adds the retry to the code.
+    Crash,
+    /// The learner chooses a lease, and two nights run with it.
+    Lease,
 }
 
 impl Picture {
-    /// Whether the learner picks one run at a time.
+    /// How many runs the learner starts with one setting of the switches. `None` if all runs start together.
+    pub fn runs_per_setting(self) -> Option<usize> {
+        match self {
+            Picture::Switches | Picture::Fleet | Picture::Flow | Picture::Crash => Some(1),
+            Picture::Lease => Some(2),
+            _ => None,
+        }
+    }
+
+    /// Whether the learner chooses what runs.
     pub fn has_switches(self) -> bool {
-        matches!(self, Picture::Switches | Picture::Fleet)
+        self.runs_per_setting().is_some()
     }
 }
 
@@ -139,15 +167,19 @@ impl Moment {
 
 impl From<Film> for Reel {
     fn from(film: Film) -> Reel {
-        Reel { scenery: film.scenery, frames: film.frames, timeline: film.timeline }
+        let Film { scenery, frames, timeline, audit_statements, .. } = film;
+        Reel { scenery, frames, timeline, audit_statements }
     }
 }
 
 impl Show {
     /// Shows one run frame by frame.
     pub fn of(film: Film) -> Show {
-        let cut =
-            |(index, frame): (usize, &Frame)| Cut { frames: vec![index], caption: frame.caption.clone(), beat: 0 };
+        let cut = |(index, frame): (usize, &Frame)| Cut {
+            frames: vec![index],
+            caption: frame.caption.clone(),
+            ..Cut::default()
+        };
         let cuts = film.frames.iter().enumerate().map(cut).collect();
         Show { reels: vec![film.into()], cuts }
     }
@@ -169,19 +201,22 @@ impl Show {
     }
 
     /// Shows runs beat by beat. A run in which a beat never happens stands still during that beat, and a
-    /// beat in which all runs stand still is left out. The show ends at the first beat that a run may still reach.
+    /// beat in which all runs stand still is left out, unless it is a start or an end. The show ends at the first beat that a run may still reach.
     pub fn together(films: Vec<Film>, beats: &[Beat]) -> Show {
         let mut cuts: Vec<Cut> = Vec::new();
         for (index, beat) in beats.iter().enumerate() {
             let from = |reel: usize| cuts.last().map_or(0, |cut| cut.frames[reel]);
-            let frames = films.iter().enumerate().map(|(reel, film)| beat.frame_in(film, from(reel)));
+            let moves = |reel: usize| beat.run.is_none_or(|run| run == reel);
+            let frame = |(reel, film)| if moves(reel) { beat.frame_in(film, from(reel)) } else { Some(from(reel)) };
+            let frames = films.iter().enumerate().map(frame);
             let Some(frames) = frames.collect::<Option<Vec<_>>>() else { break };
-            let happens = films.iter().zip(&frames).any(|(film, frame)| beat.is_in(&film.frames[*frame]));
+            let happens = (0..films.len()).any(|reel| moves(reel) && beat.is_in(&films[reel].frames[frames[reel]]));
             if beat.moment == Moment::Expired && !happens {
                 continue;
             }
-            if beat.moment == Moment::End || cuts.last().is_none_or(|cut| cut.frames != frames) {
-                cuts.push(Cut { frames, caption: beat.caption.clone(), beat: index });
+            if matches!(beat.moment, Moment::Start | Moment::End) || cuts.last().is_none_or(|cut| cut.frames != frames)
+            {
+                cuts.push(Cut { frames, caption: beat.caption.clone(), beat: index, turn: beat.run });
             }
         }
         let reels = films.into_iter().map(Reel::from).collect();

@@ -173,11 +173,14 @@ async fn step(
     learner: Learner,
     headers: HeaderMap,
 ) -> Response {
-    if let Some((number, scene)) = progress::number(&step).zip(query.get("scene"))
-        && let Some(main) = earlier::repeated_scene(number, scene)
-        && is_browser(&headers)
-    {
-        return Redirect::to(&format!("/lesson/{number}?scene={main}")).into_response();
+    let is_on_route = query.get("route").is_some_and(|route| route == "short");
+    if let Some((number, scene)) = progress::number(&step).zip(query.get("scene")).filter(|_| is_browser(&headers)) {
+        if let Some(stop) = earlier::route_scene_today(number, scene).filter(|_| is_on_route) {
+            return Redirect::to(&short_route::path(stop)).into_response();
+        }
+        if let Some((number, main)) = earlier::repeated_scene(number, scene) {
+            return Redirect::to(&format!("/lesson/{number}?scene={main}")).into_response();
+        }
     }
     let page = async {
         let step = find_step(&step)?;
@@ -185,7 +188,7 @@ async fn step(
             app.tutor.select(&learner.0, step, scene).await?;
         }
         let mut page = app.tutor.page(&learner.0, step).await?;
-        if query.get("route").is_some_and(|route| route == "short") {
+        if is_on_route {
             short_route::join(&mut page);
         }
         app.tutor.set_route_stop(&learner.0, page.shortcut.as_ref().map(|shortcut| shortcut.stop)).await?;

@@ -50,7 +50,7 @@ fn cuts(reels: &[Reel], titles: &[String]) -> Vec<Cut> {
         false => "The runs will play together, as soon as all of them have ended.",
     };
     let mut at = vec![0; reels.len()];
-    let mut cuts = vec![Cut { frames: at.clone(), caption: opening.to_owned(), beat: 0 }];
+    let mut cuts = vec![Cut { frames: at.clone(), caption: opening.to_owned(), beat: 0, turn: None }];
     loop {
         let ahead: Vec<&[Frame]> = reels.iter().zip(&at).map(|(reel, at)| &reel.frames[at + 1..]).collect();
         let Some(next) = next_change(&ahead) else { return cuts };
@@ -64,7 +64,7 @@ fn cuts(reels: &[Reel], titles: &[String]) -> Vec<Cut> {
             ..=2 => format!("{}: {}", told.join(", "), next.caption),
             count => format!("{} and {} more: {}", told[0], count - 1, next.caption),
         };
-        cuts.push(Cut { frames: at.clone(), caption, beat: cuts.len() });
+        cuts.push(Cut { frames: at.clone(), caption, beat: cuts.len(), turn: None });
     }
 }
 

@@ -135,7 +135,8 @@ impl Playback {
     /// What the runs prove of each of the scene's tasks, once they have ended. Every proof names its run.
     pub(super) fn evaluations(&self) -> Vec<(&'static str, Evaluation)> {
         let mut evaluations = Vec::new();
-        let proved = self.scene.marks_of(&self.runs[0].film, &self.runs[0].record);
+        let runs: Vec<_> = self.runs.iter().map(|run| (&run.film, &run.record)).collect();
+        let proved = self.scene.marks_of(&runs);
         for task in self.step.tasks {
             let marks: Vec<_> = proved.iter().copied().filter(|(of, _)| *of == task.id).map(|(_, mark)| mark).collect();
             let evaluation = match (task.check, &self.runs[..]) {
@@ -174,7 +175,7 @@ impl Playback {
         }
         match self.trial {
             Some(trial) => trial.beats(&self.films()),
-            None => self.text.beats.get(self.scene.id).cloned().unwrap_or_default(),
+            None => self.text.beats_of(self.scene.id, self.runs[0].record.script()),
         }
     }
 

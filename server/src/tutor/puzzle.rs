@@ -51,6 +51,8 @@ struct Turn<'a> {
     learner: &'a str,
     puzzle: &'static Puzzle,
     game: Game,
+    /// The task counts already, but the board does not lead on before the tick is over.
+    is_halfway: bool,
 }
 
 impl Tutor {
@@ -65,13 +67,13 @@ impl Tutor {
         let _guard = self.0.line.one_request(learner).await;
         let key = game_key(puzzle.id);
         let before: Game = self.stored(learner, &key).await?;
-        let mut turn = Turn { tutor: self, learner, puzzle, game: before.clone() };
+        let mut turn = Turn { tutor: self, learner, puzzle, game: before.clone(), is_halfway: false };
         let state = turn.take(command, known).await;
         if turn.game != before {
             self.store(learner, &key, &turn.game).await?;
         }
         let mut state = state?;
-        if let Some((step, task)) = puzzle.task().filter(|_| !state.is_done) {
+        if let Some((step, task)) = puzzle.task().filter(|_| !state.is_done && !turn.is_halfway) {
             // A progress file brings the proof, but not the moves.
             state.is_done = self.lesson_progress(learner).await?.is_done(step.number, task);
         }
@@ -193,12 +195,15 @@ impl Turn<'_> {
         let log = live.log().after(0);
         let record = Record::of(log.iter().map(Arc::as_ref));
         let standing = self.puzzle.standing(&record);
-        if matches!(standing, Standing::Solved { .. }) && !self.game.is_done() {
+        // The forms of earlier releases stop halfway, and expect their task to be done by then.
+        self.is_halfway = matches!(standing, Standing::Halfway(_));
+        if (self.is_halfway || matches!(standing, Standing::Solved { .. })) && !self.game.is_done() {
             self.prove(&record).await?;
         }
         self.game.note(&standing);
         let (stand, text) = match self.game.against_goal(self.puzzle, standing) {
             Standing::Open => (Stand::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned())),
+            Standing::Halfway(text) => (Stand::Open, Some(text)),
             Standing::Solved { text, .. } => (Stand::Solved, Some(text)),
             Standing::OtherHarm(text) => (Stand::OtherHarm, Some(text)),
             Standing::DeadEnd(text) => (Stand::DeadEnd, Some(text)),

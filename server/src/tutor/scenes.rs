@@ -86,6 +86,7 @@ impl Tutor {
         let Some(take) = take.filter(|take| !take.runs.is_empty()) else {
             let opening = self.opening(learner, step, scene).await?;
             learned.show = opening.visible(false).0;
+            learned.show.end_at(0);
             learned.statements = opening.statements();
             return Ok(learned);
         };
@@ -119,7 +120,7 @@ impl Tutor {
         Ok(self.store(learner, &selection_key(step), &Selection { scene: scene.to_owned(), take }).await?)
     }
 
-    /// Starts and selects the runs of the scene that has the scenario `script`. With switches, that is the only run.
+    /// Starts and selects the runs of the scene that has the scenario `script`. With switches, these are only the runs of its setting.
     pub async fn open(&self, learner: &str, step: &'static LessonStep, script: &str) -> Result<(), TutorError> {
         let scene = text(step)?
             .scene_of(script)
@@ -128,9 +129,10 @@ impl Tutor {
             .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
 
         let with_scenario = |script: String| scripts::find(&script).map(|scenario| (script, scenario));
-        let names = match scene.picture {
-            Picture::Switches | Picture::Fleet => vec![earlier::run_today(script).to_owned()],
-            _ => self.scripts(learner, scene).await?,
+        let names = if scene.picture.has_switches() {
+            scene.setting_of(earlier::run_today(script)).iter().map(|run| run.script.clone()).collect()
+        } else {
+            self.scripts(learner, scene).await?
         };
         let scripts = names.into_iter().map(with_scenario).collect::<Option<_>>();
         let runs = self.start(learner, &step.number.to_string(), scripts.ok_or(TutorError::NoRun)?).await?;
@@ -173,9 +175,15 @@ impl Tutor {
 
     /// Replays the run that produced one of the learner's saved results.
     pub async fn watch_again(&self, learner: &str, step: &LessonStep, script: &str) -> Result<(), TutorError> {
-        let kept = self.table(learner, step).await?.results.remove(script).zip(text(step)?.scene_of(script));
-        let (kept, scene) = kept.ok_or_else(|| bad("This scenario has no result to replay yet. Run it first."))?;
-        let runs = vec![TakenRun { id: kept.run, script: script.to_owned() }];
+        let no_result = || bad("This scenario has no result to replay yet. Run it first.");
+        let results = self.table(learner, step).await?.results;
+        let scene = text(step)?.scene_of(script).ok_or_else(no_result)?;
+        let scripts = match scene.picture {
+            Picture::Lease => scene.setting_of(script).iter().map(|run| run.script.as_str()).collect(),
+            _ => vec![script],
+        };
+        let kept = |script: &str| Some(TakenRun { id: results.get(script)?.run.clone(), script: script.to_owned() });
+        let runs = scripts.into_iter().map(kept).collect::<Option<_>>().ok_or_else(no_result)?;
         self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state: TakeState::Replay }).await
     }
 
@@ -296,7 +304,7 @@ impl Tutor {
     async fn scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
         Ok(match scene.picture {
             Picture::Test => self.trial(learner).await?.scripts().into(),
-            Picture::Switches | Picture::Fleet => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
+            picture if picture.has_switches() => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
             _ => scene.runs.iter().map(|run| run.script.clone()).collect(),
         })
     }

@@ -139,7 +139,7 @@ impl Tutor {
     /// Loads the learner's answers, results and completed tasks for one lesson step.
     pub(super) async fn table(&self, learner: &str, step: &LessonStep) -> Result<LearnerState, TutorError> {
         let lesson_progress = self.lesson_progress(learner).await?;
-        let results: progress::Results = self.stored(learner, &progress::results_key(step.number)).await?;
+        let results = self.results(learner, step).await?;
         let prefix = format!("{}/", step.number);
         let answers = lesson_progress.answers.iter();
         let answers = answers.filter_map(|(id, answer)| Some((id.strip_prefix(&prefix)?.to_owned(), answer.clone())));
@@ -155,6 +155,19 @@ impl Tutor {
             done: done.collect(),
             ..LearnerState::default()
         })
+    }
+
+    /// The results of a step, with those that its scenes have brought along from other steps.
+    async fn results(&self, learner: &str, step: &LessonStep) -> Result<progress::Results, TutorError> {
+        let text = text(step)?;
+        let mut results = progress::Results::new();
+        for moved in earlier::MOVED_SCENES.iter().filter(|moved| moved.to.0 == step.number) {
+            let before: progress::Results = self.stored(learner, &progress::results_key(moved.from.0)).await?;
+            let is_moved = |script: &str| text.scene_of(script).is_some_and(|scene| scene.id == moved.to.1);
+            results.extend(before.into_iter().filter(|(script, _)| is_moved(script)));
+        }
+        results.extend(self.stored::<progress::Results>(learner, &progress::results_key(step.number)).await?);
+        Ok(results)
     }
 
     /// Loads the learner's proofs of completed tasks, and checks which of the runs that they cite still exist.

@@ -208,11 +208,20 @@ async fn back_and_forward_go_from_scene_to_scene() {
 async fn the_address_of_a_repeat_leads_a_browser_to_its_main_scene() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
-    one.client.goto(&format!("{}/lesson/6?scene=calm", lab.url)).await.unwrap();
-    one.sees(".scene-tabs:not(:has([value=calm])) [value=race][aria-current=true]").await;
+    one.client.goto(&format!("{}/lesson/6?scene=earlier", lab.url)).await.unwrap();
+    one.sees(".scene-tabs:not(:has([value=earlier])) [value=race][aria-current=true]").await;
     let program = crate::common::learner::Learner::new(&lab);
-    program.page("/lesson/6?scene=calm");
-    assert_eq!(program.json::<Value>("/api/lesson/steps/6")["scene"], "calm");
+    program.page("/lesson/6?scene=earlier");
+    assert_eq!(program.json::<Value>("/api/lesson/steps/6")["scene"], "earlier");
+    for (old, new) in [
+        ("6?scene=partition", "8?scene=partition"),
+        ("6?scene=gone", "8?scene=partition"),
+        ("5?scene=renew", "5?scene=lease"),
+        ("5?scene=renew&route=short", "5?scene=crash&route=short"),
+    ] {
+        one.client.goto(&format!("{}/lesson/{old}", lab.url)).await.unwrap();
+        assert_eq!(one.script("return location.pathname + location.search").await, format!("/lesson/{new}"));
+    }
     one.close().await;
 }
 

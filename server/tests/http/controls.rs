@@ -5,10 +5,11 @@ use course::lesson::finale::{self, Switch, Switches};
 use course::lesson::puzzle::{self, Standing};
 use course::lesson::scene::Ending;
 use course::lesson::{Record, scripts};
-use domain::action::{Action, Milestone};
+use domain::action::{Action, Advance, Milestone};
+use domain::ids::Gate;
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
-use domain::setup::Setup;
+use domain::setup::{Handler, Setup};
 use engine::lab::Lab;
 use engine::run::runner::{Outcome, run};
 use film::Film;
@@ -22,6 +23,11 @@ enum Cause {
     Lock,
     LongJob,
     Renewal,
+    Retry,
+    /// Nobody retries.
+    NoRetry,
+    /// The job checks its lease.
+    Check,
     BankCheck,
     /// The bug of a broken variant.
     Variant,
@@ -38,18 +44,32 @@ const SCENES: &[(&str, Cause)] = &[
     ("m3@pg-lease", Cause::Lock),
     ("restart", Cause::Restart),
     ("restart@pg-lease", Cause::Lock),
-    ("long-job", Cause::LongJob),
-    ("long-job-renewed", Cause::Renewal),
+    ("crash-alone", Cause::Crash),
+    ("crash-alone", Cause::NoRetry),
+    ("crash-retry", Cause::Retry),
+    ("lease-slow-2", Cause::LongJob),
+    ("lease-slow-5", Cause::LongJob),
+    ("lease-slow-8", Cause::LongJob),
+    ("lease-slow-12", Cause::LongJob),
+    ("lease-slow-14", Cause::LongJob),
+    ("lease-slow-5-renewed", Cause::Renewal),
+    ("pause-at-enter", Cause::Check),
     ("late-release@pg-lease/no-owner-check", Cause::Variant),
     ("late-release@pg-lease/no-owner-check", Cause::Pause),
     ("race-after@pg-lease", Cause::Crash),
     ("race-after@pg-claim", Cause::Lock),
     ("race-after@redis-set-nx", Cause::Crash),
     ("race-after@redlock", Cause::Crash),
-    ("night-healthy", Cause::Renewal),
-    ("night-cut", Cause::Cut),
-    ("night-cut-dead@pg-row-lock/no-bound", Cause::Cut),
-    ("night-cut-dead@pg-row-lock/no-bound", Cause::Crash),
+    ("race-both@none", Cause::SecondReplica),
+    ("race-both@pg-lease", Cause::Lock),
+    ("race-both@redis-set-nx", Cause::Lock),
+    ("race-both@pg-claim", Cause::Lock),
+    ("race-both@redlock", Cause::Lock),
+    ("two-down", Cause::Lock),
+    ("quiet@pg-row-lock/no-bound", Cause::Lock),
+    ("cut-alive", Cause::Cut),
+    ("cut-dead@pg-row-lock/no-bound", Cause::Cut),
+    ("cut-dead@pg-row-lock/no-bound", Cause::Crash),
     ("pause-at-effect@pg-lease+max-seen", Cause::BankCheck),
 ];
 
@@ -68,17 +88,23 @@ fn without(cause: Cause, mut scenario: Scenario) -> Scenario {
             setup.replicas.truncate(1);
         }
         Cause::Lock => {
-            remove(|action| action.name() == "wait");
+            remove(|action| action.name() == "wait" || matches!(action, Action::Node(_)));
             setup.strategy = "none".into();
         }
         // As much time passes as before, but the job fits into its lease.
-        Cause::LongJob => {
-            for skip in steps.iter_mut().filter(|step| step.action == Action::PassLease) {
-                skip.action = Action::Elapse { ms: setup.lease_ms };
-            }
-            setup.lease_ms = 2 * setup.work_ms;
-        }
+        Cause::LongJob => setup.lease_ms = 2 * setup.work_ms,
         Cause::Renewal => setup.renew = false,
+        Cause::Retry => setup.retry = false,
+        Cause::NoRetry => setup.retry = true,
+        // A job without a check has no gate before it, so A pauses before its payment.
+        Cause::Check => {
+            setup.handler = Handler::Stubborn;
+            for step in steps.iter_mut() {
+                if let Action::Advance(Advance { until: until @ Some(Gate::Check), .. }) = &mut step.action {
+                    *until = Some(Gate::Effect);
+                }
+            }
+        }
         Cause::BankCheck => setup.guard.clear(),
         Cause::Variant => setup.strategy.variant = None,
         Cause::Pause => remove(|action| matches!(action, Action::Pause(_) | Action::Resume(_) | Action::PassLease)),
@@ -125,6 +151,7 @@ async fn a_scene_ends_differently_without_its_cause() {
             for (_, cause) in causes {
                 let (film, record) = played(&lab, &without(*cause, scripts::find(script).unwrap())).await;
                 let opposite = match ending {
+                    Ending::Once if matches!(cause, Cause::Retry) => Ending::Missed,
                     Ending::Once => Ending::Twice,
                     Ending::Together => Ending::Apart,
                     _ => Ending::Once,

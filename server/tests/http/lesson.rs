@@ -16,7 +16,7 @@ fn every_page_exists() {
     for step in course::lesson::STEPS {
         assert!(agenda.contains(&format!("href=\"/lesson/{}\"", step.number)));
         let page = learner.page(&format!("/lesson/{}", step.number));
-        let opening = if [3, 6].contains(&step.number) { "Your goal" } else { "Before it runs" };
+        let opening = if [3, 4].contains(&step.number) { "Your goal" } else { "Before it runs" };
         assert!(page.contains(opening) && page.contains("id=\"lede\""), "{}", step.number);
         assert!(agenda.contains(&format!("{} min", app::lesson::pages::minutes::of_step(step.number))));
         assert!(learner.page(&format!("/lesson/{}/parts", step.number)).contains("id=\"l-steps\""));
@@ -24,10 +24,10 @@ fn every_page_exists() {
         assert_eq!(page.matches("<h1").count(), 1);
     }
     assert!(agenda.contains("/lesson/1?scene=two&amp;route=short"));
-    assert!(learner.page("/lesson/1?scene=key&route=short").contains("/lesson/5?scene=renew"));
-    let bridged = learner.page("/lesson/5?scene=renew&route=short");
+    assert!(learner.page("/lesson/1?scene=key&route=short").contains("/lesson/5?scene=crash"));
+    let bridged = learner.page("/lesson/5?scene=crash&route=short");
     assert!(["Short route, ", "3 of 5", "We skip ahead"].iter().all(|words| bridged.contains(words)));
-    assert!(learner.page("/lesson").contains("/lesson/5?scene=renew&amp;route=short"));
+    assert!(learner.page("/lesson").contains("/lesson/5?scene=crash&amp;route=short"));
     assert!(!learner.page("/lesson/5").contains("We skip ahead"));
     assert!(!learner.page("/lesson").contains("Go on with the short route"));
     assert!(learner.page("/lesson/glossary").contains("id=\"slot\""));
@@ -163,7 +163,7 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
     assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);
     let page = other.page("/lesson/8?scene=d");
     assert!(page.contains("3 of 4 right at the first try"), "{page}");
-    assert!(page.contains("another look at <a target=\"_blank\" href=\"/lesson/6?scene=partition\""), "{page}");
+    assert!(page.contains("another look at <a target=\"_blank\" href=\"/lesson/8?scene=partition\""), "{page}");
 }
 
 #[test]

@@ -116,7 +116,7 @@ fn a_useless_move_says_what_came_of_it() {
         ("pay-twice", "A", "its release changes nothing"),
         ("pay-twice", "undo", "A sees that its lease is over"),
         ("pay-twice", "again A B B", "B will retry later"),
-        ("pay-twice", "A A lease", "B drops its retry"),
+        ("pay-twice", "A A A lease", "B drops its retry"),
         ("lost-message", "request:A", "A’s request never reaches Redis"),
         ("lost-message", "A", "it never got the lock"),
         ("lost-message", "B B B request:B", "sends it again"),
@@ -134,14 +134,38 @@ fn a_wrong_order_is_a_dead_end_that_undo_leaves() {
         ("ignored-payment", "A A", "came first", "undo B B A"),
         ("taking-turns", "B A", "A asked while the lock was held", "undo B B B A A A"),
         ("both-inside", "B B A", "A looked when", "undo undo A A A A B B"),
-        ("one-command", "B B B B", "B has released", "undo A"),
-        ("same-version", "B B A", "won’t even try", "undo undo A A B"),
+        ("one-command", "B B B B", "B has released", "undo A B"),
+        ("same-version", "B B A", "won’t even try", "undo undo A A B A A A A"),
     ] {
         let board = Board(&learner, id);
         board.ends(wrong, Stand::DeadEnd, says);
         assert!(!board.counts(), "{id}");
         board.ends(right, Stand::Solved, "");
         assert!(board.counts(), "{id}");
+    }
+}
+
+#[test]
+fn a_step_stops_on_the_check_and_the_check_looks_at_that_moment() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let board = Board(&learner, "pay-twice");
+    assert!(board.play("A B A").last_move.unwrap().contains("about to check its lease"));
+    let checked = board.play("lease A");
+    assert_eq!(checked.moves.last().unwrap().1, "check the lease");
+    assert!(checked.last_move.unwrap().contains("doesn’t pay"));
+}
+
+#[test]
+fn a_won_race_leads_on_only_at_the_end_of_its_tick() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    for (id, race, says, rest) in
+        [("one-command", "B A", "let B run", "B B B"), ("same-version", "A B B A", "Only B’s update", "B B B B")]
+    {
+        let board = Board(&learner, id);
+        assert!(!board.ends(race, Stand::Open, says).is_done, "{id}");
+        assert!(board.ends(rest, Stand::Solved, "").is_done, "{id}");
     }
 }
 
@@ -188,15 +212,15 @@ fn the_lease_pays_twice_in_three_ways() {
     let learner = Learner::new(&lab);
     let board = Board(&learner, "pay-twice");
     board.ends("kill:A start:A kill:B", Stand::OtherHarm, "Nobody has paid");
-    board.ends("again A B A A A", Stand::DeadEnd, "A paid");
+    board.ends("again A B A A A A", Stand::DeadEnd, "A paid");
     assert!(!board.counts());
-    let crashed = board.ends("undo kill:A lease B B B", Stand::Solved, "got no further");
+    let crashed = board.ends("undo kill:A lease B B B B", Stand::Solved, "got no further");
     assert!(board.counts() && crashed.sequel.is_some());
     let second = board.ends("sequel", Stand::Open, "You decide");
     assert!(second.moves.is_empty() && second.goal.contains("before A has paid"), "{second:?}");
-    board.ends("again A A A A B B B", Stand::OtherHarm, "timer fires late");
-    board.ends("again B B lease A B A A", Stand::Solved, "B’s check was true");
-    let all = board.ends("again A A A A B B B", Stand::Solved, "Only a retry reads the done mark");
+    board.ends("again A A A A A B B B B", Stand::OtherHarm, "timer fires late");
+    board.ends("again B B B lease A B A A A", Stand::Solved, "B’s check was true");
+    let all = board.ends("again A A A A A B B B B", Stand::Solved, "Only a retry reads the done mark");
     assert_eq!(
         all.ways,
         ["Long pause", "Stopped after paying", "Late timer"].map(|title| Way::Found(title.to_owned()))
@@ -210,8 +234,8 @@ fn only_a_node_that_has_voted_can_forget() {
     let learner = Learner::new(&lab);
     let board = Board(&learner, "forgetful-node");
     board.ends("restart:5 B", Stand::DeadEnd, "only two votes");
-    board.ends("undo undo restart:1 B A B B", Stand::Solved, "Node 1 forgot");
-    board.ends("again A A restart:2 B B B", Stand::OtherHarm, "timer fires late");
+    board.ends("undo undo restart:1 B A B B B", Stand::Solved, "Node 1 forgot");
+    board.ends("again A A restart:2 B B B B", Stand::OtherHarm, "timer fires late");
 }
 
 #[test]
@@ -219,12 +243,12 @@ fn the_late_payment_must_come_first_and_the_key_stops_the_same_moves() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = Board(&learner, "late-payment");
-    board.ends("resume:A B B", Stand::DeadEnd, "will refuse");
+    board.ends("resume:A B B B", Stand::DeadEnd, "will refuse");
     board.ends("A", Stand::DeadEnd, "refused A’s 1");
     let won = board.ends("undo undo A B", Stand::Solved, "fencing token 1 and then 2");
     let with_key = board.ends("sequel", Stand::Prevented, "ignored the second");
     assert_eq!((with_key.actions, with_key.sequel), (won.actions, None));
-    board.ends("again resume:A A B B", Stand::Solved, "");
+    board.ends("again resume:A A B B B", Stand::Solved, "");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn short_offer() -> AnyView {
     view! {
         "If you’re short of time, "
         <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the route of {} minutes", short_route::MINUTES)}</a>
-        ": you see the collision, break the lease, and fix the job."
+        ": you see the collision, add a retry, break the lease, and fix the job."
     }
     .into_any()
 }

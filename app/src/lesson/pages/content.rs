@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use course::lesson::earlier::MovedScene;
 use course::lesson::scene::Ending;
 use course::lesson::{GLOSSARY, STEPS, earlier};
 use film::Beat;
@@ -70,8 +71,23 @@ static ALL: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
         problems.extend(found.into_iter().map(|problem| format!("step{}/text.md: {problem}", step.number)));
         steps.insert(step.number, text);
     }
+    earlier::MOVED_SCENES.iter().for_each(|moved| _ = keep_copy(&mut steps, moved));
     if problems.is_empty() { Ok(Lesson { steps, terms }) } else { Err(problems) }
 });
+
+/// Copies a scene into the step that it has left, as an extra that no menu offers.
+fn keep_copy(steps: &mut BTreeMap<u8, Text>, MovedScene { from, to }: &MovedScene) -> Option<()> {
+    let today = steps.get(&to.0)?;
+    let scene = SceneData { id: from.1.to_owned(), is_extra: true, is_repeat: true, ..today.scene(to.1)?.clone() };
+    let beats = today.beats.get(to.1)?.clone();
+    let endings: Vec<_> = scene.runs.iter().filter_map(|run| today.endings.get_key_value(&run.script)).collect();
+    let endings: Vec<_> = endings.into_iter().map(|(script, ending)| (script.clone(), *ending)).collect();
+    let former = steps.get_mut(&from.0)?;
+    former.beats.insert(scene.id.clone(), beats);
+    former.endings.extend(endings);
+    former.page.scenes.push(scene);
+    Some(())
+}
 
 impl Lesson {
     /// Returns the parsed lesson, or the list of parse errors.
@@ -102,6 +118,18 @@ impl Text {
     pub fn scene_of(&self, script: &str) -> Option<&SceneData> {
         let script = earlier::run_today(script);
         self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.script == script))
+    }
+
+    /// The beats of a scene whose first open run has the scenario `script`. If a setting of the switches has a single
+    /// run, the beats that name another run are left out.
+    pub fn beats_of(&self, scene: &str, script: &str) -> Vec<Beat> {
+        let beats = self.beats.get(scene).cloned().unwrap_or_default();
+        let Some(scene) = self.scene(scene).filter(|scene| scene.picture.runs_per_setting() == Some(1)) else {
+            return beats;
+        };
+        let index = scene.runs.iter().position(|run| run.script == script);
+        let own = beats.into_iter().filter(|beat| beat.run.is_none() || beat.run == index);
+        own.map(|beat| Beat { run: None, ..beat }).collect()
     }
 
     /// All predictions, key questions and quiz questions.

@@ -3,21 +3,21 @@
 
 use course::lesson::minutes::{Effort, WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
 use course::lesson::puzzle::{self, Puzzle};
-use course::lesson::scene::Ending;
 use course::lesson::trial::{BUGS, GAPS, PROMISES, STRIKES, Trial};
 use film::{Beat, Moment, Picture};
 
 use super::{Lesson, Text};
-use crate::lesson::scenes::data::{Activity, Question, RunData, SceneData};
+use crate::lesson::scenes::data::{Activity, Question, SceneData};
 use crate::stage::player::cut_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
-pub const TRADEOFF_WORDS: usize = 370;
+pub const TRADEOFF_WORDS: usize = 420;
 /// The words on the button that leads on.
 const NEXT_WORDS: usize = 4;
-/// The two goals of the partition take three flips and two starts, and their runs have about five captions in common.
-const SWITCH_CLICKS: usize = 5;
-const REPEATED_BEATS: usize = 5;
+/// The learner tries a lease that is too short, one that is too long, and a renewed one. Each takes two clicks.
+const LEASES_TRIED: usize = 3;
+/// One of those tries shows this share of the scene's captions, on average.
+const LEASE_BEATS: (usize, usize) = (3, 4);
 /// The fleet needs the four runs of its table. The guess starts one, and the others take a flip and a start each.
 const FLEET_RUNS: usize = 4;
 const FLEET_CLICKS: usize = 6;
@@ -32,11 +32,15 @@ pub(super) fn step_seconds(text: &Text) -> f64 {
 }
 
 pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
-    // With switches, only the runs that reach a goal are needed.
-    let is_needed = |run: &&RunData| scene.picture != Picture::Switches || text.endings[&run.script] != Ending::Once;
-    let most = if scene.picture == Picture::Fleet { FLEET_RUNS } else { usize::MAX };
-    let results = scene.runs.iter().filter(is_needed).take(most).map(|run| &run.after);
-    let texts = [&scene.html, &scene.headline, &scene.after].into_iter().chain(&scene.strike).chain(results);
+    let most = match scene.picture {
+        Picture::Fleet => FLEET_RUNS,
+        Picture::Lease => 2 * LEASES_TRIED,
+        _ => usize::MAX,
+    };
+    let results = scene.runs.iter().take(most).map(|run| &run.after);
+    let switch = scene.switch.iter().flat_map(|switch| [&switch.label, &switch.html]);
+    let texts =
+        [&scene.html, &scene.headline, &scene.after].into_iter().chain(&scene.strike).chain(results).chain(switch);
     let has_new_picture = !matches!(scene.activity, Some(Activity::Quiz(_)));
     let mut effort = Effort {
         words: NEXT_WORDS + texts.map(|text| words(text)).sum::<usize>(),
@@ -58,10 +62,15 @@ pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
             add_test_form(&mut effort);
             beats = Trial::default().beats(&[]);
         }
-        None if scene.picture == Picture::Switches => {
+        None if scene.picture == Picture::Lease => {
             effort.puzzles += 1;
-            effort.clicks += SWITCH_CLICKS;
-            beats.extend_from_within(..beats.len().min(REPEATED_BEATS));
+            effort.clicks += 2 * LEASES_TRIED;
+            let count = LEASES_TRIED * beats.len() * LEASE_BEATS.0 / LEASE_BEATS.1;
+            beats = beats.iter().cycle().take(count).cloned().collect();
+        }
+        None if scene.switch.is_some() => {
+            effort.clicks += 2;
+            beats = scene.runs.iter().flat_map(|run| text.beats_of(&scene.id, &run.script)).collect();
         }
         None if scene.picture == Picture::Fleet => {
             effort.clicks += FLEET_CLICKS;

@@ -3,13 +3,14 @@
 //! embed. Unknown embeds, terms and lines are errors.
 
 use course::homework::exercises_of_step;
+use course::lesson::lease_choice::LeaseRun;
 use course::lesson::scene::Ending;
 use course::lesson::{Check, LessonStep, earlier, scripts};
 use film::{Beat, Film, Moment, Picture, Show};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{TaskText, Term, Text};
-use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, Profile, Question, RunData, SceneData};
+use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, Profile, Question, RunData, SceneData, Switch};
 use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
 
@@ -161,6 +162,9 @@ impl<'a> Reader<'a> {
 
     fn scene(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
         let mut row = self.row(step, words, body);
+        if step.scene(&row.id).is_some_and(|rules| rules.picture == Picture::Lease) {
+            row.runs.extend(LeaseRun::all().map(|run| self.lease_run(run)));
+        }
         let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty() && !row.headline.is_empty()) else {
             let id = row.id;
             return self.problems.push(format!(
@@ -174,9 +178,14 @@ impl<'a> Reader<'a> {
         if row.runs.len() > 1 && !has_beats {
             self.problems.push(format!("scene {:?} has several runs, so it must have several beats", row.id));
         }
+        let mut before = None;
         for run in row.runs.iter_mut().filter(|_| rules.picture.has_switches()) {
-            run.opening =
+            let opening =
                 scripts::find(&run.script).map(|script| Show::of(Film::before(&script.setup, scripts::TICK_MS)));
+            if opening != before {
+                run.opening.clone_from(&opening);
+                before = opening;
+            }
         }
         self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..row });
     }
@@ -253,7 +262,11 @@ impl<'a> Reader<'a> {
     ///
     /// - `+ scenario | label | ending | explanation` for each run
     /// - `@ [replica] moment | caption` for each beat, and in a test also `| statements`. A single run with
-    ///   fewer than two beats plays frame by frame, from its beat on.
+    ///   fewer than two beats plays frame by frame, from its beat on. A beat that begins with `2: ` is only about the
+    ///   second run.
+    /// - `~ code | code`, for the lines that the scene adds to the job
+    /// - `& label | text`, for a switch and what it changes
+    /// - `^ id | label`, for a button that leads from the conclusion to an extra
     /// - `> label`, if the scene stops until the learner strikes with this button
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
     fn row(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
@@ -272,6 +285,12 @@ impl<'a> Reader<'a> {
                 Some(("+ ", run)) => row.runs.push(self.run(run)),
                 Some(("@ ", beat)) => self.beat(&row.id, beat),
                 Some(("> ", text)) => row.strike = Some(plain(text)),
+                Some(("~ ", code)) => row.added.extend(code.split('|').map(|code| code.trim().to_owned())),
+                Some(("& ", switch)) => {
+                    let [label, text] = columns(switch);
+                    row.switch = Some(Switch { label: plain(label), html: self.html(text) });
+                }
+                Some(("^ ", sequel)) => row.sequel = Some(columns::<2>(sequel).map(plain).into()),
                 Some(("! ", text)) => row.headline = self.line(text),
                 Some(("= ", text)) => row.after += &self.html(text),
                 _ => story.push(*line),
@@ -299,14 +318,21 @@ impl<'a> Reader<'a> {
         RunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after), opening: None }
     }
 
+    fn lease_run(&mut self, run: LeaseRun) -> RunData {
+        self.text.endings.insert(run.script(), run.ending());
+        RunData { script: run.script(), label: run.title().to_owned(), after: run.explanation(), opening: None }
+    }
+
     fn beat(&mut self, scene: &str, line: &str) {
         let [when, caption, code] = columns(line);
+        let numbered = when.split_once(": ").and_then(|(number, when)| Some((number.parse::<usize>().ok()?, when)));
+        let (run, when) = numbered.map_or((None, when), |(number, when)| (number.checked_sub(1), when));
         let (replica, moment) = when.split_once(' ').unwrap_or(("", when));
         let Some(moment) = Moment::named(moment) else {
             return self.problems.push(format!("scene {scene:?}: there is no moment {moment:?}; see `film::Moment`"));
         };
         let code = code.split_inclusive(';').map(|statement| statement.trim().to_owned()).collect();
-        let beat = Beat { moment, replica: replica.to_owned(), caption: plain(caption), code };
+        let beat = Beat { moment, replica: replica.to_owned(), run, caption: plain(caption), code };
         self.text.beats.entry(scene.to_owned()).or_default().push(beat);
     }
 

@@ -13,7 +13,7 @@ pub const FINALE: RouteStop = RouteStop { number: SHORT_ROUTE.len() + 1, count: 
 /// Stands before the story of the first scene after the steps that the route leaves out.
 const BRIDGE: &str = "<p class=\"bridge\">We skip ahead: the job now takes a lock, as ShedLock, the usual library in Spring, would do it.</p>";
 
-pub(super) fn path((step, scene): (u8, &str)) -> String {
+pub fn path((step, scene): (u8, &str)) -> String {
     format!("/lesson/{step}?scene={scene}&route=short")
 }
 

@@ -46,6 +46,7 @@ fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
         ("7439e9e9", ["abc", "ab", "abcd", "abcde", "bd", "ef", "ef", "bde"]),
         ("a46eec9e", ["bd", "de", "bc", "fp", "dep", "fghp", "ef", "dfp"]),
         ("641179cc", ["bd", "de", "bc", "fp", "dep", "fhip", "ef", "dfp"]),
+        ("2efa08b8", ["bd", "def", "bc", "fp", "dep", "fhip", "ef", "dfp"]),
     ];
     for (release, required) in releases {
         for (step, letters) in STEPS.iter().zip(required) {
@@ -63,10 +64,10 @@ fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
 }
 
 #[test]
-fn steps_and_finale_take_45_minutes_at_most() {
+fn steps_and_finale_take_55_minutes_at_most() {
     let steps: Vec<f64> = lesson().steps.values().map(|text| minutes::step_seconds(text) / 60.0).collect();
-    assert!(steps.iter().sum::<f64>() + f64::from(finale::MINUTES) <= 45.0, "{steps:.2?}");
-    assert!(super::minutes() <= 45, "rounded, {steps:.2?} are too many");
+    assert!(steps.iter().sum::<f64>() + f64::from(finale::MINUTES) <= 55.0, "{steps:.2?}");
+    assert!(super::minutes() <= 55, "rounded, {steps:.2?} are too many");
     for text in lesson().steps.values() {
         let watched =
             |scene: &&SceneData| !scene.is_extra && scene.activity.is_none() && scene.picture != Picture::Test;
@@ -123,13 +124,13 @@ fn the_lesson_keeps_the_learner_busy() {
 fn the_scenes_of_earlier_releases_keep_their_addresses() {
     let steps = [
         "one two checked key",
-        "both again next combined turn",
+        "both again next combined turn fleet",
         "alone both orders atomic",
-        "clean rows reply request payment",
-        "dies pause early release owner ends",
-        "lease claim key node race earlier calm four pause locks cut a version p partition lives gone",
+        "clean rows reply request payment stores p",
+        "dies pause early release owner ends renew deploy p",
+        "lease claim key node race earlier calm four pause locks cut a version p partition lives gone split",
         "green test kills a b c",
-        "token guards crash a c d",
+        "token guards crash a c d p q t",
     ];
     for ((number, text), ids) in lesson().steps.iter().zip(steps) {
         assert_eq!(ids.split(' ').find(|id| text.scene(id).is_none()), None, "step {number}");
@@ -140,25 +141,60 @@ fn the_scenes_of_earlier_releases_keep_their_addresses() {
 fn an_extra_that_no_menu_offers_leads_to_a_main_scene() {
     for (number, text) in &lesson().steps {
         for scene in text.page.scenes.iter().filter(|scene| scene.is_repeat) {
-            let main = text.scene(earlier::repeated_scene(*number, &scene.id).unwrap()).unwrap();
+            let (step, id) = earlier::repeated_scene(*number, &scene.id).unwrap();
+            let main = Lesson::step(step).unwrap().scene(id).unwrap();
             assert!(scene.is_extra && scene.profile.is_none() && !main.is_extra, "{}", scene.id);
         }
     }
 }
 
+fn main_scenes() -> impl Iterator<Item = &'static SceneData> {
+    lesson().steps.values().flat_map(|text| &text.page.scenes).filter(|scene| !scene.is_extra)
+}
+
+/// The lines of code of each of a scene's runs. A claim has lines of its own, which are a part of that strategy.
+fn code_of(scene: &SceneData) -> Vec<String> {
+    let setups = match scene.puzzle() {
+        Some(id) => vec![(puzzle::find(id).unwrap().setup)()],
+        None => scene.runs.iter().filter_map(|run| scripts::find(&run.script)).map(|script| script.setup).collect(),
+    };
+    let others = setups.iter().filter(|setup| setup.strategy != "pg-claim".into());
+    others.flat_map(|setup| film::Scenery::of(setup).lines).map(|line| line.text).collect()
+}
+
 #[test]
-fn only_a_claim_is_checked_before_the_learner_breaks_the_lease() {
-    let scenes = lesson().steps.values().flat_map(|text| &text.page.scenes);
-    for scene in scenes.take_while(|scene| scene.puzzle() != Some("pay-twice")) {
-        let setups = match scene.puzzle() {
-            Some(id) => vec![(puzzle::find(id).unwrap().setup)()],
-            None => scene.runs.iter().map(|run| scripts::find(&run.script).unwrap().setup).collect(),
-        };
-        for setup in setups.iter().filter(|setup| setup.strategy != "none".into()) {
-            assert_eq!(setup.handler.is_stubborn(), setup.strategy != "pg-claim".into(), "{}", scene.id);
+fn the_job_gains_each_line_in_the_open_and_in_this_order() {
+    let mut firsts = Vec::new();
+    for code in ["tickTime()", "retryUntilDone", "markDone", "renewInBackground", "lease.valid()", "lease.fence"] {
+        let first = main_scenes().find(|scene| code_of(scene).iter().any(|line| line.contains(code))).unwrap();
+        assert!(first.added.iter().any(|added| added == code), "{} does not mark {code} as new", first.id);
+        firsts.push(first.id.as_str());
+    }
+    assert_eq!(firsts, ["key", "crash", "crash", "lease", "early", "token"]);
+    for scene in main_scenes() {
+        let code = code_of(scene);
+        assert!(scene.added.iter().all(|added| code.iter().any(|line| line.contains(added))), "{}", scene.id);
+    }
+}
+
+#[test]
+fn no_script_of_a_main_scene_retries_in_the_place_of_the_job() {
+    for run in main_scenes().flat_map(|scene| &scene.runs).filter(|run| scripts::retries(&run.script)) {
+        assert!(scripts::find(&run.script).unwrap().setup.retry, "{}", run.script);
+    }
+}
+
+#[test]
+fn an_introduction_brings_at_most_two_new_terms() {
+    let mut known = BTreeSet::new();
+    for scene in main_scenes() {
+        for html in [&scene.html].into_iter().chain(scene.switch.iter().map(|switch| &switch.html)) {
+            let terms = html.split("\"term-").skip(1).filter_map(|rest| rest.split('"').next());
+            let new: Vec<&str> = terms.filter(|term| known.insert(*term)).collect();
+            assert!(new.len() <= 2, "{}: {new:?}", scene.id);
         }
     }
-    assert!(!(puzzle::find("pay-twice").unwrap().setup)().handler.is_stubborn());
+    assert!(known.contains("lease"), "{known:?}");
 }
 
 #[test]
@@ -246,6 +282,7 @@ fn no_term_comes_before_its_explanation() {
     let mut read = String::new();
     for scene in scenes {
         read += &scene.html;
+        read.extend(scene.switch.iter().map(|switch| switch.html.as_str()));
         for question in scene.prediction.iter().chain(&scene.key) {
             read += &question.html;
             read.extend(question.choices.iter().map(|choice| format!(" {} {} ", choice.html, choice.note)));
@@ -259,7 +296,10 @@ fn no_term_comes_before_its_explanation() {
         "catalog",
         "handler",
         "claim",
-        "token",
+        "owner token",
+        "done mark",
+        "safety",
+        "liveness",
         "lease",
         "majority",
         "ShedLock",

@@ -60,6 +60,12 @@ pub struct SceneData {
     pub html: String,
     /// The label of the button with which the learner strikes, if the scene stops for that and not for a question.
     pub strike: Option<String>,
+    /// The switch that the scene offers once the learner has seen the job without it.
+    pub switch: Option<Switch>,
+    /// The stage marks each line of code that contains one of these as new.
+    pub added: Vec<String>,
+    /// The id of an extra that the conclusion offers, and the label of its button.
+    pub sequel: Option<(String, String)>,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
     /// Whether this extra repeats a main scene, so that no menu offers it.
@@ -77,6 +83,13 @@ pub struct SceneData {
     pub picture: Picture,
     pub profile: Option<Profile>,
     pub activity: Option<Activity>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Switch {
+    pub label: String,
+    /// What it changes, as HTML.
+    pub html: String,
 }
 
 /// Introduces a strategy. Each field is HTML.
@@ -114,7 +127,8 @@ pub struct RunData {
     pub label: String,
     /// The explanation of this run's result, as HTML. May be empty.
     pub after: String,
-    /// What the stage shows while the scene's switches are set to this run.
+    /// What the stage shows while the scene's switches are set to this run. `None` if that is the same as for
+    /// the run before it.
     pub opening: Option<Show>,
 }
 
@@ -291,6 +305,12 @@ impl SceneData {
             Some(Activity::Quiz(questions)) => questions,
             _ => &[],
         }
+    }
+
+    /// The runs that start together with this one, in a scene with switches.
+    pub fn setting_of(&self, script: &str) -> &[RunData] {
+        let mut settings = self.runs.chunks(self.picture.runs_per_setting().unwrap_or(usize::MAX));
+        settings.find(|runs| runs.iter().any(|run| run.script == script)).unwrap_or_default()
     }
 
     /// Whether the learner decides what happens on the stage.

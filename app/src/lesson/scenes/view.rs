@@ -8,6 +8,8 @@ mod dock;
 mod editor;
 mod explanation;
 mod fleet;
+mod lease;
+mod one_switch;
 mod orders;
 mod picture;
 mod places;
@@ -25,6 +27,7 @@ use wasm_bindgen::JsValue;
 
 use super::data::ScenePage;
 use super::state::{Phase, SceneState};
+use crate::stage::AddedCode;
 use crate::ui::client::{self, http};
 use crate::ui::{memo, reactive, rebuilt};
 use dock::Dock;
@@ -34,6 +37,7 @@ use tabs::Tabs;
 pub(crate) fn scene_page(page: ScenePage) -> AnyView {
     let state = SceneState::new(page);
     provide_context(state);
+    provide_context(AddedCode(memo(move || state.scene(|scene| scene.added.clone()))));
     Effect::new(move |_| untrack(|| state.player.start()));
     state.remote.connect(move |learned, form| state.show_answer(learned, form), move || state.poll());
     let has_activity = memo(move || state.scene(|scene| scene.activity.is_some() && scene.puzzle().is_none()));

@@ -36,9 +36,20 @@ pub fn former_mark(mark: &str) -> Option<&'static str> {
     match mark {
         "2/d/next" => Some("2/a/handler-m3"),
         "8/f/token" => Some("8/e/token"),
+        "8/i/lives" => Some("6/i/lives"),
+        "8/i/gone" => Some("6/i/gone"),
         _ => None,
     }
 }
+
+/// A scene that has moved to another step. Its former step keeps a copy for programs and for stored progress.
+#[derive(Debug)]
+pub struct MovedScene {
+    pub from: (u8, &'static str),
+    pub to: (u8, &'static str),
+}
+
+pub const MOVED_SCENES: &[MovedScene] = &[MovedScene { from: (6, "partition"), to: (8, "switches") }];
 
 /// Runs that no scene plays any more, each with the run that took its place. Their results can still be watched.
 const RETIRED_RUNS: [(&str, &str); 8] = [
@@ -69,19 +80,27 @@ pub fn scene_today(step: u8, scene: &str) -> &str {
     }
 }
 
-/// The main scene that shows the same as this extra. No menu offers such an extra, and its address leads a browser to
-/// that main scene. Programs can still play it, and its results stay.
-pub fn repeated_scene(step: u8, scene: &str) -> Option<&'static str> {
-    Some(match (step, scene) {
+/// The step and the main scene that show the same as this extra. No menu offers such an extra, and its address leads a
+/// browser to that main scene. Programs can still play it, and its results stay.
+pub fn repeated_scene(step: u8, scene: &str) -> Option<(u8, &'static str)> {
+    let main = match (step, scene_today(step, scene)) {
         (1, "one") => "two",
         (1, "checked") => "key",
         (2, "both") => "next",
         (2, "again") => "turn",
         (3, "alone") => "both",
-        (4, "clean" | "rows") => "stores",
-        (4, "reply") | (5, "dies" | "pause" | "early") => "p",
-        (5, "ends") => "renew",
-        (6, "earlier" | "calm") => "race",
+        (4, "clean" | "rows") => "flow",
+        (4, "reply") | (5, "pause") => "p",
+        (5, "dies") => "crash",
+        (5, "renew" | "ends") => "lease",
+        (6, "earlier") => "race",
+        (6, "partition") => return Some((8, "partition")),
         _ => return None,
-    })
+    };
+    Some((step, main))
+}
+
+/// The scene that has taken the place of this one on the short route.
+pub fn route_scene_today(step: u8, scene: &str) -> Option<(u8, &'static str)> {
+    ((step, scene) == (5, "renew")).then_some((5, "crash"))
 }

@@ -46,8 +46,13 @@ fn results_and_endings_count_the_payments_of_a_tick() {
 
 #[test]
 fn a_scene_begins_at_its_beat_and_waits_for_it() {
-    let beat =
-        Beat { moment: Moment::Due, replica: "B".to_owned(), caption: "A has paid.".to_owned(), code: Vec::new() };
+    let beat = Beat {
+        moment: Moment::Due,
+        replica: "B".to_owned(),
+        caption: "A has paid.".to_owned(),
+        code: Vec::new(),
+        run: None,
+    };
     let whole = film(&in_turn(EffectAnswer::Accepted));
     let show = Show::starting_at(whole.clone(), &beat);
     assert_eq!(show.cuts[1].caption, beat.caption);

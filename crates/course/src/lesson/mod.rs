@@ -13,6 +13,7 @@
 //! | [`scene`] | a step's scenes: where they stop for a question, and how their runs are summarized |
 //! | [`scripts`] | finds the scenario of a run by its name |
 //! | [`puzzle`] | the goals that the learner reaches with the lab's controls |
+//! | [`lease_choice`] | the nights that run with the lease that the learner chooses in step 5 |
 //! | [`trial`] | the test that the learner builds in step 7 |
 //! | [`tradeoffs`] | the texts of the table that compares the five locks |
 //! | [`advice`] | the recommendation at the end of the lesson |
@@ -29,6 +30,7 @@ pub mod earlier;
 #[cfg(test)]
 mod film_tests;
 pub mod finale;
+pub mod lease_choice;
 pub mod minutes;
 pub mod puzzle;
 pub mod record;
@@ -59,7 +61,7 @@ pub const STEPS: &[LessonStep] =
     &[step1::STEP, step2::STEP, step3::STEP, step4::STEP, step5::STEP, step6::STEP, step7::STEP, step8::STEP];
 
 /// The scenes of the short route, each with its step. The finale follows them.
-pub const SHORT_ROUTE: [(u8, &str); 4] = [(1, "two"), (1, "key"), (5, "renew"), (5, "p")];
+pub const SHORT_ROUTE: [(u8, &str); 4] = [(1, "two"), (1, "key"), (5, "crash"), (5, "p")];
 
 /// The lesson's glossary, as Markdown.
 pub const GLOSSARY: &str = include_str!("../../../../docs/reference/glossary.md");

@@ -19,8 +19,8 @@ pub struct Scene {
     pub measurement: Option<fn(&Record) -> String>,
     /// The marks that the scene's runs prove, each as `task/subgoal`.
     pub proves: &'static [&'static str],
-    /// If the learner chooses the run: for each mark, how a run must end to prove it.
-    pub goals: &'static [Ending],
+    /// If the learner chooses the run: for each mark, how the runs of a setting must end to prove it.
+    pub goals: &'static [&'static [Ending]],
     pub picture: Picture,
 }
 
@@ -35,9 +35,12 @@ impl Scene {
         self.proves.iter().filter_map(|mark| mark.split_once('/'))
     }
 
-    /// The marks that this run proves.
-    pub fn marks_of(&self, film: &Film, record: &Record) -> Vec<(&'static str, &'static str)> {
-        let is_proved = |index: usize| self.goals.get(index).is_none_or(|goal| goal.holds(film, record));
+    /// The marks that these runs prove.
+    pub fn marks_of(&self, runs: &[(&Film, &Record)]) -> Vec<(&'static str, &'static str)> {
+        let is_reached = |goal: &&[Ending]| {
+            goal.len() == runs.len() && goal.iter().zip(runs).all(|(ending, (film, record))| ending.holds(film, record))
+        };
+        let is_proved = |index: usize| self.goals.get(index).is_none_or(is_reached);
         self.marks().enumerate().filter(|(index, _)| is_proved(*index)).map(|(_, mark)| mark).collect()
     }
 
@@ -72,6 +75,9 @@ pub enum Ending {
     /// A second replica got the lock.
     TakenOver,
     Kept,
+    /// B got the lock within so many minutes of the tick.
+    TakenOverWithin(u64),
+    TakenOverAfter(u64),
     /// Exactly so many jobs ran, and the bank accepted so many payments.
     Counts {
         jobs: u32,
@@ -110,12 +116,20 @@ impl Ending {
             Ending::Apart => !film.has_overlap(),
             Ending::TakenOver => holders > 1,
             Ending::Kept => holders == 1,
+            Ending::TakenOverWithin(minutes) => takeover_ms(film).is_some_and(|ms| ms <= minutes * 60_000),
+            Ending::TakenOverAfter(minutes) => takeover_ms(film).is_some_and(|ms| ms > minutes * 60_000),
             Ending::Counts { jobs, payments } => {
                 tally(film).is_some_and(|tally| tally.jobs == jobs) && record.verdict().most_effects() == payments
             }
             Ending::Open => true,
         }
     }
+}
+
+/// The time from the tick until B got the lock, on the stage's clock.
+pub(super) fn takeover_ms(film: &Film) -> Option<u64> {
+    let frame = &film.frames[film.first(|frame| frame.replica("B").is_some_and(|b| b.has_grant))?];
+    u64::try_from(frame.time_ms - frame.tick_times.first()?).ok()
 }
 
 /// Summarizes a run by the outcome of its worst tick.

@@ -14,6 +14,7 @@ use domain::strategy::pg_claim;
 use scenario::Scenario;
 
 use super::STEPS;
+use super::lease_choice::LeaseRun;
 use super::record::SCHEDULE;
 use super::trial::Trial;
 
@@ -29,7 +30,11 @@ pub fn find(name: &str) -> Option<Scenario> {
         Some((base, overrides)) => (base, Some(overrides)),
         None => (name, None),
     };
-    let text = file(base).map(str::to_owned).or_else(|| Trial::of_script(name).map(|trial| trial.file()))?;
+    let text = match (file(base), LeaseRun::of_script(name)) {
+        (Some(text), _) => text.to_owned(),
+        (None, Some(run)) => run.file(),
+        (None, None) => Trial::of_script(name)?.file(),
+    };
     let mut scenario = Scenario::parse(&text).ok()?;
     scenario.setup.start_time = Some(TICK.to_owned());
     // A file in which a second tick fires brings a schedule that fits.
@@ -78,7 +83,7 @@ const INCIDENTS: [(&str, Incident); 11] = [
     ("lost-reply", Incident::LostReply),
 ];
 
-/// The files whose script hands out an unfinished tick again, as a retry would.
+/// The files whose script hands out an unfinished tick again, as a retry would, or did so in runs that are still stored.
 const RETRIED: [&str; 14] = [
     "lost-answer",
     "split-retry",

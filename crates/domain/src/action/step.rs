@@ -13,6 +13,8 @@ pub enum NextMove {
     Run,
     /// Does the rest of the work.
     FinishJob,
+    /// Checks that the lease has not run out.
+    Check,
     Pay,
     /// Leaves the critical section, and gives the lock back.
     Release,
@@ -39,6 +41,7 @@ impl NextMove {
             NextMove::Send(command) => command.as_str(),
             NextMove::Run => "run",
             NextMove::FinishJob => "finish the job",
+            NextMove::Check => "check the lease",
             NextMove::Pay => "pay",
             NextMove::Release => "release",
             NextMove::CleanUp => "clean up",

@@ -5,6 +5,9 @@ mod change;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
+/// The query with which a replica reads the catalog.
+pub const READ_CATALOG: &str = "select coalesce(json_agg(schedules order by position), '[]')::text from schedules";
+
 pub use change::{CatalogError, Change, Edit, apply};
 
 /// Leaves room for a crontab of 50 jobs beside the lab's own schedules. Each replica opens separate connections for

@@ -10,6 +10,7 @@ impl NextMove {
         Some(match gate {
             Some(Gate::Send(command)) => NextMove::Send(command.unwrap_or_default()),
             Some(Gate::Enter) => NextMove::Run,
+            Some(Gate::Check) => NextMove::Check,
             Some(Gate::Effect) => NextMove::Pay,
             Some(Gate::Leave) if attempt.granted.is_some() => NextMove::Release,
             Some(Gate::Leave) => NextMove::Finish,

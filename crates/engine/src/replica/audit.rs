@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use domain::catalog::READ_CATALOG;
 use domain::event::{CommandName, Kind, Param, Reply, Schedule, StoreCommand};
 use domain::ids::{AttemptId, CommandId, Endpoint, LockName, Slot};
 use domain::machine::Outcome;
@@ -30,8 +31,6 @@ const INSERT: &str = "insert into audit (attempt, schedule, fire_at, replica, ep
 const INSERT_AGAIN: &str = "insert into audit (attempt, schedule, fire_at, replica, epoch, outcome)\n\
                             select $1::text, $2::text, $3::timestamptz, $4::text, $5::bigint, $6::text\n\
                             where not exists (select from audit where attempt = $1::text)";
-
-const CATALOG: &str = "select coalesce(json_agg(schedules order by position), '[]')::text from schedules";
 
 #[derive(Clone)]
 pub(super) struct Audit {
@@ -61,7 +60,7 @@ impl Audit {
     pub(super) fn open(context: &Rc<Context>, setup: &Setup) -> Result<(Audit, oneshot::Receiver<()>), Error> {
         let store_timeout = Duration::from_millis(setup.store_timeout_ms);
         let repeats_rows = setup.is_in_lockstep();
-        let mut statements = vec![INSERT, CATALOG];
+        let mut statements = vec![INSERT, READ_CATALOG];
         if repeats_rows {
             statements.push(INSERT_AGAIN);
         }
@@ -138,7 +137,7 @@ impl Audit {
     /// Loads the schedules from Postgres. Fails if the reply is missing or malformed.
     pub(super) async fn catalog(&self) -> Result<Vec<Schedule>, CatalogError> {
         let (answer, answered) = oneshot::channel();
-        self.call(CATALOG, Vec::new(), move |reply| drop(answer.send(reply)));
+        self.call(READ_CATALOG, Vec::new(), move |reply| drop(answer.send(reply)));
         match answered.await {
             Ok(Reply::Rows { row, .. }) => match row.first() {
                 Some(Param::Text(json)) => serde_json::from_str(json).map_err(CatalogError::Json),

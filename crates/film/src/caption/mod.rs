@@ -80,6 +80,7 @@ impl Context<'_> {
                 format!("The lock doesn’t say that this tick is already paid, so {name} starts the job.")
             }
             Change::Starts => format!("{name} starts adding up the invoices."),
+            Change::HasWorked => format!("{name} has added up the invoices, and is about to check its lease."),
             Change::Checked => self.checked(),
             Change::GivesUp => self.gives_up(),
             Change::Ends => self.ends(),

@@ -1,7 +1,7 @@
 //! Makes frames from the attempts of the lab's own replicas. A card shows one attempt at a time.
 
 use domain::action::Direction;
-use domain::event::{EffectAnswer, Event, Kind, LoggedWhy, Why};
+use domain::event::{CommandName, EffectAnswer, Event, Kind, LoggedWhy, Param, StoreCommand, Why};
 use domain::ids::{AttemptId, Endpoint, Gate};
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::strategy::{Anchor, WAITING};
@@ -11,7 +11,7 @@ use crate::excerpt::attempt_of;
 use crate::message::UNREAD;
 use crate::outline::{GAVE_UP, SENT};
 use crate::replicas::{is_ignored_repeat, is_retry, is_too_late_to_start};
-use crate::{AuditRow, Change, Fate, Health, StoreKind, Verb, Wait};
+use crate::{AuditRow, Change, Fate, Health, StoreKind, Verb, Wait, pills};
 
 impl Director {
     pub(super) fn follow_attempt(&mut self, event: &Event) {
@@ -20,6 +20,11 @@ impl Director {
             return event.replica().into_iter().for_each(|name| self.follow_command(name, &event.kind));
         };
         let name = &id.replica;
+        if let Kind::Sent { command, .. } = &event.kind
+            && command.name.known() == Some(CommandName::Audit)
+        {
+            self.note_audit_statement(id, command);
+        }
         match &event.kind {
             Kind::Audited { slot, outcome, .. } => {
                 let Some(tick) = self.tick_of(slot) else { return };
@@ -46,6 +51,17 @@ impl Director {
             }
             _ => {}
         }
+    }
+
+    /// The only time in that statement is the tick's, so it gets the name that the tick has on the stage.
+    fn note_audit_statement(&mut self, id: &AttemptId, command: &StoreCommand) {
+        let Some(tick) = self.tick_of_attempt(id) else { return };
+        let name = |param: &Param| match param {
+            Param::Time(_) => Param::Text(self.now.tick_name(tick)),
+            other => other.clone(),
+        };
+        let params: Vec<Param> = command.params.iter().map(name).collect();
+        self.film.audit_statements.insert(id.replica.clone(), pills::statement(&command.text, &params));
     }
 
     /// Whether the replica's card shows this attempt. It moves on to a new attempt once its own has finished.
@@ -130,6 +146,7 @@ impl Director {
             kind if is_too_late_to_start(kind, attempt) && !has_found_mark => {
                 self.begin_frame(Change::GivesUp, Some(name), None)
             }
+            Kind::GateReached { gate: Gate::Check, .. } => self.begin_frame(Change::HasWorked, Some(name), None),
             Kind::GateReached { gate: Gate::Effect, .. } => self.check(name),
             Kind::EffectSent { epoch, .. } => self.pay(name, *epoch),
             Kind::EffectAnswered { answer, .. } => {

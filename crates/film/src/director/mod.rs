@@ -29,7 +29,7 @@ use domain::machine::Outcome;
 use domain::outcome::{Summary, TickOutcome, TickResult};
 use domain::strategy::Commands;
 
-use crate::clock::{Clock, OPENING_MS};
+use crate::clock::{self, Clock, OPENING_MS};
 use crate::excerpt::{Excerpt, covers};
 use crate::fleet::Stride;
 use crate::focus::slot_of;
@@ -114,6 +114,7 @@ impl Director {
                 scenery,
                 frames: vec![now.clone()],
                 timeline: Default::default(),
+                audit_statements: BTreeMap::new(),
                 steps: 0,
                 is_over: false,
                 clock,
@@ -251,7 +252,11 @@ impl Director {
             }
             // A tick that is fired by hand takes its time from a clock that knows nothing of skipped time.
             let follows_clock = self.film.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
-            self.now.tick_times.push(if follows_clock { self.now.time_ms.max(slot.fire_ms) } else { slot.fire_ms });
+            self.now.tick_times.push(if follows_clock {
+                clock::tick_ms(slot.fire_ms, self.now.time_ms)
+            } else {
+                slot.fire_ms
+            });
             self.now.ticks.push(slot.fire_ms);
             self.now.tallies.push(Tally::default());
         }

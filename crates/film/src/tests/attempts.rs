@@ -102,8 +102,13 @@ fn a_holder_that_is_too_late_to_start_ends_at_its_release() {
 
 #[test]
 fn runs_side_by_side_wait_for_each_other() {
-    let beat =
-        |replica: &str, moment| Beat { moment, replica: replica.to_owned(), caption: String::new(), code: Vec::new() };
+    let beat = |replica: &str, moment| Beat {
+        moment,
+        replica: replica.to_owned(),
+        caption: String::new(),
+        code: Vec::new(),
+        run: None,
+    };
     let beats =
         [beat("", Moment::Start), beat("A", Moment::Settled), beat("B", Moment::Settled), beat("", Moment::End)];
     let (whole, mut alone) = (in_turn(EffectAnswer::Accepted), under("none"));
@@ -125,7 +130,7 @@ fn runs_side_by_side_share_the_clock_that_has_come_furthest() {
         log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, json!({ "elapse": { "ms": minutes * 60_000 } }));
         film(log.pays(200, "B.1.1", 1, EffectAnswer::Accepted).ended(300))
     };
-    let end = Beat { moment: Moment::End, replica: String::new(), caption: String::new(), code: Vec::new() };
+    let end = Beat { moment: Moment::End, replica: String::new(), caption: String::new(), code: Vec::new(), run: None };
     assert_eq!(Show::together([10, 13, 10].map(skipping).into(), &[end]).latest_reel(0), Some(1));
 }
 
@@ -136,8 +141,13 @@ fn time_passes_for_a_lock_that_does_not_expire_beside_one_that_does() {
         log.holds(10, "A.1.1", 1).strike(50, "pause", "A").step(100, json!({ "elapse": { "ms": 600_000 } }));
         film(log.store_reports(110, state, Some("A.1.1")).due(200, "B.1.1", 1).ended(300))
     };
-    let expired = Beat { moment: Moment::Expired, replica: String::new(), caption: String::new(), code: Vec::new() };
+    let expired =
+        Beat { moment: Moment::Expired, replica: String::new(), caption: String::new(), code: Vec::new(), run: None };
     let paused = Beat { moment: Moment::Paused, replica: "A".to_owned(), ..expired.clone() };
+    let turns = [0, 1].map(|run| Beat { run: Some(run), ..paused.clone() });
+    let in_turn = Show::together(vec![skipping(LockState::Held); 2], &turns).cuts;
+    let moved = |cut: &crate::Cut| (cut.turn, cut.frames.iter().map(|frame| *frame > 0).collect::<Vec<_>>());
+    assert_eq!([moved(&in_turn[0]), moved(&in_turn[1])], [(Some(0), vec![true, false]), (Some(1), vec![true, true])]);
     let beats = [paused, expired];
     assert_eq!(Show::together(vec![skipping(LockState::Held)], &beats).cuts.len(), 1, "alone, nothing expires");
     let show = Show::together([LockState::Expired, LockState::Held].map(skipping).into(), &beats);

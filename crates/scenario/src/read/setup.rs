@@ -16,7 +16,7 @@ const ISOLATIONS: &[(&str, &str)] =
     &[("read committed", "read committed"), ("repeatable read", "repeatable read"), ("serializable", "serializable")];
 /// The store commands that the `gated` setting may list. Listing a command enables its gate. `acquire` and
 /// `release` have a gate by default, and listing them makes their retries stop there too.
-const OPTIONAL_GATES: [CommandName; 10] = [
+const OPTIONAL_GATES: [CommandName; 11] = [
     CommandName::Acquire,
     CommandName::Renew,
     CommandName::Release,
@@ -27,6 +27,7 @@ const OPTIONAL_GATES: [CommandName; 10] = [
     CommandName::Rollback,
     CommandName::Reap,
     CommandName::Wait,
+    CommandName::Effect,
 ];
 /// Values of the `mutant` setting (deliberate defects) that are reserved but not implemented yet.
 const RESERVED_PARTS: [&str; 1] = ["session/pooled"];

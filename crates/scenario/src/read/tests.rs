@@ -155,7 +155,7 @@ fn wrong_keys_and_values_name_what_is_allowed() {
     "#);
     assert_snapshot!(script("gated = [\"renewal\"]", &[FIRE]), @r#"
     bad.toml:4:10: `gated` is "renewal", did you mean `renew`?
-        allowed: `acquire`, `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`, `reap`, `wait`
+        allowed: `acquire`, `renew`, `release`, `mint`, `look`, `ensure`, `begin`, `rollback`, `reap`, `wait`, `effect`
     "#);
     assert_snapshot!(script("cron = true", &[FIRE]), @r#"
     bad.toml:4:1: timers (`cron = true`) do not work while replicas wait for `advance` steps
@@ -254,11 +254,11 @@ fn malformed_steps_are_refused() {
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"efect\" }"]), @r#"
     bad.toml:8:36: `until`: "efect" is not a gate, did you mean `effect`?
-        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
+        allowed: send, send:<command>, enter, check, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
     "#);
     assert_snapshot!(steps(&["advance = { replica = \"A\", until = \"send:drop\", limit_ms = 0 }"]), @r#"
     bad.toml:8:36: `until`: "send:drop" is not a gate
-        allowed: send, send:<command>, enter, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
+        allowed: send, send:<command>, enter, check, effect, leave or done; commands: acquire, renew, release, mint, publish, complete, rescue, look, key, ensure, begin, rollback, expire, confirm, reap, wait
     bad.toml:8:60: `limit_ms` is 0
         allowed: 1 to 86400000
     "#);

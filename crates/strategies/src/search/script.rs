@@ -148,6 +148,7 @@ fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
         Gate::Done if outcome == Some(Outcome::Lost) => return "finishes without paying".to_owned(),
         Gate::Done => return "finishes".to_owned(),
         Gate::Enter => "start the work",
+        Gate::Check => "check its lease",
         Gate::Effect => "pay",
         Gate::Leave => "mark the tick as done",
         Gate::Send(command) => match command {

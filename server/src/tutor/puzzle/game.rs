@@ -7,8 +7,9 @@ use app::run::puzzle::{self, Click, PuzzleState, Round, sends_message};
 use app::run::state::RunState;
 use course::lesson::puzzle::{Move, Puzzle, Remedy, Standing, Way};
 use domain::action::Action;
+use domain::event::CommandName;
 use domain::ids::Endpoint;
-use domain::setup::Handler;
+use domain::setup::{Gated, Handler};
 use domain::tool::Tool;
 use scenario::{Expect, Scenario, Step};
 use serde::{Deserialize, Serialize};
@@ -28,6 +29,9 @@ pub(super) struct Game {
     pub round: Round,
     /// The job with which the moves were made. In earlier releases every job checked its lease, which is the default.
     handler: Handler,
+    /// Whether the job's check is a move of its own in `moves`, and in `winning`. In earlier releases it never was.
+    has_check_move: bool,
+    winning_has_check_move: bool,
     /// The ids of the ways that the learner has found, and of those that "Show me" has played.
     found: BTreeSet<String>,
     shown: BTreeSet<String>,
@@ -46,6 +50,7 @@ impl Game {
     pub fn begin(&mut self, round: Round, moves: Vec<Move>) {
         self.run.clear();
         self.times = if round == Round::Remedy { self.winning_times.clone() } else { Vec::new() };
+        self.has_check_move = round != Round::Remedy || self.winning_has_check_move;
         self.round = round;
         self.moves = moves;
     }
@@ -113,9 +118,10 @@ impl Game {
                 ways.insert((*way).to_owned());
                 self.winning.clone_from(&self.moves);
                 self.winning_times.clone_from(&self.times);
+                self.winning_has_check_move = self.has_check_move;
             }
             Standing::Prevented(_) => self.has_seen_remedy = true,
-            Standing::Open | Standing::OtherHarm(_) | Standing::DeadEnd(_) => {}
+            Standing::Open | Standing::Halfway(_) | Standing::OtherHarm(_) | Standing::DeadEnd(_) => {}
         }
     }
 
@@ -142,8 +148,12 @@ impl Game {
         let mut setup = (puzzle.setup)();
         if self.moves.is_empty() {
             self.handler = setup.handler;
+            self.has_check_move = true;
         }
         setup.handler = self.handler;
+        if let (Gated::Yes(further), false) = (&mut setup.gated, self.has_check_move) {
+            further.retain(|command| *command != CommandName::Effect);
+        }
         if let Some(remedy) = self.remedy(puzzle) {
             setup.guard = vec![remedy.guard];
         }
@@ -226,5 +236,18 @@ mod tests {
         assert_eq!(game.scenario(puzzle).setup.handler, Handler::Stubborn);
         game.moves = moves;
         assert_eq!(game.scenario(puzzle).setup.handler, Handler::Stubborn);
+    }
+
+    #[test]
+    fn moves_of_an_earlier_release_replay_without_a_stop_at_the_check() {
+        let puzzle = course::lesson::puzzle::find("late-payment").unwrap();
+        let stops = |game: &mut Game| game.scenario(puzzle).setup.gated.closed_at(&domain::ids::Gate::Check, false);
+        let moves = puzzle.ways[0].solution.unwrap()();
+        let mut game: Game = serde_json::from_value(serde_json::json!({ "moves": moves, "winning": moves })).unwrap();
+        assert!(!stops(&mut game));
+        game.begin_again(puzzle);
+        assert!(stops(&mut game));
+        game.begin(Round::Remedy, game.winning.clone());
+        assert!(!stops(&mut game), "the winning moves are still the old ones");
     }
 }

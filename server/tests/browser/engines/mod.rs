@@ -63,18 +63,19 @@ async fn make_moves(browser: &Browser, replica: &str, moves: &[&str]) {
     }
 }
 
-async fn pause_past_the_lease(browser: &Browser) {
-    make_moves(browser, "A", &["acquire", "run"]).await;
+/// `to_payment` are the moves that bring a replica to its payment.
+async fn pause_past_the_lease(browser: &Browser, to_payment: &[&str]) {
+    make_moves(browser, "A", to_payment).await;
     browser.press("[data-ready] [data-replica=A] .lab-pause", "Pause").await;
     browser.press("[data-ready] .lab-lease", "").await;
-    make_moves(browser, "B", &["acquire", "run", "pay"]).await;
+    make_moves(browser, "B", &[to_payment, &["pay"]].concat()).await;
     browser.press("[data-ready] [data-replica=A] .lab-pause", "Resume").await;
     make_moves(browser, "A", &["pay"]).await;
 }
 
 async fn puzzle(browser: &Browser, lab: &Served) {
     browser.go(&format!("{}/lesson/5?scene=p", lab.url)).await;
-    pause_past_the_lease(browser).await;
+    pause_past_the_lease(browser, &["acquire", "run", "check the lease"]).await;
     browser.sees(".pz-goal.won", "").await;
 }
 
@@ -82,7 +83,7 @@ async fn redlock(browser: &Browser, lab: &Served) {
     browser.go(&format!("{}/lab", lab.url)).await;
     browser.press("[value=redlock]", "").await;
     browser.sees("[data-ready] .st-nodes", "").await;
-    pause_past_the_lease(browser).await;
+    pause_past_the_lease(browser, &["acquire", "run"]).await;
     browser.sees(".st-bank", "Paid twice").await;
     browser.press(".lab-undo", "").await;
     browser.sees("[data-ready] [data-step=A]", "pay").await;

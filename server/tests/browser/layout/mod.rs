@@ -54,6 +54,10 @@ async fn the_short_route() {
         let scene = Lesson::step(step).unwrap().page.scenes.iter().find(|scene| scene.id == id).unwrap();
         match scene.puzzle() {
             Some(puzzle) => walk.puzzle(&name, puzzle).await,
+            None if scene.picture.has_switches() => {
+                walk.look(&name).await;
+                walk.each_run(step, &name, scene).await;
+            }
             None => walk.scene(&name, scene).await,
         }
     }
@@ -242,7 +246,7 @@ impl Walk {
                 }
                 Some(Activity::Tradeoffs(_)) => {
                     self.click(".to-switch input").await;
-                    self.look(&format!("{name}-off")).await;
+                    self.look(&format!("{name}-on")).await;
                 }
                 Some(_) => {
                     self.open_hints().await;
@@ -274,12 +278,23 @@ impl Walk {
     }
 
     async fn each_run(&mut self, step: u8, name: &str, scene: &SceneData) {
-        for (index, run) in scene.runs.iter().enumerate() {
-            let form = format!("new URLSearchParams({{ open: {:?} }})", run.script);
+        // Of the leases, these are too short, too long, long and renewed, and right.
+        let leases = ["lease-slow-2", "lease-slow-30", "lease-slow-16-renewed", "lease-slow-2-renewed"];
+        let scripts = if scene.picture == Picture::Lease {
+            leases.into()
+        } else {
+            Vec::from_iter(scene.runs.iter().map(|run| &*run.script))
+        };
+        for (index, script) in scripts.into_iter().enumerate() {
+            let form = format!("new URLSearchParams({{ open: {script:?} }})");
             let post = format!("await fetch('/lesson/{step}', {{ method: 'POST', body: {form} }})");
             self.learner.script(&post).await;
             self.learner.reload().await;
             self.ending(&format!("{name}-{index}")).await;
+            if scene.switch.is_some() && self.has(".dock [role=switch][aria-checked=false]").await {
+                self.click(".dock [role=switch]").await;
+                self.look(&format!("{name}-{index}-switched")).await;
+            }
         }
     }
 

@@ -90,7 +90,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
 async fn tradeoffs(learner: &Learner) {
     let shown = "return [...document.querySelectorAll('.tradeoffs a[href$=\"pg-lease/crash-before-paying\"]')]
         .filter(link => link.checkVisibility()).map(link => link.textContent).join()";
-    for outcome in ["Paid late", "Never paid"] {
+    for outcome in ["Never paid", "Paid late"] {
         assert_eq!(learner.script(shown).await, outcome);
         match learner.device {
             InputDevice::Mouse => learner.press_by(".to-switch label").await,
@@ -142,9 +142,10 @@ async fn quiz(learner: &Learner, step: u8, task: &str) {
     for question in scene.quiz().iter().skip(usize::from(!scene.is_extra)) {
         learner.sees(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
         learner.answer(question, false).await;
+        learner.sees(".quiz-again a").await;
         learner.answer(question, true).await;
         learner.reads(".dock-k", "0 right at the first try").await;
-        learner.sees(".quiz-again a").await;
+        learner.sees(".quiz:not(:has(.quiz-again))").await;
         if !learner.script("return document.querySelector('.dock [name=finish]') !== null").await.as_bool().unwrap() {
             learner.press("Next question").await;
         }

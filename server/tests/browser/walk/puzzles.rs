@@ -2,6 +2,8 @@
 
 use crate::learner::Learner;
 
+const CHECK: &str = "check the lease";
+
 /// Returns when the puzzle is finished.
 pub async fn play(one: &Learner, id: &str) {
     one.sees(&format!("[data-puzzle={id}][data-ready]")).await;
@@ -14,13 +16,19 @@ pub async fn play(one: &Learner, id: &str) {
         }
         "taking-turns" => watch(one, ".pz-show").await,
         "both-inside" => neck_and_neck(one, &["look", "acquire"]).await,
-        "one-command" => neck_and_neck(one, &["acquire"]).await,
+        "one-command" => {
+            neck_and_neck(one, &["acquire"]).await;
+            one.reads(".pz:not(:has(.pz-onward)) .lab-said", "Now let A run").await;
+            one.make_moves("A", &["run", "pay", "release"]).await;
+        }
         "same-version" => {
             neck_and_neck(one, &["look", "acquire"]).await;
             one.reads(".st-command > code", "version = 0").await;
             one.reads(".st-command > p", "0 rows").await;
             one.sees(".chart:has([aria-label='A: Claimed']):has([aria-label='B: Skipped'])").await;
             one.reads(".tl-list", "4. B: acquire").await;
+            one.make_moves("A", &["run", "mark as sending", "pay", "release"]).await;
+            one.reads(".st-store .st-row", "done").await;
         }
         "lost-message" => lost_message(one).await,
         "pay-twice" => pay_twice(one).await,
@@ -75,14 +83,16 @@ async fn lost_message(one: &Learner) {
 }
 
 async fn pay_twice(one: &Learner) {
-    one.make_moves("A", &["acquire", "run", "pay"]).await;
+    one.make_moves("A", &["acquire", "run"]).await;
+    one.sees("[data-replica=A] .st-line.here.added[data-anchor=check]").await;
+    one.make_moves("A", &[CHECK, "pay"]).await;
     one.reads("[data-step=A]", "mark done, release").await;
     press(one, "[data-replica=A] .lab-crash").await;
-    one.reads(".tl-lanes", "4. A: crash").await;
+    one.reads(".tl-lanes", "5. A: crash").await;
     one.reload().await;
-    one.reads("[data-ready] .tl-lanes", "4. A: crash").await;
+    one.reads("[data-ready] .tl-lanes", "5. A: crash").await;
     press(one, ".lab-lease").await;
-    one.make_moves("B", &["acquire", "run", "pay"]).await;
+    one.make_moves("B", &["acquire", "run", CHECK, "pay"]).await;
     one.reads(".pz-goal", "You found 1 of 3 ways").await;
     press(one, ".pz-sequel").await;
     one.reads("[data-ready] .pz-goal:not(.won)", "before A has paid").await;
@@ -97,7 +107,7 @@ async fn forgetful_node(one: &Learner) {
     one.reads(".lab-said", "dead end").await;
     press(one, ".lab-undo").await;
     press(one, "[aria-label='Restart node 2']").await;
-    one.make_moves("B", &["acquire", "run", "pay"]).await;
+    one.make_moves("B", &["acquire", "run", CHECK, "pay"]).await;
     one.reads(".st-nodes", "Voted twice").await;
     one.reads(".st-past", "Node 2 restarted").await;
     one.make_moves("A", &["pay"]).await;
@@ -106,7 +116,7 @@ async fn forgetful_node(one: &Learner) {
 async fn late_payment(one: &Learner) {
     press(one, "[data-replica=A] .lab-pause").await;
     one.make_moves("A", &["pay"]).await;
-    one.make_moves("B", &["run", "pay"]).await;
+    one.make_moves("B", &["run", CHECK, "pay"]).await;
     one.reads(".lab-said", "Paid twice").await;
     watch(one, ".pz-sequel").await;
     one.reads(".lab-said", "repeat ignored").await;

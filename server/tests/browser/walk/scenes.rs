@@ -4,6 +4,7 @@
 use app::lesson::scenes::data::{Question, SceneData};
 use film::Picture;
 
+use crate::device::{InputDevice, by};
 use crate::learner::Learner;
 
 /// A script that pauses the run after its first change, so that it cannot finish while the test inspects the page.
@@ -13,9 +14,15 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
     return button?.textContent.includes('Play')";
 
 /// What the last picture of a scene must show, and where.
-const EVIDENCE: [(&str, &str, &str); 14] = [
-    ("renew", ".st-store header", "A fixed lease"),
-    ("renew", ".tl-row:last-child .st-edge.taken:has(+ .st-state)", "renew"),
+const EVIDENCE: [(&str, &str, &str); 20] = [
+    ("way", ".way-part.audit.here", "02:00 EXECUTED"),
+    ("flow", ".flow-commands", "expires_at"),
+    ("flow", ".flow-commands li:last-child", "'executed'"),
+    ("crash", ".st-line.added", "retryUntilDone"),
+    ("lease", ".tl-row:last-child", "B waited 8 min"),
+    ("calm", ".tl-row:nth-child(2)", "Paid twice"),
+    ("votes", ".tl-row:last-child", "3 of 5 nodes"),
+    ("partition", ".dock [name=scene][value=switches]", "Set the faults"),
     ("next", ".tl-row.picked", "Lock the handler"),
     ("combined", ".tl-row:last-child .tl-lanes", "never paid"),
     ("stores", ".tl-row:nth-child(2) .st-store", "lost its keys"),
@@ -33,7 +40,8 @@ const EVIDENCE: [(&str, &str, &str); 14] = [
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
-    let with_axe = scene.key.is_some() || scene.picture != Picture::Stages || ["renew", "race"].contains(&&*scene.id);
+    let with_axe =
+        scene.key.is_some() || scene.picture != Picture::Stages || ["partition", "race"].contains(&&*scene.id);
     learner.at_moment("predict").await;
     learner.sees(".dock .lede").await;
     learner.inspect(&name("predict"), with_axe).await;
@@ -43,6 +51,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     match &scene.prediction {
         Some(question) => learner.submit("choice", &question.choices[0].value).await,
         None if scene.picture == Picture::Test => own_test(learner, &name).await,
+        None if scene.picture == Picture::Lease => learner.press("Run both nights").await,
         None => learner.submit("open", &scene.runs[0].script).await,
     }
     learner.sees("[data-moment]:not([data-moment=keep], [data-moment=predict])").await;
@@ -58,10 +67,14 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         key_question(learner, key, &name("stop")).await;
     }
     learner.skip_to("keep").await;
-    if scene.picture == Picture::Fleet {
-        fleet(learner).await;
+    match scene.picture {
+        Picture::Fleet => fleet(learner).await,
+        Picture::Flow | Picture::Crash => with_switch(learner, scene).await,
+        Picture::Lease => lease(learner).await,
+        _ => {}
     }
-    for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == scene.id) {
+    // Step 8 has a crash too.
+    for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == scene.id && (step, *id) != (8, "crash")) {
         learner.reads(css, text).await;
     }
     let is_visible = "return document.querySelector('.dock .btn-main').getBoundingClientRect().bottom <= innerHeight";
@@ -106,12 +119,49 @@ async fn fleet(learner: &Learner) {
         ("Idempotency key", "late@none", "12"),
     ] {
         learner.press(switch).await;
-        learner.submit("open", script).await;
-        learner.at_moment("watch").await;
-        learner.skip_to("keep").await;
+        run_to_the_end(learner, script).await;
         learner.reads(".nights tr:has([aria-current]) .nights-jobs", jobs).await;
         learner.reads(".fleet-title", &format!("{jobs} calls to the bank")).await;
     }
+}
+
+async fn run_to_the_end(learner: &Learner, script: &str) {
+    learner.submit("open", script).await;
+    learner.at_moment("watch").await;
+    learner.skip_to("keep").await;
+}
+
+/// The first run has ended.
+async fn with_switch(learner: &Learner, scene: &SceneData) {
+    learner.sees(".stage:not(:has(.added)) + .dock:not(:has([name=scene]))").await;
+    learner.press(&scene.switch.as_ref().unwrap().label).await;
+    if scene.picture == Picture::Crash {
+        learner.reads(".of-code .st-line.added", "retryUntilDone").await;
+    }
+    run_to_the_end(learner, &scene.runs[1].script).await;
+}
+
+/// Both nights have run with the slider's first lease, of eight minutes.
+async fn lease(learner: &Learner) {
+    const LEFT: char = '\u{e012}';
+    const RIGHT: char = '\u{e014}';
+    let slide = async |key| {
+        match learner.device {
+            InputDevice::Keyboard => learner.tab_to(&by(".lease-slider input")).await,
+            InputDevice::Mouse => _ = learner.script(&format!("{}.focus()", by(".lease-slider input"))).await,
+        }
+        for _ in 0..3 {
+            learner.key(key).await;
+        }
+    };
+    learner.reads(".lease:not(:has([role=switch])) .lede", "too short").await;
+    slide(RIGHT).await;
+    run_to_the_end(learner, "lease-slow-16").await;
+    learner.reads(".lease tbody", "B waited 16 min").await;
+    learner.press("Renew the lease").await;
+    learner.reads(".st-line.added", "renewInBackground").await;
+    slide(LEFT).await;
+    run_to_the_end(learner, "lease-slow-8-renewed").await;
 }
 
 async fn partition(learner: &Learner) {
@@ -126,13 +176,11 @@ async fn partition(learner: &Learner) {
         learner.reads(".st-store", if script.contains("row-lock") { "Postgres" } else { "Redis" }).await;
         learner.reads(".nights .lede", "FOR UPDATE NOWAIT").await;
         learner.sees(".nights:not(:has([aria-current]))").await;
-        learner.submit("open", script).await;
-        learner.at_moment("watch").await;
-        learner.skip_to("keep").await;
+        run_to_the_end(learner, script).await;
         learner.reads(".nights td[aria-current]", outcome).await;
         learner.sees(".to-store.from-0.cut .st-break").await;
         learner.reads(".tl-lanes", "cut off").await;
         learner.reads(".st-replica .st-listing", "retryUntilDone").await;
-        learner.inspect(&format!("6-partition-{outcome}"), true).await;
+        learner.inspect(&format!("8-switches-{outcome}"), true).await;
     }
 }

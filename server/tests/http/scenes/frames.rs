@@ -70,7 +70,8 @@ fn marker(log: &[Event], frame: &Frame, event: &Event, reel: &Reel, place: &str)
         (_, Change::Paused | Change::Crashed) => {
             match log.iter().filter(by_replica).rfind(|other| other.at_us <= event.at_us).map(|last| &last.kind) {
                 Some(Kind::GateReached { gate: Gate::Effect, .. }) => Some(Anchor::Pay),
-                Some(Kind::GateReached { gate: Gate::Leave, .. }) => Some(Anchor::Release),
+                Some(Kind::GateReached { gate: Gate::Leave, .. }) => Some(Anchor::Mark),
+                Some(Kind::GateReached { gate: Gate::Check, .. }) => Some(Anchor::Check),
                 Some(Kind::GateReached { gate: Gate::Enter, .. }) => Some(Anchor::Work),
                 Some(Kind::GateReached { gate: Gate::Send(Some(name)), .. }) => of_command(name.as_str()),
                 _ => None,

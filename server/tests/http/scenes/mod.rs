@@ -3,6 +3,7 @@
 
 mod fleet;
 pub mod frames;
+mod lease;
 mod partition;
 
 use app::lesson::pages::Lesson;
@@ -109,6 +110,20 @@ fn check_restart(show: &film::Show) {
     }
 }
 
+fn play_with_and_without_switch(learner: &Learner, step: u8, scene: &SceneData) {
+    for (run, is_last) in scene.runs.iter().zip([false, true]) {
+        let learned = play_run(learner, step, scene, &run.script);
+        assert_eq!(learned.is_complete(scene), is_last, "{}", run.script);
+        let beats = Lesson::step(step).unwrap().beats_of(&scene.id, &run.script);
+        assert_eq!(learned.show.cuts.len(), beats.len(), "each caption happens: {:#?}", learned.show.cuts);
+        let reel = &learned.show.reels[0];
+        frames::compare(learner, &learned.results[&run.script].run, reel, &run.script);
+        if scene.picture == Picture::Flow {
+            assert!(reel.audit_statements["B"].contains("'skipped'"), "{:?}", reel.audit_statements);
+        }
+    }
+}
+
 fn build_test(learner: &Learner, [bug, strike, gap, promise]: [&str; 4]) {
     press(learner, 7, &[("bug", bug), ("strike", strike), ("gap", gap), ("promise", promise)]);
 }
@@ -124,7 +139,15 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
             continue;
         }
         if scene.picture == Picture::Switches {
-            partition::fill_the_table(&learner, scene);
+            partition::fill_the_table(&learner, step, scene);
+            continue;
+        }
+        if scene.picture == Picture::Lease {
+            lease::choose(&learner, scene);
+            continue;
+        }
+        if matches!(scene.picture, Picture::Flow | Picture::Crash) {
+            play_with_and_without_switch(&learner, step, scene);
             continue;
         }
         if scene.picture == Picture::Fleet {
@@ -174,6 +197,19 @@ steps! { step_1: 1, step_2: 2, step_3: 3, step_4: 4, step_5: 5, step_6: 6, step_
 #[ignore = "takes two minutes: scripts/test --all runs it"]
 fn extras() {
     course::lesson::STEPS.iter().for_each(|step| play_step(&without_coordinators(), step.number, true));
+}
+
+#[test]
+fn the_partition_keeps_its_results_from_step_6() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let scene = Lesson::step(6).unwrap().scene("partition").unwrap();
+    partition::fill_the_table(&learner, 6, scene);
+    let moved = learned(&learner, 8);
+    assert!(moved.complete.contains("switches"));
+    assert_eq!(moved.results, learned(&learner, 6).results);
+    press(&learner, 8, &[("watch", "night-cut")]);
+    assert_eq!(learned(&learner, 8).scene, "switches");
 }
 
 #[test]

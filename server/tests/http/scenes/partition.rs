@@ -20,11 +20,11 @@ const TABLE: [(TickOutcome, &[Moment]); 8] = [
     (Never, &[CutOff, Crashed, RetriesInVain]),
 ];
 
-pub(super) fn fill_the_table(learner: &Learner, scene: &SceneData) {
-    let beats = &Lesson::step(6).unwrap().beats[&scene.id];
+pub(super) fn fill_the_table(learner: &Learner, step: u8, scene: &SceneData) {
+    let beats = &Lesson::step(step).unwrap().beats[&scene.id];
     for (run, (outcome, moments)) in scene.runs.iter().zip(TABLE) {
         let script = &run.script;
-        let learned = play_run(learner, 6, scene, script);
+        let learned = play_run(learner, step, scene, script);
         let stored = &learned.results[script];
         assert_eq!(stored.result.outcome.as_ref().unwrap().outcome, outcome, "{script}");
         let seen: Vec<Moment> = learned.show.cuts.iter().map(|cut| beats[cut.beat].moment).collect();

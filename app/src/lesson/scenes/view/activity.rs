@@ -45,7 +45,7 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
         let is_passed = state.learned.read().hints.is_none();
         let finish = is_passed.then(|| submit(class, "finish", &task.get_value(), "Finish the quiz"));
         let again = questions.with_value(|all| scenes_of_misses(&state.learned.read(), &all[current.get()..][..1]));
-        actions(state, again.into_iter().chain(next).chain(finish).collect())
+        actions(state, again.filter(|_| !is_right).into_iter().chain(next).chain(finish).collect())
     };
     let question = move |index: usize| {
         let question = questions.with_value(|all| all.get(index).cloned()).unwrap_or_default();

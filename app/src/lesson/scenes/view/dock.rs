@@ -5,7 +5,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
-use super::{activity, fleet, questions, result, scene_state, switches, test_form};
+use super::{activity, fleet, lease, one_switch, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::stage::controls::press_by_digit;
 use crate::stage::player::Pace;
@@ -57,12 +57,15 @@ fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
 }
 
 fn content(state: SceneState, phase: Phase) -> AnyView {
-    if state.scene(|scene| scene.picture == Picture::Switches) && phase != Phase::Retry && !state.shows_retired_run() {
-        return switches::dock(state, phase);
-    }
     let is_guessing = phase == Phase::Predict && questions::open_prediction(state).is_some();
-    if state.scene(|scene| scene.picture == Picture::Fleet) && phase != Phase::Retry && !is_guessing {
-        return fleet::dock(state, phase);
+    if phase != Phase::Retry && !is_guessing && !state.shows_retired_run() {
+        match state.scene(|scene| scene.picture) {
+            Picture::Switches => return switches::dock(state, phase),
+            Picture::Fleet => return fleet::dock(state, phase),
+            Picture::Flow | Picture::Crash => return one_switch::dock(state, phase),
+            Picture::Lease => return lease::dock(state, phase),
+            _ => {}
+        }
     }
     let has_intro = matches!(phase, Phase::Predict | Phase::Watch | Phase::Activity);
     let content = match phase {
@@ -83,7 +86,10 @@ fn watch(state: SceneState) -> AnyView {
     let single = state.single_run().map(|run| run.label);
     let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
     let back = single.is_some().then(|| submit(QUIET, "scene", &state.learned.read().scene, "Back to all runs"));
+    let picture = state.scene(|scene| scene.picture);
     let title = single.or(question).unwrap_or_else(|| match state.player.show.read_untracked().reels.len() {
+        _ if picture == Picture::Way => "Follow the tick of each replica through the map.".to_owned(),
+        _ if picture == Picture::Turns => "The runs take turns, each in its own state machine.".to_owned(),
         ..=1 => "Follow the markers on the stage, and the timeline below it.".to_owned(),
         _ => "The runs move together, so you can compare them at each change.".to_owned(),
     });

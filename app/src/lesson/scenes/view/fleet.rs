@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, submit};
-use super::switches::{cell, current, follow_switches, story, switch};
+use super::switches::{cell, current, follow_switches, goal, story, switch};
 use super::{dock, result};
 use crate::lesson::scenes::data::RunData;
 use crate::lesson::scenes::state::{Phase, SceneState};
@@ -43,7 +43,7 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
         Phase::Watch => dock::playing(state, None),
         _ if is_complete => (actions(state, result::onward(state)), form(state, index, "btn")).into_any(),
         _ => {
-            let goal = view! { <ul class="nights-goals"><li><Icon name="flag" />"Run each setting to fill the table"</li></ul> };
+            let goal = view! { <ul class="nights-goals">{goal("Run each setting to fill the table", false)}</ul> };
             (goal, form(state, index, MAIN)).into_any()
         }
     };

@@ -17,9 +17,12 @@ use crate::ui::{memo, reactive, rebuilt};
 pub(super) fn picture(state: SceneState) -> AnyView {
     let key = move || {
         let is_building = state.scene(|scene| scene.picture == Picture::Test) && state.status().is_none();
-        (state.learned.read().scene.clone(), state.player.show.read().reels.len(), is_building)
+        let reels = state.player.show.read().reels.len();
+        // Each setting of the switches has its own words beside its timelines.
+        let setting = state.run_id().filter(|_| reels > 1 && state.scene(|scene| scene.picture.has_switches()));
+        (state.learned.read().scene.clone(), reels, is_building, setting)
     };
-    rebuilt(key, move |(_, reels, is_building)| match state.scene(|scene| scene.activity.clone()) {
+    rebuilt(key, move |(_, reels, is_building, _)| match state.scene(|scene| scene.activity.clone()) {
         None if is_building => test_form::form(state),
         None | Some(Activity::Puzzle(_)) => stage_panel(state, reels),
         Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
@@ -36,14 +39,22 @@ fn stage_panel(state: SceneState, reels: usize) -> AnyView {
     });
     let picture = state.scene(|scene| scene.picture);
     let view = ViewChoice::new(player);
-    view.chosen.set((picture == Picture::Machines).then_some(View::Machine));
+    // The crash is told in the machines, and its retry in the code that gains it.
+    let first_view = memo(move || {
+        let retries = player.show.read().reels.iter().any(|reel| reel.scenery.rules.retries);
+        (picture == Picture::Turns || (picture == Picture::Crash && !retries)).then_some(View::Machine)
+    });
+    view.chosen.set(first_view.get_untracked());
+    Effect::watch(move || first_view.get(), move |first, _, _| view.chosen.set(*first), false);
     // Unless a scene is about the strategies themselves, both views show the same states.
     let strategies =
         player.show.with_untracked(|show| show.reels.chunk_by(|a, b| a.scenery.strategy == b.scenery.strategy).count());
-    if picture != Picture::Fleet && strategies <= 1 {
+    if !matches!(picture, Picture::Fleet | Picture::Turns) && strategies <= 1 {
         view.kind.set(MachineKind::Task);
     }
     let body = match picture {
+        Picture::Way => places::way(state),
+        Picture::Flow => view! { <Stage player view extent=Extent::Flow /> }.into_any(),
         _ if reels <= 1 => {
             let timeline = below_stage(of_reels(player), Signal::default(), Control::of_reels(player, true));
             view! { <Stage player view look />{timeline} }.into_any()
@@ -60,6 +71,7 @@ fn stage_panel(state: SceneState, reels: usize) -> AnyView {
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
     let run =
         Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
+    let view = (!matches!(picture, Picture::Way | Picture::Flow)).then_some(view);
     view! { <section class="panel stage" aria-label="The run">{body}<Controls player is_complete run view /></section> }
         .into_any()
 }
@@ -74,7 +86,10 @@ pub(super) fn timelines(
 ) -> AnyView {
     let player = state.player;
     let (picture, is_strike) = state.scene(|scene| (scene.picture, scene.strike.is_some()));
-    let opened = RwSignal::new((picture == Picture::Machines).then_some(0));
+    // A beat of one run puts it on the stage. A lease is about lengths of time, so its timelines stay.
+    let turn = memo(move || player.show.read().cuts.get(player.at.get())?.turn.filter(|_| picture != Picture::Lease));
+    let opened = RwSignal::new(turn.get_untracked());
+    Effect::watch(move || turn.get(), move |turn, _, _| opened.set(*turn), false);
     let run = |(reel, run): (usize, RunData)| {
         let result = result(state, reel);
         // A strike hits all runs.
@@ -85,7 +100,6 @@ pub(super) fn timelines(
         };
         let (above, beside) = match picture {
             Picture::Wires | Picture::Votes => (Some(verdict), rebuilt(move || opened.read().is_none(), store)),
-            Picture::Machines => (Some(verdict), view! { <Stage player reel view extent=Extent::Lock /> }.into_any()),
             _ => (None, verdict),
         };
         let title = run.label.clone();
@@ -105,9 +119,14 @@ pub(super) fn timelines(
     comparison(player, view, opened, runs(state).map(run).collect())
 }
 
-/// The runs of the selected scene, each with the index of its reel.
+/// The runs of the selected scene, or of its open setting, each with the index of its reel.
 pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, RunData)> {
-    state.scene(|scene| scene.runs.clone()).into_iter().enumerate()
+    let open = state.learned.read().run.as_ref().map(|run| run.script.clone());
+    let runs = state.scene(|scene| match open.filter(|_| scene.picture.has_switches()) {
+        Some(script) => scene.setting_of(&script).to_vec(),
+        None => scene.runs.clone(),
+    });
+    runs.into_iter().enumerate()
 }
 
 /// A reel's result, while the last cut is shown.

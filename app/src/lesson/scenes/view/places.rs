@@ -1,6 +1,7 @@
-//! The picture of step 2: a tick's way through the scheduler, and below it a timeline for each place of the lock.
+//! The pictures of step 2: the map of the scheduler, with a tick that travels through it, or with the three places of
+//! a lock and a timeline for each.
 
-use film::Part;
+use film::{Change, Frame, Part, Replica, Verb, euros};
 use leptos::prelude::*;
 
 use super::picture::{runs, timelines};
@@ -8,10 +9,42 @@ use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::stage::ViewChoice;
 use crate::stage::marks::{badge, classes, colour};
 use crate::ui::icons::Icon;
-use crate::ui::memo;
+use crate::ui::{memo, reactive};
 
 /// The run with the lock on the handler, which the question in this picture is about.
 const HANDLER: usize = 1;
+
+/// The parts that a tick passes. Each is also a class.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Station {
+    Catalog,
+    Binder,
+    Timer,
+    Lock,
+    Handler,
+    Bank,
+    Audit,
+}
+
+impl Station {
+    /// Where a replica's tick is. The first two captions share the frame before the tick.
+    fn of(replica: &Replica, frame: &Frame, cut: usize) -> Station {
+        match frame.change {
+            _ if replica.tick.is_none() && cut == 0 => Station::Catalog,
+            _ if replica.tick.is_none() => Station::Binder,
+            _ if replica.state().is_final() => Station::Audit,
+            Change::Replied(Verb::Pay, _) if replica.is_running => Station::Bank,
+            _ if replica.has_grant => Station::Handler,
+            _ => Station::Timer,
+        }
+    }
+}
+
+/// The map with the tick of the scene's run.
+pub(super) fn way(state: SceneState) -> AnyView {
+    let frame = Signal::derive(move || state.player.frame(0));
+    view! { <div class="places is-live">{map(state, frame, ().into_any())}</div> }.into_any()
+}
 
 pub(super) fn places(state: SceneState, view: ViewChoice, look: Signal<Option<Part>>) -> AnyView {
     // The learner's guess is highlighted until the result corrects it.
@@ -23,38 +56,76 @@ pub(super) fn places(state: SceneState, view: ViewChoice, look: Signal<Option<Pa
         let chosen = *state.learned.read().chosen(&question).first()?;
         question.choices.iter().position(|choice| choice == chosen)
     });
-    view! { <div class="places">{scheduler(state, picked)}{timelines(state, view, look, HANDLER, picked.into())}</div> }
-        .into_any()
-}
-
-/// The parts that a tick passes, with the three places marked.
-fn scheduler(state: SceneState, picked: Memo<Option<usize>>) -> AnyView {
-    let scenery = state.player.show.read().reels.first().map(|reel| reel.scenery.clone()).unwrap_or_default();
-    let part = |class: &'static str, name: &'static str, text: &'static str| {
-        view! { <p class=format!("way-part {class}")><b>{name}</b><span>{text}</span></p> }.into_any()
-    };
-    let replicas = scenery.replicas.iter().enumerate().map(|(index, name)| {
-        view! {
-            <div class=format!("way-replica at-{index} {}", colour(name))>
-                {badge(name)}
-                {part("binder", "Binder", "gives each schedule a timer")}
-                {part("timer", "Timer", "fires the tick")}
-                {part("handler", "Handler", "settleInvoices()")}
-            </div>
-        }
-        .into_any()
-    });
     let marks = runs(state).map(|(reel, run)| {
         let class = move || classes(&format!("way-place at-{reel}"), [("picked", picked.get() == Some(reel))]);
         view! { <p class=class><span><Icon name="lock" />{run.label}</span></p> }.into_any()
     });
+    let map = map(state, Signal::default(), marks.collect_view().into_any());
+    view! { <div class="places">{map}{timelines(state, view, look, HANDLER, picked.into())}</div> }.into_any()
+}
+
+/// Without a `frame`, each part only says what it is for.
+fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyView {
+    let scenery = state.player.show.read().reels.first().map(|reel| reel.scenery.clone()).unwrap_or_default();
+    let part = move |station: Station, owner: Option<String>, icon: &'static str, name: &'static str, text: AnyView| {
+        let ticks = memo(move || {
+            let Some(frame) = frame.get() else { return Vec::new() };
+            let own = frame.replicas.iter().filter(|replica| owner.as_ref().is_none_or(|name| *name == replica.name));
+            let here = own.filter(|replica| Station::of(replica, &frame, state.player.at.get()) == station);
+            here.map(|replica| replica.name.clone()).collect()
+        });
+        let tick =
+            |name: &String| view! { <i class=format!("way-tick {}", colour(name))>{format!("{name}’s tick")}</i> };
+        let base = format!("way-part {station:?}").to_lowercase();
+        view! {
+            <div class=move || classes(&base, [("here", !ticks.read().is_empty())])>
+                <b>{(!icon.is_empty()).then(|| view! { <Icon name=icon /> })}{name}</b>
+                <div class="way-text">{text}</div>
+                <p class="way-ticks">{reactive(move || ticks.read().iter().map(tick).collect_view())}</p>
+            </div>
+        }
+        .into_any()
+    };
+    let shared = move |station, icon, name, purpose: &'static str, now: fn(&Frame) -> Vec<(String, String)>| {
+        let line = |(replica, text): (String, String)| view! { <p class="way-row">{badge(&replica)}{text}</p> };
+        let rows = move || frame.read().as_ref().map(now).unwrap_or_default().into_iter().map(line).collect_view();
+        part(station, None, icon, name, view! { <p>{purpose}</p>{reactive(rows)} }.into_any())
+    };
+    let replicas = scenery.replicas.iter().enumerate().map(|(index, name)| {
+        let own = |station, title, text: &'static str| part(station, Some(name.clone()), "", title, text.into_any());
+        view! {
+            <div class=format!("way-replica at-{index} {}", colour(name))>
+                {badge(name)}
+                {own(Station::Binder, "Binder", "gives each schedule a timer")}
+                {own(Station::Timer, "Timer", "fires the tick")}
+                {own(Station::Handler, "Handler", "settleInvoices()")}
+            </div>
+        }
+        .into_any()
+    });
+    let row = view! { <p>"in Postgres"</p><code>{scenery.schedule.clone()}<br />{scenery.cron.clone()}</code> };
     view! {
         <div class="way" role="group" aria-label="The way of a tick">
-            <p class="way-part source"><b><Icon name="db" />"Catalog"</b><code>{scenery.schedule.clone()}<br />{scenery.cron.clone()}</code></p>
+            {part(Station::Catalog, None, "db", "Catalog", row.into_any())}
             {replicas.collect_view()}
-            {marks.collect_view()}
-            <p class="way-part bank"><b><Icon name="bank" />"Bank"</b><span>"pays out, and can’t take it back"</span></p>
+            {shared(Station::Lock, "lock", "Lock store", "in Postgres or Redis", holder)}
+            {shared(Station::Bank, "bank", "Bank", "pays out, and can’t take it back", payments)}
+            {shared(Station::Audit, "table", "Audit table", "in Postgres", audit_rows)}
+            {marks}
         </div>
     }
     .into_any()
+}
+
+fn holder(frame: &Frame) -> Vec<(String, String)> {
+    frame.store.holder().map(|holder| (holder.replica.clone(), "holds the lock".to_owned())).into_iter().collect()
+}
+
+fn payments(frame: &Frame) -> Vec<(String, String)> {
+    frame.bank.accepted().map(|payment| (payment.replica.clone(), euros(film::AMOUNT))).collect()
+}
+
+fn audit_rows(frame: &Frame) -> Vec<(String, String)> {
+    let text = |row: &film::AuditRow| format!("{} {}", frame.tick_name(row.tick), row.outcome.name().to_uppercase());
+    frame.audit.iter().map(|row| (row.replica.clone(), text(row))).collect()
 }

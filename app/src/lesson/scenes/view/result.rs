@@ -41,6 +41,7 @@ pub(super) fn keep(state: SceneState) -> AnyView {
         return (heading("What happened", "This test doesn’t tell the two locks apart yet."), body(content)).into_any();
     }
     let mut buttons = next(state);
+    buttons.extend(scene.sequel.iter().map(|(id, label)| submit("btn", "scene", id, label)));
     buttons.push(again);
     match is_test {
         true => buttons.extend([submit("btn", "save", "test", "Save as file"), change(QUIET)]),

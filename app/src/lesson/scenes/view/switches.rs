@@ -64,8 +64,10 @@ pub(super) fn story(state: SceneState, ended: Option<RunData>, is_complete: bool
 /// Sets the stage for the run that the switches choose.
 pub(super) fn follow_switches(state: SceneState, script: impl Fn() -> Option<String> + 'static) {
     let set_stage = move |script: &Option<String>| {
-        let opening =
-            state.scene(|scene| scene.runs.iter().find(|run| Some(&run.script) == script.as_ref())?.opening.clone());
+        let opening = state.scene(|scene| {
+            let index = scene.runs.iter().position(|run| Some(&run.script) == script.as_ref())?;
+            scene.runs[..=index].iter().rev().find_map(|run| run.opening.clone())
+        });
         if let Some(opening) = opening {
             state.player.update(opening);
         }
@@ -74,7 +76,7 @@ pub(super) fn follow_switches(state: SceneState, script: impl Fn() -> Option<Str
 }
 
 /// Says why the run ended as it did, and adds the scene's conclusion once it is complete.
-fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
+pub(super) fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
     let (head, conclusion) = match is_complete {
         true => state.scene(|scene| (heading("", &scene.headline), scene.after.clone())),
         false => (heading("What happened", &run.label), String::new()),
@@ -88,14 +90,20 @@ fn outcome(state: SceneState, run: &RunData) -> Option<Summary> {
 }
 
 fn goals(state: SceneState) -> AnyView {
-    let goal = |(wanted, title): (TickOutcome, &'static str)| {
+    let goal = |(wanted, title): (TickOutcome, &str)| {
         let is_reached = state.scene(|scene| {
             scene.runs.iter().any(|run| outcome(state, run).is_some_and(|summary| summary.outcome == wanted))
         });
-        let (icon, label) = if is_reached { ("check", "Reached: ") } else { ("flag", "Your goal: ") };
-        view! { <li class:reached=is_reached><Icon name=icon /><span class="sr">{label}</span>{title}</li> }
+        goal(title, is_reached)
     };
     view! { <ul class="nights-goals">{GOALS.map(goal)}</ul> }.into_any()
+}
+
+/// One item in a list of goals.
+pub(super) fn goal(title: &str, is_reached: bool) -> AnyView {
+    let (icon, label) = if is_reached { ("check", "Reached: ") } else { ("flag", "Your goal: ") };
+    view! { <li class:reached=is_reached><Icon name=icon /><span class="sr">{label}</span>{title.to_owned()}</li> }
+        .into_any()
 }
 
 /// The switches begin as in the run with this index.
@@ -125,10 +133,10 @@ fn form(state: SceneState, index: usize, is_complete: bool) -> AnyView {
     .into_any()
 }
 
-pub(super) fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
+pub(super) fn switch(label: &str, is_on: RwSignal<bool>) -> AnyView {
     view! {
         <button type="button" class="btn" role="switch" aria-checked=move || is_on.get().to_string() on:click=move |_| is_on.set(!is_on.get())>
-            <i class="lab-toggle"></i>{label}
+            <i class="lab-toggle"></i>{label.to_owned()}
         </button>
     }
     .into_any()
@@ -159,7 +167,7 @@ fn table(state: SceneState, shown: Option<usize>) -> AnyView {
 }
 
 /// Marks the cell of the open run, for as long as that run is on the stage.
-pub(super) fn current(state: SceneState, is_open: bool) -> impl Fn() -> Option<&'static str> {
+pub(super) fn current(state: SceneState, is_open: bool) -> impl Fn() -> Option<&'static str> + use<> {
     move || (is_open && state.player.last() > 0).then_some("true")
 }
 

@@ -1,6 +1,6 @@
 //! A puzzle of step 6: any two majorities share a node, which helps only as long as that node remembers its vote.
 
-use domain::action::NextMove::{Pay, Run};
+use domain::action::NextMove::{Check, Pay, Run};
 use domain::action::{Action, Milestone, NodeAction};
 use domain::event::{CommandName, Fault, ProcessName};
 use domain::ids::Endpoint;
@@ -8,14 +8,14 @@ use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire, step, steps};
 use super::play::Cause;
-use super::{A, B, Move, Play, Puzzle, Standing, Way, without_retry};
+use super::{A, B, Move, Play, Puzzle, Standing, Way, with_check_move, without_retry};
 use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "forgetful-node",
     goal: "Make A and B count a majority at once, and pay twice",
     situation: "Nodes 4 and 5 were down when A asked, so A holds the lock with three of five votes. Now they are back, and B is about to ask.",
-    setup: || without_retry("redlock"),
+    setup: || with_check_move(without_retry("redlock")),
     opening,
     tools: &[Tool::RestartNode],
     ways: &[RESTART],
@@ -32,7 +32,7 @@ const RESTART: Way = Way {
         "After a restart, a node no longer knows that it has voted for A.",
         "Restart node 3 before B asks. Then step B until it has paid, and step A.",
     ],
-    solution: Some(|| [vec![Move::restart(3)], steps(B, &[ACQUIRE, Run, Pay]), steps(A, &[Pay])].concat()),
+    solution: Some(|| [vec![Move::restart(3)], steps(B, &[ACQUIRE, Run, Check, Pay]), steps(A, &[Pay])].concat()),
 };
 
 fn opening() -> Vec<Action> {

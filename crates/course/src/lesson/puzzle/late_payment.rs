@@ -1,21 +1,21 @@
 //! The puzzle of step 8: a bank that remembers the highest fencing token stops a late payment only if it comes second.
 
-use domain::action::NextMove::{Pay, Run};
+use domain::action::NextMove::{Check, Pay, Run};
 use domain::action::{Action, Fire, Milestone};
 use domain::guard::Guard;
 use domain::outcome::TickNote;
 use domain::setup::Setup;
 use domain::tool::Tool;
 
-use super::moves::{step, strike};
-use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way, nightly};
+use super::moves::{step, steps, strike};
+use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way, nightly, with_check_move};
 use crate::lesson::record::SCHEDULE;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "late-payment",
     goal: "Get A’s late payment past the bank’s check, and pay twice",
     situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B has taken over with fencing token 2.",
-    setup: || Setup { guard: vec![Guard::MaxSeen], ..nightly() },
+    setup: || Setup { guard: vec![Guard::MaxSeen], ..with_check_move(nightly()) },
     opening,
     tools: &[Tool::Pause],
     ways: &[FIRST],
@@ -36,7 +36,7 @@ const FIRST: Way = Way {
         "The bank only learns about fencing token 2 from B’s payment.",
         "Resume A and let it pay. Only then step B until it has paid.",
     ],
-    solution: Some(|| vec![Move::step(B, Run), strike(A, Action::Resume), Move::step(A, Pay), Move::step(B, Pay)]),
+    solution: Some(|| [vec![strike(A, Action::Resume), Move::step(A, Pay)], steps(B, &[Run, Check, Pay])].concat()),
 };
 
 fn opening() -> Vec<Action> {
@@ -55,7 +55,7 @@ fn judge(play: &Play) -> Standing {
         let is_late = play.tick.notes.contains(&TickNote::ByFormerHolder);
         let first = if is_late { "A paid after losing the lock" } else { "B paid first" };
         Standing::Prevented(format!(
-            "{first}. But both payments carried the tick as their idempotency key, so the bank ignored the second. That works whichever comes first."
+            "{first}. But both payments had the same idempotency key, so the bank ignored the second. That works in either order, though not forever: receivers forget their keys, often within days."
         ))
     } else if play.record.rejected(&play.tick.slot, Guard::MaxSeen).next().is_some() {
         Standing::DeadEnd(

@@ -37,12 +37,12 @@ fn judge_both_inside(play: &Play) -> Standing {
     let last_entry_us = play.attempts.iter().try_fold(0, |last, attempt| Some(attempt.held_us()?.max(last)));
     let first_exit_us = play.attempts.iter().filter_map(|attempt| attempt.left_us()).min();
     if play.attempts.len() == 2 && last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX)) {
-        let text = "Both got in through the gap between `GET` and `SET`, so there’s no mutual exclusion. The gap is tiny, but both timers fire at 02:00, so they’re aiming right at it.";
+        let text = "Both got in through the gap between `GET` and `SET`, so this lock keeps nobody out. The gap is tiny, but both timers fire at 02:00, so they’re aiming right at it.";
         return GAP.solved(text.to_owned());
     }
     if let Some(name) = play.ended_as(Outcome::Skipped) {
         return Standing::DeadEnd(format!(
-            "{name} looked when the other token was already there, so it skips the tick."
+            "{name} looked when the other’s owner token was already there, so it skips the tick."
         ));
     }
     released_too_soon(play)
@@ -50,7 +50,7 @@ fn judge_both_inside(play: &Play) -> Standing {
 
 pub(super) const ONE_COMMAND: Puzzle = Puzzle {
     id: "one-command",
-    goal: "Try your trick again, and let both ask",
+    goal: "Let both ask, and take the winner through run and release",
     situation: "Both replicas are about to ask for the lock.",
     setup: || without_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
@@ -67,17 +67,28 @@ const REFUSAL: Way = Way {
     hints: &[
         "A lock only matters if somebody asks while it’s held.",
         "Let both of them ask before either one releases.",
-        "Step A once, and then B.",
+        "Step A once, and then B. Then step A until it has released the lock.",
     ],
-    solution: Some(|| neck_and_neck(&[ACQUIRE])),
+    solution: Some(|| [neck_and_neck(&[ACQUIRE]), steps(A, &[Run, Pay, Release])].concat()),
 };
 
 fn judge_one_command(play: &Play) -> Standing {
-    if play.ended_as(Outcome::Skipped).is_some() {
-        let text = "One command leaves no gap. Redis runs one at a time, so one of them has to come second, and gets nil. Every lock that gives you mutual exclusion has a single step like this at its heart.";
-        return REFUSAL.solved(text.to_owned());
-    }
-    released_too_soon(play)
+    let (Some(loser), Some(winner)) = (play.ended_as(Outcome::Skipped), play.holder()) else {
+        return released_too_soon(play);
+    };
+    let name = &winner.replica;
+    Standing::Halfway(match winner.outcome() {
+        Some(Outcome::Executed) => {
+            let text = "That was a whole tick: acquire, run and release. One command leaves no gap, because Redis runs one at a time, and the second gets nil. Every lock needs a single step like this at its heart.";
+            return REFUSAL.solved(text.to_owned());
+        }
+        Some(_) => return play.otherwise(),
+        None if winner.effect_sent_us.is_some() => {
+            format!("{name} has paid. Now it has to release the lock, or the key stays until its lease runs out.")
+        }
+        None if winner.is_inside() => format!("{name} is alone in the critical section, and about to pay."),
+        None => format!("Redis said OK to {name} and nil to {loser}, which skips the tick. Now let {name} run."),
+    })
 }
 
 fn released_too_soon(play: &Play) -> Standing {

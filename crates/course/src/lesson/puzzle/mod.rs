@@ -90,6 +90,8 @@ pub struct Remedy {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
     Open,
+    /// The hard part is done, and the text says how the tick goes on.
+    Halfway(String),
     Solved {
         way: &'static str,
         text: String,
@@ -163,6 +165,11 @@ fn without_retry(strategy: &str) -> Setup {
 /// The job checks its lease only from step 5's puzzle on.
 fn without_check(setup: Setup) -> Setup {
     Setup { handler: Handler::Stubborn, ..setup }
+}
+
+/// Makes the job's last check a move of its own.
+fn with_check_move(setup: Setup) -> Setup {
+    Setup { gated: Gated::Yes(vec![CommandName::Effect]), ..setup }
 }
 
 /// For a lock that reads before it writes. The read is a move of its own.

@@ -1,18 +1,18 @@
 //! The puzzle of step 5: a correct lease and a careful job still pay twice, in three ways.
 
 use domain::action::Action;
-use domain::action::NextMove::{Pay, Release, Retry, Run};
+use domain::action::NextMove::{Check, Pay, Release, Retry, Run};
 use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire, steps, strike};
 use super::play::Cause;
-use super::{A, B, Move, Play, Puzzle, Standing, Way, nightly};
+use super::{A, B, Move, Play, Puzzle, Standing, Way, nightly, with_check_move};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "pay-twice",
     goal: "Make this lease pay twice",
     situation: "You decide who moves next, who stops, and when the lease runs out.",
-    setup: nightly,
+    setup: || with_check_move(nightly()),
     opening: || vec![fire()],
     tools: &[Tool::Pause, Tool::Crash, Tool::Lease],
     ways: &[PAUSE, CRASH, TIMER],
@@ -32,7 +32,8 @@ const PAUSE: Way = Way {
     solution: Some(|| {
         let pause = vec![strike(A, Action::Pause), Move::of(Action::PassLease)];
         let wake = vec![strike(A, Action::Resume), Move::step(A, Pay)];
-        [steps(A, &[ACQUIRE, Run]), steps(B, &[ACQUIRE]), pause, steps(B, &[Retry, Run, Pay]), wake].concat()
+        [steps(A, &[ACQUIRE, Run, Check]), steps(B, &[ACQUIRE]), pause, steps(B, &[Retry, Run, Check, Pay]), wake]
+            .concat()
     }),
 };
 
@@ -46,8 +47,14 @@ const CRASH: Way = Way {
     ],
     solution: Some(|| {
         let crash = vec![strike(A, Action::Kill), Move::of(Action::PassLease)];
-        [steps(A, &[ACQUIRE]), steps(B, &[ACQUIRE]), steps(A, &[Run, Pay]), crash, steps(B, &[Retry, Run, Pay])]
-            .concat()
+        [
+            steps(A, &[ACQUIRE]),
+            steps(B, &[ACQUIRE]),
+            steps(A, &[Run, Check, Pay]),
+            crash,
+            steps(B, &[Retry, Run, Check, Pay]),
+        ]
+        .concat()
     }),
 };
 
@@ -59,7 +66,7 @@ const TIMER: Way = Way {
         "What does the lock remember once A has released it?",
         "Step A to its end before B makes its first move. Then step B.",
     ],
-    solution: Some(|| [steps(A, &[ACQUIRE, Run, Pay, Release]), steps(B, &[ACQUIRE, Run, Pay])].concat()),
+    solution: Some(|| [steps(A, &[ACQUIRE, Run, Check, Pay, Release]), steps(B, &[ACQUIRE, Run, Check, Pay])].concat()),
 };
 
 fn judge(play: &Play) -> Standing {

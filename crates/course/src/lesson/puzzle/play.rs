@@ -57,6 +57,11 @@ impl<'a> Play<'a> {
             .map(|attempt| attempt.replica.as_str())
     }
 
+    /// The first attempt that got the lock.
+    pub fn holder(&self) -> Option<&'a AttemptRecord> {
+        self.attempts.iter().copied().find(|attempt| attempt.granted.is_some())
+    }
+
     /// The first replica whose lease was over before it had started the job.
     fn too_late_to_start(&self) -> Option<&'a str> {
         let mut holders = self.attempts.iter().copied().filter(|attempt| attempt.granted.is_some());

@@ -1,14 +1,16 @@
 //! A puzzle of step 6: of two updates that expect the same version, only one matches the row.
 
+use domain::action::NextMove::{self, Pay, Release, Run};
 use domain::event::CommandName;
 use domain::machine::Outcome;
 
-use super::moves::{ACQUIRE, LOOK, fire, neck_and_neck};
-use super::{Play, Puzzle, Standing, Way, with_look};
+use super::moves::{ACQUIRE, LOOK, fire, neck_and_neck, steps};
+use super::{A, Play, Puzzle, Standing, Way, with_look};
+use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "same-version",
-    goal: "Get both replicas to send their claim",
+    goal: "Get both to send their claim, and take the tick to “done”",
     situation: "Both replicas are about to read the tick’s row.",
     setup: || with_look("pg-claim"),
     opening: || vec![fire()],
@@ -25,18 +27,35 @@ const RACE: Way = Way {
     hints: &[
         "A replica only tries to claim a tick that it has read as “due”.",
         "Both have to read before either one writes.",
-        "Step A and B in turn, twice each.",
+        "Step A and B in turn, twice each. Then step A until it has finished.",
     ],
-    solution: Some(|| neck_and_neck(&[LOOK, ACQUIRE])),
+    solution: Some(|| {
+        [neck_and_neck(&[LOOK, ACQUIRE]), steps(A, &[Run, NextMove::Send(CommandName::Key), Pay, Release])].concat()
+    }),
 };
 
 fn judge(play: &Play) -> Standing {
-    if play.answers(CommandName::Acquire) == 2 {
-        let text = "Only one matched, because the check is part of the `UPDATE`. The row also records how far the tick got. Its owner writes “sending” just before it pays, and “done” afterwards.";
-        return RACE.solved(text.to_owned());
+    if let Some(winner) = play.holder().filter(|_| play.answers(CommandName::Acquire) == 2) {
+        return after_the_race(play, winner);
     }
     match play.ended_as(Outcome::Skipped) {
         Some(name) => Standing::DeadEnd(format!("The tick was taken when {name} read the row, so it won’t even try.")),
         None => play.otherwise(),
     }
+}
+
+fn after_the_race(play: &Play, winner: &AttemptRecord) -> Standing {
+    let name = &winner.replica;
+    let is_sending = winner.commands(CommandName::Key).any(|command| command.answered.is_some());
+    Standing::Halfway(match winner.outcome() {
+        Some(Outcome::Executed) => {
+            let text = "Only one claim matched, because the check is part of the `UPDATE`. The row then recorded how far the tick got: “sending” just before the payment, and “done” after it. It stays, so a late timer finds it too.";
+            return RACE.solved(text.to_owned());
+        }
+        Some(_) => return play.otherwise(),
+        None if winner.effect_sent_us.is_some() => format!("{name} has paid, but the row still says “sending”."),
+        None if is_sending => format!("{name} has written “sending” into the row, before any money leaves."),
+        None if winner.is_inside() => format!("{name} has done the work. Watch what it writes before it pays."),
+        None => format!("Only {name}’s update matched the version. Now step {name} on, and watch the row’s state."),
+    })
 }

@@ -14,6 +14,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 2,
     text: include_str!("text.md"),
     scripts: &[
+        ("way", include_str!("way.toml")),
         ("m1", include_str!("m1.toml")),
         ("m2", include_str!("m2.toml")),
         ("m3", include_str!("m3.toml")),
@@ -21,13 +22,14 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("together-lease", include_str!("together-lease.toml")),
     ],
     tasks: TASKS,
-    required: &["d", "e", "f"],
-    formerly_required: &[&["a", "b", "c"], &["a", "b"], &["d", "e"]],
+    required: &["g", "d", "e", "f"],
+    formerly_required: &[&["a", "b", "c"], &["a", "b"], &["d", "e"], &["d", "e", "f"]],
     scenes: SCENES,
     stage: &[StageOption::HideLockDetails],
 };
 
 const SCENES: &[Scene] = &[
+    Scene { picture: Picture::Way, ..Scene::new("way", &["g/done"]) },
     places("both", &["a/tick-m1", "a/handler-m1", "a/effect-m1"]),
     Scene {
         stop: Some(Stop { run: 1, at: second_run_has_begun, look: Part::Bank }),
@@ -38,10 +40,10 @@ const SCENES: &[Scene] = &[
         picture: Picture::Fleet,
         result: scene::costs,
         goals: &[
-            Ending::Counts { jobs: 3, payments: 3 },
-            Ending::Counts { jobs: 12, payments: 1 },
-            Ending::Counts { jobs: 3, payments: 1 },
-            Ending::Counts { jobs: 12, payments: 12 },
+            &[Ending::Counts { jobs: 3, payments: 3 }],
+            &[Ending::Counts { jobs: 12, payments: 1 }],
+            &[Ending::Counts { jobs: 3, payments: 1 }],
+            &[Ending::Counts { jobs: 12, payments: 12 }],
         ],
         ..Scene::new("fleet", &["f/lock", "f/key", "f/both", "f/neither"])
     },
@@ -71,4 +73,5 @@ const TASKS: &[Task] = &[
     Task::of_scenes("d", &["next"]),
     Task::of_puzzle("e", "taking-turns"),
     Task::of_scenes("f", &["lock", "key", "both", "neither"]),
+    Task::of_scenes("g", DONE_ONLY),
 ];

@@ -8,6 +8,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 4,
     text: include_str!("text.md"),
     scripts: &[
+        ("flow", include_str!("../step2/way.toml")),
         ("clean-slot", include_str!("clean-slot.toml")),
         ("restart", include_str!("restart.toml")),
         ("lost-reply", include_str!("lost-reply.toml")),
@@ -15,13 +16,14 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("lost-answer", include_str!("lost-answer.toml")),
     ],
     tasks: TASKS,
-    required: &["f", "p"],
-    formerly_required: &[&["a", "b", "c", "d"], &["a", "b", "c", "d", "e"]],
+    required: &["g", "f", "p"],
+    formerly_required: &[&["a", "b", "c", "d"], &["a", "b", "c", "d", "e"], &["f", "p"]],
     scenes: SCENES,
     stage: &[],
 };
 
 const SCENES: &[Scene] = &[
+    Scene { picture: Picture::Flow, ..Scene::new("flow", &["g/done"]) },
     Scene { picture: Picture::Wires, ..Scene::new("stores", &["f/stores"]) }.stops(has_the_lock, Part::Store),
     Scene::new("clean", &["a/done"]),
     Scene::new("rows", &["e/rows"]),
@@ -45,5 +47,6 @@ const TASKS: &[Task] = &[
     Task::of_scenes("d", DONE_ONLY),
     Task::of_scenes("e", &["rows"]),
     Task::of_scenes("f", &["stores"]),
+    Task::of_scenes("g", DONE_ONLY),
     Task::of_puzzle("p", "lost-message"),
 ];

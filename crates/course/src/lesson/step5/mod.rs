@@ -1,14 +1,17 @@
-//! Lesson step 5 shows that a replica can believe that it holds a lock after it has lost it, and what the bank then
-//! accepts.
+//! In lesson step 5 the job gains a retry, a renewal and a check. The step then shows that a replica can still believe
+//! that it holds a lock after it has lost it, and what the bank then accepts.
 
 use film::{Change, Frame, Part, Picture};
 
-use super::{LessonStep, Scene, Task, scene};
+use super::scene::Ending;
+use super::{DONE_ONLY, LessonStep, Scene, Task, lease_choice, scene};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 5,
     text: include_str!("text.md"),
     scripts: &[
+        ("crash-alone", include_str!("crash-alone.toml")),
+        ("crash-retry", include_str!("crash-retry.toml")),
         ("deploy-waits", include_str!("deploy-waits.toml")),
         ("deploy-kills", include_str!("deploy-kills.toml")),
         ("long-job", include_str!("long-job.toml")),
@@ -21,18 +24,29 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("late-release", include_str!("late-release.toml")),
     ],
     tasks: TASKS,
-    required: &["d", "e", "p"],
-    formerly_required: &[&["a", "b", "c"], &["b", "d"]],
+    required: &["f", "g", "h", "p", "d"],
+    formerly_required: &[&["a", "b", "c"], &["b", "d"], &["d", "e", "p"]],
     scenes: SCENES,
     stage: &[],
 };
 
 const SCENES: &[Scene] = &[
+    Scene {
+        picture: Picture::Crash,
+        goals: &[&[Ending::Missed], &[Ending::Once]],
+        ..Scene::new("crash", &["f/never", "f/late"])
+    },
+    Scene {
+        picture: Picture::Lease,
+        result: lease_choice::result,
+        goals: lease_choice::GOALS,
+        ..Scene::new("lease", &["g/short", "g/long", "g/renewed"])
+    },
     Scene::new("dies", &["a/free", "a/held", "a/expired", "a/executed"]),
-    Scene { picture: Picture::Machines, ..Scene::new("renew", &["e/renew"]) }.stops(has_expired, Part::Store),
+    Scene::new("renew", &["e/renew"]).stops(has_expired, Part::Store),
     Scene::new("deploy", &[]),
     Scene::new("pause", &["b/effect"]).stops(wake_up_is_next, Part::Replica(0)),
-    Scene::new("early", &["b/enter"]),
+    Scene::new("early", &["b/enter", "h/done"]),
     Scene { result: scene::entries, ..Scene::new("release", &["c/broken", "d/release"]) },
     Scene { result: scene::entries, ..Scene::new("owner", &["c/mended"]) },
     Scene::new("ends", &["a/skipped", "a/lost"]),
@@ -52,5 +66,8 @@ const TASKS: &[Task] = &[
     Task::of_scenes("c", &["broken", "mended"]),
     Task::of_scenes("d", &["release"]),
     Task::of_scenes("e", &["renew"]),
+    Task::of_scenes("f", &["never", "late"]),
+    Task::of_scenes("g", &["short", "long", "renewed"]),
+    Task::of_scenes("h", DONE_ONLY),
     Task::of_puzzle("p", "pay-twice"),
 ];

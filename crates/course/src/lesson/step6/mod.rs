@@ -2,7 +2,7 @@
 
 mod scenes;
 
-use super::{Check, Evaluation, LessonStep, MatrixAnswer, Proof, Task};
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Task};
 
 /// The learner must measure each fault under at least this many strategies.
 const MIN_RESULTS: usize = 5;
@@ -12,7 +12,9 @@ pub(super) const STEP: LessonStep = LessonStep {
     text: include_str!("text.md"),
     scripts: &[
         ("meet", include_str!("meet.toml")),
-        ("race-both", include_str!("meet.toml")),
+        ("race-both", include_str!("quiet-night.toml")),
+        ("all-up", include_str!("quiet-night.toml")),
+        ("two-down", include_str!("two-down.toml")),
         ("race-after", include_str!("race-after.toml")),
         ("race-before", include_str!("../step5/holder-dies.toml")),
         ("quorum-of-three", include_str!("quorum-of-three.toml")),
@@ -21,15 +23,11 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("split-two", include_str!("split-two.toml")),
         ("split-three", include_str!("split-three.toml")),
         ("split-retry", include_str!("split-retry.toml")),
-        ("night-healthy", include_str!("night-healthy.toml")),
-        ("night-dead", include_str!("night-dead.toml")),
-        ("night-cut", include_str!("night-cut.toml")),
-        ("night-cut-dead", include_str!("night-cut-dead.toml")),
         ("row-lock-cut", include_str!("row-lock-cut.toml")),
     ],
     tasks: TASKS,
-    required: &["f", "h", "i", "p"],
-    formerly_required: &[&["a", "b", "c", "d"], &["e", "f"], &["f", "g", "h", "p"]],
+    required: &["g", "h", "j", "p", "f"],
+    formerly_required: &[&["a", "b", "c", "d"], &["e", "f"], &["f", "g", "h", "p"], &["f", "h", "i", "p"]],
     scenes: scenes::SCENES,
     stage: &[],
 };
@@ -44,6 +42,7 @@ const TASKS: &[Task] = &[
     Task::of_scenes("g", &["calm"]),
     Task::of_puzzle("h", "same-version"),
     Task::of_scenes("i", &["lives", "gone"]),
+    Task::of_scenes("j", DONE_ONLY),
     Task::of_puzzle("p", "forgetful-node"),
 ];
 

@@ -9,7 +9,7 @@ use crate::lesson::scene::{self, Ending, Scene};
 pub(super) const SCENES: &[Scene] = &[
     Scene {
         picture: Picture::Switches,
-        goals: &[Ending::Twice, Ending::Missed],
+        goals: &[&[Ending::Twice], &[Ending::Missed]],
         ..Scene::new("partition", &["i/lives", "i/gone"])
     },
     Scene::new("lease", &["e/lease"]),
@@ -18,7 +18,8 @@ pub(super) const SCENES: &[Scene] = &[
     Scene::new("node", &["b/three", "e/node"]).stops(node_is_back, Part::Node(3)),
     Scene::new("race", &["f/race"]),
     Scene::new("earlier", &[]),
-    Scene::new("calm", &["g/calm"]),
+    Scene { picture: Picture::Turns, ..Scene::new("calm", &["g/calm"]) },
+    Scene::new("votes", &["j/done"]),
     Scene::new("four", &["b/four"]),
     Scene::new("pause", &["c/holding", "c/acquiring"]),
     Scene { picture: Picture::Votes, ..Scene::new("split", &[]) },

@@ -1,4 +1,4 @@
-//! Step 8: compare guards, choose a strategy and a guard for production, and answer the quiz.
+//! Step 8: see what a partition costs, compare guards, choose a strategy and a guard for production, and answer the quiz.
 
 mod scenes;
 #[cfg(test)]
@@ -19,12 +19,19 @@ pub(super) const STEP: LessonStep = LessonStep {
     number: 8,
     text: include_str!("text.md"),
     scripts: &[
+        ("night-healthy", include_str!("night-healthy.toml")),
+        ("night-dead", include_str!("night-dead.toml")),
+        ("night-cut", include_str!("night-cut.toml")),
+        ("night-cut-dead", include_str!("night-cut-dead.toml")),
+        ("quiet", include_str!("../step6/quiet-night.toml")),
+        ("cut-alive", include_str!("night-cut.toml")),
+        ("cut-dead", include_str!("night-cut-dead.toml")),
         ("stale-first", include_str!("stale-first.toml")),
         ("stale-then-crash", include_str!("stale-then-crash.toml")),
     ],
     tasks: TASKS,
-    required: &["d", "f", "p"],
-    formerly_required: &[&["a", "b", "c", "d"], &["b", "d", "e"]],
+    required: &["h", "g", "f", "p", "d"],
+    formerly_required: &[&["a", "b", "c", "d"], &["b", "d", "e"], &["d", "f", "p"]],
     scenes: scenes::SCENES,
     stage: &[],
 };
@@ -51,6 +58,9 @@ const TASKS: &[Task] = &[
     },
     Task::of_scenes("e", &["token", "crash"]),
     Task::of_scenes("f", &["token"]),
+    Task::of_scenes("g", DONE_ONLY),
+    Task::of_scenes("h", DONE_ONLY),
+    Task::of_scenes("i", &["lives", "gone"]),
     Task::of_puzzle("p", "late-payment"),
     Task {
         id: "q",

@@ -1,10 +1,17 @@
 //! The scenes of lesson step 8. Defines where each one stops.
 
-use film::{Frame, Part};
+use film::{Frame, Part, Picture};
 
-use crate::lesson::scene::Scene;
+use crate::lesson::scene::{Ending, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
+    Scene::new("row", &["h/done"]),
+    Scene::new("partition", &["g/done"]),
+    Scene {
+        picture: Picture::Switches,
+        goals: &[&[Ending::Twice], &[Ending::Missed]],
+        ..Scene::new("switches", &["i/lives", "i/gone"])
+    },
     Scene::new("token", &["e/token", "f/token"]),
     Scene::new("guards", &["b/none", "b/max-seen", "b/current-epoch", "b/unique-slot"]),
     Scene::new("crash", &["e/crash"]).stops(late_payment_was_refused, Part::Bank),

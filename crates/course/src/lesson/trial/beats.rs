@@ -56,7 +56,7 @@ impl Trial {
 
 fn beat(replica: &str, moment: Moment, caption: &str, code: &[&str]) -> Beat {
     let code = code.iter().map(|statement| (*statement).to_owned()).collect();
-    Beat { moment, replica: replica.to_owned(), caption: caption.to_owned(), code }
+    Beat { moment, replica: replica.to_owned(), caption: caption.to_owned(), code, run: None }
 }
 
 fn compare(films: &[Film]) -> String {

@@ -38,7 +38,8 @@ impl Driver {
     /// Performs outputs in order, until one must wait at a gate.
     ///
     /// `passed` is the name of the command that has just passed its gate. Consecutive commands with the same name
-    /// skip the gate, so that Redlock sends its five commands together.
+    /// skip the gate, so that Redlock sends its five commands together. An effect that has passed the gate `check`
+    /// is named here too.
     pub(super) fn perform(&mut self, mut outputs: VecDeque<Output<AnyOp>>, mut passed: Option<CommandName>) {
         while let Some(output) = outputs.pop_front() {
             match self.decide(&output, passed) {
@@ -88,6 +89,9 @@ impl Driver {
     /// Resumes from a gate: performs the output that waited there, then the outputs queued behind it.
     pub(super) fn pass_gate(&mut self, mut waiting: Waiting<AnyOp>) {
         self.emit_passed(&waiting);
+        if waiting.gate == Gate::Check {
+            return self.perform(waiting.outputs, Some(CommandName::Effect));
+        }
         if let Some(output) = waiting.outputs.pop_front() {
             let passed = command_name(&output);
             self.execute(output);
@@ -123,6 +127,11 @@ impl Driver {
                     return OutputAction::Reject(Input::EnterRefused { attempt: attempt.clone() });
                 }
                 (attempt, Gate::Enter, false, None)
+            }
+            Output::Effect { attempt, not_after: Some(_), .. }
+                if passed != Some(CommandName::Effect) && self.gates.closed_at(&Gate::Check, false) =>
+            {
+                return OutputAction::Wait(attempt.clone(), Gate::Check, None);
             }
             // This is the last lease check before the effect is sent. The lease is not checked again when the attempt
             // resumes from the `effect` gate.

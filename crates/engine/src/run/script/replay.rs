@@ -253,7 +253,7 @@ impl Writer<'_> {
                         Gate::Effect => Some(Milestone::Effect),
                         Gate::Leave => Some(Milestone::Leave),
                         Gate::Done => Some(Milestone::Done),
-                        Gate::Send(_) | Gate::Enter => None,
+                        Gate::Send(_) | Gate::Enter | Gate::Check => None,
                     };
                 }
                 _ => {}

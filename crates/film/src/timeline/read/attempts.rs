@@ -12,6 +12,7 @@ use domain::outcome::{TickOutcome, TickResult};
 use domain::strategy::WAITING;
 
 use super::{Begun, NAMED_MS, Reader, words};
+use crate::clock;
 use crate::focus::slot_of;
 use crate::order::MAX_LAG_US;
 use crate::timeline::{Lane, Sign};
@@ -158,7 +159,11 @@ impl Reader<'_> {
             self.set_clock("the timers skip no time:", time_ms);
         }
         let follows_clock = self.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
-        self.attempts.frame.tick_times.push(if follows_clock { self.now_ms.max(slot.fire_ms) } else { slot.fire_ms });
+        self.attempts.frame.tick_times.push(if follows_clock {
+            clock::tick_ms(slot.fire_ms, self.now_ms)
+        } else {
+            slot.fire_ms
+        });
         let name = self.attempts.tick_name(self.attempts.ticks.len());
         let point = self.begin(Lane::Top, Sign::Tick, vec![name, "tick".to_owned()]);
         self.attempts.ticks.push(Tick { fire_ms: slot.fire_ms, point, items: self.items, lost: 0 });

@@ -1,0 +1,180 @@
+//! The dock of "Choose the lease": a slider, and below each of its leases how the two nights went. The scene lists
+//! both nights of each fixed lease, and then those of each renewed one.
+
+use film::lease_choice::{LEASE_MINUTES, TAKEOVER_MINUTES};
+use leptos::prelude::*;
+
+use super::controls::{MAIN, actions, heading, intro};
+use super::switches::{follow_switches, goal, switch};
+use super::{dock, result};
+use crate::lesson::scenes::data::{LearnerState, RunData, Switch};
+use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::stage::marks::capitalized;
+use crate::ui::icons::Icon;
+use crate::ui::{reactive, rebuilt};
+
+const NIGHTS: [&str; 2] = ["Slow job", "Crash"];
+const SLOW: usize = 0;
+const CRASH: usize = 1;
+/// The slider begins here, at the lease that is nearest to the ten minutes of the scenes before.
+const FIRST_CHOICE: usize = 2;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Setting {
+    /// An index into [`LEASE_MINUTES`].
+    lease: usize,
+    is_renewed: bool,
+}
+
+impl Setting {
+    fn of_run(index: usize) -> Setting {
+        let setting = index / NIGHTS.len();
+        Setting { lease: setting % LEASE_MINUTES.len(), is_renewed: setting >= LEASE_MINUTES.len() }
+    }
+
+    fn run(self, state: SceneState, night: usize) -> RunData {
+        let index = (usize::from(self.is_renewed) * LEASE_MINUTES.len() + self.lease) * NIGHTS.len() + night;
+        state.scene(|scene| scene.runs.get(index).cloned()).unwrap_or_default()
+    }
+
+    fn all(is_renewed: bool) -> impl Iterator<Item = Setting> {
+        (0..LEASE_MINUTES.len()).map(move |lease| Setting { lease, is_renewed })
+    }
+
+    /// `None` if the learner has not run it.
+    fn has_failed(self, state: SceneState, night: usize) -> Option<bool> {
+        let script = self.run(state, night).script;
+        state.learned.with(|learned: &LearnerState| Some(learned.results.get(&script)?.result.is_harm))
+    }
+}
+
+pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
+    let open = state.learned.read().run.as_ref().map(|run| run.script.clone());
+    let shown = state.scene(|scene| scene.runs.iter().position(|run| Some(&run.script) == open.as_ref()));
+    let shown = shown.map(Setting::of_run);
+    let lease = RwSignal::new(shown.map_or(FIRST_CHOICE, |setting| setting.lease));
+    let is_renewed = RwSignal::new(shown.is_some_and(|setting| setting.is_renewed));
+    let chosen = move || Setting { lease: lease.get(), is_renewed: is_renewed.get() };
+    let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
+    let has_seen_failure = |night| Setting::all(false).any(|one| one.has_failed(state, night) == Some(true));
+    let offer = state.scene(|scene| scene.switch.clone()).filter(|_| has_seen_failure(SLOW) && has_seen_failure(CRASH));
+    let story = story(state, shown.filter(|_| phase == Phase::Keep), offer.clone(), is_complete);
+    let script = move || Some(chosen().run(state, SLOW).script);
+    let buttons = if phase == Phase::Watch {
+        dock::playing(state, None)
+    } else {
+        follow_switches(state, script);
+        view! {
+            {is_complete.then(|| actions(state, result::onward(state)))}
+            <form class="acts with-scripts" method="post" action=state.address()>
+                {offer.as_ref().map(|offer| switch(&offer.label, is_renewed))}
+                <button class=if is_complete { "btn" } else { MAIN } name="open" value=script><Icon name="play" />"Run both nights"</button>
+            </form>
+            {without_scripts(state, offer.is_some())}
+        }
+        .into_any()
+    };
+    let limit = format!("Take over within {TAKEOVER_MINUTES} min after the crash");
+    let goals = view! { <ul class="nights-goals">{goal("Pay the slow job once", false)}{goal(&limit, false)}</ul> };
+    view! {
+        <div class="nights lease">
+            <div class="nights-play">{slider(lease, phase)}{reactive(move || table(state, chosen()))}</div>
+            {story}
+            <div class="nights-play">{(!is_complete).then_some(goals)}{buttons}</div>
+        </div>
+    }
+    .into_any()
+}
+
+/// What to try next. `ended` is the setting whose nights have just been shown.
+fn story(state: SceneState, ended: Option<Setting>, offer: Option<Switch>, is_complete: bool) -> AnyView {
+    let failed = move |night| ended.and_then(|setting| setting.has_failed(state, night));
+    let lede = |html: String| view! { <div id="lede" class="lede" inner_html=html></div> }.into_any();
+    let advice = move |text: &str| lede(format!("<p>{text}</p>"));
+    let draw = move |is_on_stage: bool| match (failed(SLOW), failed(CRASH), &offer) {
+        (Some(false), Some(false), _) if is_on_stage && is_complete => {
+            let (headline, after) = state.scene(|scene| (scene.headline.clone(), scene.after.clone()));
+            view! { <div>{heading("", &headline)}{lede(after)}</div> }.into_any()
+        }
+        (_, Some(true), _) if is_on_stage && ended.is_some_and(|setting| setting.is_renewed) => advice(
+            "The renewal saves the slow night, but a crash still costs a whole lease. It doesn’t need to be that long any more.",
+        ),
+        (.., Some(offer)) => lede(offer.html.clone()),
+        (Some(true), ..) => {
+            advice("That lease was too short for the slow job, so the retry paid it twice. Try a longer one.")
+        }
+        (_, Some(true), _) => {
+            advice("That lease covers the slow job, but B had to wait too long after the crash. Try a shorter one.")
+        }
+        _ => intro(state),
+    };
+    rebuilt(move || state.player.last() > 0, draw)
+}
+
+fn slider(lease: RwSignal<usize>, phase: Phase) -> AnyView {
+    let slide = move |event| _ = event_target_value(&event).parse().map(|index| lease.set(index));
+    view! {
+        <label class="lease-slider with-scripts">
+            <b>"Lease"</b>
+            <input
+                type="range"
+                min="0"
+                max=LEASE_MINUTES.len() - 1
+                value=lease.get_untracked()
+                aria-valuetext=move || format!("{} minutes", LEASE_MINUTES[lease.get()])
+                disabled=phase == Phase::Watch
+                on:input=slide
+            />
+        </label>
+    }
+    .into_any()
+}
+
+/// The results of the fixed leases, or of the renewed ones.
+fn table(state: SceneState, chosen: Setting) -> AnyView {
+    let settings = move || Setting::all(chosen.is_renewed);
+    let head = |one: Setting| {
+        view! { <th scope="col" aria-current=(one == chosen).then_some("true")>{LEASE_MINUTES[one.lease]}</th> }
+    };
+    let cell = move |one: Setting, night| {
+        let script = one.run(state, night).script;
+        let result = state.learned.read().results.get(&script).map(|stored| stored.result.clone());
+        let button = result.map(|result| {
+            let words = capitalized(&result.words);
+            let title = words.clone();
+            view! {
+                <button name="watch" value=script title=title class:failed=result.is_harm>
+                    <Icon name=if result.is_harm { "x" } else { "check" } /><span class="sr">{words}</span>
+                </button>
+            }
+        });
+        view! { <td>{button}</td> }.into_any()
+    };
+    let row = |(night, name): (usize, &'static str)| {
+        view! { <tr><th scope="row">{name}</th>{settings().map(|one| cell(one, night)).collect_view()}</tr> }.into_any()
+    };
+    view! {
+        <form method="post" action=state.address()>
+            <table aria-label=if chosen.is_renewed { "Your runs with a renewed lease" } else { "Your runs with a fixed lease" }>
+                <thead><tr><th scope="row">"Minutes"</th>{settings().map(head).collect_view()}</tr></thead>
+                <tbody>{NIGHTS.into_iter().enumerate().map(row).collect_view()}</tbody>
+            </table>
+        </form>
+    }
+    .into_any()
+}
+
+fn without_scripts(state: SceneState, offers_renewal: bool) -> AnyView {
+    let option = |one: Setting| {
+        let label = format!("{} min{}", LEASE_MINUTES[one.lease], if one.is_renewed { ", renewed" } else { "" });
+        view! { <option value=one.run(state, SLOW).script>{label}</option> }
+    };
+    let settings = Setting::all(false).chain(Setting::all(true).filter(|_| offers_renewal));
+    view! {
+        <form class="acts without-scripts" method="post" action=state.address()>
+            <select class="pick" name="open" aria-label="Lease">{settings.map(option).collect_view()}</select>
+            <button class="btn">"Run it"</button>
+        </form>
+    }
+    .into_any()
+}

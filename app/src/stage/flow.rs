@@ -1,0 +1,117 @@
+//! The data flow of one tick: every command so far in full, beside the rows and keys that the commands read and write.
+
+use domain::catalog::READ_CATALOG;
+use domain::ids::Endpoint;
+use film::{AMOUNT, Change, Message, Show, StoreKind, endpoint_title, euros};
+use leptos::prelude::*;
+
+use super::layout::Scene;
+use super::marks::{badge, colour, header};
+use super::{View, bank, message, store};
+use crate::ui::icons::Icon;
+use crate::ui::keyed::Keyed;
+use crate::ui::{client, highlight, memo};
+
+/// A command that has had its answer.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Command {
+    senders: Vec<String>,
+    purpose: &'static str,
+    to: Endpoint,
+    /// Has the reply. `None` for the catalog and the audit table.
+    message: Option<Message>,
+    statement: String,
+}
+
+pub(super) fn view(scene: Scene) -> AnyView {
+    let Scene { player, reel, .. } = scene;
+    let commands = memo(move || commands(&player.show.read(), reel, player.at.get()));
+    let (list, room) = client::measured::<leptos::html::Div>((0, 0));
+    Effect::new(move |_| {
+        room.track();
+        commands.track();
+        if let Some(list) = list.get() {
+            request_animation_frame(move || scroll_to_latest(&list));
+        }
+    });
+    let (kind, lock_store) = scene.scenery.with_value(|scenery| (scenery.store, scenery.store_name.clone()));
+    let card = move |icon, name: &str, place: String, kind| {
+        view! { <div class="st-card">{header(icon, name, place.into_any())}{store::data(scene, kind)}</div> }.into_any()
+    };
+    view! {
+        <div class="flow" role="group" aria-label="The commands and their data">
+            <div class="st-card flow-commands" node_ref=list tabindex="0" role="group" aria-label="The commands so far">
+                <ol><Keyed each=move || commands.get() key=Clone::clone children=line /></ol>
+            </div>
+            <div class="flow-data">
+                {card("db", "Catalog", "in Postgres".to_owned(), StoreKind::Catalog)}
+                {card("lock", "Lock", format!("in {lock_store}"), kind)}
+                {bank::audit(scene, Some("in Postgres"))}
+                {bank::bank(scene, View::Code)}
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+/// Shows the latest command from its first line, even if it is higher than the list.
+fn scroll_to_latest(list: &web_sys::Element) {
+    if let Ok(Some(latest)) = list.query_selector("li:last-child") {
+        list.scroll_by_with_x_and_y(
+            0.0,
+            latest.get_bounding_client_rect().top() - list.get_bounding_client_rect().top(),
+        );
+    }
+}
+
+/// The commands up to a cut, in their order. The replicas have read the catalog before the first frame.
+fn commands(show: &Show, reel: usize, cut: usize) -> Vec<Command> {
+    let last = show.cuts.get(cut).and_then(|cut| cut.frames.get(reel));
+    let Some((reel, last)) = show.reels.get(reel).zip(last) else { return Vec::new() };
+    let to_postgres = |senders, purpose, statement: &str| Command {
+        senders,
+        purpose,
+        to: Endpoint::Postgres,
+        message: None,
+        statement: statement.to_owned(),
+    };
+    let mut commands = vec![to_postgres(reel.scenery.replicas.clone(), "read the catalog", READ_CATALOG)];
+    let mut audited = 0;
+    for frame in reel.frames.iter().take(last + 1) {
+        let is_answered = |one: &&Message| one.reply.is_some() && frame.who.contains(&one.replica);
+        if let (Change::Replied(..), Some(one)) = (frame.change, frame.messages.iter().find(is_answered)) {
+            commands.push(Command {
+                senders: vec![one.replica.clone()],
+                purpose: message::purpose(one, true),
+                to: one.to,
+                message: Some(one.clone()),
+                statement: if one.to == Endpoint::Bank {
+                    format!("pay {}", euros(AMOUNT))
+                } else {
+                    one.statement.clone()
+                },
+            });
+        }
+        for row in frame.audit.iter().skip(audited) {
+            let statement = reel.audit_statements.get(&row.replica).map_or("", String::as_str);
+            commands.push(to_postgres(vec![row.replica.clone()], "write the audit row", statement));
+        }
+        audited = frame.audit.len();
+    }
+    commands
+}
+
+fn line(Command { senders, purpose, to, message, statement }: Command) -> AnyView {
+    let class = colour(if let [sender] = &senders[..] { sender } else { "" });
+    view! {
+        <li class=class>
+            <p>
+                <span>{senders.iter().map(|name| badge(name)).collect_view()}<Icon name="arrow" /><span class="sr">"to"</span>{format!("{}:", endpoint_title(to))}</span>
+                <b>{purpose}</b>
+                {message.as_ref().and_then(message::reply)}
+            </p>
+            <pre inner_html=highlight::command(&statement)></pre>
+        </li>
+    }
+    .into_any()
+}
