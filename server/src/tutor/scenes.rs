@@ -319,6 +319,8 @@ impl Tutor {
         selection.take.take_if(|take| {
             take.state != TakeState::Replay && take.runs.iter().any(|run| earlier::is_retired_run(&run.script))
         });
+        // A scene may have gained a run since an earlier release opened it.
+        selection.take.take_if(|take| take.state != TakeState::Replay && lacks_a_run(step, take));
         // An earlier release may have stopped for a question that the scene no longer has.
         if let Some(take) = &mut selection.take
             && take.state == TakeState::BeforeQuestion
@@ -343,6 +345,11 @@ impl Tutor {
     }
 }
 
+fn lacks_a_run(step: &LessonStep, take: &Take) -> bool {
+    let scene = text(step).ok().and_then(|text| text.scene(&take.scene));
+    scene.is_some_and(|scene| !scene.picture.has_switches() && take.runs.len() < scene.runs.len())
+}
+
 /// The stored runs of a scene that the learner has completed.
 fn replay(scene: &SceneData, learned: &LearnerState) -> Option<Take> {
     let runs = scene
@@ -355,4 +362,20 @@ fn replay(scene: &SceneData, learned: &LearnerState) -> Option<Take> {
 
 fn selection_key(step: &LessonStep) -> String {
     format!("{LESSON}/{}/selection", step.number)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_quiet_night_of_an_earlier_release_lacks_the_baseline() {
+        let take = |scene: &str, runs| Take {
+            scene: scene.to_owned(),
+            runs: vec![TakenRun::default(); runs],
+            state: TakeState::Free,
+        };
+        let takes = [take("calm", 4), take("calm", 5), take("partition", 1)];
+        assert_eq!(takes.map(|take| lacks_a_run(course::lesson::step(6).unwrap(), &take)), [true, false, false]);
+    }
 }

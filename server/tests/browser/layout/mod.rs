@@ -306,10 +306,12 @@ impl Walk {
 
     /// Goes back through a scene that has ended.
     async fn each_caption(&mut self, name: &str) {
-        let last = self.learner.script("return Number(document.querySelector('[role=slider]').ariaValueMax)").await;
-        for cut in (1..last.as_u64().unwrap()).rev() {
+        for back in 1.. {
+            if self.has(".st-prev[aria-disabled=true]").await {
+                break;
+            }
             self.click(".st-prev").await;
-            self.look(&format!("{name}-cut-{cut}")).await;
+            self.look(&format!("{name}-back-{back}")).await;
         }
     }
 

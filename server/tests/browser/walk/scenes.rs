@@ -15,26 +15,26 @@ const PAUSE: &str = "const button = document.querySelector('.dock .pause');
 
 /// What the last picture of a scene must show, and where.
 const EVIDENCE: [(&str, &str, &str); 20] = [
-    ("way", ".way-part.audit.here", "02:00 EXECUTED"),
-    ("flow", ".flow-commands", "expires_at"),
-    ("flow", ".flow-commands li:last-child", "'executed'"),
-    ("crash", ".st-line.added", "retryUntilDone"),
-    ("lease", ".tl-row:last-child", "B waited 8 min"),
-    ("calm", ".tl-row:nth-child(2)", "Paid twice"),
-    ("votes", ".tl-row:last-child", "3 of 5 nodes"),
-    ("partition", ".dock [name=scene][value=switches]", "Set the faults"),
-    ("next", ".tl-row.picked", "Lock the handler"),
-    ("combined", ".tl-row:last-child .tl-lanes", "never paid"),
-    ("stores", ".tl-row:nth-child(2) .st-store", "lost its keys"),
-    ("stores", ".tl-row:nth-child(2) .st-row", "lock:settle-invoices"),
-    ("stores", ".tl-row:last-child .st-store", "kept its rows"),
-    ("request", ".st-pill.late", "acquire"),
-    ("payment", ".to-bank .st-pill.lost", "accepted"),
-    ("release", ".st-store", "A’s release freed B’s lock"),
-    ("deploy", ".tl-row:last-child .tl-lanes", "shuts down"),
-    ("token", ".st-check", "A’s 1 < highest seen 2"),
-    ("cut", ".tl-lanes .tl-label.is-fault", "cut off"),
-    ("kills", ".st-caption", " s, "),
+    ("2-way", ".way-part.audit.here", "02:00 EXECUTED"),
+    ("4-flow", ".flow-commands", "expires_at"),
+    ("4-flow", ".flow-commands li:last-child", "'executed'"),
+    ("5-crash", ".st-line.added", "retryUntilDone"),
+    ("5-lease", ".tl-row:last-child", "B waited 8 min"),
+    ("6-calm", ".tl-row:nth-child(2)", "Paid twice"),
+    ("6-votes", ".tl-row:last-child", "3 of 5 nodes"),
+    ("8-partition", ".dock [name=scene][value=switches]", "Set the faults"),
+    ("2-next", ".tl-row.picked", "Lock the handler"),
+    ("2-combined", ".tl-row:last-child .tl-lanes", "never paid"),
+    ("4-stores", ".tl-row:nth-child(2) .st-store", "lost its keys"),
+    ("4-stores", ".tl-row:nth-child(2) .st-row", "lock:settle-invoices"),
+    ("4-stores", ".tl-row:last-child .st-store", "kept its rows"),
+    ("4-request", ".st-pill.late", "acquire"),
+    ("4-payment", ".to-bank .st-pill.lost", "accepted"),
+    ("5-release", ".st-store", "A’s release freed B’s lock"),
+    ("5-deploy", ".tl-row:last-child .tl-lanes", "shuts down"),
+    ("8-token", ".st-check", "A’s 1 < highest seen 2"),
+    ("6-cut", ".tl-lanes .tl-label.is-fault", "cut off"),
+    ("7-kills", ".st-caption", " s, "),
 ];
 
 pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
@@ -73,8 +73,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         Picture::Lease => lease(learner).await,
         _ => {}
     }
-    // Step 8 has a crash too.
-    for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == scene.id && (step, *id) != (8, "crash")) {
+    for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == format!("{step}-{}", scene.id)) {
         learner.reads(css, text).await;
     }
     let is_visible = "return document.querySelector('.dock .btn-main').getBoundingClientRect().bottom <= innerHeight";
