@@ -68,7 +68,7 @@ impl Tutor {
             let click = Command::Move(Click::Act(json!({ "step": replica })));
             let run = self.play_for_form(learner, puzzle, click).await?;
             if self.is_at_stop(&run, replica) {
-                return Ok(());
+                return self.count_halfway(learner, puzzle, &run).await;
             }
         }
     }

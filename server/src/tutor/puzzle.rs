@@ -51,8 +51,6 @@ struct Turn<'a> {
     learner: &'a str,
     puzzle: &'static Puzzle,
     game: Game,
-    /// The task counts already, but the board does not lead on before the tick is over.
-    is_halfway: bool,
 }
 
 impl Tutor {
@@ -67,13 +65,13 @@ impl Tutor {
         let _guard = self.0.line.one_request(learner).await;
         let key = game_key(puzzle.id);
         let before: Game = self.stored(learner, &key).await?;
-        let mut turn = Turn { tutor: self, learner, puzzle, game: before.clone(), is_halfway: false };
+        let mut turn = Turn { tutor: self, learner, puzzle, game: before.clone() };
         let state = turn.take(command, known).await;
         if turn.game != before {
             self.store(learner, &key, &turn.game).await?;
         }
         let mut state = state?;
-        if let Some((step, task)) = puzzle.task().filter(|_| !state.is_done && !turn.is_halfway) {
+        if let Some((step, task)) = puzzle.task().filter(|_| !state.is_done) {
             // A progress file brings the proof, but not the moves.
             state.is_done = self.lesson_progress(learner).await?.is_done(step.number, task);
         }
@@ -82,6 +80,15 @@ impl Tutor {
 
     pub(super) async fn shows_solution(&self, learner: &str, puzzle: &str) -> Result<bool, TutorError> {
         Ok(self.stored::<Game>(learner, &game_key(puzzle)).await?.round == Round::Shown)
+    }
+
+    async fn prove_puzzle(&self, learner: &str, puzzle: &Puzzle, record: &Record) -> Result<(), TutorError> {
+        let Some((step, task)) = puzzle.task() else { return Ok(()) };
+        // Without a selection, the page would move on to the first scene that is not done.
+        self.select(learner, step, task.tab()).await?;
+        let proved = task.marks.iter().map(|mark| Proof { mark, event: record.seq, run: Some(record.run.clone()) });
+        let evaluation = Evaluation { proved: proved.collect(), hint: None };
+        Ok(self.store_proofs(learner, step, task.id, &evaluation).await?)
     }
 }
 
@@ -195,10 +202,8 @@ impl Turn<'_> {
         let log = live.log().after(0);
         let record = Record::of(log.iter().map(Arc::as_ref));
         let standing = self.puzzle.standing(&record);
-        // The forms of earlier releases stop halfway, and expect their task to be done by then.
-        self.is_halfway = matches!(standing, Standing::Halfway(_));
-        if (self.is_halfway || matches!(standing, Standing::Solved { .. })) && !self.game.is_done() {
-            self.prove(&record).await?;
+        if matches!(standing, Standing::Solved { .. }) && !self.game.is_done() {
+            self.tutor.prove_puzzle(self.learner, self.puzzle, &record).await?;
         }
         self.game.note(&standing);
         let (stand, text) = match self.game.against_goal(self.puzzle, standing) {
@@ -251,14 +256,5 @@ impl Turn<'_> {
         let began =
             log.iter().rfind(|event| matches!(&event.kind, Kind::StepBegan { action, .. } if action == first))?;
         Some(Film::of(log.iter().map(Arc::as_ref))?.sentence_since(began.seq))
-    }
-
-    async fn prove(&self, record: &Record) -> Result<(), TutorError> {
-        let Some((step, task)) = self.puzzle.task() else { return Ok(()) };
-        // Without a selection, the page would move on to the first scene that is not done.
-        self.tutor.select(self.learner, step, task.tab()).await?;
-        let proved = task.marks.iter().map(|mark| Proof { mark, event: record.seq, run: Some(record.run.clone()) });
-        let evaluation = Evaluation { proved: proved.collect(), hint: None };
-        Ok(self.tutor.store_proofs(self.learner, step, task.id, &evaluation).await?)
     }
 }

@@ -164,7 +164,7 @@ fn a_won_race_leads_on_only_at_the_end_of_its_tick() {
         [("one-command", "B A", "let B run", "B B B"), ("same-version", "A B B A", "Only B’s update", "B B B B")]
     {
         let board = Board(&learner, id);
-        assert!(!board.ends(race, Stand::Open, says).is_done, "{id}");
+        assert!(!board.ends(race, Stand::Open, says).is_done && !board.counts(), "{id}");
         assert!(board.ends(rest, Stand::Solved, "").is_done, "{id}");
     }
 }

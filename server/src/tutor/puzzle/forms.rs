@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use app::run::puzzle::Command;
 use app::run::state::RunState;
-use course::lesson::puzzle::{Move, Puzzle};
+use course::lesson::Record;
+use course::lesson::puzzle::{Move, Puzzle, Standing};
 use engine::run::ActError;
 
 use super::{Game, Known, game_key};
@@ -37,6 +38,16 @@ impl Tutor {
             Err(OpenError::Full("The lab is busy with other runs. Try again in a minute".to_owned()).into())
         });
         playing.await.map_err(ActError::lab)?
+    }
+
+    /// The forms of earlier releases stop where the race is won, and expect their task to be done by then.
+    pub(crate) async fn count_halfway(&self, learner: &str, puzzle: &Puzzle, run: &str) -> Result<(), TutorError> {
+        let Some(live) = self.0.sessions.get(run) else { return Ok(()) };
+        let record = Record::of(live.log().after(0).iter().map(Arc::as_ref));
+        if matches!(puzzle.standing(&record), Standing::Halfway(_)) {
+            self.prove_puzzle(learner, puzzle, &record).await?;
+        }
+        Ok(())
     }
 
     /// The state of a puzzle's run, while its session is open.
