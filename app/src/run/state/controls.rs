@@ -2,9 +2,10 @@
 //! only the cases in which a possible move would change nothing.
 
 use domain::action::{Action, Fire, NextMove, NodeAction};
-use domain::ids::Endpoint;
+use domain::ids::{CommandName, Endpoint};
 use domain::setup::Setup;
 use domain::situation::Status;
+use domain::strategy::LockAt;
 use serde_json::{Value, json};
 
 use super::RunState;
@@ -64,11 +65,17 @@ pub fn step_all(run: &RunState) -> Control {
 pub fn step_label(run: &RunState, name: &str) -> &'static str {
     let Some(replica) = run.replicas.get(name) else { return "has left" };
     match replica.next_move() {
-        Some(next) => next.label(),
+        Some(next) => as_named(run, next).label(),
         None if replica.process == Process::Dead => "crashed",
         None if replica.attempts.is_empty() => "no tick",
         None => "finished",
     }
+}
+
+/// A claim is never released. Its row stays, and the same move completes it.
+pub fn as_named(run: &RunState, next: NextMove) -> NextMove {
+    let is_claim = run.strategy().is_some_and(|info| info.lock_at == LockAt::SlotRow);
+    if is_claim && next == NextMove::Release { NextMove::Send(CommandName::Complete) } else { next }
 }
 
 pub fn pause_or_resume(run: &RunState, name: &str) -> Control {

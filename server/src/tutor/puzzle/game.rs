@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use app::run::puzzle::{self, Click, PuzzleState, Round, sends_message};
 use app::run::state::RunState;
+use app::run::state::controls::as_named;
 use course::lesson::puzzle::{Move, Puzzle, Remedy, Standing, Way};
 use domain::action::Action;
 use domain::event::CommandName;
@@ -92,7 +93,9 @@ impl Game {
         match click {
             Click::Act(action) => {
                 match scenario::action::read_json(&action).map_err(|problem| bad(&problem.to_string()))? {
-                    Action::Step { replica, until: None } => Ok(Move::step(&replica, next_move(&replica)?)),
+                    Action::Step { replica, until: None } => {
+                        Ok(Move::step(&replica, as_named(run, next_move(&replica)?)))
+                    }
                     Action::StepEach { .. } => Err(refused()),
                     action if puzzle.allows(&action) => Ok(Move::of(action)),
                     _ => Err(refused()),

@@ -27,7 +27,7 @@ pub async fn play(one: &Learner, id: &str) {
             one.reads(".st-command > p", "0 rows").await;
             one.sees(".chart:has([aria-label='A: Claimed']):has([aria-label='B: Skipped'])").await;
             one.reads(".tl-list", "4. B: acquire").await;
-            one.make_moves("A", &["run", "mark as sending", "pay", "release"]).await;
+            one.make_moves("A", &["run", "mark as sending", "pay", "complete"]).await;
             one.reads(".st-store .st-row", "done").await;
         }
         "lost-message" => lost_message(one).await,

@@ -1,6 +1,6 @@
 //! A puzzle of step 6: of two updates that expect the same version, only one matches the row.
 
-use domain::action::NextMove::{self, Pay, Release, Run};
+use domain::action::NextMove::{Pay, Run, Send};
 use domain::event::CommandName;
 use domain::machine::Outcome;
 
@@ -30,7 +30,8 @@ const RACE: Way = Way {
         "Step A and B in turn, twice each. Then step A until it has finished.",
     ],
     solution: Some(|| {
-        [neck_and_neck(&[LOOK, ACQUIRE]), steps(A, &[Run, NextMove::Send(CommandName::Key), Pay, Release])].concat()
+        [neck_and_neck(&[LOOK, ACQUIRE]), steps(A, &[Run, Send(CommandName::Key), Pay, Send(CommandName::Complete)])]
+            .concat()
     }),
 };
 
