@@ -40,7 +40,13 @@ impl Recording {
         let events = log.after(0);
         let settled = events.iter().enumerate().filter(|(index, event)| *index == 0 || event.at_us <= until_us);
         let events = settled.map(|(_, event)| &**event);
-        let film = Film::of(events.clone())?;
+        let mut film = Film::of(events.clone())?;
+        // Until its first tick, a log has only the machine's time.
+        if let Some(scenario) =
+            scenario.filter(|_| !film.is_over && film.frames.iter().all(|frame| frame.ticks.is_empty()))
+        {
+            film = Film::before(&scenario.setup, scripts::TICK_MS);
+        }
         let record = Record::of(events);
         let status = scenario.map_or(RunStatus::Ended, |scenario| status(&film, &record, scenario));
         Some(Recording { film, record, status })
