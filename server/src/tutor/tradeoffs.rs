@@ -101,6 +101,6 @@ mod tests {
         assert!(link("redlock/store-restarts").contains("to-conditional"));
         assert!(link("pg-row-lock/late-timer").contains("Paid twice"));
         let row_lock = link("pg-row-lock/network-partition");
-        assert!(row_lock.contains("Paid once") && row_lock.contains("its session"), "{row_lock}");
+        assert!(row_lock.contains("Paid once") && row_lock.contains("if A survives"), "{row_lock}");
     }
 }

@@ -240,7 +240,7 @@ fn tools(page: Page) -> AnyView {
                 "Next goal"<Icon name="arrow" />
             </button>
             <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>
-            <a class="btn" href=MATRIX_WITH_KEY hidden=move || !is_finished()>"All locks with the key"</a>
+            <a class="btn" href=MATRIX_WITH_KEY hidden=move || !is_finished()>"Compare all locks"</a>
             <a class="btn" href=IN_EFFECT_PATH hidden=move || !is_finished()>"Before you ship it"</a>
             <a class="btn btn-main" href="/lesson/guide" hidden=move || !is_finished()>"Your own job"<Icon name="arrow" /></a>
         </p>

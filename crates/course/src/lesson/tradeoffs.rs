@@ -33,8 +33,7 @@ pub const INCIDENTS: [Incident; 8] = [
 
 pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
-pub const WITH_RETRY: &str =
-    "The retry rescues a crash before paying. But it pays twice if A had already paid, or is still alive.";
+pub const WITH_RETRY: &str = "Except under the claim, a retry rescues a crash before paying. But it can pay twice if A had already paid, or is still alive.";
 pub const CAPTION: &str = "The bank checks nothing. In a failover, the store’s standby takes over without the latest writes, \
     so it has never heard of A’s lock.";
 /// Stands below an outcome that is good without Retry, and bad with it.
@@ -75,7 +74,7 @@ pub const LOCKS: [Lock; 6] = [
         caveats: &[],
         retry_caveats: &[
             (Incident::LongPause, "if within its limit"),
-            (Incident::NetworkPartition, "if A and its session live"),
+            (Incident::NetworkPartition, "if A survives"),
         ],
     },
     Lock {
@@ -96,13 +95,17 @@ pub const LOCKS: [Lock; 6] = [
     },
 ];
 
-pub const NOTES: [Note; 2] = [
+pub const NOTES: [Note; 3] = [
     Note {
-        question: "Which one should you take?",
-        answer: "If you have Postgres, start with its lease, which survives a restart. Take the claim if a double is worse than a miss.",
+        question: "Must every tick be paid?",
+        answer: "Take the database lease and a retry. The finale then stops its doubles, whatever causes them.",
+    },
+    Note {
+        question: "Is a double worse than a miss?",
+        answer: "Take the claim. Only a failover makes it pay twice, so its standby has to be synchronous.",
     },
     Note {
         question: "And the row lock?",
-        answer: "A silent holder can block it for hours. With a time limit it’s a lease again, and can pay twice.",
+        answer: "A silent holder can block it for hours. With a time limit, as here, it’s a lease again.",
     },
 ];
