@@ -49,12 +49,14 @@ pub(super) fn form(trial: &Trial) -> TestForm {
         Picks { field: field.to_owned(), choices: all.iter().map(choice).collect(), chosen: chosen.id.to_owned() }
     }
     let [bug, strike, gap, promise] = FIELDS;
+    let mut scenery = scripts::find(&trial.scripts()[0]).map(|found| Scenery::of(&found.setup)).unwrap_or_default();
+    scenery.add_retry();
     TestForm {
         bug: picks(bug, &BUGS, trial.bug),
         strike: picks(strike, &STRIKES, trial.strike),
         gap: picks(gap, &GAPS, trial.gap),
         promise: picks(promise, &PROMISES, trial.promise),
-        lines: scripts::find(&trial.scripts()[0]).map(|found| Scenery::of(&found.setup).lines).unwrap_or_default(),
+        lines: scenery.lines,
         below: GAPS.iter().map(|gap| gap.value.before).collect(),
         file: trial.file(),
     }

@@ -66,7 +66,7 @@ const SCENES: &[(&str, Cause)] = &[
     ("race-both@pg-claim", Cause::Lock),
     ("race-both@redlock", Cause::Lock),
     ("two-down", Cause::Lock),
-    ("quiet@pg-row-lock/no-bound", Cause::Lock),
+    ("row", Cause::Lock),
     ("cut-alive", Cause::Cut),
     ("cut-dead@pg-row-lock/no-bound", Cause::Cut),
     ("cut-dead@pg-row-lock/no-bound", Cause::Crash),

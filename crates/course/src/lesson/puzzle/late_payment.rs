@@ -14,7 +14,7 @@ use crate::lesson::record::SCHEDULE;
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "late-payment",
     goal: "Get A’s late payment past the bank’s check, and pay twice",
-    situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B has taken over with fencing token 2.",
+    situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B’s retry has found no done mark, and taken over with fencing token 2.",
     setup: || Setup { guard: vec![Guard::MaxSeen], ..with_check_move(nightly()) },
     opening,
     tools: &[Tool::Pause],

@@ -23,7 +23,7 @@ pub(super) const STEP: LessonStep = LessonStep {
         ("night-dead", include_str!("night-dead.toml")),
         ("night-cut", include_str!("night-cut.toml")),
         ("night-cut-dead", include_str!("night-cut-dead.toml")),
-        ("quiet", include_str!("../step6/quiet-night.toml")),
+        ("row", include_str!("row.toml")),
         ("cut-alive", include_str!("night-cut.toml")),
         ("cut-dead", include_str!("night-cut-dead.toml")),
         ("stale-first", include_str!("stale-first.toml")),
