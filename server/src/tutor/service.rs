@@ -270,7 +270,9 @@ fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, 
         return step.task_of_tab(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
     };
     if !rules.goals.is_empty() {
-        return rules.marks().all(|(task, mark)| progress.proof(step.number, task, mark).is_some());
+        let mut moved = earlier::MOVED_SCENES.iter().filter(|moved| moved.to == (step.number, rules.id));
+        return has_all_marks(progress, (step.number, rules.id))
+            || moved.any(|moved| has_all_marks(progress, moved.from));
     }
     let is_proved = rules.marks().filter(|(task, _)| step.required.contains(task)).all(|(task, mark)| {
         // The learner's test has results even if it has caught nothing.
@@ -279,6 +281,11 @@ fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, 
     });
     let has_result = |run: &RunData| results.keys().any(|script| earlier::run_today(script) == run.script);
     is_proved && scene.runs.iter().all(has_result)
+}
+
+fn has_all_marks(progress: &LessonProgress, (step, scene): (u8, &str)) -> bool {
+    let rules = course::lesson::step(step).and_then(|step| step.scene(scene));
+    rules.is_some_and(|rules| rules.marks().all(|(task, mark)| progress.proof(step, task, mark).is_some()))
 }
 
 impl Shared {

@@ -36,8 +36,6 @@ pub fn former_mark(mark: &str) -> Option<&'static str> {
     match mark {
         "2/d/next" => Some("2/a/handler-m3"),
         "8/f/token" => Some("8/e/token"),
-        "8/i/lives" => Some("6/i/lives"),
-        "8/i/gone" => Some("6/i/gone"),
         _ => None,
     }
 }

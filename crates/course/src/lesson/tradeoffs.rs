@@ -72,10 +72,7 @@ pub const LOCKS: [Lock; 6] = [
         costs: "Each running job ties up a connection.",
         used_by: "Quartz and Airflow, but only while scheduling.",
         caveats: &[],
-        retry_caveats: &[
-            (Incident::LongPause, "if within its limit"),
-            (Incident::NetworkPartition, "if A survives"),
-        ],
+        retry_caveats: &[(Incident::LongPause, "if within its limit"), (Incident::NetworkPartition, "if A survives")],
     },
     Lock {
         strategy: "redis-set-nx",
