@@ -28,6 +28,13 @@ fn try_lease(learner: &Learner, scene: &SceneData, minutes: u64, is_renewed: boo
     };
     assert_eq!(seen, [&[Start, Ends], slow_night, &[Crashed, Runs, End]].concat(), "{slow}");
     for (reel, script) in learned.show.reels.iter().zip([slow, crash]) {
+        for mark in &reel.timeline.marks {
+            let left_ms = mark.until_ms.map_or(0, |until_ms| until_ms - reel.frames[mark.frame].time_ms);
+            assert!(
+                left_ms <= minutes.cast_signed() * 60_000 + 5000,
+                "more than a lease is left in {script}: {mark:?}"
+            );
+        }
         frames::compare(learner, &learned.results[&script].run, reel, &script);
     }
     learned

@@ -99,9 +99,14 @@ fn frames_of(events: &[(u64, &Event)], frames: &[Frame]) -> Vec<usize> {
         frames.iter().enumerate().rev().map(|(index, frame)| (frame.seq, index)).collect();
     let mut frame = 0;
     let mut shown = Vec::with_capacity(events.len());
+    // Time that passes by itself has no frame. What happens after it must not show in the frame before it.
+    let mut has_time_passed = false;
     for (_, event) in events {
-        frame = firsts.get(&event.seq).map_or(frame, |first| frame.max(*first));
-        shown.push(frame);
+        if let Some(first) = firsts.get(&event.seq).filter(|first| **first > frame) {
+            (frame, has_time_passed) = (*first, false);
+        }
+        has_time_passed |= matches!(event.kind, Kind::TimeRepeated { .. });
+        shown.push(if has_time_passed && frame + 1 < frames.len() { frame + 1 } else { frame });
     }
     for index in (1..events.len()).rev() {
         let (at_us, event) = events[index - 1];
