@@ -77,9 +77,10 @@ fn cell(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> An
         MatrixQuery { retry, ..MatrixQuery::default() }.with_cell(CellName::new(lock.strategy, incident.name())).href();
     let content = match outcomes(lock.strategy, incident, retry) {
         Some(outcome) => {
-            let caveat = caveat(lock, incident, retry, outcomes).filter(|_| outcome.is_good());
+            let caveat = caveat(lock, incident, retry, outcomes);
+            let class = (outcome.is_good() && caveat.is_some()).then_some("to-conditional");
             view! {
-                <a href=href class=caveat.map(|_| "to-conditional") target="_blank">
+                <a href=href class=class target="_blank">
                     {Chip::Tick(outcome).view()}{caveat.map(|text| view! { <small>{text}</small> })}
                 </a>
             }
@@ -90,10 +91,10 @@ fn cell(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> An
     view! { <td class="to-outcome" data-label=incident.title()>{content}</td> }.into_any()
 }
 
-/// What a good outcome depends on.
+/// What an outcome depends on.
 fn caveat(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> Option<&'static str> {
-    let is_bad_with_retry = outcomes(lock.strategy, incident, Retry::On).is_some_and(|outcome| !outcome.is_good());
+    let is_good = |retry| outcomes(lock.strategy, incident, retry).is_some_and(TickOutcome::is_good);
     let with_retry = if retry == Retry::On { lock.retry_caveats } else { &[] };
     let own = lock.caveats.iter().chain(with_retry).find(|(of, _)| *of == incident).map(|&(_, text)| text);
-    own.or(is_bad_with_retry.then_some(NOBODY_ASKED))
+    own.or((is_good(retry) && !is_good(Retry::On)).then_some(NOBODY_ASKED))
 }

@@ -7,7 +7,7 @@ pub struct Lock {
     pub needs: &'static str,
     pub costs: &'static str,
     pub used_by: &'static str,
-    /// What a good outcome depends on, where it would promise too much by itself.
+    /// What a good outcome depends on, where it would promise too much by itself, or why a bad one came about.
     pub caveats: &'static [(Incident, &'static str)],
     /// Further conditions, which matter only if B asks again.
     pub retry_caveats: &'static [(Incident, &'static str)],
@@ -35,7 +35,7 @@ pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
 pub const WITH_RETRY: &str = "Except under the claim, a retry rescues a crash before paying. But it can pay twice if A had already paid, or is still alive.";
 pub const CAPTION: &str = "The bank checks nothing. In a failover, the store’s standby takes over without the latest writes, \
-    so it has never heard of A’s lock.";
+    so it has never heard of A’s lock. A dashed outcome has a condition.";
 /// Stands below an outcome that is good without Retry, and bad with it.
 pub const NOBODY_ASKED: &str = "nobody retries";
 
@@ -64,14 +64,17 @@ pub const LOCKS: [Lock; 6] = [
         costs: "After a crash, somebody may have to ask the bank.",
         used_by: "db-scheduler, but it reruns crashed jobs.",
         caveats: &[],
-        retry_caveats: &[(Incident::NetworkPartition, "unless A dies in “sending”")],
+        retry_caveats: &[
+            (Incident::CrashBeforePaying, "A had written “sending”"),
+            (Incident::NetworkPartition, "unless A dies in “sending”"),
+        ],
     },
     Lock {
         strategy: "pg-row-lock",
         needs: "An open transaction",
         costs: "Each running job ties up a connection.",
         used_by: "Quartz and Airflow, but only while scheduling.",
-        caveats: &[],
+        caveats: &[(Incident::StoreRestarts, "transaction lost")],
         retry_caveats: &[(Incident::LongPause, "if within its limit"), (Incident::NetworkPartition, "if A survives")],
     },
     Lock {
@@ -99,10 +102,10 @@ pub const NOTES: [Note; 3] = [
     },
     Note {
         question: "Is a double worse than a miss?",
-        answer: "Take the claim. Only a failover makes it pay twice, so its standby has to be synchronous.",
+        answer: "Take the claim. Only a failover makes it pay twice, unless each commit waits for the standby.",
     },
     Note {
         question: "And the row lock?",
-        answer: "A silent holder can block it for hours. With a time limit, as here, it’s a lease again.",
+        answer: "A silent holder can block it for hours. With a time limit, here of 30 minutes, it’s a lease again.",
     },
 ];
