@@ -38,7 +38,7 @@ async fn by_mouse_and_keys_through_the_race() {
     assert_eq!(one.script(places).await, 1, "the four crashes stand above each other");
 
     click_label(&one, ".stage", "crash").await;
-    one.reads(".st-caption", "A crashes before it can release.").await;
+    one.reads(".st-caption", "A crashes before the done mark and the release.").await;
     one.sees(".tl:has(.tl-ahead):not(:has(.is-expiry, .is-paid-again))").await;
     one.key(Key::Right.into()).await;
     one.sees(".tl:has(.is-expiry) [role=slider][aria-valuetext='Its ten minutes run out.']:focus").await;

@@ -94,7 +94,7 @@ fn the_lease_ends_as_in_the_table_of_tradeoffs() {
         press(&learner, form);
         let mut nights = measured(&learner).nights;
         nights.retain(|line| course::lesson::tradeoffs::INCIDENTS.contains(&line.night));
-        assert_eq!(nights.len(), 4);
+        assert_eq!(nights.len(), 5);
         for line in nights {
             let (_, rest) = table.split_once(&format!("/matrix?{query}cell=pg-lease/{}\"", line.night.name())).unwrap();
             let (link, _) = rest.split_once("</a>").unwrap();

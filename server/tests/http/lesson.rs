@@ -157,7 +157,7 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
     assert_eq!(learned(&learner, 8)["done"], json!([]));
     assert_eq!(learner.press("/lesson/8", "finish=d").status, 303);
     assert_eq!(learned(&learner, 8)["done"], json!(["d"]));
-    assert!(learner.page("/lesson").contains("1 of 3 done"));
+    assert!(learner.page("/lesson").contains("1 of 5 done"));
 
     let other = Learner::new(&lab);
     assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);

@@ -276,13 +276,13 @@ fn moves_outlast_their_session_and_others_wait_for_its_place() {
     let _others = super::class::leave_one_puzzle_place(&lab);
     let learners = [(); 2].map(|()| Learner::new(&lab));
     let [first, second] = learners.each_ref().map(|learner| Board(learner, "pay-twice"));
-    let before = first.play("A A lease B");
+    let before = first.play("A A A lease B");
     assert_eq!(second.ask(&command("A")).wait, Some(RunStatus::InLine(1)));
     first.0.press("/lesson/1", "open=alone");
     assert_eq!(second.play("A").moves.len(), 1);
     assert_eq!(first.ask(&Command::Look).run, None);
     second.0.press("/lesson/1", "open=alone");
-    assert_ne!(first.ends("B B A", Stand::Solved, "A’s check was true").run, before.run);
+    assert_ne!(first.ends("B B B A", Stand::Solved, "A’s check was true").run, before.run);
 }
 
 #[test]
