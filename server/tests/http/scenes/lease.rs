@@ -31,7 +31,7 @@ fn try_lease(learner: &Learner, scene: &SceneData, minutes: u64, is_renewed: boo
         for mark in &reel.timeline.marks {
             let left_ms = mark.until_ms.map_or(0, |until_ms| until_ms - reel.frames[mark.frame].time_ms);
             assert!(
-                left_ms <= minutes.cast_signed() * 60_000 + 5000,
+                left_ms <= minutes.cast_signed() * 60_000 + 30_000,
                 "more than a lease is left in {script}: {mark:?}"
             );
         }

@@ -11,7 +11,7 @@ use crate::lesson::scenes::data::{LearnerState, RunData, Switch};
 use crate::lesson::scenes::state::{Phase, SceneState};
 use crate::stage::marks::capitalized;
 use crate::ui::icons::Icon;
-use crate::ui::{reactive, rebuilt};
+use crate::ui::{memo, reactive, rebuilt};
 
 const NIGHTS: [&str; 2] = ["Slow job", "Crash"];
 const SLOW: usize = 0;
@@ -63,7 +63,9 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
     let buttons = if phase == Phase::Watch {
         dock::playing(state, None)
     } else {
-        follow_switches(state, script);
+        // Only the renewal changes the code. A new picture would move the slider away from under the finger.
+        let renewal = memo(move || is_renewed.get());
+        follow_switches(state, move || Some(Setting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW).script));
         view! {
             {is_complete.then(|| actions(state, result::onward(state)))}
             <form class="acts with-scripts" method="post" action=state.address()>
