@@ -93,6 +93,13 @@ impl Chrome {
         self.devtools("Emulation.setDeviceMetricsOverride", metrics).await;
     }
 
+    /// Waits for two animation frames. After a resize, components measure their size in the first frame and render in
+    /// the second.
+    pub async fn redrawn(&self) {
+        let drawn = "const done = arguments[0]; requestAnimationFrame(() => requestAnimationFrame(() => done(true)))";
+        self.client.execute_async(drawn, Vec::new()).await.expect("the browser should draw two frames");
+    }
+
     /// Registers a script that runs on every page load, before the page's own scripts.
     pub async fn before_each_page(&self, source: &str) {
         self.devtools("Page.addScriptToEvaluateOnNewDocument", json!({ "source": source })).await;

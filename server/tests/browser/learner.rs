@@ -218,14 +218,20 @@ impl Learner {
         self.script("return document.documentElement.scrollHeight").await
     }
 
+    /// Resizes the window and waits for the new picture.
+    async fn redraw_at(&self, width: u32, height: u32) {
+        self.resize(width, height).await;
+        self.redrawn().await;
+    }
+
     /// Checks that the lesson's text is large enough on a laptop and on a phone. On the laptop, the stage, its caption
     /// and the next button must also be in view together.
     async fn check_sizes(&self, name: &str) {
         for (width, height) in [(1366, 657), (390, 844)] {
-            self.resize(width, height).await;
+            self.redraw_at(width, height).await;
             assert_eq!(self.script(SIZES).await, Value::Array(Vec::new()), "{name} at {width}×{height}");
         }
-        self.resize(self.size.0, self.size.1).await;
+        self.redraw_at(self.size.0, self.size.1).await;
     }
 
     /// Checks that the page fits the window, and optionally runs axe-core. Keyboard tests use the dark theme and mouse
@@ -241,9 +247,9 @@ impl Learner {
         let may_scroll = width < height || self.script("return !!document.querySelector('.lab .tab-p')").await == true;
         assert!(may_scroll || page_height == height, "{name} is {page_height} px high, and needs scrolling");
         if width > height {
-            self.resize(1280, 720).await;
+            self.redraw_at(1280, 720).await;
             assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped at 1280×720");
-            self.resize(width, height).await;
+            self.redraw_at(width, height).await;
         }
         assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped");
         if self.script("return document.querySelector('.playhouse, .lesson .fix') !== null").await == true {

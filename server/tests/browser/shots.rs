@@ -87,11 +87,7 @@ impl Chrome {
             self.script("document.querySelector(':target')?.scrollIntoView()").await;
             for theme in ["light", "dark"] {
                 self.theme(theme).await;
-                // Wait for two animation frames. After a resize, components measure their size in the first frame and
-                // render in the second.
-                let drawn =
-                    "const done = arguments[0]; requestAnimationFrame(() => requestAnimationFrame(() => done(true)))";
-                self.client.execute_async(drawn, Vec::new()).await.expect("the browser should draw two frames");
+                self.redrawn().await;
                 self.save_screenshot(&format!("{name}-{size}-{theme}")).await;
             }
         }
