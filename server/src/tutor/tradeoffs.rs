@@ -97,6 +97,10 @@ mod tests {
 
     #[test]
     fn table_shows_what_the_notes_explain() {
+        for lock in LOCKS {
+            let loses = |incident| outcome(lock.strategy, incident, Retry::On) == Some(TickOutcome::Never);
+            assert_eq!(INCIDENTS.into_iter().any(loses), lock.strategy == "pg-claim");
+        }
         assert!(link("pg-lease/store-restarts").contains("Paid once"));
         assert!(link("redis-set-nx/store-restarts").contains("Paid twice"));
         assert!(link("redlock/store-restarts").contains("to-conditional"));

@@ -33,7 +33,8 @@ pub const INCIDENTS: [Incident; 8] = [
 
 pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
-pub const WITH_RETRY: &str = "Except under the claim, a retry rescues a crash before paying. But it can pay twice if A had already paid, or is still alive.";
+pub const WITH_RETRY: &str = "Now only the claim loses a tick. The others pay twice more often, but a bank can ignore a \
+    repeat, and it can’t make up for a payment that never comes.";
 pub const CAPTION: &str = "The bank checks nothing. In a failover, the store’s standby takes over without the latest writes, \
     so it has never heard of A’s lock. A dashed outcome has a condition.";
 /// Stands below an outcome that is good without Retry, and bad with it.
@@ -61,7 +62,7 @@ pub const LOCKS: [Lock; 6] = [
     Lock {
         strategy: "pg-claim",
         needs: "One committed row per tick",
-        costs: "After a crash, somebody may have to ask the bank.",
+        costs: "A crash can lose a tick until somebody checks.",
         used_by: "db-scheduler, but it reruns crashed jobs.",
         caveats: &[],
         retry_caveats: &[
@@ -98,11 +99,12 @@ pub const LOCKS: [Lock; 6] = [
 pub const NOTES: [Note; 3] = [
     Note {
         question: "Must every tick be paid?",
-        answer: "Take the database lease and a retry. The finale then stops its doubles, whatever causes them.",
+        answer: "Take the database lease with Retry. It loses no tick and survives a restart, and the finale makes the \
+                 bank ignore its repeats.",
     },
     Note {
-        question: "Is a double worse than a miss?",
-        answer: "Take the claim. Only a failover makes it pay twice, unless each commit waits for the standby.",
+        question: "Is a double worse than a miss, and the bank can’t help?",
+        answer: "Take the claim. Only a failover makes it pay twice, unless commits wait for the standby.",
     },
     Note {
         question: "And the row lock?",
