@@ -158,7 +158,7 @@ pub async fn guide(tutor: &Tutor, learner: &str) -> Result<Value, TutorError> {
     answer["advice"] = json!({
         "title": job.plan().title(),
         "why": job.why(),
-        "timing": job.duties().first(),
+        "timing": job.timing(),
         "covers": cases(&job, |outcome| outcome == TickOutcome::Once),
         "open": cases(&job, |outcome| outcome != TickOutcome::Once),
         "method": method(&job),

@@ -133,7 +133,7 @@ async fn messages_travel_and_states_change_smoothly_unless_motion_is_reduced() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
-async fn answers_give_a_recommendation_that_opens_runs_and_prints_on_one_page() {
+async fn answers_give_a_recommendation_that_opens_runs_and_prints_whole() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Keyboard, 1440, 900).await;
     one.to_step(&lab, 8).await;
@@ -154,19 +154,28 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_on_one_page() 
     one.pick("language", "go").await;
     one.reads(".recipe", "redis-claim-go").await;
     one.reload().await;
-    one.reads(".recipe pre", "0 30 6 * * *").await;
-    let is_whole = "const job = document.querySelector('.recipe pre');
+    one.reads(".recipe-step:has(.btn-main) pre", "0 30 6 * * *").await;
+    let is_whole = "const job = document.querySelector('.recipe-step:has(.btn-main) pre');
         return job.scrollHeight <= job.clientHeight && job.scrollWidth <= job.clientWidth";
     one.until("the job has no inner scroll", is_whole).await;
+    one.press("Make Redis keep its data").await;
+    one.reads(".recipe-notes details[open]", "appendonly yes").await;
     assert_eq!(one.accessibility_problems(None).await, Vec::<String>::new());
     one.navigate_by(".own-nights a[href$='kill-in-job']").await;
     one.reads("main", "Never paid").await;
     one.client.back().await.unwrap();
     one.sees("[name=key][value=no]:checked").await;
 
-    let pdf = one.client.print(fantoccini::wd::PrintConfiguration::default()).await.unwrap();
-    let pdf = String::from_utf8_lossy(&pdf);
-    assert_eq!(pdf.matches("/Type /Page").count() - pdf.matches("/Type /Pages").count(), 1);
+    let sheets = async || {
+        let pdf = one.client.print(fantoccini::wd::PrintConfiguration::default()).await.unwrap();
+        let pdf = String::from_utf8_lossy(&pdf);
+        pdf.matches("/Type /Page").count() - pdf.matches("/Type /Pages").count()
+    };
+    one.script("document.querySelectorAll('main details').forEach((fold) => fold.open = false)").await;
+    let folded = sheets().await;
+    one.script("document.querySelectorAll('main details').forEach((fold) => fold.open = true)").await;
+    assert!(folded > 2, "the helper alone fills several sheets, but there are {folded}");
+    assert_eq!(sheets().await, folded);
     one.close().await;
 }
 

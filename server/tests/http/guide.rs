@@ -70,6 +70,7 @@ fn the_chips_are_the_recorded_results_and_open_their_runs() {
     let page = answer(&learner, &[("length", "hour")]);
     assert!(row(&page, "Deployment").contains("Not measured"));
     assert!(page.nights_html.contains("haven’t measured a job of an hour"));
+    assert!(page.nights_html.contains("href=\"/lesson/times\""));
 }
 
 #[test]
@@ -82,6 +83,7 @@ fn shedlock_ends_the_six_nights_as_in_the_finale() {
         assert!(night.contains(chip), "{night}");
     }
     assert!(row(&page, "Pause before the tick").contains("Paid twice"));
+    assert!(page.nights_html.contains("of them went wrong.</small></summary>"), "{}", page.nights_html);
     let [holder, waiter] = ["Long pause", "Pause before the tick"].map(|title| run_of(&lab, row(&page, title)));
     assert!(holder.contains("?at=") && !waiter.contains("?at="), "{holder}");
     assert!(page.advice_html.contains("clocks do change in Europe/Berlin"));

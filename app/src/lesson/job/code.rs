@@ -1,11 +1,10 @@
-//! The code of the recommended recipe: tabs for the languages, its files, and the command that tests it.
+//! The code of the recommended recipe: tabs for the languages, and a numbered step for each file and for the test.
 
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use crate::lesson::scenes::data::{Choice, Picks};
-use crate::ui::icons::Icon;
-use crate::ui::{client, reactive};
+use crate::ui::{copy, reactive};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Code {
@@ -19,8 +18,12 @@ pub struct Code {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Listing {
+    /// Its place among the steps, from 1.
+    pub number: usize,
     /// Says what to do with the text.
     pub title: String,
+    /// Says what the text is for.
+    pub help_html: String,
     pub text: String,
     /// The same text, highlighted.
     pub html: String,
@@ -33,49 +36,37 @@ pub(super) fn panel(code: Memo<Code>) -> AnyView {
         view! { <label><input class="sr" type="radio" name=field.clone() checked=value == chosen value=value />{html}</label> }
             .into_any()
     });
-    let others = move || code.get().others.into_iter().map(other).collect_view();
+    let steps = move || {
+        let Code { job, others, .. } = code.get();
+        let numbered = |number| match others.iter().find(|other| other.number == number) {
+            Some(other) => step(other.clone(), "btn", "Copy"),
+            None => step(job.clone(), "btn btn-main", "Copy the job"),
+        };
+        (1..others.len() + 2).map(numbered).collect_view()
+    };
     view! {
-        <section class="panel recipe no-print" aria-label="The code">
+        <section class="panel recipe">
             <div class="recipe-head">
-                <div class="seg" role="radiogroup" aria-label="Language">{tabs.collect_view()}</div>
-                <span>{reactive(move || code.read().job.title.clone())}</span>
-                {reactive(move || copy_button("btn btn-main", "Copy the job", code.read().job.clone()))}
+                <h2>"What to do"</h2>
+                <div class="seg no-print" role="radiogroup" aria-label="Language">{tabs.collect_view()}</div>
             </div>
-            {reactive(move || text(code.get().job))}
+            <ol>{reactive(steps)}</ol>
             <div class="recipe-notes" inner_html=move || code.read().notes_html.clone()></div>
-            {reactive(others)}
         </section>
     }
     .into_any()
 }
 
-fn other(listing: Listing) -> AnyView {
+fn step(Listing { title, help_html, text, html, .. }: Listing, class: &'static str, label: &'static str) -> AnyView {
+    let button = copy::copy_button(class, label, &title, text);
+    let heading = title.clone();
     view! {
-        <div class="recipe-head"><h3>{listing.title.clone()}</h3>{copy_button("btn", "Copy", listing.clone())}</div>
-        {text(listing)}
-    }
-    .into_any()
-}
-
-fn text(Listing { title, html, .. }: Listing) -> AnyView {
-    view! { <pre role="group" aria-label=title><code inner_html=html></code></pre> }.into_any()
-}
-
-/// The button appears only where the browser offers its clipboard.
-fn copy_button(class: &'static str, label: &'static str, Listing { title, text, .. }: Listing) -> AnyView {
-    let is_offered = RwSignal::new(false);
-    Effect::new(move |_| is_offered.set(client::has_clipboard()));
-    let is_copied = RwSignal::new(false);
-    let copy = move |_| {
-        client::copy_to_clipboard(&text);
-        is_copied.set(true);
-    };
-    view! {
-        <button type="button" class=class hidden=move || !is_offered.get() on:click=copy on:blur=move |_| is_copied.set(false)>
-            <Icon name="file" />
-            <span aria-live="polite">{reactive(move || if is_copied.get() { "Copied" } else { label })}</span>
-            <span class="sr">{format!(": {title}")}</span>
-        </button>
+        <li class="recipe-step">
+            <h3>{heading}</h3>
+            <p inner_html=help_html></p>
+            {button}
+            <pre role="group" aria-label=title><code inner_html=html></code></pre>
+        </li>
     }
     .into_any()
 }

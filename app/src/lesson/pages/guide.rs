@@ -3,12 +3,14 @@
 //! | module | what it renders |
 //! |---|---|
 //! | `questions` | the form, and the next ticks |
-//! | `listings` | the code to copy |
+//! | `steps` | the numbered steps, and the folded duties |
+//! | `listings` | the code of each step |
 //! | [`nights`] | the recorded results of that code |
 
 mod listings;
 pub mod nights;
 mod questions;
+mod steps;
 
 use course::lesson::advice::schedule::{Clock, Schedule};
 use course::lesson::advice::{Job, library};
@@ -19,6 +21,7 @@ use super::systems::Tested;
 use crate::lesson::job::{self, JobPage};
 use crate::lesson::scenes::data::StepProgress;
 use crate::lesson::scenes::view::step_bar::step_bar;
+use crate::lesson::times;
 use crate::ui::icons::Icon;
 use crate::ui::{static_html, with_code};
 
@@ -38,7 +41,7 @@ pub fn job_page(job: &Job, tested: Option<&Tested>, now_ms: i64) -> JobPage {
         ticks_html: static_html(|| questions::ticks(job, &read, now_ms)),
         advice_html: static_html(|| advice(job, schedule, now_ms)),
         nights_html: tested.map(|tested| static_html(|| nights::panels(job, tested))).unwrap_or_default(),
-        code: listings::code(job, schedule),
+        code: steps::code(job, schedule),
     }
 }
 
@@ -80,6 +83,11 @@ fn clock_changes(schedule: &Schedule, now_ms: i64) -> Option<String> {
 
 fn warning(text: &str) -> AnyView {
     view! { <p class="own-warning"><Icon name="flag" /><span>{with_code(text)}</span></p> }.into_any()
+}
+
+/// A sentence to follow one about the lock's times.
+fn times_link() -> AnyView {
+    view! { <span class="no-print">" "<a href=times::PATH>{course::lesson::times::TITLE}</a>"."</span> }.into_any()
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {

@@ -11,6 +11,7 @@ use domain::outcome::{Summary, TickNote};
 use leptos::prelude::*;
 use scheduler_rules::verdict::{Struck, Verdict, Word};
 
+use super::times_link;
 use crate::lesson::pages::systems::Tested;
 use crate::ui::icons::Icon;
 use crate::ui::outcome;
@@ -166,24 +167,35 @@ fn method(job: &Job, tested: &Tested) -> String {
     format!("We ran {code}. The job was short, and ticked every {} seconds.{limit}{age}", tested.profile.period_s)
 }
 
+/// Sums up the folded rows, so that the fold hides no bad result.
+fn count(rows: &[Row]) -> String {
+    let bad = rows.iter().filter_map(|row| row.result.as_ref()).filter(|(summary, _)| !summary.outcome.is_good());
+    let faults = rows.len();
+    match bad.count() {
+        0 => format!("There are {faults} more faults."),
+        bad => format!("There are {faults} more faults, and {bad} of them went wrong."),
+    }
+}
+
 pub(super) fn panels(job: &Job, tested: &Tested) -> AnyView {
     let (nights, others) = rows(job, tested);
     let mut results = nights.iter().filter_map(|row| row.result.as_ref());
     let skipped = results
         .any(|(summary, _)| summary.notes.contains(&TickNote::TicksSkipped))
         .then_some(" A tick is skipped if it comes while the job is still blocked.");
+    let has_lock_times = !matches!(job.plan().recipe(), Some(Recipe::Claim(_)));
     let list = |rows: Vec<Row>| view! { <ul>{rows.into_iter().map(Row::view).collect_view()}</ul> };
     view! {
         <section class="panel">
             <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>
-            <p>{method(job, tested)}{skipped}</p>
+            <p>{method(job, tested)}{has_lock_times.then(times_link)}{skipped}</p>
             {list(nights)}
         </section>
-        <section class="panel">
-            <header><h2>"What else we tried"</h2><small>"These weren’t in “Fix the job”."</small></header>
-            <p class="no-print">"Click a row with an arrow to watch its recording."</p>
+        <details class="panel">
+            <summary><b>"What else we tried"</b><small>{count(&others)}</small></summary>
+            <p>"These weren’t in “Fix the job”."<span class="no-print">" Click a row with an arrow to watch its recording."</span></p>
             {list(others)}
-        </section>
+        </details>
     }
     .into_any()
 }

@@ -1,15 +1,31 @@
 //! What the recommended code cannot do for the learner. In all texts, code stands between backticks.
 
-use super::recipe::{Key, LEASE_S, Language, Recipe};
+use super::plan::Plan;
+use super::recipe::{Form, Key, LEASE_S, Language, Recipe};
 use super::{Job, Store};
 
+pub struct Duty {
+    /// Says what to do. The page folds the paragraphs under it.
+    pub title: &'static str,
+    pub paragraphs: Vec<String>,
+}
+
+impl Duty {
+    /// Keeps the paragraphs whose condition holds.
+    fn of(title: &'static str, all: &[(bool, &str)]) -> Duty {
+        let paragraphs = all.iter().filter(|(holds, _)| *holds).map(|(_, text)| (*text).to_owned()).collect();
+        Duty { title, paragraphs }
+    }
+}
+
 impl Job {
-    pub fn duties(&self) -> Vec<String> {
-        let others = [self.retries(), self.deployment(), self.surroundings()].concat();
-        [self.timing()].into_iter().chain(others.into_iter().map(str::to_owned)).collect()
+    pub fn duties(&self) -> Vec<Duty> {
+        let all = [self.runs(), self.retries(), self.deployment(), self.spring(), self.redis(), self.alternative()];
+        all.into_iter().filter(|duty| !duty.paragraphs.is_empty()).collect()
     }
 
-    fn timing(&self) -> String {
+    /// What happens to a run that is slow or breaks off.
+    pub fn timing(&self) -> String {
         let (_, limit) = self.length.limit();
         match self.plan().recipe() {
             None => format!(
@@ -17,8 +33,8 @@ impl Job {
                  crash none runs for up to {limit}. A replica whose timer is later than `lockAtLeastFor` can repeat the tick."
             ),
             Some(Recipe::Finale) => {
-                "ShedLock renews the lease for as long as the job runs, so give each call a timeout. `Locks` replaces your \
-                 own `LockProvider`, and refuses any job whose `lockAtMostFor` is below 30 seconds."
+                "`Locks` renews the lease for as long as the job runs, even if it hangs, and meanwhile no replica pays \
+                 a tick. So give each call a timeout that covers the whole reply, as `Bank` does."
                     .to_owned()
             }
             Some(Recipe::Lease(..)) => format!(
@@ -33,71 +49,195 @@ impl Job {
         }
     }
 
-    fn retries(&self) -> Vec<&'static str> {
-        if !matches!(self.plan().recipe(), Some(Recipe::Lease(..) | Recipe::Finale)) {
-            return Vec::new();
-        }
-        let repeats = match self.key {
-            Key::Yes => {
-                "Give each payment of a tick its own key, and mend a failing tick before your bank forgets its keys. \
-                 Outside UTC, new zone data can move a tick, so make a daily job’s key from the local date."
-            }
-            Key::No => {
-                "Each retry repeats whatever the job did before it failed, up to hundreds of times a day. A long pause \
-                 or a failover can also get a tick paid twice, even if our recorded run got away with it."
-            }
-        };
-        let order = "Ticks that come during a run or an outage wait, and then all run in order. A failing tick is retried \
-                     without end and holds up the later ones, so raise an alarm on its errors.";
-        vec![order, repeats]
+    fn is_finale(&self) -> bool {
+        self.plan() == Plan::Recipe(Form::FINALE)
     }
 
-    fn deployment(&self) -> Vec<&'static str> {
-        let both_limits = "In a deployment, Spring and Kubernetes wait 30 seconds for a running job. Raise both limits if yours needs longer.";
-        match self.plan().recipe() {
-            None => vec![both_limits],
-            Some(Recipe::Finale) => vec![
-                both_limits,
+    fn has_helper(&self) -> bool {
+        matches!(self.plan().recipe(), Some(Recipe::Lease(..) | Recipe::Claim(_)))
+    }
+
+    fn runs(&self) -> Duty {
+        let title = match self.plan().recipe() {
+            None => "Check the lock’s times against your runs",
+            Some(Recipe::Finale) => "Give each call a timeout, and watch the renewals",
+            Some(Recipe::Lease(..)) => "Expect a cancelled job to run on",
+            Some(Recipe::Claim(_)) => "Raise an alarm when a payment is missing",
+        };
+        let paragraphs = [
+            (true, &*self.timing()),
+            (
+                self.is_finale(),
+                "The renewals come from ShedLock’s `KeepAliveLockProvider`. On its own, it silently stops renewing \
+                 after one database error, and the lease runs out under the running job. That’s why `Locks` logs a \
+                 failed renewal and retries it until the lease ends.",
+            ),
+            (
+                self.has_helper() && self.key == Key::No,
+                "Outside UTC, new zone data can move a tick, and that day can then run twice.",
+            ),
+        ];
+        Duty::of(title, &paragraphs)
+    }
+
+    fn retries(&self) -> Duty {
+        let retries = matches!(self.plan().recipe(), Some(Recipe::Lease(..) | Recipe::Finale));
+        let paragraphs = [
+            (
+                retries,
+                "Ticks that come during a run or an outage wait, and then all run in order. A failing tick is retried \
+                 without end and holds up the later ones, so raise an alarm on its errors.",
+            ),
+            (
+                retries && self.key == Key::Yes,
+                "Give each payment of a tick its own key, and mend a failing tick before your bank forgets its keys. \
+                 Outside UTC, new zone data can move a tick, so make a daily job’s key from the local date.",
+            ),
+            (
+                retries && self.key == Key::No,
+                "Each retry repeats whatever the job did before it failed, up to hundreds of times a day. A long pause \
+                 or a failover can also get a tick paid twice, even if our recorded run got away with it.",
+            ),
+        ];
+        Duty::of("Raise an alarm when a tick keeps failing", &paragraphs)
+    }
+
+    fn deployment(&self) -> Duty {
+        let on_postgres = !self.has_helper() && self.store == Store::Postgres;
+        let on_redis = self.plan() == Plan::ShedLock(Store::Redis);
+        let paragraphs = [
+            (
+                on_postgres,
+                "With our properties, Spring waits 30 seconds for a running job, and so does Kubernetes. If yours needs \
+                 longer, raise both `spring.task.scheduling.shutdown.await-termination-period` and the pod’s \
+                 `terminationGracePeriodSeconds`.",
+            ),
+            (
+                on_postgres,
+                "With virtual threads, Spring waits only if `spring.task.scheduling.shutdown.await-termination` is true, \
+                 so our properties turn it on along with them. Spring then stops clients such as Redis’s before the \
+                 job has ended.",
+            ),
+            (
+                on_redis,
+                "With the scheduler in `RedisLocks`, Spring waits 30 seconds for a running job, and so does Kubernetes. \
+                 If yours needs longer, raise both `spring.lifecycle.timeout-per-shutdown-phase` and the pod’s \
+                 `terminationGracePeriodSeconds`.",
+            ),
+            (
+                on_redis,
+                "Spring’s own scheduler for virtual threads waits only with \
+                 `spring.task.scheduling.shutdown.await-termination`. Leave that off, or Spring disconnects from Redis \
+                 before the job has ended, and the lock stays held until `lockAtMostFor` is over.",
+            ),
+            (
+                self.is_finale(),
                 "Deploy between two ticks. The first start waits for the next tick. If you change the schedule, both run until the \
                  deployment is over, and a daily job that moves from 02:00 to 14:00 at noon runs twice that day.",
+            ),
+            (
+                self.is_finale(),
                 "`settle.cron=-` switches the job off. On its return it pays all missed ticks, unless you first delete its row in `done_marks`.",
-            ],
-            Some(Recipe::Lease(..) | Recipe::Claim(_)) => vec![
-                "The helper is both timer and lock, so remove your old ones, and deploy between two ticks. The first start waits for the next tick.",
+            ),
+            (
+                self.has_helper(),
                 "A deployment kills a job that outlasts its grace period, which is 30 seconds in Kubernetes unless you raise it.",
-            ],
-        }
+            ),
+            (
+                self.has_helper(),
+                "Deploy between two ticks, because your old code knows nothing of the helper. The first start waits for the next tick.",
+            ),
+        ];
+        Duty::of("Let a deployment wait for the job", &paragraphs)
     }
 
-    fn surroundings(&self) -> Vec<&'static str> {
+    fn spring(&self) -> Duty {
         let is_java = self.language == Language::Java;
-        let has_helper = matches!(self.plan().recipe(), Some(Recipe::Lease(..) | Recipe::Claim(_)));
-        let is_redis = self.store == Store::Redis;
-        let all = [
+        let paragraphs = [
             (
                 is_java,
                 "If your work can throw a checked exception, write `@Transactional(rollbackFor = Exception.class)`, or Spring commits the failed run.",
             ),
             (
-                is_java && has_helper && !is_redis,
+                is_java && self.has_helper() && self.store == Store::Postgres,
                 "The helper reads the database’s password once, so restart after a rotation. Through PgBouncer, add `prepareThreshold=0` to the URL.",
             ),
             (
+                is_java && self.has_helper() && self.store == Store::Redis,
+                "Set `spring.data.redis.timeout` to a few seconds, or the helper waits too long on a connection that has gone silent.",
+            ),
+        ];
+        Duty::of("Check your transactions and connections", &paragraphs)
+    }
+
+    fn redis(&self) -> Duty {
+        let is_redis = self.store == Store::Redis;
+        let is_java = self.language == Language::Java;
+        let paragraphs = [
+            (
                 is_redis,
-                "Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. ElastiCache lacks the first two. \
-                 With them, writes are slower and fail when Redis is full, so don’t set them on your cache.",
+                "Redis needs `appendonly yes`, `appendfsync always` and `maxmemory-policy noeviction`. With them, writes \
+                 are slower and fail when Redis is full, so don’t set them on your cache.",
             ),
             (
                 is_redis,
                 "Restarting Redis to turn on `appendonly` can erase its data. Back it up, and run `CONFIG SET appendonly yes` on the \
                  live server. Change its configuration only when `INFO persistence` shows no rewrite in progress, scheduled or failed.",
             ),
-            (is_redis && !is_java, "This helper doesn’t work with Redis Cluster."),
             (
-                has_helper && self.key == Key::No,
-                "Outside UTC, new zone data can move a tick, and that day can then run twice.",
+                is_redis,
+                "ElastiCache lacks the two `append` settings. Its durability with synchronous writes takes their \
+                 place, but needs Valkey 9 or later in cluster mode. We haven’t tested that.",
+            ),
+            (
+                is_redis && !is_java,
+                "This helper doesn’t work with Redis Cluster, so it can’t use that durability. On ElastiCache, either \
+                 accept that a failover can lose the latest writes, or keep the job’s ticks in Postgres.",
             ),
         ];
-        all.into_iter().filter(|(holds, _)| *holds).map(|(_, text)| text).collect()
+        Duty::of("Make Redis keep its data", &paragraphs)
+    }
+
+    fn alternative(&self) -> Duty {
+        let text = "This job has no timeout for a run that hangs and no back-off for its retries, and a change of the \
+                    clocks can skip or repeat a tick. If that matters, or you have many such jobs, the 300-line helper \
+                    in `examples/database-lease` is worth its size.";
+        Duty::of("Decide whether you need our helper instead", &[(self.is_finale(), text)])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Worse;
+    use super::*;
+
+    fn assert_says(job: &Job, parts: &[&str]) {
+        let text = job.duties().into_iter().flat_map(|duty| duty.paragraphs).collect::<Vec<_>>().join("\n");
+        for part in parts {
+            assert!(text.contains(part), "{part} in {text}");
+        }
+    }
+
+    #[test]
+    fn each_plan_with_shedlock_names_the_properties_that_let_a_deployment_wait() {
+        for (worse, store, limit) in [
+            (Worse::Twice, Store::Postgres, "await-termination-period`"),
+            (Worse::Neither, Store::Postgres, "await-termination-period`"),
+            (Worse::Neither, Store::Redis, "timeout-per-shutdown-phase`"),
+        ] {
+            assert_says(&Job { worse, store, ..Job::default() }, &["virtual threads", "await-termination`", limit]);
+        }
+    }
+
+    #[test]
+    fn the_finales_job_says_what_a_failed_renewal_does() {
+        assert_says(&Job::default(), &["`KeepAliveLockProvider`", "silently stops", "retries it"]);
+    }
+
+    #[test]
+    fn elasticache_has_a_way_out_in_each_language() {
+        let job = |language| Job { store: Store::Redis, language, ..Job::default() };
+        assert_says(&job(Language::Java), &["synchronous writes"]);
+        assert_says(&job(Language::Go), &["can’t use that durability", "in Postgres"]);
     }
 }

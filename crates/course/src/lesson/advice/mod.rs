@@ -4,11 +4,11 @@
 //! |---|---|
 //! | [`plan`] | the smallest change that meets the answers, and what the page says about it |
 //! | [`recipe`], `shedlock` | the code to copy: from `examples/`, or an annotation for Spring |
-//! | `duties` | the limits of that code |
+//! | [`duties`] | the limits of that code |
 //! | [`schedule`] | reads the learner's schedule and zone, and computes their ticks |
 //! | [`library`] | writes that schedule for each language's cron library |
 
-mod duties;
+pub mod duties;
 pub mod library;
 pub mod plan;
 pub mod recipe;

@@ -104,10 +104,9 @@ impl Job {
     pub fn why(&self) -> &'static str {
         match (self.worse, self.key) {
             _ if self.plan() == Plan::Recipe(Form::FINALE) => {
-                "This is “Fix the job” with all five switches on, except that every run checks the done mark, \
-                 which also stops a late timer. It has no timeout for a run that hangs and no back-off for its \
-                 retries, and a change of the clocks can skip or repeat a tick. If that matters, or you have many such \
-                 jobs, the 300-line helper in `examples/database-lease` is worth its size."
+                "Your bank spots a repeat by its key, so the job can retry a tick until it’s paid. ShedLock keeps the \
+                 second replica out. A done mark, which is a row in Postgres, remembers up to which tick everything is \
+                 paid, so the next run can make up for one that crashed."
             }
             (Worse::Neither, _) if self.plan().recipe().is_none() => {
                 "Your job can bear a rare miss or repeat, so the first two switches of “Fix the job” are enough. It \
@@ -192,6 +191,23 @@ mod tests {
         {
             assert!(Job { worse, store, ..Job::default() }.files(None)[1].text.contains("scheduling.pool.size=8"));
         }
+    }
+
+    #[test]
+    fn all_code_with_shedlock_on_postgres_lets_a_deployment_wait_for_virtual_threads() {
+        for worse in [Worse::Twice, Worse::Neither] {
+            let properties = Job { worse, ..Job::default() }.files(None).remove(1).text;
+            for part in ["shutdown.await-termination=", "shutdown.await-termination-period=30s\n"] {
+                assert!(properties.contains(part), "{part} in {properties}");
+            }
+        }
+    }
+
+    #[test]
+    fn shedlock_on_redis_waits_with_a_scheduler_of_its_own() {
+        let files = Job { worse: Worse::Neither, store: Store::Redis, ..Job::default() }.files(None);
+        assert!(!files[1].text.contains("await-termination"), "{}", files[1].text);
+        assert!(files[2].text.contains("ThreadPoolTaskScheduler taskScheduler("), "{}", files[2].text);
     }
 
     #[test]

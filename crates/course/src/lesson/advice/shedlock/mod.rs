@@ -9,6 +9,10 @@ const VERSION: &str = "7.10.1";
 const TABLE: &str = include_str!("../../../../../../gallery/schedulers/spring-shedlock/schema.sql");
 const THREADS: &str = "# At least one thread for each @Scheduled method. A job that waits for one can run again.\n\
                        spring.task.scheduling.pool.size=8\n";
+const WAIT_ON_POSTGRES: &str = include_str!("wait-on-postgres.properties");
+/// `await-termination` would leave the lock held here, so `RedisLocks` has a scheduler that waits without it.
+const WAIT_ON_REDIS: &str = "# A stop waits this long for a running job. Set it above your slowest run.\n\
+                             spring.lifecycle.timeout-per-shutdown-phase=30s\n";
 
 /// `lockAtLeastFor`, as in the finale, unless that would block the next tick.
 fn at_least(settings: &Settings) -> String {
@@ -38,13 +42,15 @@ pub(super) fn files(store: Store, settings: &Settings) -> Vec<File> {
         .replace("AT_LEAST", &at_least(settings))
         .replace("\"ZONE\"", &format!("{:?}", settings.zone))
         .replace("\"CRON\"", &format!("{:?}", settings.cron));
-    let (path, locks, provider) = match store {
-        Store::Postgres => ("PostgresLocks.java", include_str!("PostgresLocks.java"), "provider-jdbc-template"),
-        Store::Redis => ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring"),
+    let (path, locks, provider, wait) = match store {
+        Store::Postgres => {
+            ("PostgresLocks.java", include_str!("PostgresLocks.java"), "provider-jdbc-template", WAIT_ON_POSTGRES)
+        }
+        Store::Redis => ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring", WAIT_ON_REDIS),
     };
     let mut files = vec![
         File { role: Role::Job, path: "SettleInvoices.java", text: job },
-        File { role: Role::Properties, path: "application.properties", text: THREADS.to_owned() },
+        File { role: Role::Properties, path: "application.properties", text: format!("{THREADS}\n{wait}") },
         File { role: Role::Helper, path, text: locks.to_owned() },
         File { role: Role::Tables, path: "schema.sql", text: TABLE.to_owned() },
         File { role: Role::Libraries, path: "pom.xml", text: ["spring", provider].map(dependency).concat() },
@@ -72,5 +78,13 @@ mod tests {
     fn the_version_is_the_measured_one() {
         let pom = include_str!("../../../../../../gallery/schedulers/spring-shedlock/pom.xml");
         assert!(pom.contains(&format!("<version>{}</version>", super::VERSION)));
+    }
+
+    #[test]
+    fn a_deployment_waits_as_it_does_for_the_finales_job() {
+        let tested = include_str!("../../../../../../examples/shedlock/src/main/resources/application.properties");
+        for line in super::WAIT_ON_POSTGRES.lines().filter(|line| !line.starts_with('#')) {
+            assert!(tested.lines().any(|other| other == line), "{line}");
+        }
     }
 }
