@@ -143,6 +143,30 @@ mod tests {
         }
     }
 
+    fn cause_named(title: &str) -> &'static str {
+        TEXT.split("\n### ").find(|source| source.starts_with(title)).unwrap()
+    }
+
+    #[test]
+    fn the_causes_about_lock_times_link_to_their_page() {
+        for title in ["A timer is late", "The job outlasts", "The lease is far shorter", "The lease is far longer"] {
+            assert!(cause_named(title).contains(crate::lesson::times::PATH), "{title}");
+        }
+    }
+
+    #[test]
+    fn the_parts_for_spring_name_what_its_defaults_get_wrong() {
+        for (title, words) in [
+            ("The job outlasts", "silently stops renewing"),
+            ("A replica released", "safeUpdate(true)"),
+            ("A replica released", "host name"),
+            ("The tick fell into a deployment", "await-termination=true"),
+        ] {
+            let (_, in_spring) = cause_named(title).split_once("#### In Spring").unwrap();
+            assert!(in_spring.contains(words), "{title}");
+        }
+    }
+
     #[test]
     fn the_commands_name_faults_that_exist() {
         for name in TEXT.split("--faults ").skip(1).flat_map(|rest| rest.split('`').next().unwrap().split(',')) {

@@ -58,3 +58,11 @@ fn an_empty_log_proves_nothing_and_gives_a_listed_hint() {
         }
     }
 }
+
+#[test]
+fn the_explanations_say_where_shedlock_differs_from_the_labs_lease() {
+    for (number, words) in [(5, "silently stops renewing"), (6, "compares only the host name")] {
+        let (_, explanation) = super::step(number).unwrap().text.split_once(":::explain").unwrap();
+        assert!(explanation.contains(words), "step {number}");
+    }
+}

@@ -185,6 +185,18 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
             "each deployment can lose a tick, because the application goes on after SIGTERM until it is killed. Stop \
              taking new ticks, and exit when the running job has finished."
         }
+        Cause::JobCutShort if verdict.uses_shedlock && is(LockKind::Key) => {
+            "each deployment can lose a tick, because Spring did not wait for the running job. Set \
+             `spring.lifecycle.timeout-per-shutdown-phase` above its longest run, and with virtual threads declare a \
+             ThreadPoolTaskScheduler bean. Leave `spring.task.scheduling.shutdown.await-termination` off, or Spring \
+             disconnects from Redis before the job can release its lock."
+        }
+        Cause::JobCutShort if verdict.uses_shedlock => {
+            "each deployment can lose a tick, because Spring did not wait for the running job. With virtual threads, \
+             set `spring.task.scheduling.shutdown.await-termination=true`, and \
+             `spring.task.scheduling.shutdown.await-termination-period` above its longest run. Without them, raise \
+             `spring.lifecycle.timeout-per-shutdown-phase`."
+        }
         Cause::JobCutShort => {
             "each deployment can lose a tick. On SIGTERM, stop taking new ticks, and let the running job finish."
         }
@@ -231,7 +243,8 @@ pub(super) fn against(cause: Cause, verdict: &Verdict) -> &'static str {
         }
         Cause::LeaseRanOut if verdict.uses_shedlock => {
             "the job outlasts its lease. Set lockAtMostFor well above its longest run, or renew the lease with \
-             KeepAliveLockProvider."
+             KeepAliveLockProvider. One failed renewal silently ends its renewals, so retry it, as Locks.java in \
+             examples/shedlock does."
         }
         Cause::LeaseRanOut => {
             "the job outlasts its lease. Renew the lease while the job runs, or set it well above the longest run."

@@ -115,6 +115,19 @@ fn only_a_lease_that_has_run_out_is_to_be_renewed() {
     let short = Lock { take: ["SET job 7 NX PX 5000", "OK", ""], ..KEY };
     assert_advice("Renew the lease", |is| overlap(if is { short } else { KEY }));
     assert_advice("lockAtMostFor", |is| overlap(if is { SHEDLOCK } else { short }));
+    assert_advice("One failed renewal silently ends", |is| overlap(if is { SHEDLOCK } else { short }));
+}
+
+#[test]
+fn a_job_that_spring_cut_short_gets_the_properties_that_suit_its_store() {
+    let on_redis = Lock { take: ["SET job-lock:default:job 7 NX PX 60000", "OK", ""], ..KEY };
+    let cut_short = |lock: Lock| {
+        let mut log = named(Trial::RollingRestart, &[20.0]);
+        log.asks(20.0, "A", lock.take, true).job("A", 20.0, 20.1..20.5, Fate::Cancelled);
+        log.strike(20.0, Strike::InJob, "A").fault(20.2..21.0, sigterm("A")).clone()
+    };
+    assert_advice("await-termination=true", |is| cut_short(if is { SHEDLOCK } else { on_redis }));
+    assert_advice("ThreadPoolTaskScheduler", |is| cut_short(if is { on_redis } else { KEY }));
 }
 
 #[test]
