@@ -95,6 +95,6 @@ fn cell(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> An
 fn caveat(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> Option<&'static str> {
     let is_good = |retry| outcomes(lock.strategy, incident, retry).is_some_and(TickOutcome::is_good);
     let with_retry = if retry == Retry::On { lock.retry_caveats } else { &[] };
-    let own = lock.caveats.iter().chain(with_retry).find(|(of, _)| *of == incident).map(|&(_, text)| text);
+    let own = with_retry.iter().chain(lock.caveats).find(|(of, _)| *of == incident).map(|&(_, text)| text);
     own.or((is_good(retry) && !is_good(Retry::On)).then_some(NOBODY_ASKED))
 }

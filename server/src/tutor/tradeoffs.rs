@@ -86,6 +86,7 @@ mod tests {
             ("redlock/network-partition", Some("nobody retries")),
             ("none/crash-before-paying", Some("B runs anyway")),
             ("redlock/store-fails-over", Some("only 1 of 5 fails")),
+            ("pg-row-lock/network-partition", Some("if A survives")),
             ("pg-lease/late-timer", None),
             ("pg-claim/crash-after-paying", None),
             ("pg-lease/store-restarts", None),

@@ -9,7 +9,7 @@ pub struct Lock {
     pub used_by: &'static str,
     /// What a good outcome depends on, where it would promise too much by itself, or why a bad one came about.
     pub caveats: &'static [(Incident, &'static str)],
-    /// Further conditions, which matter only if B asks again.
+    /// The conditions that come first if B asks again.
     pub retry_caveats: &'static [(Incident, &'static str)],
 }
 
@@ -35,8 +35,8 @@ pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
 pub const WITH_RETRY: &str = "Now only the claim loses a tick. The others pay twice more often, but a bank can ignore a \
     repeat, and it can’t make up for a payment that never comes.";
-pub const CAPTION: &str = "The bank checks nothing. In a failover, the store’s standby takes over without the latest writes, \
-    so it has never heard of A’s lock. A dashed outcome has a condition.";
+pub const CAPTION: &str = "The bank checks nothing, and the row lock has a limit of 30 minutes. In a failover, the store’s standby \
+    takes over without having heard of A’s lock. A dashed outcome has a condition.";
 /// Stands below an outcome that is good without Retry, and bad with it.
 pub const NOBODY_ASKED: &str = "nobody retries";
 
@@ -55,7 +55,7 @@ pub const LOCKS: [Lock; 6] = [
         strategy: "pg-lease",
         needs: "One committed row per job",
         costs: "After a crash, everybody waits out the lease.",
-        used_by: "ShedLock on SQL. Kubernetes’ leases are similar.",
+        used_by: "ShedLock on SQL, and similarly Kubernetes.",
         caveats: &[],
         retry_caveats: &[],
     },
@@ -64,7 +64,7 @@ pub const LOCKS: [Lock; 6] = [
         needs: "One committed row per tick",
         costs: "A crash can lose a tick until somebody checks.",
         used_by: "db-scheduler, but it reruns crashed jobs.",
-        caveats: &[],
+        caveats: &[(Incident::NetworkPartition, "A can’t write “sending”")],
         retry_caveats: &[
             (Incident::CrashBeforePaying, "A had written “sending”"),
             (Incident::NetworkPartition, "unless A dies in “sending”"),
@@ -73,10 +73,10 @@ pub const LOCKS: [Lock; 6] = [
     Lock {
         strategy: "pg-row-lock",
         needs: "An open transaction",
-        costs: "Each running job ties up a connection.",
+        costs: "It ties up a connection, and blocks for hours without a time limit.",
         used_by: "Quartz and Airflow, but only while scheduling.",
-        caveats: &[(Incident::StoreRestarts, "transaction lost")],
-        retry_caveats: &[(Incident::LongPause, "if within its limit"), (Incident::NetworkPartition, "if A survives")],
+        caveats: &[(Incident::StoreRestarts, "transaction lost"), (Incident::NetworkPartition, "if A survives")],
+        retry_caveats: &[(Incident::LongPause, "if within its limit")],
     },
     Lock {
         strategy: "redis-set-nx",
@@ -104,10 +104,10 @@ pub const NOTES: [Note; 3] = [
     },
     Note {
         question: "Is a double worse than a miss, and the bank can’t help?",
-        answer: "Take the claim. Only a failover makes it pay twice, unless commits wait for the standby.",
+        answer: "Take the claim, which pays twice only in a failover. You get its code after the finale.",
     },
     Note {
-        question: "And the row lock?",
-        answer: "A silent holder can block it for hours. With a time limit, here of 30 minutes, it’s a lease again.",
+        question: "Can your job bear a rare miss or repeat?",
+        answer: "Take the database lease without Retry. That is plain ShedLock, and the least work.",
     },
 ];
