@@ -135,6 +135,8 @@ pub struct LeaseSettings {
     pub at_least_ms: u64,
     /// Whether to renew the lease during the work.
     pub renew: bool,
+    /// The time from one request that was granted to the next renewal.
+    pub renew_after_ms: u64,
     /// Whether each grant needs an epoch (fencing token) from the Postgres sequence.
     pub epochs: bool,
     /// Whether the handler ignores deadlines.
@@ -154,6 +156,7 @@ impl LeaseSettings {
             acquire_timeout_ms: setup.acquire_timeout_ms,
             at_least_ms: setup.lock_at_least_ms,
             renew: setup.renew,
+            renew_after_ms: setup.lease_ms / if setup.renews_at_half { 2 } else { 3 },
             epochs: setup.needs_epochs(),
             stubborn: setup.handler.is_stubborn(),
             quorum: 1,

@@ -64,9 +64,8 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         }
     }
 
-    /// The next renewal is due when a third of the lease has passed.
     pub(super) fn renew_at(&self, sent: At) -> At {
-        sent.plus((self.settings.lease_ms / 3).max(1))
+        sent.plus(self.settings.renew_after_ms.max(1))
     }
 
     fn renew_if_due(&mut self, attempt: &mut LeaseAttempt, now: At, input: &Input, out: &mut Outputs<L::Op>) {
