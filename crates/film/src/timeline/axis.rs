@@ -30,7 +30,8 @@ const MAX_STRETCH: f32 = 2.0;
 /// A shorter stretch that is zoomed in is not worth pointing out, in pixels.
 const LEAST_ZOOM: f32 = 56.0;
 /// The distances between two times on the axis, in seconds.
-const GRID_S: [i64; 17] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 43_200, 86_400];
+const GRID_S: [i64; 19] =
+    [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 43_200, 86_400, 172_800, 604_800];
 /// How many times finer a grid may be than the one that has room for all its times.
 const MAX_FINER: i64 = 6;
 
@@ -308,6 +309,7 @@ fn wishes<'a>(run: usize, of: &'a Timeline, is_scaled: bool, lanes: &mut Vec<(us
 fn name(run: &Timeline, reading_ms: i64, step_ms: i64) -> String {
     match (run.zero_ms.is_some(), reading_ms) {
         (true, ..1000) => "0".to_owned(),
+        (true, 172_800_000..) if reading_ms % 86_400_000 == 0 => format!("{} days", reading_ms / 86_400_000),
         (true, _) if reading_ms % 60_000 == 0 && reading_ms % 3_600_000 != 0 => format!("{} min", reading_ms / 60_000),
         (true, _) if step_ms < 60_000 => format!("{} s", reading_ms / 1000),
         (true, _) => span(reading_ms.unsigned_abs()),
