@@ -59,6 +59,7 @@ pub fn hydrate() {
     lesson::finale::BENCH.hydrate();
     lesson::finale::NIGHT.hydrate();
     lesson::job::ROOT.hydrate();
+    lesson::times::ROOT.hydrate();
     ui::import::PROGRESS.hydrate();
     homework::view::ROOT.hydrate();
     matrix::ROOT.hydrate();

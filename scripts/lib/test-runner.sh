@@ -32,7 +32,7 @@ group_of() {
     browser:* | *:install::* | *:http::homework::* | *:homework::answers::*) echo heavy ;;
     *:homework::choose::* | *:homework::moves::* | *:homework::shapes::* | *:homework::your_lock::*) echo heavy ;;
     *:homework::hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
-    *:portable::* | *:http::fleet::*) echo heavy ;;
+    *:portable::* | *:http::fleet::* | *:http::times::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
     *:timelines::the_rest_*) echo heavy ;;

@@ -5,6 +5,7 @@
 //! | [`scenes`] | a step as scenes: predict, watch, answer, keep |
 //! | [`finale`] | "Fix the job": five switches and six nights |
 //! | [`job`] | the last page: a recommendation for the learner's own job |
+//! | [`times`] | four runs with the user's own lock times |
 //! | `pages` | the texts, and the pages around the scenes; server only |
 
 pub mod finale;
@@ -12,3 +13,4 @@ pub mod job;
 #[cfg(feature = "ssr")]
 pub mod pages;
 pub mod scenes;
+pub mod times;

@@ -5,7 +5,7 @@
 //! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `client` | requests, timers and other services of the browser |
 //! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
-//! | `icons`, `agreement`, `import`, `keyed` | small components |
+//! | `icons`, `agreement`, `copy`, `import`, `keyed` | small components |
 //! | [`outcome`] | the chip that shows how a tick was paid |
 //! | [`html`] | writes markup as a string, for pictures with many shapes |
 //! | `markup`, `highlight` | Markdown and source code as HTML |
@@ -14,6 +14,7 @@
 #[cfg(feature = "ssr")]
 pub mod agreement;
 pub(crate) mod client;
+pub(crate) mod copy;
 #[cfg(feature = "ssr")]
 pub(crate) mod frame;
 pub(crate) mod highlight;

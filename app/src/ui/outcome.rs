@@ -52,7 +52,17 @@ impl Chip {
 
     /// The chip is drawn large inside an element with the class `oc-big`.
     pub fn view(self) -> AnyView {
-        let (class, title) = match self {
+        self.titled(self.class_and_title().1)
+    }
+
+    /// The chip with other words.
+    pub fn titled(self, title: String) -> AnyView {
+        let (class, _) = self.class_and_title();
+        view! { <span class=format!("oc oc-{class}")><Icon name=self.icon() />{title}</span> }.into_any()
+    }
+
+    fn class_and_title(self) -> (&'static str, String) {
+        match self {
             Chip::Tick(outcome) => (outcome.name(), outcome.title().to_owned()),
             Chip::Times(payments) => (TickOutcome::Twice.name(), TickOutcome::Twice.counted(payments)),
             Chip::NextSkipped => ("skips", "Skips next".to_owned()),
@@ -61,8 +71,7 @@ impl Chip {
             Chip::Passed => ("kept", "Passed".to_owned()),
             Chip::Failed => ("broken", "Failed".to_owned()),
             Chip::NoFinding => ("kept", "No finding".to_owned()),
-        };
-        view! { <span class=format!("oc oc-{class}")><Icon name=self.icon() />{title}</span> }.into_any()
+        }
     }
 }
 

@@ -37,6 +37,7 @@ use crate::shutdown::Shutdown;
 use crate::site::Site;
 use crate::tutor::Tutor;
 use crate::tutor::finale::Finale;
+use crate::tutor::times::LockTimes;
 
 /// How long open requests may continue after the shutdown has begun.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -193,6 +194,7 @@ async fn serve_lab(
         application: application.clone(),
         tutor: tutor.clone(),
         finale: Finale::new(tutor.clone()),
+        lock_times: LockTimes::new(tutor.clone()),
         homework: Arc::new(homework::Submissions::new(lab.clone())),
         site: site.open(lab.new_folder())?,
         shutdown: shutdown.clone(),

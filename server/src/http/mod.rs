@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `GET /`, `/own-lock`, `/lab`, `/runs`, `/runs/{id}` | pages, rendered here and hydrated in the browser |
 //! | `GET /runs/compare?run={id}&run={id}` | two runs side by side |
-//! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson` and `finale` |
+//! | `/lesson...`, `/api/lesson...` | the guided lesson, see `lesson`, `finale` and `times` |
 //! | `POST /api/puzzles/{id}`, `/puzzles/{id}/solution` | the puzzles of lesson and homework, see `puzzle` |
 //! | `GET /diagnose`, `/diagnose/{symptom}` | the likely causes of `twice`, `never` and `late` |
 //! | `/homework...`, `/api/homework...` | exercises, see `homework` |
@@ -63,6 +63,7 @@ mod runs;
 mod schedules;
 mod search;
 pub(crate) mod sse;
+mod times;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -89,6 +90,7 @@ use crate::matrix::board::Board;
 use crate::matrix::queue::MatrixQueue;
 use crate::tutor::Tutor;
 use crate::tutor::finale::Finale;
+use crate::tutor::times::LockTimes;
 
 /// The longest request body in bytes. Imports have their own limits.
 const BODY_LIMIT: usize = 64 * 1024;
@@ -115,6 +117,7 @@ pub(crate) struct App {
     pub(crate) application: Option<Arc<crate::application::Table>>,
     pub(crate) tutor: Tutor,
     pub(crate) finale: Finale,
+    pub(crate) lock_times: LockTimes,
     pub(crate) homework: Arc<homework::Submissions>,
     /// The folder with the files that the browser loads.
     pub(crate) site: PathBuf,
@@ -140,6 +143,7 @@ pub(crate) fn router(app: App) -> Router {
         .merge(schedules::router())
         .merge(lesson::router())
         .merge(finale::router())
+        .merge(times::router())
         .merge(diagnose::router())
         .merge(puzzle::router())
         .merge(pages::router())

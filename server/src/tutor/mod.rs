@@ -11,6 +11,7 @@
 //! | [`puzzle`] | the moves that the learner makes on the stage |
 //! | [`trial`] | the test that the learner builds |
 //! | `job` | the learner's own job, on the last page |
+//! | [`times`] | plays the user's own lock times |
 //! | `tasks` | checks activities, and stores proofs |
 //! | `own` | runs scenarios that the learner wrote |
 //! | `tradeoffs` | the table at the end of step 8 |
@@ -30,6 +31,7 @@ pub mod puzzle;
 pub(crate) mod scenes;
 pub mod service;
 mod tasks;
+pub mod times;
 mod tradeoffs;
 pub mod trial;
 

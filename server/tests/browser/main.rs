@@ -37,6 +37,7 @@ mod slow_link;
 mod start;
 mod tabs;
 mod timeline;
+mod times;
 mod tools;
 mod translation;
 mod walk;

@@ -28,6 +28,7 @@ pub struct TestPage {
 
 const HEADING: &str = "return document.querySelector('main h1') !== null";
 const EDITOR: &str = "return document.querySelector('.editor.live .paint .ln') !== null";
+const TIMELINES: &str = "return document.querySelector('[data-hydrated] [aria-busy=false] .tl-label') !== null";
 const STAGE: &str = "return hydrated()";
 
 /// Creates sample data (stored runs, a measured matrix cell and submissions), and returns the list of all pages.
@@ -69,6 +70,7 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
         place("night", "/lesson/fix/long-pause?on=lock,retry".to_owned(), HEADING),
         place("diagnose", "/diagnose".to_owned(), HEADING),
         place("own-lock", "/own-lock".to_owned(), HEADING),
+        place("times", "/lesson/times?fill=suggestion".to_owned(), TIMELINES),
         place("guide", "/lesson/guide".to_owned(), HEADING),
         TestPage {
             first: "document.getElementById('explanation').showPopover(); document.querySelector('#explanation summary').click()",

@@ -29,3 +29,4 @@ mod search;
 mod slow;
 mod thinking;
 mod timelines;
+mod times;

@@ -14,6 +14,7 @@ fn every_page_is_complete_and_has_a_content_security_policy() {
         ("/runs/00000000000000000000000000000000", 404),
         ("/matrix", 200),
         ("/lesson", 200),
+        ("/lesson/times", 200),
         ("/lesson/glossary", 200),
         ("/lesson/certificate", 200),
         ("/no", 404),

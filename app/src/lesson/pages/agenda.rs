@@ -38,6 +38,7 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
                 {resume}
                 {next}
                 <a class="btn" href="/lesson/guide">"Your own job"</a>
+                <a class="btn" href=crate::lesson::times::PATH>"Your own lock times"</a>
                 <a class="btn" href="/systems">"Real systems"</a>
                 <a class="btn" href="/lesson/glossary">"Glossary"</a>
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
-/// The maximum length of a field, in characters, chosen so that the last page prints on one sheet.
+/// The maximum length of a field, in characters.
 pub const MAX_CHARS: usize = 200;
 
 /// Each field's key in the stored progress, and its label.

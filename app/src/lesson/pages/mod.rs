@@ -42,6 +42,8 @@ pub enum LessonPage {
     Finale(Box<FinalePage>),
     /// The recommendation for the learner's own job, at `/lesson/guide`.
     Guide(Box<guide::Guide>),
+    /// Four runs with the user's own lock times, at `/lesson/times`.
+    Times(Box<super::times::data::TimesPage>),
     /// The definitions of terms, at `/lesson/glossary`.
     Glossary,
     /// The comparison of locks in real systems, at `/systems`.
@@ -62,6 +64,7 @@ impl LessonPage {
             LessonPage::Step(page) => course::lesson::step(page.step).map_or("Lesson", |step| step.title()),
             LessonPage::Finale(_) => course::lesson::finale::TITLE,
             LessonPage::Guide(_) => "Your own job",
+            LessonPage::Times(_) => course::lesson::times::TITLE,
             LessonPage::Glossary => "Glossary",
             LessonPage::Systems(_) => "Real systems",
             LessonPage::Certificate(_) => "What was proved",
@@ -79,6 +82,7 @@ impl LessonPage {
             LessonPage::Step(page) => step::main(*page),
             LessonPage::Finale(page) => page.main(),
             LessonPage::Guide(guide) => guide::main(*guide),
+            LessonPage::Times(page) => super::times::ROOT.render(*page),
             LessonPage::Glossary => glossary::main(),
             LessonPage::Systems(grid) => systems::main(*grid),
             LessonPage::Certificate(proved) => certificate::main(&proved),

@@ -17,6 +17,7 @@
 //! | [`trial`] | the test that the learner builds in step 7 |
 //! | [`tradeoffs`] | the texts of the table that compares the five locks |
 //! | [`advice`] | the recommendation at the end of the lesson |
+//! | [`times`] | the runs that try the user's own lock times |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
 //! | [`minutes`] | how long a learner needs for a text and its clicks |
 //! | [`earlier`] | the names that earlier releases have stored, and that the lesson no longer uses |
@@ -48,6 +49,7 @@ mod step8;
 mod test_log;
 #[cfg(test)]
 mod tests;
+pub mod times;
 pub mod tradeoffs;
 pub mod trial;
 

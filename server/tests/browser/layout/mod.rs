@@ -162,6 +162,7 @@ async fn timelines_of_results() {
         ("cell", "/matrix?cell=pg-lease/long-pause", "#main[data-busy=false] .tl-label"),
         ("race", "/matrix?race=long-pause", "#main[data-busy=false] [role=slider]:not([aria-valuemax='0'])"),
         ("finale", "/lesson/fix/long-pause?on=lock", ".tl-label"),
+        ("times", "/lesson/times", "[aria-busy=false] .tl-label"),
         ("systems", "/systems?cell=quartz/failover", ".tl-label"),
     ];
     for (name, path, part) in pages {

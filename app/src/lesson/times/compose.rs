@@ -1,0 +1,185 @@
+//! Reads the page's address, and makes the page's data from it and from the runs.
+
+use course::lesson::times::duration::{self, words};
+use course::lesson::times::{Case, Field, Findings, Form, Plan, Problem, Suggestion, Times, almost, code};
+use film::timeline::{Lane, Sign, Timeline};
+
+use super::PATH;
+use super::data::{Code, FieldData, Finding, Measured, RunData, Status, TimesPage};
+use crate::ui::highlight;
+
+const DAY_MS: u64 = 86_400_000;
+
+/// What an address asks for. A value that it leaves out is the default one.
+#[derive(Clone, Debug)]
+pub struct Request {
+    form: Form,
+    times: Result<Times, Vec<Problem>>,
+    is_filled_in: bool,
+    /// Whether the page gives the reasons for the lock times.
+    is_suggested: bool,
+    pub wait_for: WaitFor,
+}
+
+/// Which runs should have ended before the server answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WaitFor {
+    /// The page has sent new values, and shows at once which runs have begun.
+    Nothing,
+    /// The page follows runs that it has started.
+    Count(usize),
+    /// A browser without scripts has sent the form.
+    All,
+}
+
+impl Request {
+    pub fn new(query: &[(String, String)]) -> Request {
+        let value = |name: &str| query.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str());
+        let mut form = Form::from(Times::default());
+        for field in Field::ALL {
+            value(field.name()).inspect(|text| form.set(field, text));
+        }
+        form.is_renewed =
+            value("renew").is_some_and(|text| !["", "0", "off", "no", "false"].contains(&&*text.to_lowercase()));
+        let typed = form.clone();
+        let mut times = form.read();
+        match (value("fill"), form.read_job(), interval_late(&form)) {
+            (Some("suggestion"), Ok(job), _) => form = Suggestion::for_job(job).times.into(),
+            (Some("suggestion"), Err(problems), _) => times = Err(problems),
+            (Some("late"), _, Some(late)) => form.set(Field::Late, &late),
+            _ => {}
+        }
+        let is_filled_in = form != typed;
+        Request {
+            times: if is_filled_in { form.read() } else { times },
+            form,
+            is_filled_in,
+            is_suggested: value("fill") == Some("suggestion") || value("suggested").is_some(),
+            wait_for: value("wait_for")
+                .map_or(WaitFor::Nothing, |text| text.parse().map_or(WaitFor::All, WaitFor::Count)),
+        }
+    }
+
+    /// Empty if a field has a problem.
+    pub fn plans(&self) -> Vec<Plan> {
+        self.times.iter().flat_map(|times| Case::ALL.map(|case| Plan::new(case, *times))).collect()
+    }
+
+    /// Takes one status for each of the [`Request::plans`].
+    pub fn page(&self, statuses: Vec<Status>) -> TimesPage {
+        let times = self.times.as_ref().ok();
+        let suggestion = times.filter(|_| self.is_suggested).map(|times| Suggestion::for_job(*times));
+        let suggestion = suggestion.filter(|suggestion| Some(&suggestion.times) == times);
+        let run = |(plan, status): (Plan, Status)| RunData {
+            name: plan.case.name().to_owned(),
+            title: plan.case.title(&plan.times),
+            status,
+        };
+        let fixed = |times: Times| {
+            let label = format!("Compare it with the fixed lease of {}.", words(times.at_most_ms));
+            (format!("{PATH}?{}", query(&times.into())), label)
+        };
+        TimesPage {
+            query: query(&self.form) + if suggestion.is_some() { "&suggested=yes" } else { "" },
+            fields: Field::ALL.map(|field| self.field(field)).into(),
+            is_renewed: self.form.is_renewed,
+            is_filled_in: self.is_filled_in,
+            interval_late: interval_late(&self.form),
+            fixed: suggestion.as_ref().and_then(|suggestion| suggestion.fixed).map(fixed),
+            reasons: suggestion.map(|suggestion| suggestion.reasons).unwrap_or_default(),
+            warning: times.and_then(Times::early_release),
+            runs: self.plans().into_iter().zip(statuses).map(run).collect(),
+            code: times.map(|times| {
+                let annotation = code::annotation(times);
+                Code {
+                    annotation_html: highlight::html("java", &annotation),
+                    annotation,
+                    redis_key: code::redis_key(times),
+                }
+            }),
+        }
+    }
+
+    fn field(&self, field: Field) -> FieldData {
+        let text = self.form.text(field);
+        let stops_ms = field.stops_ms();
+        let ms = duration::read(text).unwrap_or_default();
+        let problem = self.times.as_ref().err().and_then(|all| all.iter().find(|problem| problem.field == field));
+        FieldData {
+            name: field.name().to_owned(),
+            label: field.label().to_owned(),
+            hint: field.hint().map(str::to_owned),
+            text: field.read(text).map_or_else(|_| text.to_owned(), words),
+            problem: problem.map(|problem| problem.text.clone()),
+            stop: (0..stops_ms.len()).min_by_key(|stop| stops_ms[*stop].abs_diff(ms)).unwrap_or_default(),
+            stops: stops_ms.into_iter().map(words).collect(),
+        }
+    }
+}
+
+fn interval_late(form: &Form) -> Option<String> {
+    Field::Period.read(form.text(Field::Period)).ok().map(|period_ms| words(almost(period_ms)))
+}
+
+/// A value that can be read is written in its short form, and any other as it was typed.
+fn query(form: &Form) -> String {
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    for field in Field::ALL {
+        let text = form.text(field);
+        query.append_pair(field.name(), &field.read(text).map_or_else(|_| text.to_owned(), duration::for_shedlock));
+    }
+    if form.is_renewed {
+        query.append_pair("renew", "on");
+    }
+    query.finish()
+}
+
+pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> Measured {
+    let all = [
+        (findings == Findings::default(), Finding::EveryTickOnce),
+        (findings.paid_twice > 0, Finding::PaidTwice),
+        (findings.overlaps, Finding::Overlap),
+        (findings.is_first_lost, Finding::TickLost),
+        (findings.skipped > 0, Finding::Skipped(findings.skipped)),
+    ];
+    name_minimums(&mut timeline);
+    name_skipped_ticks(&mut timeline, findings);
+    // Times of day would repeat themselves.
+    if plan.length_ms() >= DAY_MS {
+        timeline.count_from_zero();
+    }
+    Measured {
+        results: all.into_iter().filter(|(holds, _)| *holds).map(|(_, finding)| finding).collect(),
+        cause: plan.cause(findings),
+        notes: plan.shortened(),
+        timeline,
+    }
+}
+
+/// A lock that is kept after its run ends by an expiry too, which would look like the work of `lockAtMostFor`. The note
+/// that says so rarely has room here, so the expiry says it instead.
+fn name_minimums(timeline: &mut Timeline) {
+    let mut is_kept = false;
+    timeline.marks.retain_mut(|mark| {
+        let is_note = mark.lane == Lane::Lock && mark.sign == Sign::Note;
+        is_kept |= is_note;
+        if mark.sign == Sign::Expiry && std::mem::take(&mut is_kept) {
+            mark.words = ["lockAtLeastFor ends", "minimum ends", "ends"].map(str::to_owned).into();
+        }
+        !is_note
+    });
+}
+
+/// The first skipped tick speaks for all, because a label for each would bury the picture.
+fn name_skipped_ticks(timeline: &mut Timeline, findings: Findings) {
+    let unpaid = timeline.marks.iter().filter(|mark| mark.sign == Sign::Unpaid);
+    let skipped: Vec<usize> = unpaid.map(|mark| mark.item).skip(findings.is_first_lost.into()).collect();
+    let count = findings.skipped;
+    let words = match count {
+        1 => ["this tick is skipped".to_owned(), "skipped".to_owned()],
+        _ => [format!("{count} ticks are skipped"), format!("{count} skipped")],
+    };
+    for mark in timeline.marks.iter_mut().filter(|mark| skipped.contains(&mark.item)) {
+        mark.words = if mark.item == skipped[0] { words.to_vec() } else { Vec::new() };
+    }
+}

@@ -1,0 +1,108 @@
+//! The form. Its fields are built once, to keep the focus and what is being typed.
+
+use leptos::html;
+use leptos::prelude::*;
+
+use super::data::FieldData;
+use super::{PATH, State};
+use crate::ui::client::http;
+use crate::ui::{memo, reactive, with_code};
+
+const ABOUT: &str = "These are real runs of a plain job on a cron schedule, with no retry, no check of the lease and no \
+    idempotency key. Aegis’s database lease stands in for ShedLock on SQL.";
+/// So many fields describe the job, and the others its lock.
+const JOB_FIELDS: usize = 4;
+
+pub(super) fn view(state: State) -> AnyView {
+    let element = NodeRef::<html::Form>::new();
+    let page = state.page.get_untracked();
+    let mut job: Vec<AnyView> =
+        page.fields.into_iter().enumerate().map(|(index, data)| field(state, index, data)).collect();
+    let lock = job.split_off(JOB_FIELDS);
+    let renewal = NodeRef::<html::Input>::new();
+    on_fill(state, move || _ = renewal.get().map(|input| input.set_checked(state.page.read().is_renewed)));
+    let submit = move |event: web_sys::SubmitEvent| {
+        event.prevent_default();
+        // The page waits for the runs by itself.
+        let fields = http::form_fields(&event).into_iter().filter(|(name, _)| name != "wait_for");
+        let pairs = fields.map(|(name, value)| format!("{name}={}", js_sys::encode_uri_component(&value)));
+        state.load(pairs.collect::<Vec<_>>().join("&"));
+    };
+    // A slider fires this event only when it is released.
+    let change = move |_| _ = element.get_untracked().map(|form| form.request_submit());
+    view! {
+        <form id="times-form" class="panel times-form" action=PATH node_ref=element on:submit=submit on:change=change>
+            <h1>"Try your own lock times"</h1>
+            // Enter presses a form's first button.
+            <button hidden>"Run"</button>
+            <input type="hidden" name="wait_for" value="all" />
+            <fieldset><legend>"Your job"</legend>{job}{interval_offer(state)}</fieldset>
+            <fieldset>
+                <legend>"Your lock"</legend>
+                {lock}
+                <label class="check">
+                    <input type="checkbox" name="renew" checked=page.is_renewed node_ref=renewal />"Renew it while the job runs"
+                </label>
+            </fieldset>
+            <p class="acts">
+                <button class="btn btn-main without-scripts">"Run these times"</button>
+                <button class="btn btn-main" name="fill" value="suggestion">"Suggest times"</button>
+                <a class="btn" href="#times-code">"Get the code"</a>
+            </p>
+            <p class="times-note">{ABOUT}</p>
+        </form>
+    }
+    .into_any()
+}
+
+/// Runs `take_over` whenever the server has filled in values.
+fn on_fill(state: State, take_over: impl Fn() + 'static) {
+    Effect::watch(move || state.fills.get(), move |_, _, _| untrack(&take_over), false);
+}
+
+fn field(state: State, index: usize, FieldData { name, label, hint, text, stops, stop, .. }: FieldData) -> AnyView {
+    let (input, slider) = (NodeRef::<html::Input>::new(), NodeRef::<html::Input>::new());
+    let data = memo(move || state.page.read().fields[index].clone());
+    let write = move |text: &str| _ = input.get_untracked().map(|input| input.set_value(text));
+    on_fill(state, move || write(&data.read().text));
+    let nearest = memo(move || data.read().stop);
+    Effect::new(move |_| slider.get().map(|slider| slider.set_value(&nearest.get().to_string())));
+    let last = stops.len() - 1;
+    let spoken = RwSignal::new(text.clone());
+    Effect::new(move |_| spoken.set(data.read().text.clone()));
+    let slide = move |event| {
+        if let Some(text) = event_target_value(&event).parse().ok().and_then(|stop: usize| stops.get(stop)) {
+            write(text);
+            spoken.set(text.clone());
+        }
+    };
+    let problem = memo(move || data.read().problem.clone());
+    let [id, label_id, note_id] = ["", "-label", "-note"].map(|part| format!("times-{name}{part}"));
+    view! {
+        <div class="times-field">
+            <label id=label_id.clone() for=id.clone()>{with_code(&label)}</label>
+            <input type="text" id=id name=name value=text node_ref=input spellcheck="false" autocapitalize="off" autocomplete="off"
+                aria-describedby=note_id.clone() aria-invalid=move || problem.read().is_some().to_string() />
+            <input type="range" class="with-scripts" min="0" max=last value=stop node_ref=slider autocomplete="off"
+                aria-labelledby=label_id aria-valuetext=move || spoken.get() on:input=slide />
+            <div id=note_id class="times-note">
+                <p class="bad" role="alert">{reactive(move || problem.get().map(|text| with_code(&text)))}</p>
+                {hint.map(|text| view! { <p>{with_code(&text)}</p> })}
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+fn interval_offer(state: State) -> AnyView {
+    let late = memo(move || state.page.read().interval_late.clone());
+    view! {
+        <p class="times-note">
+            {with_code("With `fixedRate` or `fixedDelay`, it can be late by almost a whole period. ")}
+            <button class="link" name="fill" value="late" hidden=move || late.read().is_none()>
+                {reactive(move || format!("Use {}", late.get().unwrap_or_default()))}
+            </button>
+        </p>
+    }
+    .into_any()
+}

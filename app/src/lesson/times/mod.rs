@@ -1,0 +1,107 @@
+//! "Try your own lock times" (`/lesson/times`): a form, and four real runs with its values.
+//!
+//! The address holds the values, and the form is a plain `GET` form. With scripts, the page fetches its data from the
+//! same query below `/api`, and asks again until all runs have ended.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`data`] | what the server sends |
+//! | `compose` | makes that data; server only |
+//! | `form` | the fields, their sliders and the buttons |
+//! | `runs` | the timelines, and the code to copy |
+
+#[cfg(feature = "ssr")]
+pub mod compose;
+pub mod data;
+mod form;
+mod runs;
+
+use leptos::prelude::*;
+
+use self::data::{Status, TimesPage};
+use crate::ui::client::http::{self, Body, Notice};
+use crate::ui::root::Root;
+use crate::ui::{client, reactive};
+
+pub const PATH: &str = "/lesson/times";
+pub(crate) const ROOT: Root<TimesPage> = Root { id: "times", view: page };
+
+/// A held arrow key moves a slider many times a second. Only the value at which it rests is sent.
+const SETTLE_MS: i32 = 120;
+
+#[derive(Clone, Copy)]
+struct State {
+    page: RwSignal<TimesPage>,
+    /// Counts the changes. Only the answers to the latest one are shown.
+    changes: StoredValue<u64>,
+    /// Whether the page still shows the values from before the latest change.
+    is_behind: RwSignal<bool>,
+    /// Counts the answers that have filled in values, which the fields must then take over.
+    fills: RwSignal<u64>,
+    error: RwSignal<Option<String>>,
+}
+
+impl State {
+    fn load(self, query: String) {
+        self.changes.update_value(|count| *count += 1);
+        let change = self.changes.get_value();
+        self.is_behind.set(true);
+        leptos::task::spawn_local(async move {
+            client::sleep(SETTLE_MS).await;
+            let mut query = Some(query);
+            while let Some(asked) = query.filter(|_| self.changes.get_value() == change) {
+                let answer = http::json("GET", &format!("/api{PATH}?{asked}"), Body::Empty).await;
+                query = (self.changes.get_value() == change).then(|| self.receive(answer)).flatten();
+            }
+        });
+    }
+
+    /// Returns the query that waits for the next run, if one is still under way.
+    fn receive(self, answer: Result<TimesPage, Notice>) -> Option<String> {
+        self.is_behind.set(false);
+        let page =
+            answer.map_err(|Notice { title, detail }| self.error.set(Some(format!("{title}. {detail}")))).ok()?;
+        self.error.set(None);
+        client::replace_address(&format!("{PATH}?{}", page.query));
+        let (next, is_filled_in) = (page.next_query(), page.is_filled_in);
+        self.page.set(page);
+        if is_filled_in {
+            self.fills.update(|count| *count += 1);
+        }
+        next
+    }
+}
+
+impl TimesPage {
+    fn next_query(&self) -> Option<String> {
+        let ended = self.runs.iter().filter(|run| run.status != Status::Running).count();
+        (ended < self.runs.len()).then(|| format!("{}&wait_for={}", self.query, ended + 1))
+    }
+}
+
+fn page(page: TimesPage) -> AnyView {
+    let waiting = page.next_query();
+    let state = State {
+        page: RwSignal::new(page),
+        changes: StoredValue::new(0),
+        is_behind: RwSignal::new(false),
+        fills: RwSignal::new(0),
+        error: RwSignal::new(None),
+    };
+    Effect::new(move |_| waiting.clone().map(|query| state.load(query)));
+    let is_busy = move || {
+        let is_waiting = state.is_behind.get() || state.page.read().next_query().is_some();
+        (is_waiting && state.error.read().is_none()).to_string()
+    };
+    let alert = move || state.error.get().map(|error| view! { <p class="bad" role="alert">{error}</p> });
+    view! {
+        <main id="main" class="times-page">
+            {form::view(state)}
+            <div class="times-answer" aria-busy=is_busy class:times-stale=move || state.is_behind.get() || state.error.read().is_some()>
+                {reactive(alert)}
+                {runs::view(state.page)}
+            </div>
+        </main>
+    }
+    .into_any()
+}

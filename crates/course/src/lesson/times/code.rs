@@ -1,0 +1,33 @@
+//! The user's times in the form that their own code needs.
+
+use super::Times;
+use super::duration::{for_shedlock, words};
+
+const RENEWAL: &str =
+    "// Wrap your LockProvider in a KeepAliveLockProvider. One failed renewal silently ends all later ones.\n";
+
+pub fn annotation(times: &Times) -> String {
+    let renewal = if times.is_renewed { RENEWAL } else { "" };
+    format!(
+        "{renewal}@SchedulerLock(name = \"my-job\",\n    lockAtLeastFor = \"{}\", lockAtMostFor = \"{}\")\n",
+        for_shedlock(times.at_least_ms),
+        for_shedlock(times.at_most_ms)
+    )
+}
+
+/// The same lock as a plain Redis key. Code stands between backticks.
+pub fn redis_key(times: &Times) -> String {
+    let Times { at_least_ms, at_most_ms, is_renewed, .. } = *times;
+    let mut text = format!("For a plain Redis key, take the lock with `SET my-job TOKEN NX PX {at_most_ms}`.");
+    if is_renewed {
+        text += &format!(" Renew it every {} with `PEXPIRE my-job {at_most_ms}`.", words(at_most_ms / 2));
+    }
+    text += &match at_least_ms {
+        0 => " After the run, delete it.".to_owned(),
+        _ => format!(
+            " After the run, delete it. But if less than {at_least_ms} ms have passed since you took it, set its expiry \
+             to the rest of that time instead."
+        ),
+    };
+    text + " Change the key only in a script that first checks that it still holds your token."
+}

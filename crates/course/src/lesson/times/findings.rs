@@ -1,0 +1,115 @@
+//! What a run has shown, read from its verdict, and the sentence that names the number behind it.
+
+use domain::judge::Verdict;
+use domain::outcome::TickNote;
+use serde::Serialize;
+
+use super::duration::words;
+use super::{Case, Plan, Times, ticks};
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Findings {
+    /// How many ticks were paid more than once.
+    pub paid_twice: u64,
+    /// Whether the jobs of two different ticks ran at the same time.
+    pub overlaps: bool,
+    /// Whether the first tick, whose job always begins, was never paid.
+    pub is_first_lost: bool,
+    /// How many later ticks the lock kept out.
+    pub skipped: u64,
+}
+
+impl Plan {
+    /// `None` if the run has not kept to the plan's times, so that it says nothing about the user's.
+    pub fn findings(&self, verdict: &Verdict) -> Option<Findings> {
+        let (first, later) = verdict.ticks.split_first()?;
+        let findings = Findings {
+            paid_twice: verdict.ticks.iter().filter(|tick| tick.payments.len() > 1).count() as u64,
+            overlaps: verdict.ticks.iter().any(|tick| tick.notes.contains(&TickNote::TicksOverlap)),
+            is_first_lost: first.payments.is_empty(),
+            skipped: later.iter().filter(|tick| tick.payments.is_empty()).count() as u64 + self.ticks_left_out,
+        };
+        (findings == self.on_time).then_some(findings)
+    }
+
+    /// Says which number caused the findings. Code stands between backticks.
+    pub fn cause(&self, findings: Findings) -> String {
+        match self.case {
+            Case::LateTimer => late_timer(&self.times, findings),
+            Case::Crash => crash(&self.times, findings),
+            Case::Ordinary | Case::Slowest => self.cause_in_whole_run(findings),
+        }
+    }
+
+    fn cause_in_whole_run(&self, findings: Findings) -> String {
+        let Times { period_ms, at_least_ms, at_most_ms, is_renewed, .. } = self.times;
+        let work_ms = self.work_ms[0];
+        let [period, at_least, at_most, work, late] =
+            [period_ms, at_least_ms, at_most_ms, work_ms, self.start_ms()].map(words);
+        let loses_lock = !is_renewed && work_ms > at_most_ms;
+        let is_only_late = self.free_ms - self.start_ms() <= period_ms;
+        if findings.overlaps && work_ms > at_most_ms {
+            let next = if findings.skipped > 0 { "keeps ticks out for only" } else { "ends the lock after" };
+            return format!(
+                "The run takes {work}, but `lockAtMostFor` {next} {at_most}, so B starts a later tick beside it."
+            );
+        }
+        if findings.skipped == 0 {
+            return if loses_lock {
+                format!(
+                    "`lockAtMostFor` ends the lock after {at_most}, so this run of {work} is alone only because no tick \
+                     comes before it ends."
+                )
+            } else if at_least_ms > work_ms {
+                format!(
+                    "The run takes {work}, and `lockAtLeastFor` keeps the lock for {at_least}, which ends before the next tick."
+                )
+            } else if work_ms > at_most_ms {
+                format!(
+                    "The renewals stretch `lockAtMostFor` over the whole run of {work}, which ends before the next tick."
+                )
+            } else {
+                format!("The run takes {work}, which fits into `lockAtMostFor` and ends before the next tick.")
+            };
+        }
+        let reason = if at_least_ms >= work_ms {
+            format!("`lockAtLeastFor` keeps the lock for {at_least}")
+        } else if loses_lock {
+            format!("The run keeps the lock for all {at_most} of `lockAtMostFor`")
+        } else {
+            format!("The run keeps the lock for the {work} that it takes")
+        };
+        if is_only_late {
+            format!("{reason}, so after a start that is {late} late, the lock is still taken at the next tick.")
+        } else {
+            format!("{reason}, which is longer than the period of {period}, and nobody makes up for a skipped tick.")
+        }
+    }
+}
+
+fn late_timer(times: &Times, findings: Findings) -> String {
+    let at_least = words(times.at_least_ms);
+    if findings.paid_twice == 0 {
+        format!(
+            "`lockAtLeastFor` keeps the lock after A’s run, so it covers a timer that is less than {at_least} late."
+        )
+    } else if times.at_least_ms == 0 {
+        "Without `lockAtLeastFor`, the lock is free as soon as A is done, so B pays the same tick again.".to_owned()
+    } else if times.at_least_ms == times.late_ms {
+        format!(
+            "`lockAtLeastFor` is exactly {at_least} too, so B needs to be only a moment later to pay the same tick again."
+        )
+    } else {
+        format!("`lockAtLeastFor` keeps the lock for only {at_least}, so B finds it free and pays the same tick again.")
+    }
+}
+
+fn crash(times: &Times, findings: Findings) -> String {
+    let at_most = words(times.at_most_ms);
+    let since = if times.is_renewed { "A last took or renewed it" } else { "A took it" };
+    let cost = match findings.skipped {
+        0 => "which is in time for the next one".to_owned(),
+        count => format!("which costs {}", ticks(count, "more ")),
+    };
+    format!("Nobody retries A’s tick, and `lockAtMostFor` frees the lock {at_most} after {since}, {cost}.")
+}

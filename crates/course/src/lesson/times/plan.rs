@@ -1,0 +1,280 @@
+//! Turns the user's times into the script of one run.
+//!
+//! A gets the first tick, and B the later ones, up to the first that finds the lock free. The plan works out which tick
+//! that is, so that it can leave out most of a long wait. The results never come from here, but from the run's log.
+
+use domain::action::{Action, Fire};
+use domain::catalog::Schedule;
+use domain::setup::{Gated, Handler, ReplicaSetup, Setup};
+use domain::strategy::pg_lease;
+use scenario::{Expect, Scenario, Step};
+
+use super::duration::words;
+use super::{Case, DAY, Findings, MINUTE, SECOND, Times, ticks};
+use crate::lesson::record::SCHEDULE;
+use crate::lesson::scripts::CRON;
+
+pub(super) const MAX_TICKS: u64 = 30;
+pub(super) const MAX_RENEWALS: u64 = 50;
+/// A run has this many ticks if nothing keeps one out.
+const USUAL_TICKS: u64 = 3;
+/// The length of a run that has nothing to do.
+const NO_WORK_MS: u64 = 50;
+/// The user's times are whole seconds, so whatever is off by this much never ties with one of them.
+const TIE_BREAK_MS: u64 = 500;
+/// A crash keeps this distance from a renewal.
+const CRASH_GAP_MS: u64 = 2 * SECOND;
+/// `pass_time` stops exactly at only its first timers, so one step may not span many renewals.
+const LEASES_PER_STEP: u64 = 4;
+
+/// One run. All its times count from the moment at which the first tick is due.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Plan {
+    pub case: Case,
+    pub times: Times,
+    /// In order of time.
+    pub moves: Vec<(u64, Move)>,
+    /// How long A's job takes, and how long B's does.
+    pub work_ms: [u64; 2],
+    /// When the first lock ends.
+    pub(super) free_ms: u64,
+    end_ms: u64,
+    /// The lease of the runs that finish. It is longer than the user's where that would need too many renewals.
+    lease_ms: u64,
+    /// The ticks that are not played, because they lie between two that the same lock keeps out.
+    pub(super) ticks_left_out: u64,
+    /// What the run shows if each move comes at its time. A busy machine can move one past the end of a lock.
+    pub(super) on_time: Findings,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Move {
+    /// This replica gets a new tick.
+    Tick(&'static str),
+    /// B gets the tick that A has had.
+    LateTick,
+    Crash,
+}
+
+impl Plan {
+    pub fn new(case: Case, times: Times) -> Plan {
+        let mut plan = Plan {
+            case,
+            times,
+            moves: Vec::new(),
+            work_ms: [times.usual_ms; 2],
+            free_ms: 0,
+            end_ms: 0,
+            lease_ms: times.at_most_ms,
+            ticks_left_out: 0,
+            on_time: Findings::default(),
+        };
+        match case {
+            Case::LateTimer => plan.late_timer(),
+            Case::Ordinary => plan.whole_run(times.usual_ms),
+            Case::Slowest => plan.whole_run(times.slowest_ms),
+            Case::Crash => plan.crash(),
+        }
+        plan
+    }
+
+    /// The time of the first tick.
+    pub(super) fn start_ms(&self) -> u64 {
+        self.moves.first().map_or(0, |(ms, _)| *ms)
+    }
+
+    /// How late the first tick comes. If it were punctual, a lock of exactly one period would seem to let the next one
+    /// in. Where one of these lengths ends that close to a tick, it is a second later, which a busy machine cannot undo.
+    fn a_moment_ms(&self, lengths_ms: &[u64]) -> u64 {
+        let is_close = lengths_ms.iter().any(|ms| (ms + SECOND) % self.times.period_ms <= SECOND);
+        if is_close && self.times.late_ms > SECOND { SECOND + TIE_BREAK_MS } else { TIE_BREAK_MS }
+    }
+
+    /// How long a run keeps the lock.
+    fn held_ms(&self, work_ms: u64) -> u64 {
+        let wanted_ms = work_ms.max(self.times.at_least_ms);
+        if self.times.is_renewed { wanted_ms } else { wanted_ms.min(self.times.at_most_ms) }
+    }
+
+    fn late_timer(&mut self) {
+        let Times { period_ms, late_ms, at_least_ms, .. } = self.times;
+        // In production a tie goes either way, so B comes just after the lock has ended.
+        let late_ms = if late_ms == at_least_ms { late_ms + TIE_BREAK_MS } else { late_ms };
+        self.work_ms = [NO_WORK_MS; 2];
+        self.free_ms = self.held_ms(NO_WORK_MS);
+        let is_repeated = late_ms > self.free_ms;
+        let last_free_ms = if is_repeated { late_ms + self.free_ms } else { self.free_ms };
+        // A minimum that keeps the next tick out is the ordinary run's subject.
+        let count = if last_free_ms + SECOND <= period_ms { USUAL_TICKS } else { 1 };
+        for due_ms in (0..count).map(|tick| tick * period_ms) {
+            self.moves.extend([(due_ms, Move::Tick("A")), (due_ms + late_ms, Move::LateTick)]);
+        }
+        self.on_time.paid_twice = if is_repeated { count } else { 0 };
+        self.end_ms = (count - 1) * period_ms + late_ms.max(last_free_ms);
+    }
+
+    fn whole_run(&mut self, work_ms: u64) {
+        let start_ms = self.a_moment_ms(&[work_ms, self.held_ms(work_ms)]);
+        self.moves.push((start_ms, Move::Tick("A")));
+        self.work_ms[0] = work_ms;
+        self.free_ms = start_ms + self.held_ms(work_ms);
+        let next_run_ms = self.later_ticks();
+        self.on_time.overlaps = next_run_ms < start_ms + work_ms;
+        self.end_ms = self.end_ms.max(start_ms + work_ms);
+        self.limit_renewals(vec![work_ms], MAX_RENEWALS);
+    }
+
+    /// A crashes halfway through its run, and before the next tick.
+    fn crash(&mut self) {
+        let Times { period_ms, usual_ms, at_most_ms, is_renewed, .. } = self.times;
+        let half_ms = at_most_ms / 2;
+        let mut crash_ms = usual_ms.min(period_ms).min(at_most_ms * if is_renewed { MAX_RENEWALS / 2 } else { 1 }) / 2;
+        let renewals = if is_renewed { crash_ms / half_ms } else { 0 };
+        if renewals > 0 {
+            crash_ms = crash_ms.max(renewals * half_ms + CRASH_GAP_MS);
+        }
+        if is_renewed {
+            crash_ms = crash_ms.min((renewals + 1) * half_ms - CRASH_GAP_MS);
+        }
+        let held_ms = renewals * half_ms + at_most_ms;
+        // Half of an odd lease would cancel the half second that prevents a tie.
+        let start_ms = self.a_moment_ms(&[held_ms]) + held_ms % SECOND;
+        self.moves.extend([(start_ms, Move::Tick("A")), (start_ms + crash_ms, Move::Crash)]);
+        self.free_ms = start_ms + held_ms;
+        self.later_ticks();
+        self.on_time.is_first_lost = true;
+        self.limit_renewals(Vec::new(), MAX_RENEWALS - renewals);
+    }
+
+    /// Gives B the ticks that A's lock keeps out, and then those that run. Returns the time of the first that runs.
+    fn later_ticks(&mut self) -> u64 {
+        let Times { period_ms, usual_ms, .. } = self.times;
+        let skipped = self.free_ms / period_ms;
+        let mut numbers: Vec<u64> = if skipped + 2 <= MAX_TICKS { (1..=skipped).collect() } else { vec![1, skipped] };
+        self.ticks_left_out = skipped - numbers.len() as u64;
+        self.on_time.skipped = skipped;
+        numbers.push(skipped + 1);
+        if skipped == 0 && usual_ms < period_ms {
+            numbers.extend(2..USUAL_TICKS);
+        }
+        for due_ms in numbers.into_iter().map(|number| number * period_ms) {
+            self.moves.push((due_ms, Move::Tick("B")));
+            // The run goes on to the end of the last lock, unless a further tick would come before that.
+            self.end_ms = due_ms + usual_ms.max(self.held_ms(usual_ms).min(period_ms));
+        }
+        (skipped + 1) * period_ms
+    }
+
+    /// While every renewal arrives, the lease's length changes nothing. So a longer one can stand in for it.
+    fn limit_renewals(&mut self, mut runs_ms: Vec<u64>, most: u64) {
+        let runs_of_b = self.moves.iter().filter(|(ms, what)| *what == Move::Tick("B") && *ms > self.free_ms);
+        runs_ms.extend(runs_of_b.map(|_| self.times.usual_ms));
+        let renewals: u64 = runs_ms.iter().map(|ms| ms / (self.lease_ms / 2)).sum();
+        if self.times.is_renewed && renewals > most {
+            self.lease_ms = (2 * runs_ms.iter().sum::<u64>()).div_ceil(most).next_multiple_of(MINUTE);
+        }
+    }
+
+    /// Says what the run does not play as it would be.
+    pub fn shortened(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.case == Case::LateTimer && self.moves.len() == 2 {
+            notes.push(
+                "This run has only one tick, because the lock is still taken when the next one is due.".to_owned(),
+            );
+        }
+        if self.ticks_left_out > 0 {
+            notes.push(format!(
+                "The run plays the first and the last skipped tick, and only counts the {} between them.",
+                ticks(self.ticks_left_out, "")
+            ));
+        }
+        if self.lease_ms != self.times.at_most_ms {
+            let who = if self.case == Case::Crash { "B has" } else { "it has" };
+            notes.push(format!(
+                "A run plays at most {MAX_RENEWALS} renewals, so {who} a lease of {} here. That changes nothing as long \
+                 as every renewal arrives.",
+                words(self.lease_ms)
+            ));
+        }
+        notes
+    }
+
+    /// The time from the first tick to the end.
+    pub fn length_ms(&self) -> u64 {
+        self.end_ms - self.start_ms()
+    }
+
+    /// Two plans with the same scenario can share a run.
+    pub fn scenario(&self) -> Scenario {
+        let of_a = ReplicaSetup {
+            work_ms: Some(self.work_ms[0]),
+            lease_ms: (self.case == Case::Crash).then_some(self.times.at_most_ms),
+            ..ReplicaSetup::default()
+        };
+        let start_ms = self.start_ms();
+        let setup = Setup {
+            strategy: pg_lease::INFO.name.into(),
+            lease_ms: self.lease_ms,
+            lock_at_least_ms: self.times.at_least_ms,
+            work_ms: self.work_ms[1],
+            handler: Handler::Stubborn,
+            renew: self.times.is_renewed,
+            renews_at_half: self.times.is_renewed,
+            gated: Gated::No,
+            store_timeout_ms: Setup::by_hand().store_timeout_ms,
+            replica: [("A".to_owned(), of_a)].into(),
+            start_time: Some(format!("2027-01-15T02:00:{:02}.{:03}Z", start_ms / SECOND, start_ms % SECOND)),
+            schedules: vec![Schedule::new(SCHEDULE, CRON)],
+            ..Setup::default()
+        };
+        Scenario {
+            name: format!("times-{}", self.case.name()),
+            title: super::TITLE.to_owned(),
+            timed: false,
+            setup,
+            steps: self.actions().into_iter().map(|action| Step { span: 0..0, action }).collect(),
+            expect: Expect::default(),
+            homework: None,
+        }
+    }
+
+    fn actions(&self) -> Vec<Action> {
+        let fire = |replica: &str, again| {
+            Action::Fire(Fire { schedule: SCHEDULE.to_owned(), to: Some(vec![replica.to_owned()]), again })
+        };
+        let mut actions = Vec::new();
+        let mut now_ms = self.start_ms();
+        for &(at_ms, what) in &self.moves {
+            self.pass(now_ms, at_ms, &mut actions);
+            now_ms = at_ms;
+            actions.push(match what {
+                Move::Tick(replica) => fire(replica, false),
+                Move::LateTick => fire("B", true),
+                Move::Crash => Action::Kill(vec!["A".to_owned()]),
+            });
+        }
+        self.pass(now_ms, self.end_ms + SECOND, &mut actions);
+        actions
+    }
+
+    fn pass(&self, mut now_ms: u64, until_ms: u64, actions: &mut Vec<Action>) {
+        while now_ms < until_ms {
+            let most_ms = self.renewed_lease_ms(now_ms).map_or(DAY, |lease_ms| DAY.min(LEASES_PER_STEP * lease_ms));
+            let ms = most_ms.min(until_ms - now_ms);
+            actions.push(Action::PassTime { ms });
+            now_ms += ms;
+        }
+    }
+
+    /// The lease that is being renewed at this time, if there is one.
+    fn renewed_lease_ms(&self, now_ms: u64) -> Option<u64> {
+        let (since_ms, last) = self.moves.iter().rfind(|(ms, _)| *ms <= now_ms).filter(|_| self.times.is_renewed)?;
+        match last {
+            Move::Tick("A") if self.case == Case::Crash => Some(self.times.at_most_ms),
+            _ if self.case != Case::Crash && now_ms < self.start_ms() + self.work_ms[0] => Some(self.lease_ms),
+            Move::Tick("B") if *since_ms > self.free_ms && now_ms < since_ms + self.work_ms[1] => Some(self.lease_ms),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Lock times that suit a job: a minimum between the latest timer and the next tick, and a lease between the slowest run
+//! and the next tick. Where no fixed lease fits between those two, the lease is renewed.
+
+use super::duration::words;
+use super::{DAY, HOUR, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times, almost, ticks};
+
+/// A lock that ends this long before the next tick leaves room for a first tick that is a moment late.
+const LEAST_GAP_MS: u64 = 2 * SECOND;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Suggestion {
+    pub times: Times,
+    /// Code stands between backticks.
+    pub reasons: Vec<String>,
+    /// If the lease is renewed: the fixed one that would cover the slowest run, for comparison.
+    pub fixed: Option<Times>,
+}
+
+impl Suggestion {
+    /// Reads only the job's four times.
+    pub fn for_job(job: Times) -> Suggestion {
+        let (at_least_ms, of_minimum) = minimum(&job);
+        let room_ms = almost(job.period_ms).max(at_least_ms);
+        let at_most_ms = rounded_up(3 * job.slowest_ms).max(at_least_ms).min(room_ms).min(DAY);
+        let fixed = Times { at_least_ms, at_most_ms, is_renewed: false, ..job };
+        if job.slowest_ms < room_ms {
+            return Suggestion { times: fixed, reasons: vec![of_minimum, about_fixed(&fixed)], fixed: None };
+        }
+        // With twice the minimum, no renewed run ends before the minimum does.
+        let at_most_ms = (2 * at_least_ms).max(MINUTE).min(room_ms).max(SHORTEST_RENEWED_MS).min(DAY);
+        let times = Times { at_most_ms, is_renewed: true, ..fixed };
+        let fixed = Times { at_most_ms: rounded_up(job.slowest_ms * 3 / 2).max(at_least_ms).min(DAY), ..fixed };
+        Suggestion { times, reasons: vec![of_minimum, about_renewed(&times, &fixed)], fixed: Some(fixed) }
+    }
+}
+
+fn minimum(job: &Times) -> (u64, String) {
+    let late = words(job.late_ms);
+    let halfway_ms = job.late_ms.midpoint(job.period_ms) / SECOND * SECOND;
+    let ms = rounded_up(2 * job.late_ms).min(halfway_ms).min(job.period_ms - LEAST_GAP_MS).min(DAY);
+    let reason = if ms > job.late_ms {
+        format!(
+            "`lockAtLeastFor` is {}, which outlasts a timer that is {late} late and still ends before the next tick.",
+            words(ms)
+        )
+    } else if ms == DAY {
+        format!(
+            "`lockAtLeastFor` would have to be longer than {late}, but the lab plays at most one day. With a cron schedule, timers are only seconds apart."
+        )
+    } else {
+        format!(
+            "No `lockAtLeastFor` outlasts a timer that is {late} late and safely ends before the next tick. With a cron schedule, timers are much closer together."
+        )
+    };
+    (ms, reason)
+}
+
+fn about_fixed(times: &Times) -> String {
+    let [at_most, slowest] = [times.at_most_ms, times.slowest_ms].map(words);
+    let mut reason = format!(
+        "`lockAtMostFor` is {at_most}, which covers your slowest run of {slowest}, and frees the lock before the next tick \
+         after a crash."
+    );
+    if times.at_most_ms < 2 * times.slowest_ms {
+        reason += match times.at_most_ms {
+            DAY => " The lab plays at most one day, but you should leave more to spare.",
+            _ => " That leaves little to spare, so renew the lock if a run could ever be slower.",
+        };
+    }
+    reason
+}
+
+fn about_renewed(times: &Times, fixed: &Times) -> String {
+    let [at_most, slowest, period, long] =
+        [times.at_most_ms, times.slowest_ms, times.period_ms, fixed.at_most_ms].map(words);
+    let mut reason = format!(
+        "No fixed lease suits both your slowest run and a crash: it would have to be well above {slowest}, and below the \
+         period of {period}."
+    );
+    let cost = fixed.at_most_ms / times.period_ms;
+    if cost > 0 {
+        reason += &format!(" With a fixed {long}, a crash costs {}.", ticks(cost, "more "));
+    }
+    reason += &format!(
+        " A renewed lease of {at_most} lasts as long as the run does, and ends at most {at_most} after a crash."
+    );
+    if times.at_most_ms + LEAST_GAP_MS > times.period_ms {
+        reason += " ShedLock renews no shorter lease, so a crash still costs more than its own tick.";
+    }
+    if times.slowest_ms + LEAST_GAP_MS > times.period_ms {
+        reason += " A tick that comes during a run is skipped, as it must be if runs are not to overlap.";
+    }
+    reason
+}
+
+/// The next value that somebody would write into an annotation.
+fn rounded_up(ms: u64) -> u64 {
+    let steps = [(3 * HOUR, HOUR), (HOUR, 30 * MINUTE), (10 * MINUTE, 5 * MINUTE), (MINUTE, MINUTE), (0, 5 * SECOND)];
+    ms.next_multiple_of(steps.into_iter().find(|(from_ms, _)| ms >= *from_ms).map_or(SECOND, |(_, step_ms)| step_ms))
+}

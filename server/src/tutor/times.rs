@@ -1,0 +1,240 @@
+//! Plays the runs of "Try your own lock times". Learners with the same script share a run, and the latest runs stay in
+//! memory. None is stored, because anybody can ask for any number of different ones.
+//!
+//! Each learner waits for one set of runs. Newer values cancel the runs that nobody else waits for.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use app::lesson::times::compose::{self, Request, WaitFor};
+use app::lesson::times::data::{Status, TimesPage};
+use course::lesson::times::{Findings, Plan};
+use domain::event::{Event, RunKind};
+use engine::run::runner::{Outcome, run_cancellable};
+use film::timeline::{Ticks, Timeline};
+use parking_lot::Mutex;
+use scenario::Scenario;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::Tutor;
+use crate::live::starts_at_once;
+use crate::turns::Turns;
+
+/// One learner's runs play side by side even on a small machine.
+const LEAST_PLACES: usize = 4;
+/// No more runs may wait or play. That is four for each of 64 learners.
+const MAX_OPEN: usize = 256;
+const MAX_KEPT: usize = 256;
+/// How long a request waits for runs to end. The page then asks again.
+const WAIT_LIMIT: Duration = Duration::from_secs(10);
+const TOO_SLOW: &str = "This machine was too busy to keep to your times, so the run says nothing about them.";
+
+#[derive(Clone)]
+pub struct LockTimes(Arc<Shared>);
+
+#[derive(Debug, thiserror::Error)]
+#[error("Too many runs are waiting. Try again in a minute.")]
+pub struct TooManyRuns;
+
+struct Shared {
+    tutor: Tutor,
+    places: Turns,
+    runs: Mutex<Runs>,
+    ended: watch::Sender<()>,
+}
+
+/// What a run has shown, or why it shows nothing.
+type Played = Result<(Findings, Timeline), String>;
+
+#[derive(Default)]
+struct Runs {
+    open: Vec<OpenRun>,
+    /// The oldest first.
+    ended: VecDeque<(Scenario, Played)>,
+    /// What each learner waits for.
+    wanted: BTreeMap<String, Vec<Scenario>>,
+}
+
+struct OpenRun {
+    scenario: Scenario,
+    cancel: CancellationToken,
+}
+
+impl LockTimes {
+    pub fn new(tutor: Tutor) -> LockTimes {
+        let places = Turns::new(starts_at_once().max(LEAST_PLACES));
+        LockTimes(Arc::new(Shared { tutor, places, runs: Mutex::default(), ended: watch::Sender::new(()) }))
+    }
+
+    /// Starts the request's runs, and waits for as many of them as it asks for.
+    pub async fn page(&self, learner: &str, request: &Request) -> Result<TimesPage, TooManyRuns> {
+        let plans = request.plans();
+        let scenarios: Vec<Scenario> = plans.iter().map(Plan::scenario).collect();
+        let mut ended = self.0.ended.subscribe();
+        let wanted = match request.wait_for {
+            WaitFor::Nothing => 0,
+            WaitFor::Count(count) => count.min(plans.len()),
+            WaitFor::All => plans.len(),
+        };
+        self.order(learner, &plans, &scenarios, request.wait_for)?;
+        let enough = ended.wait_for(|()| {
+            let runs = self.0.runs.lock();
+            scenarios.iter().filter(|scenario| runs.played(scenario).is_some()).count() >= wanted
+        });
+        self.0.tutor.0.ending.run_until_cancelled(tokio::time::timeout(WAIT_LIMIT, enough)).await;
+        let runs = self.0.runs.lock();
+        let status = |(plan, scenario)| match runs.played(scenario).cloned() {
+            None => Status::Running,
+            Some(Err(why)) => Status::Inconclusive(why),
+            Some(Ok((findings, timeline))) => Status::Measured(compose::measured(plan, findings, timeline)),
+        };
+        Ok(request.page(plans.iter().zip(&scenarios).map(status).collect()))
+    }
+
+    fn order(
+        &self,
+        learner: &str,
+        plans: &[Plan],
+        scenarios: &[Scenario],
+        wait_for: WaitFor,
+    ) -> Result<(), TooManyRuns> {
+        let mut runs = self.0.runs.lock();
+        // Sending the form again repeats the runs that were inconclusive.
+        if !matches!(wait_for, WaitFor::Count(_)) {
+            runs.ended.retain(|(scenario, played)| played.is_ok() || !scenarios.contains(scenario));
+        }
+        for index in runs.want(learner, scenarios)? {
+            let cancel = self.0.tutor.0.ending.child_token();
+            runs.open.push(OpenRun { scenario: scenarios[index].clone(), cancel: cancel.clone() });
+            self.0.tutor.0.tasks.spawn(self.0.clone().play(learner.to_owned(), plans[index].clone(), cancel));
+        }
+        Ok(())
+    }
+}
+
+impl Runs {
+    fn played(&self, scenario: &Scenario) -> Option<&Played> {
+        self.ended.iter().find(|(other, _)| other == scenario).map(|(_, played)| played)
+    }
+
+    /// Replaces what the learner waits for. Returns the indices of the scenarios that have to be started.
+    fn want(&mut self, learner: &str, scenarios: &[Scenario]) -> Result<Vec<usize>, TooManyRuns> {
+        self.wanted.insert(learner.to_owned(), scenarios.to_vec());
+        let wanted = &self.wanted;
+        let is_unwanted = |run: &mut OpenRun| !wanted.values().any(|scenarios| scenarios.contains(&run.scenario));
+        self.open.extract_if(.., is_unwanted).for_each(|run| run.cancel.cancel());
+        let is_new = |index: &usize| {
+            let scenario = &scenarios[*index];
+            self.played(scenario).is_none() && !self.open.iter().any(|run| run.scenario == *scenario)
+        };
+        let new: Vec<usize> = (0..scenarios.len()).filter(is_new).collect();
+        let is_full = self.open.len() + new.len() > MAX_OPEN;
+        if is_full || scenarios.iter().all(|scenario| self.played(scenario).is_some()) {
+            self.wanted.remove(learner);
+        }
+        if is_full { Err(TooManyRuns) } else { Ok(new) }
+    }
+
+    fn end(&mut self, scenario: Scenario, played: Played) {
+        self.open.retain(|run| run.scenario != scenario);
+        let open = &self.open;
+        self.wanted.retain(|_, scenarios| open.iter().any(|run| scenarios.contains(&run.scenario)));
+        self.ended.push_back((scenario, played));
+        if self.ended.len() > MAX_KEPT {
+            self.ended.pop_front();
+        }
+    }
+}
+
+impl Shared {
+    async fn play(self: Arc<Self>, learner: String, plan: Plan, cancel: CancellationToken) {
+        let Some(_place) = cancel.run_until_cancelled(self.places.take(&learner)).await else { return };
+        let mut played = Box::pin(self.play_once(&plan, &cancel)).await;
+        if played.is_err() && !cancel.is_cancelled() {
+            played = Box::pin(self.play_once(&plan, &cancel)).await;
+        }
+        let mut runs = self.runs.lock();
+        if !cancel.is_cancelled() {
+            runs.end(plan.scenario(), played);
+        }
+        drop(runs);
+        self.ended.send_replace(());
+    }
+
+    async fn play_once(&self, plan: &Plan, cancel: &CancellationToken) -> Played {
+        let tag = RunKind::Lesson.tag(format!("times/{}", plan.case.name()));
+        let finished = run_cancellable(&self.tutor.0.lab, &plan.scenario(), Some(tag), cancel).await;
+        match finished.outcome {
+            Outcome::Held | Outcome::Failed => {}
+            Outcome::Interrupted => return Err("The run was interrupted.".to_owned()),
+            Outcome::BadScenario(why)
+            | Outcome::Inconclusive(why)
+            | Outcome::NotApplicable(why)
+            | Outcome::LabFailed(why) => return Err(format!("The run could not be finished: {why}.")),
+        }
+        let findings = plan.findings(&finished.verdict).ok_or(TOO_SLOW)?;
+        let draw = move || {
+            let log: Vec<Event> = finished.events.into_iter().map(Arc::unwrap_or_clone).collect();
+            let index = film::Index::of(&log);
+            let job = &finished.verdict.ticks.first()?.slot.schedule;
+            let window = Ticks::of(&log, &index).around(job, 0, finished.verdict.ticks.len());
+            window.timeline(&log, &index, &finished.verdict.ticks, None)
+        };
+        let drawn = tokio::task::spawn_blocking(draw).await.ok().flatten();
+        Ok((findings, drawn.ok_or("The run’s timeline could not be drawn.")?.0))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use course::lesson::times::{Case, Times};
+
+    use super::*;
+
+    /// The four scenarios of a lease of so many minutes.
+    fn scenarios(minutes: u64) -> Vec<Scenario> {
+        let times = Times { at_least_ms: 0, at_most_ms: minutes * 60_000, ..Times::default() };
+        Case::ALL.map(|case| Plan::new(case, times).scenario()).into()
+    }
+
+    /// Returns the tokens of the runs that it starts.
+    fn order(runs: &mut Runs, learner: &str, minutes: u64) -> Result<Vec<CancellationToken>, TooManyRuns> {
+        let scenarios = scenarios(minutes);
+        let start = |index: usize| OpenRun { scenario: scenarios[index].clone(), cancel: CancellationToken::new() };
+        let started: Vec<OpenRun> = runs.want(learner, &scenarios)?.into_iter().map(start).collect();
+        let tokens = started.iter().map(|run| run.cancel.clone()).collect();
+        runs.open.extend(started);
+        Ok(tokens)
+    }
+
+    #[test]
+    fn newer_values_cancel_the_runs_that_nobody_else_waits_for() {
+        let mut runs = Runs::default();
+        let first = order(&mut runs, "ann", 1).unwrap();
+        assert!(order(&mut runs, "bob", 1).unwrap().is_empty(), "they share the runs");
+        let second = order(&mut runs, "ann", 2).unwrap();
+        assert!(!first.iter().any(CancellationToken::is_cancelled));
+        order(&mut runs, "bob", 2).unwrap();
+        assert!(first.iter().all(CancellationToken::is_cancelled));
+        assert!(!second.iter().any(CancellationToken::is_cancelled));
+        assert_eq!(runs.open.len(), 4);
+    }
+
+    #[test]
+    fn a_crowd_is_refused_until_runs_have_ended_and_leaves_nothing_behind() {
+        let mut runs = Runs::default();
+        let crowd = (MAX_OPEN / Case::ALL.len()) as u64;
+        for learner in 1..=crowd {
+            order(&mut runs, &learner.to_string(), learner).unwrap();
+        }
+        assert!(order(&mut runs, "one more", crowd + 1).is_err());
+        assert!(order(&mut runs, "one who shares", 1).is_ok());
+        for minutes in 1..=crowd + 1 {
+            scenarios(minutes).into_iter().for_each(|scenario| runs.end(scenario, Err(String::new())));
+        }
+        assert_eq!((runs.open.len(), runs.wanted.len(), runs.ended.len()), (0, 0, MAX_KEPT));
+        assert_eq!(order(&mut runs, "one more", 1).unwrap().len(), 4, "the oldest runs have been forgotten");
+    }
+}
