@@ -87,7 +87,7 @@ mod tests {
             ("none/crash-before-paying", Some("B runs anyway")),
             ("redlock/store-fails-over", Some("only 1 of 5 fails")),
             ("pg-row-lock/network-partition", Some("if A survives")),
-            ("pg-lease/late-timer", None),
+            ("pg-lease/late-timer", Some("released at once")),
             ("pg-claim/crash-after-paying", None),
             ("pg-lease/store-restarts", None),
         ] {

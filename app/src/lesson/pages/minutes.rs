@@ -11,7 +11,7 @@ use crate::lesson::scenes::data::{Activity, Question, SceneData};
 use crate::stage::player::cut_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
-pub const TRADEOFF_WORDS: usize = 486;
+pub const TRADEOFF_WORDS: usize = 489;
 /// The words on the button that leads on.
 const NEXT_WORDS: usize = 4;
 /// The learner tries a lease that is too short, one that is too long, and a renewed one. Each takes two clicks.

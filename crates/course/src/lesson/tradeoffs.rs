@@ -56,7 +56,7 @@ pub const LOCKS: [Lock; 6] = [
         needs: "One committed row per job",
         costs: "After a crash, everybody waits out the lease.",
         used_by: "ShedLock on SQL, and similarly Kubernetes.",
-        caveats: &[],
+        caveats: &[(Incident::LateTimer, "released at once")],
         retry_caveats: &[],
     },
     Lock {
