@@ -51,9 +51,11 @@ async fn try_times(device: InputDevice) {
     learner.reload().await;
     assert_eq!(learner.script(values).await, json!(["1 min", "2 min", "on"]), "the address holds the values");
 
-    learner.press("Use 14 min").await;
-    shows(&learner, "late-timer", "14 min late").await;
+    learner.press("Use 13 min").await;
+    shows(&learner, "late-timer", "13 min late").await;
     shows(&learner, "late-timer", "Paid twice").await;
+    learner.client.back().await.unwrap();
+    shows(&learner, "late-timer", "30 s late").await;
     learner.close().await;
 }
 

@@ -1,6 +1,6 @@
 //! "Try your own lock times" on real stores.
 
-use app::lesson::times::data::Finding::{self, EveryTickOnce, Overlap, PaidTwice, Skipped, TickLost};
+use app::lesson::times::data::Finding::{self, EveryTickOnce, OutlastsLock, Overlap, PaidTwice, Skipped, TickLost};
 use app::lesson::times::data::{Measured, Status, TimesPage};
 use film::timeline::Sign;
 use rand::prelude::*;
@@ -71,6 +71,7 @@ fn a_lock_that_is_too_short_or_too_long_does_its_own_harm() {
         ("late=5s&at_least=0&at_most=10m", LATE, &[PaidTwice]),
         ("late=5s&at_least=30s&at_most=10m", LATE, &[EveryTickOnce]),
         ("at_least=1m&at_most=40m", CRASH, &[TickLost, Skipped(2)]),
+        ("period=1h", SLOWEST, &[OutlastsLock]),
         ("renew=on", SLOWEST, &[Skipped(1)]),
         // After a third of this lease, A would have renewed it before its crash, and B would miss the next tick.
         ("usual=12m&renew=on", CRASH, &[TickLost]),

@@ -1,7 +1,7 @@
 //! Reads the page's address, and makes the page's data from it and from the runs.
 
 use course::lesson::times::duration::{self, words};
-use course::lesson::times::{Case, Field, Findings, Form, Plan, Problem, Suggestion, Times, almost, code};
+use course::lesson::times::{Case, Field, Findings, Form, Plan, Problem, Suggestion, Times, code, interval_late_ms};
 use film::timeline::{Lane, Sign, Timeline};
 
 use super::PATH;
@@ -77,7 +77,7 @@ impl Request {
         };
         let fixed = |times: Times| {
             let label = format!("Compare it with the fixed lease of {}.", words(times.at_most_ms));
-            (format!("{PATH}?{}", query(&times.into())), label)
+            (address(times), label)
         };
         TimesPage {
             query: query(&self.form) + if suggestion.is_some() { "&suggested=yes" } else { "" },
@@ -118,7 +118,11 @@ impl Request {
 }
 
 fn interval_late(form: &Form) -> Option<String> {
-    Field::Period.read(form.text(Field::Period)).ok().map(|period_ms| words(almost(period_ms)))
+    Field::Period.read(form.text(Field::Period)).ok().map(|period_ms| words(interval_late_ms(period_ms)))
+}
+
+pub(crate) fn address(times: Times) -> String {
+    format!("{PATH}?{}", query(&times.into()))
 }
 
 /// A value that can be read is written in its short form, and any other as it was typed.
@@ -135,8 +139,11 @@ fn query(form: &Form) -> String {
 }
 
 pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> Measured {
+    let is_harmless = findings == Findings::default();
+    let outlasts_lock = timeline.marks.iter().any(|mark| mark.sign == Sign::Unlocked);
     let all = [
-        (findings == Findings::default(), Finding::EveryTickOnce),
+        (is_harmless && !outlasts_lock, Finding::EveryTickOnce),
+        (is_harmless && outlasts_lock, Finding::OutlastsLock),
         (findings.paid_twice > 0, Finding::PaidTwice),
         (findings.overlaps, Finding::Overlap),
         (findings.is_first_lost, Finding::TickLost),
@@ -151,7 +158,7 @@ pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> Meas
     Measured {
         results: all.into_iter().filter(|(holds, _)| *holds).map(|(_, finding)| finding).collect(),
         cause: plan.cause(findings),
-        notes: plan.shortened(),
+        notes: plan.notes(),
         timeline,
     }
 }

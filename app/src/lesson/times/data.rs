@@ -57,7 +57,7 @@ pub struct Measured {
     pub results: Vec<Finding>,
     /// Which number caused the results.
     pub cause: String,
-    /// What the run has shortened.
+    /// What the run has shortened, and other remarks.
     pub notes: Vec<String>,
     pub timeline: Timeline,
 }
@@ -66,6 +66,8 @@ pub struct Measured {
 #[serde(rename_all = "snake_case")]
 pub enum Finding {
     EveryTickOnce,
+    /// Every tick was paid once, but only because none came while a job ran without its lock.
+    OutlastsLock,
     PaidTwice,
     Overlap,
     /// The tick whose job crashed was never paid.

@@ -31,7 +31,7 @@ pub(super) fn view(state: State) -> AnyView {
     // A slider fires this event only when it is released.
     let change = move |_| _ = element.get_untracked().map(|form| form.request_submit());
     view! {
-        <form id="times-form" class="panel times-form" action=PATH node_ref=element on:submit=submit on:change=change>
+        <form id="times-form" class="panel times-form" action=PATH autocomplete="off" node_ref=element on:submit=submit on:change=change>
             <h1>"Try your own lock times"</h1>
             // Enter presses a form's first button.
             <button hidden>"Run"</button>
@@ -81,9 +81,9 @@ fn field(state: State, index: usize, FieldData { name, label, hint, text, stops,
     view! {
         <div class="times-field">
             <label id=label_id.clone() for=id.clone()>{with_code(&label)}</label>
-            <input type="text" id=id name=name value=text node_ref=input spellcheck="false" autocapitalize="off" autocomplete="off"
+            <input type="text" id=id name=name value=text node_ref=input spellcheck="false" autocapitalize="off"
                 aria-describedby=note_id.clone() aria-invalid=move || problem.read().is_some().to_string() />
-            <input type="range" class="with-scripts" min="0" max=last value=stop node_ref=slider autocomplete="off"
+            <input type="range" class="with-scripts" min="0" max=last value=stop node_ref=slider
                 aria-labelledby=label_id aria-valuetext=move || spoken.get() on:input=slide />
             <div id=note_id class="times-note">
                 <p class="bad" role="alert">{reactive(move || problem.get().map(|text| with_code(&text)))}</p>
@@ -98,7 +98,7 @@ fn interval_offer(state: State) -> AnyView {
     let late = memo(move || state.page.read().interval_late.clone());
     view! {
         <p class="times-note">
-            {with_code("With `fixedRate` or `fixedDelay`, it can be late by almost a whole period. ")}
+            {with_code("With cron that’s seconds, but with `fixedRate` or `fixedDelay` almost a whole period. ")}
             <button class="link" name="fill" value="late" hidden=move || late.read().is_none()>
                 {reactive(move || format!("Use {}", late.get().unwrap_or_default()))}
             </button>

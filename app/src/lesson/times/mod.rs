@@ -62,7 +62,13 @@ impl State {
         let page =
             answer.map_err(|Notice { title, detail }| self.error.set(Some(format!("{title}. {detail}")))).ok()?;
         self.error.set(None);
-        client::replace_address(&format!("{PATH}?{}", page.query));
+        let address = format!("{PATH}?{}", page.query);
+        // The back button undoes what the server has filled in.
+        if page.is_filled_in {
+            client::push_address(&address)
+        } else {
+            client::replace_address(&address)
+        }
         let (next, is_filled_in) = (page.next_query(), page.is_filled_in);
         self.page.set(page);
         if is_filled_in {
@@ -88,7 +94,19 @@ fn page(page: TimesPage) -> AnyView {
         fills: RwSignal::new(0),
         error: RwSignal::new(None),
     };
-    Effect::new(move |_| waiting.clone().map(|query| state.load(query)));
+    Effect::new(move |_| {
+        client::replace_address(&format!("{PATH}?{}", state.page.read_untracked().query));
+        waiting.clone().map(|query| state.load(query))
+    });
+    Effect::new(move |_| {
+        window_event_listener_untyped("popstate", move |_| {
+            let query = window().location().search().unwrap_or_default();
+            // A link within the page fires this event too.
+            if query.trim_start_matches('?') != state.page.read_untracked().query {
+                _ = window().location().reload();
+            }
+        });
+    });
     let is_busy = move || {
         let is_waiting = state.is_behind.get() || state.page.read().next_query().is_some();
         (is_waiting && state.error.read().is_none()).to_string()

@@ -70,7 +70,7 @@ fn body(status: Status) -> AnyView {
         Status::Measured(Measured { cause, notes, timeline, .. }) => view! {
             {timeline::still(timeline, None)}
             <p class="times-cause">{with_code(&cause)}</p>
-            {notes.into_iter().map(|note| view! { <p class="times-note">{note}</p> }).collect_view()}
+            {notes.into_iter().map(|note| view! { <p class="times-note">{with_code(&note)}</p> }).collect_view()}
         }
         .into_any(),
     }
@@ -79,6 +79,7 @@ fn body(status: Status) -> AnyView {
 fn chip(finding: Finding) -> AnyView {
     match finding {
         Finding::EveryTickOnce => Chip::Tick(TickOutcome::Once).titled("Every tick paid once".to_owned()),
+        Finding::OutlastsLock => Chip::Tick(TickOutcome::Overlap).titled("The run outlasts its lock".to_owned()),
         Finding::PaidTwice => Chip::Tick(TickOutcome::Twice).view(),
         Finding::Overlap => Chip::Tick(TickOutcome::Overlap).titled("Two runs overlap".to_owned()),
         Finding::TickLost => Chip::Tick(TickOutcome::Never).titled("Its own tick is lost".to_owned()),

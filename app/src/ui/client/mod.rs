@@ -77,6 +77,13 @@ pub(crate) fn replace_address(address: &str) {
         .and_then(|history| history.replace_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some(address)));
 }
 
+/// Like [`replace_address`], but with a new entry in the history.
+pub(crate) fn push_address(address: &str) {
+    _ = window()
+        .history()
+        .and_then(|history| history.push_state_with_url(&wasm_bindgen::JsValue::NULL, "", Some(address)));
+}
+
 /// Moves the focus to the first match.
 pub(crate) fn focus(selector: &str) {
     if let Ok(Some(element)) = document().query_selector(selector) {

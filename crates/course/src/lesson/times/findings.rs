@@ -60,6 +60,10 @@ impl Plan {
                     "`lockAtMostFor` ends the lock after {at_most}, so this run of {work} is alone only because no tick \
                      comes before it ends."
                 )
+            } else if !is_renewed && work_ms == at_most_ms {
+                format!(
+                    "`lockAtMostFor` is exactly the {work} that the run takes, so the lock ends a moment before the run does."
+                )
             } else if at_least_ms > work_ms {
                 format!(
                     "The run takes {work}, and `lockAtLeastFor` keeps the lock for {at_least}, which ends before the next tick."

@@ -58,7 +58,7 @@ impl Field {
         match self {
             Field::AtLeast => Some("The minimum: it keeps the lock after a quick run."),
             Field::AtMost => {
-                Some("The lease: it ends the lock, even during a run. It overrides `defaultLockAtMostFor`.")
+                Some("The lease: it ends the lock, even during a run. A job without it gets `defaultLockAtMostFor`.")
             }
             _ => None,
         }

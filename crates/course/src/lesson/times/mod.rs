@@ -108,9 +108,14 @@ impl Times {
 }
 
 /// A little less than the period: 14 minutes of 15, or 55 seconds of 60.
-pub fn almost(period_ms: u64) -> u64 {
+fn almost(period_ms: u64) -> u64 {
     let gaps = [DAY / 2, HOUR, 30 * MINUTE, 10 * MINUTE, 5 * MINUTE, MINUTE, 30 * SECOND, 10 * SECOND, 5 * SECOND];
     period_ms.saturating_sub(gaps.into_iter().find(|gap_ms| gap_ms * 12 <= period_ms).unwrap_or(3 * SECOND))
+}
+
+/// How late a timer of `fixedRate` or `fixedDelay` can be. It leaves room for a minimum of almost the period.
+pub fn interval_late_ms(period_ms: u64) -> u64 {
+    if period_ms < MINUTE { almost(period_ms) } else { 2 * almost(period_ms) - period_ms }
 }
 
 /// As in "1 tick" and "3 more ticks".

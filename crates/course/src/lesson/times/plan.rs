@@ -175,9 +175,17 @@ impl Plan {
         }
     }
 
-    /// Says what the run does not play as it would be.
-    pub fn shortened(&self) -> Vec<String> {
+    /// Says what the run does not play as it would be, and what a very long minimum is good for.
+    pub fn notes(&self) -> Vec<String> {
+        let Times { period_ms, at_least_ms, .. } = self.times;
         let mut notes = Vec::new();
+        if self.case == Case::LateTimer && (period_ms * 3 / 4..period_ms).contains(&at_least_ms) {
+            notes.push(format!(
+                "A minimum of almost the period is for timers that are far apart, as with `fixedRate` or wrong clocks: runs \
+                 then start at least {} apart, whatever the timers do. For cron timers that are seconds apart, much less is enough.",
+                words(at_least_ms)
+            ));
+        }
         if self.case == Case::LateTimer && self.moves.len() == 2 {
             notes.push(
                 "This run has only one tick, because the lock is still taken when the next one is due.".to_owned(),

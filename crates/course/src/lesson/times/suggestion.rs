@@ -27,7 +27,7 @@ impl Suggestion {
             return Suggestion { times: fixed, reasons: vec![of_minimum, about_fixed(&fixed)], fixed: None };
         }
         // With twice the minimum, no renewed run ends before the minimum does.
-        let at_most_ms = (2 * at_least_ms).max(MINUTE).min(room_ms).max(SHORTEST_RENEWED_MS).min(DAY);
+        let at_most_ms = (2 * at_least_ms).max(MINUTE).min(room_ms).clamp(SHORTEST_RENEWED_MS, DAY);
         let times = Times { at_most_ms, is_renewed: true, ..fixed };
         let fixed = Times { at_most_ms: rounded_up(job.slowest_ms * 3 / 2).max(at_least_ms).min(DAY), ..fixed };
         Suggestion { times, reasons: vec![of_minimum, about_renewed(&times, &fixed)], fixed: Some(fixed) }

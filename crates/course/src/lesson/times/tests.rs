@@ -104,6 +104,7 @@ fn the_sentence_names_the_number_behind_the_result() {
         (Case::LateTimer, "at_least=10s", "for only 10 s"),
         (Case::Slowest, "", "`lockAtMostFor` ends the lock after 14 min"),
         (Case::Slowest, "period=1h", "alone only because no tick comes"),
+        (Case::Slowest, "slowest=14m", "exactly the 14 min"),
         (Case::Slowest, "renew=on", "for the 20 min that it takes"),
         (Case::Crash, "at_most=40m", "costs 2 more ticks"),
     ] {
@@ -136,7 +137,8 @@ fn a_fixed_lease_is_suggested_where_one_suits_and_renewal_where_none_does() {
     };
     assert_eq!(suggested("period=1d usual=5s slowest=1m"), ("1m".into(), "3m".into(), None));
     assert_eq!(suggested("slowest=10m"), ("1m".into(), "14m".into(), None));
-    assert_eq!(suggested("slowest=5m late=14m"), ("870s".into(), "870s".into(), None));
+    assert_eq!(suggested("slowest=5m late=13m"), ("14m".into(), "14m".into(), None));
+    assert_eq!([10, 60, 900].map(|seconds| interval_late_ms(seconds * SECOND) / SECOND), [7, 50, 780]);
     assert_eq!(suggested(""), ("1m".into(), "2m".into(), Some("30m".into())));
     assert!(Suggestion::for_job(Times::default()).reasons[1].starts_with("No fixed lease suits both"));
 }
