@@ -14,6 +14,7 @@ mod steps;
 
 use course::lesson::advice::schedule::{Clock, Schedule};
 use course::lesson::advice::{Job, library};
+use course::lesson::times::Times;
 use leptos::prelude::*;
 
 use super::decision::Decision;
@@ -86,8 +87,9 @@ fn warning(text: &str) -> AnyView {
 }
 
 /// A sentence to follow one about the lock's times.
-fn times_link() -> AnyView {
-    view! { <span class="no-print">" "<a href=times::PATH>{course::lesson::times::TITLE}</a>"."</span> }.into_any()
+fn times_link(times: Option<Times>) -> AnyView {
+    let href = times.map_or(times::PATH.to_owned(), times::compose::address);
+    view! { <span class="no-print">" "<a href=href>{course::lesson::times::TITLE}</a>"."</span> }.into_any()
 }
 
 pub(super) fn main(guide: Guide) -> AnyView {

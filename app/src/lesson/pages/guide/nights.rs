@@ -188,7 +188,7 @@ pub(super) fn panels(job: &Job, tested: &Tested) -> AnyView {
     view! {
         <section class="panel">
             <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>
-            <p>{method(job, tested)}{has_lock_times.then(times_link)}{skipped}</p>
+            <p>{method(job, tested)}{has_lock_times.then(|| times_link(None))}{skipped}</p>
             {list(nights)}
         </section>
         <details class="panel">

@@ -5,6 +5,7 @@ use course::lesson::advice::plan::Plan;
 use course::lesson::advice::recipe::{File, Form, KEY_HEADER, Language, Recipe, Role};
 use course::lesson::advice::schedule::Schedule;
 use course::lesson::advice::{Job, Store};
+use course::lesson::times::Times;
 use leptos::prelude::*;
 
 use super::{listings, times_link};
@@ -25,15 +26,16 @@ pub(super) fn code(job: &Job, schedule: Option<&Schedule>) -> Code {
         .into_iter()
         .chain(zone.as_deref())
         .collect();
-    let files = job.files(schedule);
+    let (files, times) = (job.files(schedule), job.lock_times(schedule));
     let ordered: Vec<&File> = ORDER.iter().flat_map(|role| files.iter().filter(|file| file.role == *role)).collect();
     let number = |file| 1 + ordered.iter().take_while(|other| **other != file).count();
-    let mut others: Vec<Listing> = files.iter().map(|file| step(number(file), job.plan(), file, &marks)).collect();
+    let mut others: Vec<Listing> =
+        files.iter().map(|file| step(number(file), job.plan(), times, file, &marks)).collect();
     others.push(test(files.len() + 1, job.plan()));
     Code { languages, job: others.remove(0), notes_html: static_html(|| duties(job)), others }
 }
 
-fn step(number: usize, plan: Plan, file: &File, marks: &[&str]) -> Listing {
+fn step(number: usize, plan: Plan, times: Option<Times>, file: &File, marks: &[&str]) -> Listing {
     let name = file.path.trim_start_matches("src/main/java/com/example/demo/");
     let title = match file.role {
         Role::Libraries => format!("Add the libraries to your {name}"),
@@ -47,7 +49,7 @@ fn step(number: usize, plan: Plan, file: &File, marks: &[&str]) -> Listing {
         (file.role, plan.recipe()),
         (Role::Properties, Some(Recipe::Finale)) | (Role::Job, None | Some(Recipe::Lease(..)))
     );
-    let help = || view! { {with_code(help(plan, file.role, name))}{has_times.then(times_link)} }.into_any();
+    let help = || view! { {with_code(help(plan, file.role, name))}{has_times.then(|| times_link(times))} }.into_any();
     Listing { number, title, help_html: static_html(help), html: listings::html(file, marks), text: file.text.clone() }
 }
 
@@ -147,5 +149,15 @@ mod tests {
             let step = others.into_iter().chain([job]).find(|step| step.help_html.contains(times::PATH)).unwrap();
             assert!(step.text.contains(time), "{}", step.text);
         }
+    }
+
+    #[test]
+    fn that_link_brings_the_learners_period_and_the_codes_times() {
+        let schedule = Schedule::read("0 */5 * * * *", "UTC").unwrap();
+        let help = code(&Job { worse: Worse::Neither, ..Job::default() }, Some(&schedule)).job.help_html;
+        assert!(
+            ["?period=5m", "slowest=10m", "at_least=1m", "at_most=30m"].iter().all(|part| help.contains(part)),
+            "{help}"
+        );
     }
 }

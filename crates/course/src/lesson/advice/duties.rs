@@ -108,9 +108,8 @@ impl Job {
         let paragraphs = [
             (
                 on_postgres,
-                "With our properties, Spring waits 30 seconds for a running job, and so does Kubernetes. If yours needs \
-                 longer, raise both `spring.task.scheduling.shutdown.await-termination-period` and the pod’s \
-                 `terminationGracePeriodSeconds`.",
+                "Spring waits for a running job as long as `spring.task.scheduling.shutdown.await-termination-period` says. \
+                 Kubernetes waits only 30 seconds, so raise the pod’s `terminationGracePeriodSeconds` to the same time.",
             ),
             (
                 on_postgres,
@@ -120,9 +119,9 @@ impl Job {
             ),
             (
                 on_redis,
-                "With the scheduler in `RedisLocks`, Spring waits 30 seconds for a running job, and so does Kubernetes. \
-                 If yours needs longer, raise both `spring.lifecycle.timeout-per-shutdown-phase` and the pod’s \
-                 `terminationGracePeriodSeconds`.",
+                "With the scheduler in `RedisLocks`, Spring waits for a running job as long as \
+                 `spring.lifecycle.timeout-per-shutdown-phase` says. Kubernetes waits only 30 seconds, so raise the pod’s \
+                 `terminationGracePeriodSeconds` to the same time.",
             ),
             (
                 on_redis,

@@ -5,6 +5,7 @@ use super::library;
 use super::recipe::{File, Form, Key, Language, Recipe, Settings, TESTED_LEASE_S};
 use super::schedule::{Clock, Schedule};
 use super::{Job, Length, Store, Worse, shedlock};
+use crate::lesson::times::Times;
 
 /// These stand in the code while there is nothing right to fill in. No library accepts them, so the job cannot run at
 /// a wrong time.
@@ -135,15 +136,28 @@ impl Job {
         }
     }
 
-    /// The files to copy, the job first. `schedule` is `None` while the learner's cannot be read.
-    pub fn files(&self, schedule: Option<&Schedule>) -> Vec<File> {
+    fn settings(&self, schedule: Option<&Schedule>) -> Settings {
         let cron = schedule.and_then(|schedule| library::write(schedule, self.language).ok());
-        let settings = Settings {
+        Settings {
             cron: cron.unwrap_or_else(|| NO_CRON.to_owned()),
             zone: schedule.map_or_else(|| NO_ZONE.to_owned(), |schedule| schedule.zone.to_string()),
             longest_run_s: self.length.limit().0,
             gap_ms: schedule.and_then(Schedule::shortest_gap_ms),
-        };
+        }
+    }
+
+    /// The job and the lock times of the recommended code, if that uses ShedLock and they can be played.
+    pub fn lock_times(&self, schedule: Option<&Schedule>) -> Option<Times> {
+        match self.plan() {
+            Plan::ShedLock(_) => shedlock::times(&self.settings(schedule), false),
+            Plan::Recipe(Form::FINALE) => shedlock::times(&self.settings(schedule), true),
+            Plan::Recipe(_) => None,
+        }
+    }
+
+    /// The files to copy, the job first. `schedule` is `None` while the learner's cannot be read.
+    pub fn files(&self, schedule: Option<&Schedule>) -> Vec<File> {
+        let settings = self.settings(schedule);
         match self.plan() {
             Plan::ShedLock(store) => shedlock::files(store, &settings),
             Plan::Recipe(form) => form.to_copy(&settings),
@@ -197,7 +211,7 @@ mod tests {
     fn all_code_with_shedlock_on_postgres_lets_a_deployment_wait_for_virtual_threads() {
         for worse in [Worse::Twice, Worse::Neither] {
             let properties = Job { worse, ..Job::default() }.files(None).remove(1).text;
-            for part in ["shutdown.await-termination=", "shutdown.await-termination-period=30s\n"] {
+            for part in ["shutdown.await-termination=", "shutdown.await-termination-period=30m\n"] {
                 assert!(properties.contains(part), "{part} in {properties}");
             }
         }

@@ -4,6 +4,8 @@
 use super::Store;
 use super::recipe::{File, Role, Settings};
 use crate::lesson::finale::{AT_LEAST_MS, AT_MOST_MS, RETRY_DELAY_MS};
+use crate::lesson::times::duration::for_shedlock;
+use crate::lesson::times::{Form, Times};
 
 const VERSION: &str = "7.10.1";
 const TABLE: &str = include_str!("../../../../../../gallery/schedulers/spring-shedlock/schema.sql");
@@ -15,8 +17,28 @@ const WAIT_ON_REDIS: &str = "# A stop waits this long for a running job. Set it 
                              spring.lifecycle.timeout-per-shutdown-phase=30s\n";
 
 /// `lockAtLeastFor`, as in the finale, unless that would block the next tick.
-fn at_least(settings: &Settings) -> String {
-    duration(settings.gap_ms.map_or(AT_LEAST_MS, |ms| AT_LEAST_MS.min(ms.unsigned_abs() / 2)))
+fn at_least_ms(settings: &Settings) -> u64 {
+    settings.gap_ms.map_or(AT_LEAST_MS, |ms| AT_LEAST_MS.min(ms.unsigned_abs() / 2))
+}
+
+fn longest_run_ms(settings: &Settings) -> u64 {
+    u64::from(settings.longest_run_s) * 1000
+}
+
+/// The code's lock times, if the page that tries them can play its schedule. The finale's job renews its lease.
+pub(super) fn times(settings: &Settings, is_renewed: bool) -> Option<Times> {
+    let slowest_ms = longest_run_ms(settings) / 3;
+    let period_ms = settings.gap_ms?.unsigned_abs();
+    let times = Times {
+        period_ms,
+        usual_ms: slowest_ms.min(period_ms) / 5000 * 1000,
+        slowest_ms,
+        late_ms: 2000,
+        at_least_ms: at_least_ms(settings),
+        at_most_ms: if is_renewed { AT_MOST_MS } else { longest_run_ms(settings) },
+        is_renewed,
+    };
+    Form::from(times).read().ok()
 }
 
 /// The properties of the finale's job with the learner's schedule, and without the address of the lab's database.
@@ -26,9 +48,10 @@ pub(super) fn filled_properties(tested: &str, settings: &Settings) -> String {
         let value = match name {
             "settle.cron" => settings.cron.clone(),
             "settle.zone" => settings.zone.clone(),
-            "settle.lock-at-most" => duration(AT_MOST_MS),
-            "settle.lock-at-least" => at_least(settings),
-            "settle.retry-delay" => duration(RETRY_DELAY_MS),
+            "settle.lock-at-most" => for_shedlock(AT_MOST_MS),
+            "settle.lock-at-least" => for_shedlock(at_least_ms(settings)),
+            "spring.task.scheduling.shutdown.await-termination-period" => for_shedlock(longest_run_ms(settings)),
+            "settle.retry-delay" => for_shedlock(RETRY_DELAY_MS),
             _ => return format!("{line}\n"),
         };
         format!("{name}={value}\n")
@@ -37,9 +60,10 @@ pub(super) fn filled_properties(tested: &str, settings: &Settings) -> String {
 }
 
 pub(super) fn files(store: Store, settings: &Settings) -> Vec<File> {
+    let longest_run = for_shedlock(longest_run_ms(settings));
     let job = include_str!("SettleInvoices.java")
-        .replace("AT_MOST", &duration(u64::from(settings.longest_run_s) * 1000))
-        .replace("AT_LEAST", &at_least(settings))
+        .replace("AT_MOST", &longest_run)
+        .replace("AT_LEAST", &for_shedlock(at_least_ms(settings)))
         .replace("\"ZONE\"", &format!("{:?}", settings.zone))
         .replace("\"CRON\"", &format!("{:?}", settings.cron));
     let (path, locks, provider, wait) = match store {
@@ -48,6 +72,7 @@ pub(super) fn files(store: Store, settings: &Settings) -> Vec<File> {
         }
         Store::Redis => ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring", WAIT_ON_REDIS),
     };
+    let wait = wait.replace("=30s", &format!("={longest_run}"));
     let mut files = vec![
         File { role: Role::Job, path: "SettleInvoices.java", text: job },
         File { role: Role::Properties, path: "application.properties", text: format!("{THREADS}\n{wait}") },
@@ -64,12 +89,6 @@ fn dependency(part: &str) -> String {
         "<dependency>\n  <groupId>net.javacrumbs.shedlock</groupId>\n  <artifactId>shedlock-{part}</artifactId>\n  \
          <version>{VERSION}</version>\n</dependency>\n"
     )
-}
-
-fn duration(ms: u64) -> String {
-    let unit =
-        [(3_600_000, "h"), (60_000, "m"), (1000, "s")].into_iter().find(|(unit_ms, _)| ms.is_multiple_of(*unit_ms));
-    unit.map_or_else(|| format!("{ms}ms"), |(unit_ms, name)| format!("{}{name}", ms / unit_ms))
 }
 
 #[cfg(test)]
