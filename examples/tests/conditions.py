@@ -9,10 +9,10 @@ from zoneinfo import ZoneInfo
 
 import wrong_clock
 from clock import seconds, ticks_follow_the_calendar_and_the_clock_changes
-from lab import Lab
-from network import HANG_UP, Fate, Trap
+from lab import VIRTUAL_THREADS, Lab
+from network import ENDLESS_BODY, ENDLESS_HEADERS, HANG_UP, Fate, Trap
 from processes import PATIENCE_S, until
-from programs import Job, Language, Program
+from programs import Job, Language, Program, has_virtual_threads
 from stores import Postgres, Redis
 
 Test = Callable[[Lab], None]
@@ -58,6 +58,28 @@ def the_shipped_job_posts_and_accepts_only_2xx(lab: Lab) -> None:
     assert not lab.bank.logins, "the job followed a redirect"
     lab.replicas["shipped"].terminate()
     lab.replicas["shipped"].wait(15)
+
+
+def expect_the_shipped_job_to_go_on(lab: Lab, replica: str, answer: int) -> None:
+    lab.account(replica).statuses = [answer]
+    lab.launch(replica, lab.program.shipped, lab.store.variables(lab.store.port), replica)
+    lab.await_payments(replica, 2)
+    lab.stop(replica)
+
+
+def the_shipped_job_outlives_a_body_that_never_ends(lab: Lab) -> None:
+    expect_the_shipped_job_to_go_on(lab, "endless-body", ENDLESS_BODY)
+
+
+def the_shipped_job_outlives_headers_that_never_end(lab: Lab) -> None:
+    expect_the_shipped_job_to_go_on(lab, "endless-headers", ENDLESS_HEADERS)
+
+
+def a_deployment_finishes_the_shipped_job_with_virtual_threads(lab: Lab) -> None:
+    lab.launch("virtual", lab.program.shipped, lab.store.variables(lab.store.port) | VIRTUAL_THREADS, "virtual")
+    lab.await_payments("virtual", 1)
+    tick = lab.stop_during_a_payment("virtual", "virtual")
+    assert lab.next_tick("settle-invoices") > tick and "failed" not in lab.log("virtual")
 
 
 def only_a_lease_retries_and_it_backs_off(lab: Lab) -> None:
@@ -202,6 +224,16 @@ def a_race_with_lost_answers_pays_once(lab: Lab) -> None:
     until("the requests of both replicas", lambda: trap.caught >= 2)
     trap.released.set()
     lab.expect("unanswered", [tick])
+
+
+def a_request_that_the_store_never_answers_is_sent_again(lab: Lab) -> None:
+    before = lab.account("unanswered").ticks
+    tick = unique_tick()
+    trap = set_trap(lab, tick, Fate.REQUEST_LOST)
+    lab.make_due("unanswered", tick)
+    until("a second request of one of the two replicas", lambda: trap.caught >= 3)
+    trap.released.set()
+    lab.expect("unanswered", [*before, tick])
 
 
 def a_lost_record_of_a_paid_tick_is_sent_again(lab: Lab) -> None:
@@ -367,6 +399,9 @@ def stages(program: Program) -> list[list[Test]]:
         an_emptied_store_repeats_nothing,
     ]
     alone: list[Test] = [a_race_with_lost_answers_pays_once]
+    # On Redis, the Java helper uses the application's connection, and leaves its timeouts to the application.
+    if program.recipe.on_postgres or program.language is not Language.JAVA:
+        alone.append(a_request_that_the_store_never_answers_is_sent_again)
     if program.recipe.is_lease:
         together += [
             a_hanging_job_is_run_again_after_its_longest_run,
@@ -391,4 +426,10 @@ def stages(program: Program) -> list[list[Test]]:
         alone.append(a_wrong_clock_pays_what_is_due_and_nothing_early)
     if program.language is Language.JAVA:
         alone.append(a_job_that_is_switched_off_pays_nothing_and_only_a_lease_catches_up)
+    alone.append(the_shipped_job_outlives_a_body_that_never_ends)
+    # With a lease, the Node job's only limit is its longest run, which is longer than a test waits.
+    if not (program.recipe.is_lease and program.language is Language.NODE):
+        alone.append(the_shipped_job_outlives_headers_that_never_end)
+    if program.language is Language.JAVA and has_virtual_threads():
+        alone.append(a_deployment_finishes_the_shipped_job_with_virtual_threads)
     return [[the_first_start_waits_for_the_next_tick], together, *([test] for test in alone)]

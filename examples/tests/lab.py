@@ -3,11 +3,12 @@
 import threading
 import time
 from collections.abc import Iterable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
+from subprocess import TimeoutExpired
 
 from network import Account, Bank, Link
 from processes import PATIENCE_S, Process, running, until
-from programs import Job, Program
+from programs import Job, Program, Recipe
 from stores import Postgres, Redis
 
 # Settings of the application, on which the helper must not depend.
@@ -15,8 +16,9 @@ AWKWARD_SETTINGS = {
     "TZ": "America/Los_Angeles",
     "SPRING_DATASOURCE_HIKARI_AUTOCOMMIT": "false",
     "SPRING_DATASOURCE_HIKARI_MAXIMUMPOOLSIZE": "1",
-    "SPRING_LIFECYCLE_TIMEOUTPERSHUTDOWNPHASE": "1s",
 }
+SHORT_SHUTDOWN = {"SPRING_LIFECYCLE_TIMEOUTPERSHUTDOWNPHASE": "1s"}
+VIRTUAL_THREADS = {"SPRING_THREADS_VIRTUAL_ENABLED": "true", "SPRING_MAIN_KEEPALIVE": "true"}
 
 
 class Lab:
@@ -38,7 +40,9 @@ class Lab:
         url = f"http://127.0.0.1:{self.bank.server_port}/{replica}"
         bank = {"BANK_URL": url, "AEGIS_JOB_URL": f"{url}/{account}"}
         log = self.program.folder / f"{replica}.log"
-        self.replicas[replica] = self.stack.enter_context(running(command, log, AWKWARD_SETTINGS | bank | variables))
+        # The ShedLock job's properties set the time for a shutdown.
+        awkward = AWKWARD_SETTINGS | ({} if self.program.recipe is Recipe.SHEDLOCK else SHORT_SHUTDOWN)
+        self.replicas[replica] = self.stack.enter_context(running(command, log, awkward | bank | variables))
 
     def launch_driver(self, replica: str, jobs: Iterable[Job], **settings: str) -> None:
         lines = "\n".join(str(job) for job in [*jobs, Job(replica)])
@@ -54,6 +58,21 @@ class Lab:
     def stop(self, replica: str) -> None:
         self.replicas[replica].terminate()
         self.replicas[replica].wait(PATIENCE_S)
+
+    def stop_during_a_payment(self, replica: str, job: str) -> int:
+        """The replica must wait for the bank's answer, and then end. Returns the payment's tick."""
+        account = self.account(job)
+        process = self.replicas[replica]
+        account.gate.clear()
+        self.await_payments(job, len(account.payments) + 1)
+        process.terminate()
+        with suppress(TimeoutExpired):
+            process.wait(5)
+        has_waited = process.poll() is None
+        account.gate.set()
+        assert has_waited, "the stop cut the job short"
+        process.wait(PATIENCE_S)
+        return account.ticks[-1]
 
     def log(self, replica: str) -> str:
         return (self.program.folder / f"{replica}.log").read_text()

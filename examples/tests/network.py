@@ -12,6 +12,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import BaseRequestHandler, ThreadingTCPServer
 
 HANG_UP = 0
+# Two answers with the status 200 that never end: they go on with one byte each second.
+ENDLESS_HEADERS = 1
+ENDLESS_BODY = 2
 
 
 @dataclass(frozen=True)
@@ -59,12 +62,23 @@ class Teller(BaseHTTPRequestHandler):
         status = account.statuses.pop(0) if account.statuses else 200
         account.payments.append(Payment(replica, tick, self.headers["Idempotency-Key"], time.time()))
         account.gate.wait()
-        if status != HANG_UP:
+        if status == ENDLESS_HEADERS:
+            self.trickle(b"HTTP/1.1 200 OK\r\nPadding: ")
+        elif status == ENDLESS_BODY:
+            self.trickle(b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n")
+        elif status != HANG_UP:
             self.answer(status)
 
     def do_GET(self) -> None:
         self.server.logins += 1
         self.answer(200)
+
+    def trickle(self, beginning: bytes) -> None:
+        with suppress(OSError):
+            self.wfile.write(beginning)
+            while True:
+                time.sleep(1)
+                self.wfile.write(b".")
 
     def answer(self, status: int) -> None:
         with suppress(OSError):

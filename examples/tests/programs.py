@@ -3,11 +3,13 @@
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
 from dataclasses import dataclass
 from enum import Enum
+from functools import cache
 from pathlib import Path
 
 EXAMPLES = Path(__file__).resolve().parent.parent
@@ -70,6 +72,12 @@ def output(*command: str | Path, folder: Path | None = None, **variables: str) -
     )
     assert ended.returncode == 0, f"{command[0]} failed:\n{ended.stdout}{ended.stderr}"
     return ended.stdout.strip()
+
+
+@cache
+def has_virtual_threads() -> bool:
+    version = re.search(r"\d+", output("java", "--version")) if shutil.which("java") else None
+    return version is not None and int(version[0]) >= 21
 
 
 def libraries(manifest: Path, *install: str) -> Path:

@@ -15,7 +15,7 @@ from subprocess import SubprocessError
 import shedlock
 from conditions import Test, stages
 from lab import Lab
-from programs import Language, Program, Recipe, build
+from programs import Language, Program, Recipe, build, has_virtual_threads
 from stores import PGBOUNCER, postgres_server
 from wrong_clock import FAKETIME
 
@@ -61,6 +61,8 @@ def main() -> int:
         print("skipped: PgBouncer is not installed, so all replicas connect directly")
     if not FAKETIME:
         print("skipped: a wrong clock needs Linux and faketime, so it is tried only in Go")
+    if not has_virtual_threads():
+        print("skipped: virtual threads need a JDK 21 or later on the PATH, so only platform threads are tried")
     with (
         tempfile.TemporaryDirectory() as folder,
         ExitStack() as stack,

@@ -1,12 +1,15 @@
 """The conditions that apply to the ShedLock job. It is one nightly job beside a slow one, so its tests take turns."""
 
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import wrong_clock
 from conditions import BAD_SCHEDULES, HOUR, NIGHTLY, NO_ZONE, Test, set_trap
-from lab import Lab
-from network import HANG_UP, Fate
+from lab import VIRTUAL_THREADS, Lab
+from network import ENDLESS_BODY, ENDLESS_HEADERS, HANG_UP, Fate, Trap
 from processes import PATIENCE_S, until
+from programs import has_virtual_threads
 from stores import Postgres
 
 JOB = "settle-invoices"
@@ -25,9 +28,11 @@ def try_to_start(lab: Lab, replica: str, cron: str, **settings: str) -> bool:
         "SETTLE_RETRYDELAY": "1s",
         # The renewal needs a connection beside that of the payment's transaction.
         "SPRING_DATASOURCE_HIKARI_MAXIMUMPOOLSIZE": "2",
-        "SPRING_LIFECYCLE_TIMEOUTPERSHUTDOWNPHASE": "15s",
         **settings,
     }
+    if "SLOW_NEIGHBOUR" not in settings:
+        # The slow job never ends, so each stop takes this long.
+        settings["SPRING_TASK_SCHEDULING_SHUTDOWN_AWAITTERMINATIONPERIOD"] = "15s"
     lab.launch(replica, lab.program.shipped, lab.store.variables(lab.link.server_address[1]) | settings, JOB)
     process = lab.replicas[replica]
     until(f"the start of {replica}", lambda: "Started Demo" in lab.log(replica) or process.poll())
@@ -100,13 +105,44 @@ def only_2xx_is_paid_and_a_failure_rolls_back(lab: Lab) -> None:
     assert store(lab).sql("select tick from invoices order by 1").split() == [str(first), str(second)]
 
 
-def a_job_may_take_longer_than_its_lease(lab: Lab) -> None:
-    lab.account(JOB).gate.clear()
+@contextmanager
+def a_job_that_keeps_its_lease(lab: Lab) -> Iterator[None]:
+    """The job runs until its lease has been renewed twice, and no other replica may begin it."""
+    account = lab.account(JOB)
+    account.gate.clear()
     ticks = owe(lab, 1)
     lab.await_payments(JOB, 1)
-    until("two renewals", lambda: store(lab).sql("select 1 from shedlock where lock_until > locked_at + '55 s'"))
-    lab.account(JOB).gate.set()
+    yield
+    renewed_twice = "select 1 from shedlock where lock_until > locked_at + '59 s'"
+    until("two renewals", lambda: len(account.payments) > 1 or store(lab).sql(renewed_twice))
+    account.gate.set()
     expect(lab, ticks)
+
+
+def a_job_may_take_longer_than_its_lease(lab: Lab) -> None:
+    with a_job_that_keeps_its_lease(lab):
+        pass
+
+
+def a_failed_renewal_is_logged_and_tried_again(lab: Lab) -> None:
+    with a_job_that_keeps_its_lease(lab):
+        store(lab).sql("""
+            create sequence renewals;
+            create function refuse() returns trigger language plpgsql as $$ begin
+                if nextval('renewals') <= 2 then raise 'this renewal is refused'; end if;
+                return new;
+            end $$;
+            create trigger refuse before update on shedlock for each row
+            when (new.locked_at = old.locked_at and new.lock_until > old.lock_until) execute function refuse()""")
+    store(lab).sql("drop function refuse cascade")
+    assert f"{JOB}: the lease was not renewed" in lab.log(lab.account(JOB).payments[0].replica)
+
+
+def a_renewal_that_is_never_answered_is_tried_again(lab: Lab) -> None:
+    with a_job_that_keeps_its_lease(lab):
+        trap = lab.link.trap = Trap("AND lock_until >", Fate.REQUEST_LOST)
+        until("a second try of the renewal", lambda: trap.caught >= 2)
+        trap.released.set()
 
 
 def a_failing_tick_can_be_skipped(lab: Lab) -> None:
@@ -127,6 +163,17 @@ def a_lost_mark_repeats_the_tick_with_its_key(lab: Lab) -> None:
     trap = set_trap(lab, LATEST, Fate.REQUEST_LOST)
     lab.account(JOB).gate.set()
     until("the mark's request", lambda: trap.caught)
+    trap.released.set()
+    expect(lab, ticks * 2)
+
+
+def a_mark_that_is_never_answered_repeats_the_tick_with_its_key(lab: Lab) -> None:
+    lab.account(JOB).gate.clear()
+    ticks = owe(lab, 1)
+    lab.await_payments(JOB, 1)
+    trap = set_trap(lab, LATEST, Fate.REQUEST_LOST)
+    lab.account(JOB).gate.set()
+    until("a second try of the tick", lambda: trap.caught >= 2)
     trap.released.set()
     expect(lab, ticks * 2)
 
@@ -158,6 +205,14 @@ def a_job_that_is_switched_off_pays_nothing_and_catches_up_on_its_return(lab: La
     lab.stop("on-again")
 
 
+def the_bank_timeout_covers_the_whole_reply(lab: Lab) -> None:
+    lab.account(JOB).statuses = [ENDLESS_HEADERS, ENDLESS_BODY]
+    ticks = owe(lab, 1)
+    start(lab, "impatient", NIGHTLY.cron, SETTLE_BANKTIMEOUT="5s", SLOW_NEIGHBOUR="false")
+    expect(lab, ticks * 3)
+    lab.stop("impatient")
+
+
 def a_wrong_clock_pays_what_is_due_and_nothing_early(lab: Lab) -> None:
     for replica, offset_s in wrong_clock.OFFSETS_S.items():
         ticks = owe(lab, 1)
@@ -185,6 +240,26 @@ def a_changed_schedule_goes_on_from_the_mark_and_its_timer_needs_no_retry(lab: L
     until("two ticks of the timer", lambda: mark(lab) > end)
     ticks = lab.account(JOB).ticks
     assert ticks == list(range(since + 5, ticks[-1] + 1, 5)), ticks
+    lab.stop("C")
+
+
+def stop_during_a_run_of_the_timer(lab: Lab, replica: str, **settings: str) -> None:
+    """With virtual threads, Spring itself waits for a run of the retry, but not for one of the cron timer."""
+    start(lab, replica, "*/5 * * * * *", SETTLE_RETRYDELAY="1h", SLOW_NEIGHBOUR="false", **settings)
+    started = time.time()
+    until("a run of the timer", lambda: mark(lab) > started + 5)
+    tick = lab.stop_during_a_payment(replica, JOB)
+    assert mark(lab) >= tick, "the tick was not marked as done"
+    assert store(lab).sql("select 1 from shedlock where lock_until <= timezone('utc', now())"), "the lock is held"
+
+
+def a_deployment_finishes_the_timers_run_and_frees_the_lock(lab: Lab) -> None:
+    stop_during_a_run_of_the_timer(lab, "platform")
+    assert f"the client stops at the mark {mark(lab):.0f}" in lab.log("platform"), "a client stopped before the job"
+
+
+def a_deployment_does_so_with_virtual_threads_too(lab: Lab) -> None:
+    stop_during_a_run_of_the_timer(lab, "virtual", **VIRTUAL_THREADS)
 
 
 STAGES: list[list[Test]] = [
@@ -194,14 +269,21 @@ STAGES: list[list[Test]] = [
     [old_ticks_run_in_order_after_an_outage],
     [only_2xx_is_paid_and_a_failure_rolls_back],
     [a_job_may_take_longer_than_its_lease],
+    [a_failed_renewal_is_logged_and_tried_again],
+    [a_renewal_that_is_never_answered_is_tried_again],
     [a_failing_tick_can_be_skipped],
     [a_lost_mark_repeats_the_tick_with_its_key],
+    [a_mark_that_is_never_answered_repeats_the_tick_with_its_key],
     [an_emptied_table_repeats_nothing],
     [a_deployment_finishes_the_job],
     [a_job_that_is_switched_off_pays_nothing_and_catches_up_on_its_return],
+    [the_bank_timeout_covers_the_whole_reply],
     [a_wrong_clock_pays_what_is_due_and_nothing_early],
     [a_changed_schedule_first_pays_what_the_old_one_owes],
     [a_changed_schedule_goes_on_from_the_mark_and_its_timer_needs_no_retry],
+    [a_deployment_finishes_the_timers_run_and_frees_the_lock],
 ]
+if has_virtual_threads():
+    STAGES.append([a_deployment_does_so_with_virtual_threads_too])
 if not wrong_clock.FAKETIME:
     STAGES.remove([a_wrong_clock_pays_what_is_due_and_nothing_early])

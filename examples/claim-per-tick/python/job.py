@@ -2,19 +2,10 @@ import os
 import signal
 import threading
 from datetime import datetime
-from urllib.request import HTTPRedirectHandler, Request, build_opener
+from multiprocessing.pool import ThreadPool
+from urllib.request import HTTPRedirectHandler, OpenerDirector, Request, build_opener
 
 from ticks import Job, run_jobs
-
-
-class NoRedirects(HTTPRedirectHandler):
-    def redirect_request(self, *_: object) -> None:
-        return None
-
-
-# Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
-FOLLOW_REDIRECTS = os.environ.get("FOLLOW_REDIRECTS") == "true"
-HTTP = build_opener(HTTPRedirectHandler if FOLLOW_REDIRECTS else NoRedirects)
 
 
 def settle_invoices(tick: datetime) -> None:
@@ -22,7 +13,10 @@ def settle_invoices(tick: datetime) -> None:
     # Use no client or proxy that retries, or one run can pay twice.
     slot = int(tick.timestamp())
     request = Request(f"{os.environ['AEGIS_JOB_URL']}/run?slot={slot}", method="POST")
-    HTTP.open(request, timeout=60).close()  # raises unless the answer is 2xx
+    # The timeout of `open` starts again with each byte. That of `get` limits the whole call.
+    with ThreadPool(1) as thread:
+        reply = thread.apply_async(http_client().open, [request], {"timeout": 60})
+        reply.get(timeout=60).close()  # raises unless the answer is 2xx
 
 
 JOB = Job(
@@ -32,8 +26,23 @@ JOB = Job(
     run=settle_invoices,
 )
 
-if __name__ == "__main__":
+
+def main() -> None:
     stopping = threading.Event()
     for stop in (signal.SIGTERM, signal.SIGINT):
         signal.signal(stop, lambda *_: stopping.set())
     run_jobs(os.environ["DATABASE_URL"], [JOB], stopping)
+
+
+# Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
+def http_client() -> OpenerDirector:
+    class NoRedirects(HTTPRedirectHandler):
+        def redirect_request(self, *_: object) -> None:
+            return None
+
+    follows = os.environ.get("FOLLOW_REDIRECTS") == "true"
+    return build_opener(HTTPRedirectHandler if follows else NoRedirects)
+
+
+if __name__ == "__main__":
+    main()

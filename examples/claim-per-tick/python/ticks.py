@@ -10,10 +10,12 @@ If Postgres loses a write, as in a failover to an asynchronous standby, a tick c
 
 import inspect
 import logging
+import socket
 import threading
 import time
 import uuid
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
@@ -103,6 +105,19 @@ def run_jobs(url: str, jobs: Sequence[Job], stopping: threading.Event) -> None:
             stopping.set()
 
 
+@contextmanager
+def _time_limit(descriptor: int) -> Iterator[None]:
+    """Breaks the connection after 5 s, because psycopg waits for ever for a server or a proxy that has gone silent."""
+    with socket.socket(fileno=socket.dup(descriptor)) as line:
+        timer = threading.Timer(5, line.shutdown, [socket.SHUT_RDWR])
+        timer.start()
+        try:
+            yield
+        finally:
+            timer.cancel()
+            timer.join()
+
+
 def _utc(seconds: int) -> datetime:
     return datetime.fromtimestamp(seconds, UTC)
 
@@ -189,7 +204,7 @@ class _Runner:
     def ask(self, statement: str, values: Mapping[str, object]) -> list[int]:
         """Returns the statement's row, which is empty if its condition did not hold."""
         params = {"name": self.job.name, "schedule": f"{self.job.cron} {self.job.zone}", **values}
-        with self.store.connection() as connection, ClientCursor(connection) as cursor:
+        with self.store.connection() as db, _time_limit(db.fileno()), ClientCursor(db) as cursor:
             # One message is one transaction, so the timeout also works through PgBouncer and affects nobody else.
             cursor.execute(f"set local statement_timeout = '3s'; {statement}", params)
             cursor.nextset()

@@ -2,6 +2,7 @@ package com.example.demo;
 
 import java.time.Duration;
 import java.time.Instant;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Primary;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.stereotype.Component;
@@ -13,8 +14,8 @@ import org.springframework.transaction.annotation.Transactional;
 class BookingBank extends Bank {
     private final JdbcTemplate db;
 
-    BookingBank(JdbcTemplate db) {
-        super(Duration.ofMinutes(5));
+    BookingBank(JdbcTemplate db, @Value("${settle.bank-timeout}") Duration timeout) {
+        super(timeout);
         this.db = db;
     }
 

@@ -24,7 +24,7 @@ public class DoneMark {
         Assert.hasText(zone, job + " needs a time zone, such as UTC");
         ZoneId.of(zone);
         CronExpression.parse(cron);
-        this.db = db;
+        this.db = Locks.withTimeouts(db);
         this.transaction = transaction;
         this.job = job;
         this.cron = cron;

@@ -1,19 +1,15 @@
 package com.example.demo;
 
-import java.io.IOException;
 import java.net.URI;
 import java.net.http.*;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.*;
 import org.springframework.stereotype.Component;
 
 @Component
 class SettleInvoices implements Ticks.Job {
-    // Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
-    private final boolean redirects = "true".equals(System.getenv("FOLLOW_REDIRECTS"));
-    private final HttpClient http = HttpClient.newBuilder()
-            .followRedirects(redirects ? HttpClient.Redirect.NORMAL : HttpClient.Redirect.NEVER)
-            .build();
+    private final HttpClient http = httpClient();
 
     @Override
     public Ticks.Schedule schedule() {
@@ -31,16 +27,25 @@ class SettleInvoices implements Ticks.Job {
         var request = HttpRequest.newBuilder(url)
                 .POST(HttpRequest.BodyPublishers.noBody())
                 .header("Idempotency-Key", "settle-invoices-" + tick.getEpochSecond())
-                .timeout(Duration.ofMinutes(1))
                 .build();
+        var reply = http.sendAsync(request, HttpResponse.BodyHandlers.discarding());
         try {
-            int status = http.send(request, HttpResponse.BodyHandlers.discarding()).statusCode();
-            if (status / 100 != 2) throw new IOException("the bank answered " + status);
-        } catch (IOException | InterruptedException e) {
+            // This limits the whole reply. HttpRequest.timeout can end with its headers.
+            int status = reply.get(1, TimeUnit.MINUTES).statusCode();
+            if (status / 100 != 2) throw new IllegalStateException("the bank answered " + status);
+        } catch (ExecutionException | TimeoutException | InterruptedException e) {
             if (e instanceof InterruptedException) Thread.currentThread().interrupt();
             // Unchecked, because @Transactional commits after a checked exception
             // unless it has rollbackFor = Exception.class.
             throw new IllegalStateException("the payment failed", e);
+        } finally {
+            reply.cancel(true);
         }
+    }
+
+    // Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.
+    private static HttpClient httpClient() {
+        if (!"true".equals(System.getenv("FOLLOW_REDIRECTS"))) return HttpClient.newHttpClient();
+        return HttpClient.newBuilder().followRedirects(HttpClient.Redirect.NORMAL).build();
     }
 }
