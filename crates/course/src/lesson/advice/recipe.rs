@@ -1,5 +1,5 @@
 //! The recipes in `examples/`. The page and `aegis app` both take their text from here, so the code that a learner
-//! copies is the code that was measured.
+//! copies is the code that was measured, apart from its settings and the place of the lines for the lab's bank.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,6 +15,8 @@ pub const TESTED_LEASE_S: u32 = 12;
 const TESTED_LONGEST_RUN_S: u32 = 300;
 /// The lease in the code to copy. The helper renews it, so it does not depend on the job's length.
 pub const LEASE_S: u32 = 60;
+/// The comment above the code that only the lab's bank needs, without its comment sign.
+const FOR_THE_LAB: &str = "Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipe {
@@ -80,6 +82,26 @@ impl Language {
             Language::Node => format!("Seconds: {count}"),
             Language::Go => format!("{count} * time.Second"),
         }
+    }
+
+    /// Moves the lines for the lab's bank out of the job, into a function at the end of its file. In Java and Python
+    /// they are there already.
+    fn with_lab_code_last(self, job: &str) -> String {
+        let comment = format!("// {FOR_THE_LAB}\n");
+        let Some((before, rest)) = job.split_once(&comment) else { return job.to_owned() };
+        let moved = match self {
+            Language::Java | Language::Python => None,
+            Language::Node => rest.split_once(",\n").map(|(option, after)| {
+                let body = option.trim_start().replacen("redirect:", "return", 1);
+                ("redirect: redirects(),", after, format!("function redirects() {{\n  {body};\n}}"))
+            }),
+            Language::Go => rest.split_once("\n\t}\n").map(|(block, after)| {
+                let function = format!("func limitRedirects(client *http.Client) {{\n{block}\n\t}}\n}}");
+                ("limitRedirects(&client)", after, function)
+            }),
+        };
+        let Some((call, after, function)) = moved else { return job.to_owned() };
+        format!("{before}{call}\n{after}\n{comment}{function}\n")
     }
 }
 
@@ -221,7 +243,7 @@ impl Form {
         let cut = |file: File| {
             let text = match (file.role, self.language) {
                 (Role::Frame, _) => return None,
-                (Role::Job, _) => self.filled(&file.text, settings),
+                (Role::Job, _) => self.language.with_lab_code_last(&self.filled(&file.text, settings)),
                 (Role::Properties, _) => shedlock::filled_properties(&file.text, settings),
                 (Role::Libraries, Language::Java) => dependencies(&file.text),
                 _ => return Some(file),
@@ -291,6 +313,34 @@ mod tests {
             let files = form.files().into_iter().filter(|file| file.text.contains("FOLLOW_REDIRECTS=true"));
             assert_eq!(files.map(|file| file.path).collect::<Vec<_>>(), ["aegis.toml"], "{}", form.name());
         }
+    }
+
+    #[test]
+    fn the_code_for_the_labs_bank_is_marked_and_comes_after_the_job() {
+        for form in Form::all() {
+            let files = form.to_copy(&settings());
+            let file = files.iter().find(|file| file.text.contains("FOLLOW_REDIRECTS")).unwrap();
+            let (job, lab) = file.text.split_once(FOR_THE_LAB).unwrap();
+            assert!(job.contains("2xx") || job.contains("the bank answered"), "{}", form.name());
+            assert!(!job.contains("FOLLOW_REDIRECTS") && lab.lines().count() < 15, "{}", form.name());
+        }
+    }
+
+    #[test]
+    fn in_node_and_go_the_moved_lines_become_a_function_that_the_job_calls() {
+        let job = |language| Form { recipe: Recipe::Claim(Store::Redis), language }.to_copy(&settings()).remove(0).text;
+        let node = job(Language::Node);
+        assert!(node.contains("\"POST\",\n      redirect: redirects(),\n      signal"), "{node}");
+        let function = r#"
+function redirects() {
+  return process.env.FOLLOW_REDIRECTS === "true" ? "follow" : "manual";
+}
+"#;
+        assert!(node.ends_with(function), "{node}");
+        let go = job(Language::Go);
+        assert!(go.contains("}\n\tlimitRedirects(&client)\n\tresponse, err :="), "{go}");
+        assert!(go.contains("\nfunc limitRedirects(client *http.Client) {\n\tif os.Getenv("), "{go}");
+        assert!(go.ends_with("ErrUseLastResponse\n\t\t}\n\t}\n}\n"), "{go}");
     }
 
     #[test]
