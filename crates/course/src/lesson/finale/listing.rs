@@ -39,7 +39,7 @@ fn job(switches: Switches) -> Vec<Line> {
         if text == "  }" {
             continue;
         } else if text.starts_with("  for (") {
-            text = "  var tick = plannedTick();".to_owned();
+            text = "  var tick = plannedTick(); // 02:00 on every pod".to_owned();
             switch = None;
         } else if text.contains(';') {
             text = format!("  {}", text.trim_start());
