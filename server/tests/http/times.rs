@@ -72,6 +72,7 @@ fn a_lock_that_is_too_short_or_too_long_does_its_own_harm() {
         ("late=5s&at_least=30s&at_most=10m", LATE, &[EveryTickOnce]),
         ("at_least=1m&at_most=40m", CRASH, &[TickLost, Skipped(2)]),
         ("period=1h", SLOWEST, &[OutlastsLock]),
+        ("period=5m&slowest=12m&at_least=1m&at_most=11m", SLOWEST, &[OutlastsLock, Skipped(2)]),
         ("renew=on", SLOWEST, &[Skipped(1)]),
         // After a third of this lease, A would have renewed it before its crash, and B would miss the next tick.
         ("usual=12m&renew=on", CRASH, &[TickLost]),
@@ -86,6 +87,7 @@ fn a_long_wait_is_counted_and_many_renewals_are_shortened() {
     assert_eq!(crash.results, [TickLost, Skipped(180)]);
     assert_eq!((count(&crash, &[Sign::Tick, Sign::Unpaid]), count(&crash, &[Sign::Paid])), (4, 1));
     let lines = crash.timeline.list(None);
+    assert!(lines[0].ends_with(": 02:00 tick: never paid."), "{lines:?}");
     assert_eq!(lines.iter().filter(|line| line.contains("180 ticks are skipped")).count(), 1, "{lines:?}");
     assert!(crash.notes[0].contains("178 ticks"), "{:?}", crash.notes);
 

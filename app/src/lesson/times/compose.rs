@@ -2,10 +2,10 @@
 
 use course::lesson::times::duration::{self, words};
 use course::lesson::times::{Case, Field, Findings, Form, Plan, Problem, Suggestion, Times, code, interval_late_ms};
-use film::timeline::{Lane, Sign, Timeline};
+use film::timeline::{Sign, Timeline};
 
-use super::PATH;
 use super::data::{Code, FieldData, Finding, Measured, RunData, Status, TimesPage};
+use super::{PATH, labels};
 use crate::ui::highlight;
 
 const DAY_MS: u64 = 86_400_000;
@@ -143,14 +143,13 @@ pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> Meas
     let outlasts_lock = timeline.marks.iter().any(|mark| mark.sign == Sign::Unlocked);
     let all = [
         (is_harmless && !outlasts_lock, Finding::EveryTickOnce),
-        (is_harmless && outlasts_lock, Finding::OutlastsLock),
+        (outlasts_lock && !findings.overlaps, Finding::OutlastsLock),
         (findings.paid_twice > 0, Finding::PaidTwice),
         (findings.overlaps, Finding::Overlap),
         (findings.is_first_lost, Finding::TickLost),
         (findings.skipped > 0, Finding::Skipped(findings.skipped)),
     ];
-    name_minimums(&mut timeline);
-    name_skipped_ticks(&mut timeline, findings);
+    labels::fit(&mut timeline, findings);
     // Times of day would repeat themselves.
     if plan.length_ms() >= DAY_MS {
         timeline.count_from_zero();
@@ -160,33 +159,5 @@ pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> Meas
         cause: plan.cause(findings),
         notes: plan.notes(),
         timeline,
-    }
-}
-
-/// A lock that is kept after its run ends by an expiry too, which would look like the work of `lockAtMostFor`. The note
-/// that says so rarely has room here, so the expiry says it instead.
-fn name_minimums(timeline: &mut Timeline) {
-    let mut is_kept = false;
-    timeline.marks.retain_mut(|mark| {
-        let is_note = mark.lane == Lane::Lock && mark.sign == Sign::Note;
-        is_kept |= is_note;
-        if mark.sign == Sign::Expiry && std::mem::take(&mut is_kept) {
-            mark.words = ["lockAtLeastFor ends", "minimum ends", "ends"].map(str::to_owned).into();
-        }
-        !is_note
-    });
-}
-
-/// The first skipped tick speaks for all, because a label for each would bury the picture.
-fn name_skipped_ticks(timeline: &mut Timeline, findings: Findings) {
-    let unpaid = timeline.marks.iter().filter(|mark| mark.sign == Sign::Unpaid);
-    let skipped: Vec<usize> = unpaid.map(|mark| mark.item).skip(findings.is_first_lost.into()).collect();
-    let count = findings.skipped;
-    let words = match count {
-        1 => ["this tick is skipped".to_owned(), "skipped".to_owned()],
-        _ => [format!("{count} ticks are skipped"), format!("{count} skipped")],
-    };
-    for mark in timeline.marks.iter_mut().filter(|mark| skipped.contains(&mark.item)) {
-        mark.words = if mark.item == skipped[0] { words.to_vec() } else { Vec::new() };
     }
 }

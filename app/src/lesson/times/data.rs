@@ -66,7 +66,7 @@ pub struct Measured {
 #[serde(rename_all = "snake_case")]
 pub enum Finding {
     EveryTickOnce,
-    /// Every tick was paid once, but only because none came while a job ran without its lock.
+    /// A job ran without its lock, and did no harm only because no tick came meanwhile.
     OutlastsLock,
     PaidTwice,
     Overlap,

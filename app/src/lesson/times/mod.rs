@@ -6,7 +6,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`data`] | what the server sends |
-//! | `compose` | makes that data; server only |
+//! | `compose`, `labels` | make that data; server only |
 //! | `form` | the fields, their sliders and the buttons |
 //! | `runs` | the timelines, and the code to copy |
 
@@ -14,6 +14,8 @@
 pub mod compose;
 pub mod data;
 mod form;
+#[cfg(feature = "ssr")]
+mod labels;
 mod runs;
 
 use leptos::prelude::*;

@@ -76,10 +76,14 @@ impl Plan {
                 format!("The run takes {work}, which fits into `lockAtMostFor` and ends before the next tick.")
             };
         }
+        if !is_renewed && work_ms >= at_most_ms {
+            return format!(
+                "The run takes {work}, so it keeps ticks out for all {at_most} of `lockAtMostFor`, and then goes on without \
+                 the lock. A slower one could overlap with the next run."
+            );
+        }
         let reason = if at_least_ms >= work_ms {
             format!("`lockAtLeastFor` keeps the lock for {at_least}")
-        } else if loses_lock {
-            format!("The run keeps the lock for all {at_most} of `lockAtMostFor`")
         } else {
             format!("The run keeps the lock for the {work} that it takes")
         };

@@ -27,7 +27,7 @@ impl Suggestion {
             return Suggestion { times: fixed, reasons: vec![of_minimum, about_fixed(&fixed)], fixed: None };
         }
         // With twice the minimum, no renewed run ends before the minimum does.
-        let at_most_ms = (2 * at_least_ms).max(MINUTE).min(room_ms).clamp(SHORTEST_RENEWED_MS, DAY);
+        let at_most_ms = (2 * at_least_ms).max(MINUTE.min(room_ms)).clamp(SHORTEST_RENEWED_MS, DAY);
         let times = Times { at_most_ms, is_renewed: true, ..fixed };
         let fixed = Times { at_most_ms: rounded_up(job.slowest_ms * 3 / 2).max(at_least_ms).min(DAY), ..fixed };
         Suggestion { times, reasons: vec![of_minimum, about_renewed(&times, &fixed)], fixed: Some(fixed) }
@@ -57,6 +57,11 @@ fn minimum(job: &Times) -> (u64, String) {
 
 fn about_fixed(times: &Times) -> String {
     let [at_most, slowest] = [times.at_most_ms, times.slowest_ms].map(words);
+    if times.at_most_ms <= times.slowest_ms {
+        return format!(
+            "`lockAtMostFor` should be well above your slowest run of {slowest}, but the lab plays at most one day."
+        );
+    }
     let mut reason = format!(
         "`lockAtMostFor` is {at_most}, which covers your slowest run of {slowest}, and frees the lock before the next tick \
          after a crash."
@@ -85,7 +90,11 @@ fn about_renewed(times: &Times, fixed: &Times) -> String {
         " A renewed lease of {at_most} lasts as long as the run does, and ends at most {at_most} after a crash."
     );
     if times.at_most_ms + LEAST_GAP_MS > times.period_ms {
-        reason += " ShedLock renews no shorter lease, so a crash still costs more than its own tick.";
+        reason += match times.at_most_ms {
+            SHORTEST_RENEWED_MS => " ShedLock renews no shorter lease",
+            _ => " With less than twice the minimum, ShedLock could free the lock early",
+        };
+        reason += ", so a crash still costs more than its own tick.";
     }
     if times.slowest_ms + LEAST_GAP_MS > times.period_ms {
         reason += " A tick that comes during a run is skipped, as it must be if runs are not to overlap.";

@@ -105,6 +105,7 @@ fn the_sentence_names_the_number_behind_the_result() {
         (Case::Slowest, "", "`lockAtMostFor` ends the lock after 14 min"),
         (Case::Slowest, "period=1h", "alone only because no tick comes"),
         (Case::Slowest, "slowest=14m", "exactly the 14 min"),
+        (Case::Slowest, "slowest=15m at_most=15m", "goes on without the lock"),
         (Case::Slowest, "renew=on", "for the 20 min that it takes"),
         (Case::Crash, "at_most=40m", "costs 2 more ticks"),
     ] {
@@ -208,6 +209,8 @@ proptest! {
         prop_assert!(!ordinary.overlaps && !slowest.overlaps);
         prop_assert_eq!(late.paid_twice == 0, reasons[0].contains("which outlasts"), "{}", reasons[0]);
         prop_assert_eq!(slowest.skipped > 0, reasons[1].contains("is skipped"), "{}", reasons[1]);
+        prop_assert!(times.early_release().is_none() || times.at_most_ms == DAY);
+        prop_assert_eq!(times.at_most_ms > times.slowest_ms && !times.is_renewed, reasons[1].contains("which covers"));
         if !times.is_renewed {
             prop_assert_eq!((ordinary.skipped, crash.skipped), (0, 0));
         }

@@ -1,0 +1,60 @@
+//! Fits the labels of a timeline to this page, which is about the lock's times and may show many ticks.
+
+use course::lesson::times::Findings;
+use film::timeline::{Lane, Sign, Timeline};
+
+pub(super) fn fit(timeline: &mut Timeline, findings: Findings) {
+    name_first_tick(timeline);
+    name_minimums(timeline);
+    keep_skips_within_leases(timeline);
+    name_skipped_ticks(timeline, findings);
+}
+
+/// A timeline names a tick after the moment at which it fires, and the first one comes late.
+fn name_first_tick(timeline: &mut Timeline) {
+    let time = film::time_of_day(timeline.start_ms());
+    let (late, planned) = (&time[..8], &time[..5]);
+    for words in timeline.marks.iter_mut().flat_map(|mark| &mut mark.words) {
+        *words = words.replace(late, planned);
+    }
+}
+
+/// A short lease is only as wide as its words. A label before the late replica's skip would push that beyond the
+/// lease's end, so it is left to the run's title.
+fn keep_skips_within_leases(timeline: &mut Timeline) {
+    let has = |sign| timeline.marks.iter().any(|mark| mark.sign == sign);
+    if has(Sign::Late) && has(Sign::Skip) {
+        timeline.marks.retain(|mark| mark.sign != Sign::Late);
+        for hold in timeline.marks.iter_mut().filter(|mark| mark.sign == Sign::Hold) {
+            hold.words.retain(|words| words.contains(' '));
+        }
+    }
+}
+
+/// A lock that is kept after its run ends by an expiry too, which would look like the work of `lockAtMostFor`. The note
+/// that says so rarely has room here, so the expiry says it instead.
+fn name_minimums(timeline: &mut Timeline) {
+    let mut is_kept = false;
+    timeline.marks.retain_mut(|mark| {
+        let is_note = mark.lane == Lane::Lock && mark.sign == Sign::Note;
+        is_kept |= is_note;
+        if mark.sign == Sign::Expiry && std::mem::take(&mut is_kept) {
+            mark.words = ["lockAtLeastFor ends", "minimum ends", "ends"].map(str::to_owned).into();
+        }
+        !is_note
+    });
+}
+
+/// The first skipped tick speaks for all, because a label for each would bury the picture.
+fn name_skipped_ticks(timeline: &mut Timeline, findings: Findings) {
+    let unpaid = timeline.marks.iter().filter(|mark| mark.sign == Sign::Unpaid);
+    let skipped: Vec<usize> = unpaid.map(|mark| mark.item).skip(findings.is_first_lost.into()).collect();
+    let count = findings.skipped;
+    let words = match count {
+        1 => ["this tick is skipped".to_owned(), "skipped".to_owned()],
+        _ => [format!("{count} ticks are skipped"), format!("{count} skipped")],
+    };
+    for mark in timeline.marks.iter_mut().filter(|mark| skipped.contains(&mark.item)) {
+        mark.words = if mark.item == skipped[0] { words.to_vec() } else { Vec::new() };
+    }
+}
