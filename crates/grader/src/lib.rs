@@ -59,10 +59,10 @@ pub use replay::{play_case, run_scenario};
 use sandbox::{postgres, redis};
 use tokio::sync::OnceCell;
 
-/// The grader's shared state: the submission queue, the Postgres and Redis binaries, and the Postgres template cluster.
+/// The grader's shared state: the submission queues, the Postgres and Redis binaries, and the Postgres template cluster.
 #[derive(Default)]
 pub struct Homework {
-    queue: queue::Queue,
+    queues: queue::Queues,
     passed_scripts: passed_scripts::PassedScripts,
     postgres: OnceCell<postgres::SandboxFactory>,
     redis: OnceCell<redis::SandboxFactory>,
@@ -100,7 +100,7 @@ async fn grade_in_turn(
     progress: Progress,
 ) -> Result<Graded, LabError> {
     let homework = lab.extension::<Homework>();
-    let _turn = homework.queue.turn(&progress).await?;
+    let _turn = homework.queues.of(exercise.language).turn(&progress).await?;
     match exercise.language {
         Language::Lua => lua::grade(&lab, homework.redis().await?, lua_task(exercise)?, &text, &progress).await,
         Language::Sql => {

@@ -1,15 +1,29 @@
 //! Lets submissions take turns, and tells each its place while it waits.
 
+use course::homework::Language;
 use engine::error::LabError;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::Progress;
 
-/// The maximum number of submissions that are graded at the same time.
+/// The maximum number of submissions of one queue that are graded at the same time.
 const MAX_GRADING: usize = 2;
 /// The maximum number of submissions that are waiting. A learner has one at a time.
 const MAX_QUEUED: usize = 500;
+
+/// A script or a statement takes a few seconds at most, so it does not wait behind the runs of real replicas.
+#[derive(Default)]
+pub(super) struct Queues {
+    sandboxes: Queue,
+    others: Queue,
+}
+
+impl Queues {
+    pub fn of(&self, language: Language) -> &Queue {
+        if language.needs_sandbox() { &self.sandboxes } else { &self.others }
+    }
+}
 
 pub(super) struct Queue {
     grading: Semaphore,
@@ -58,6 +72,16 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
+
+    #[test]
+    fn lua_and_sql_do_not_wait_behind_long_gradings() {
+        let queues = Queues::default();
+        let class: [Progress; 5] = Default::default();
+        let mut long: Vec<_> = class.iter().map(|one| queues.of(Language::Choice).turn(one).boxed()).collect();
+        let _permits: Vec<_> = long.iter_mut().map(FutureExt::now_or_never).collect();
+        let begins_at_once = |language| queues.of(language).turn(&Progress::default()).now_or_never().is_some();
+        assert_eq!([Language::Lua, Language::Sql, Language::Lock].map(begins_at_once), [true, true, false]);
+    }
 
     #[test]
     fn those_behind_move_up_when_somebody_leaves() {

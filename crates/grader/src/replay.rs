@@ -88,7 +88,7 @@ async fn grade(
     schedule: Schedule,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let homework = lab.extension::<Homework>();
-    let _turn = homework.queue.turn(&Progress::default()).await?;
+    let _turn = homework.queues.of(exercise.language).turn(&Progress::default()).await?;
     match sql_task(exercise) {
         Some(task) => sql::grade_schedule(lab, homework.postgres(lab).await?, task, answer, schedule).await,
         None => lua::grade_schedule(lab, homework.redis().await?, lua_task(exercise)?, answer, schedule).await,
