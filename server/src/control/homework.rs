@@ -56,9 +56,10 @@ pub struct Answer {
     pub number: i64,
     pub text: String,
     pub is_passed: bool,
+    pub submitted_at: DateTime<Utc>,
 }
 
-from_row!(Answer: exercise, number, text, is_passed);
+from_row!(Answer: exercise, number, text, is_passed, submitted_at);
 
 struct SubmissionRow {
     id: i64,
@@ -151,7 +152,7 @@ impl Control {
     /// For each exercise, the latest submission that has passed, or else the latest one.
     pub async fn final_answers(&self, learner: &str) -> Result<Vec<Answer>, LabError> {
         let answers = sqlx::query_as(
-            "select distinct on (exercise) exercise, text, result = 'passed' as is_passed, \
+            "select distinct on (exercise) exercise, text, result = 'passed' as is_passed, submitted_at, \
                     row_number() over (partition by exercise order by id) as number \
              from homework_submissions where learner = $1 order by exercise, is_passed desc, submitted_at desc",
         );

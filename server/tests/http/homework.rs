@@ -4,7 +4,7 @@ use app::homework::data::{Evidence, Grading, Report, ResultKind, Results};
 use app::homework::forms;
 use app::homework::sheet::Sheet;
 use app::run::puzzle::{Click, Command, PuzzleState};
-use course::homework::{EXERCISES, break_it, choose, fence, keep, pay, redlock, release, your_lock};
+use course::homework::{EXERCISES, Exercise, acquire, break_it, choose, fence, keep, pay, redlock, release, your_lock};
 use nix::sys::signal::Signal;
 use scenario::Scenario;
 use serde_json::json;
@@ -304,24 +304,34 @@ fn a_named_test_case_runs_with_the_learners_code() {
 }
 
 #[test]
-fn your_lock_begins_with_the_latest_answers_and_keeps_its_own_changes() {
+fn your_lock_takes_over_only_passing_answers_and_keeps_its_own_changes() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    learner.grade("acquire", "return 41");
-    assert!(learner.page("/homework/your-lock").contains("return 41"));
+    let pass = |exercise: &Exercise, comment| {
+        let text = format!("-- {comment}\n{}", exercise.model);
+        assert_eq!(learner.report_on(exercise.slug, &text).kind, ResultKind::Passed);
+        text
+    };
+    let page = || learner.page("/homework/your-lock");
+    let first = pass(&acquire::EXERCISE, "first acquire");
+    learner.grade("release", "return 40");
+    assert!(page().contains("first acquire") && !page().contains("return 40"));
     let fields = [
-        ("scripts.acquire", "return 41"),
+        ("scripts.acquire", first.as_str()),
         ("scripts.release", "return 42"),
         ("settings.wait_ms", "30000"),
         ("do", "keep"),
     ];
     assert_eq!(learner.ask("POST", "/homework/your-lock", FORM, &learner::form(&fields)).status, 303);
     learner.grade("acquire", "return 43");
+    assert!(page().contains("first acquire") && !page().contains("return 43"));
+
+    pass(&acquire::EXERCISE, "second acquire");
+    pass(&release::EXERCISE, "first release");
     learner.grade("release", "return 44");
-    let page = learner.page("/homework/your-lock");
-    assert!(page.contains("return 43") && page.contains("return 42") && !page.contains("return 44"));
+    assert!(page().contains("second acquire") && page().contains("return 42") && !page().contains("first release"));
     let page = learner.page("/homework/your-lock?text=starter");
-    assert!(page.contains("return 44") && page.contains("wait_ms = 30000") && !page.contains(">10 min<"));
+    assert!(page.contains("first release") && page.contains("wait_ms = 30000") && !page.contains(">10 min<"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Fills in the scripts of `your-lock` from the learner's answers to their own exercises.
+//! Fills in the scripts of `your-lock` from the answers that have passed their own exercises.
 
 use app::homework::forms;
 use course::homework::{Exercise, Language};
@@ -8,8 +8,8 @@ use super::MAX_ATTEMPTS;
 use crate::control::Control;
 use crate::control::homework::Draft;
 
-/// The text with which an exercise's page opens. In a draft of `your-lock`, a newer answer replaces a script unless the
-/// learner has changed that script there.
+/// The text with which an exercise's page opens. In a draft of `your-lock`, a newer passing answer replaces a script
+/// unless the learner has changed that script there.
 pub(super) async fn opening_text(
     control: &Control,
     learner: &str,
@@ -21,9 +21,12 @@ pub(super) async fn opening_text(
         return Ok(text.to_owned());
     }
     let mut sheet = forms::sheet(exercise, text).unwrap_or_default();
+    let final_answers = control.final_answers(learner).await?;
     for (name, script) in &mut sheet.scripts {
+        let Some(latest) = final_answers.iter().find(|answer| answer.exercise == *name && answer.is_passed) else {
+            continue;
+        };
         let answers = control.submissions(learner, name, MAX_ATTEMPTS).await?;
-        let Some(latest) = answers.first() else { continue };
         let is_starter = course::homework::exercise(name).is_some_and(|own| own.starter == script);
         let is_unchanged = is_starter || answers.iter().any(|answer| answer.text == *script);
         if is_unchanged && draft.is_none_or(|draft| draft.saved_at < latest.submitted_at) {
