@@ -1,4 +1,4 @@
-//! What Tab, Shift+Tab and Enter do in the editor. Positions count UTF-16 units, as in the browser.
+//! What Tab, Shift+Tab, Enter and Ctrl+/ do in the editor. Positions count UTF-16 units, as in the browser.
 
 use std::ops::Range;
 
@@ -10,6 +10,12 @@ pub(super) enum Key {
     Tab,
     ShiftTab,
     Enter,
+    CtrlSlash,
+}
+
+/// What begins a comment in the language with this file extension.
+pub(super) fn comment_marker(extension: &str) -> &'static str {
+    if matches!(extension, "lua" | "sql") { "--" } else { "#" }
 }
 
 pub(super) struct Edit {
@@ -19,15 +25,15 @@ pub(super) struct Edit {
     pub selection: Range<usize>,
 }
 
-/// Computes the edit for a key press. Returns `None` if the key changes nothing.
-pub(super) fn edit(text: &str, selection: Range<usize>, key: Key) -> Option<Edit> {
+/// Computes the edit for a key press. `marker` begins a comment. Returns `None` if the key changes nothing.
+pub(super) fn edit(text: &str, selection: Range<usize>, key: Key, marker: &str) -> Option<Edit> {
     let units: Vec<u16> = text.encode_utf16().collect();
     let selected = units.get(selection.clone())?;
     let start = units[..selection.start].iter().rposition(|unit| *unit == NEWLINE).map_or(0, |at| at + 1);
     if key == Key::Enter {
         let line = String::from_utf16_lossy(&units[start..selection.start]);
-        let indentation: String = line.chars().take_while(|c| matches!(c, ' ' | '\t')).collect();
-        return Some(insert(selection, format!("\n{indentation}")));
+        let deeper = if opens_block(&line, marker) { INDENT } else { "" };
+        return Some(insert(selection, format!("\n{}{deeper}", indentation(&line))));
     }
     if key == Key::Tab && selected.is_empty() {
         return Some(insert(selection, INDENT.to_owned()));
@@ -36,15 +42,48 @@ pub(super) fn edit(text: &str, selection: Range<usize>, key: Key) -> Option<Edit
     let last = selection.end - usize::from(selected.last() == Some(&NEWLINE));
     let end = units[last..].iter().position(|unit| *unit == NEWLINE).map_or(units.len(), |at| last + at);
     let lines = String::from_utf16_lossy(&units[start..end]);
-    let shifted = lines.split('\n').map(|line| match key {
-        Key::Tab if !line.is_empty() => format!("{INDENT}{line}"),
-        _ => line.strip_prefix(INDENT).or_else(|| line.strip_prefix([' ', '\t'])).unwrap_or(line).to_owned(),
-    });
-    let inserted = shifted.collect::<Vec<_>>().join("\n");
+    let inserted = if key == Key::CtrlSlash { toggle_comment(&lines, marker) } else { shift(&lines, key) };
     let new_end = start + inserted.encode_utf16().count();
     let caret = (selection.start + new_end).saturating_sub(end).max(start);
     let selection = if selected.is_empty() { caret..caret } else { start..new_end };
     (inserted != lines).then_some(Edit { replaced: start..end, inserted, selection })
+}
+
+fn indentation(line: &str) -> &str {
+    &line[..line.len() - line.trim_start_matches([' ', '\t']).len()]
+}
+
+fn opens_block(line: &str, marker: &str) -> bool {
+    let code = line.split(marker).next().unwrap_or_default().trim_end();
+    let last_word = code.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
+    // In SQL, `do` belongs to `on conflict`, and an indented next line suits that too.
+    code.ends_with(['(', '{']) || ["then", "else", "do"].iter().any(|word| last_word.eq_ignore_ascii_case(word))
+}
+
+fn shift(lines: &str, key: Key) -> String {
+    let shifted = lines.split('\n').map(|line| match key {
+        Key::Tab if !line.is_empty() => format!("{INDENT}{line}"),
+        _ => line.strip_prefix(INDENT).or_else(|| line.strip_prefix([' ', '\t'])).unwrap_or(line).to_owned(),
+    });
+    shifted.collect::<Vec<_>>().join("\n")
+}
+
+/// Turns the lines into comments, or back into code if all of them are comments. Blank lines among others stay.
+fn toggle_comment(lines: &str, marker: &str) -> String {
+    let filled = || lines.split('\n').filter(|line| !line.trim().is_empty());
+    let Some(depth) = filled().map(|line| indentation(line).len()).min() else { return format!("{lines}{marker} ") };
+    let is_comment = filled().all(|line| line[indentation(line).len()..].starts_with(marker));
+    let toggled = lines.split('\n').map(|line| {
+        if line.trim().is_empty() {
+            return line.to_owned();
+        }
+        if !is_comment {
+            return format!("{}{marker} {}", &line[..depth], &line[depth..]);
+        }
+        let code = &line[indentation(line).len() + marker.len()..];
+        format!("{}{}", indentation(line), code.strip_prefix(' ').unwrap_or(code))
+    });
+    toggled.collect::<Vec<_>>().join("\n")
 }
 
 fn insert(replaced: Range<usize>, whitespace: String) -> Edit {
@@ -60,7 +99,7 @@ mod tests {
     fn press(marked: &str, key: Key) -> Option<String> {
         let position = |mark| marked.encode_utf16().position(|unit| unit == u16::from(mark)).unwrap();
         let text = marked.replace(['[', ']'], "");
-        let edit = edit(&text, position(b'[')..position(b']') - 1, key)?;
+        let edit = edit(&text, position(b'[')..position(b']') - 1, key, "--")?;
         let mut units: Vec<u16> = text.encode_utf16().collect();
         units.splice(edit.replaced, edit.inserted.encode_utf16());
         units.insert(edit.selection.end, b']'.into());
@@ -79,6 +118,40 @@ mod tests {
             ("a\n  b[c]d", Key::Enter, Some("a\n  b\n  []d")),
         ] {
             assert_eq!(press(before, key).as_deref(), after, "{before:?}");
+        }
+    }
+
+    #[test]
+    fn enter_indents_after_a_line_that_opens_a_block() {
+        for line in ["if a then", "if f(a)THEN ", "with b as (", "else -- no", "for n = 1, 2 do"] {
+            assert_eq!(press(&format!(" {line}[]"), Key::Enter), Some(format!(" {line}\n   []")));
+        }
+        for line in ["if a then return 0 end", "-- and then", "a = strengthen", "to_do", "f()", "x = 'then'"] {
+            assert_eq!(press(&format!(" {line}[]"), Key::Enter), Some(format!(" {line}\n []")));
+        }
+    }
+
+    #[test]
+    fn ctrl_slash_toggles_a_comment() {
+        for (before, after) in [
+            ("a\n  b[]🔒\nc", "a\n  -- b[]🔒\nc"),
+            ("[  a\n\n -- b\n]c", "[ --  a\n\n -- -- b]\nc"),
+            ("[--a\n  -- b]", "[a\n  b]"),
+            ("a\n []", "a\n -- []"),
+        ] {
+            assert_eq!(press(before, Key::CtrlSlash).as_deref(), Some(after), "{before:?}");
+        }
+    }
+
+    #[cfg(feature = "ssr")]
+    #[test]
+    fn commenting_twice_restores_any_code() {
+        for seed in 0..500 {
+            let mut random = course::homework::schedule::Random::from_seed(seed);
+            let parts = [" ", "\t", "\n", "--", "-", "ü", "🔒", "\u{a0}", "a"];
+            let rest: String = (0..seed % 12).map(|_| random.choose(&parts)).collect();
+            let code = format!(" a{rest}");
+            assert_eq!(toggle_comment(&toggle_comment(&code, "--"), "--"), code);
         }
     }
 }

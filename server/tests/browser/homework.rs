@@ -118,13 +118,14 @@ async fn exercise_can_be_done_by_keyboard_only() {
         ("\u{e009}a\u{e000}\u{e004}", "  a\n    b"),          // Ctrl+A, Tab
         ("\u{e009}z", "a\n  b"),                              // Ctrl+Z
         ("\u{e009}\u{e010}\u{e000}\u{e007}c", "a\n  b\n  c"), // Ctrl+End, Enter, c
+        ("(\u{e007}d\u{e009}/", "a\n  b\n  c(\n    # d"),     // (, Enter, d, Ctrl+/
     ] {
         area.send_keys(keys).await.unwrap();
         chrome.until(expected, &format!("return document.getElementById('h-text').value === {expected:?}")).await;
     }
     chrome.press("Reset to the starter code").await;
     chrome.client.dismiss_alert().await.unwrap();
-    assert_eq!(area.prop("value").await.unwrap().unwrap(), "a\n  b\n  c");
+    assert_eq!(area.prop("value").await.unwrap().unwrap(), "a\n  b\n  c(\n    # d");
     chrome.press("Reset to the starter code").await;
     chrome.client.accept_alert().await.unwrap();
 

@@ -89,9 +89,10 @@ pub(super) fn CodeArea(
             area.set_value(&text.read());
         }
     });
+    let extension = if script.is_some() { "lua".to_owned() } else { session.task.read_value().extension.clone() };
+    let marker = indent::comment_marker(&extension);
     let code = move || {
-        let task = session.task.read_value();
-        let html = highlight::html(if script.is_some() { "lua" } else { &task.extension }, &text.read());
+        let html = highlight::html(&extension, &text.read());
         lines_html(session, script, html.split('\n'))
     };
     let (id, name, min_rows) = match script.map(Script::name) {
@@ -115,12 +116,13 @@ pub(super) fn CodeArea(
                 aria-describedby=described_by
                 node_ref=area
                 on:input=move |event| edit(event_target_value(&event))
-                on:keydown=move |event| handle_key(session, tab_leaves, &event)
+                on:keydown=move |event| handle_key(session, tab_leaves, marker, &event)
                 inner_html=initial
             ></textarea>
         </div>
         <p class="sr" id=keys_id>
-            "Tab indents. To leave the editor with Tab, press Escape first. Control+Enter submits the answer."
+            "Tab indents. To leave the editor with Tab, press Escape first. Control+Slash turns lines into comments. \
+             Control+Enter submits the answer."
         </p>
     }
     .into_any()
@@ -141,7 +143,7 @@ fn lines_html<'a>(session: Session, script: Option<Script>, lines: impl Iterator
 }
 
 /// Handles a key press in the editor. Escape sets `tab_leaves`, so that the next Tab moves the focus out of the editor.
-fn handle_key(session: Session, tab_leaves: StoredValue<bool>, event: &KeyboardEvent) {
+fn handle_key(session: Session, tab_leaves: StoredValue<bool>, marker: &str, event: &KeyboardEvent) {
     let (name, leaves) = (event.key(), tab_leaves.get_value());
     if name != "Shift" {
         tab_leaves.set_value(name == "Escape");
@@ -149,18 +151,19 @@ fn handle_key(session: Session, tab_leaves: StoredValue<bool>, event: &KeyboardE
     match (name.as_str(), event.ctrl_key() || event.meta_key()) {
         _ if event.is_composing() || event.alt_key() => return,
         ("Enter", true) => session.submit(),
-        ("Enter", false) => apply(&event_target(event), Key::Enter),
+        ("Enter", false) => apply(&event_target(event), Key::Enter, marker),
+        ("/", true) => apply(&event_target(event), Key::CtrlSlash, marker),
         ("Tab", false) if !leaves => {
-            apply(&event_target(event), if event.shift_key() { Key::ShiftTab } else { Key::Tab })
+            apply(&event_target(event), if event.shift_key() { Key::ShiftTab } else { Key::Tab }, marker)
         }
         _ => return,
     }
     event.prevent_default();
 }
 
-fn apply(area: &HtmlTextAreaElement, key: Key) {
+fn apply(area: &HtmlTextAreaElement, key: Key, marker: &str) {
     let (Ok(Some(start)), Ok(Some(end))) = (area.selection_start(), area.selection_end()) else { return };
-    let Some(edit) = indent::edit(&area.value(), start as usize..end as usize, key) else { return };
+    let Some(edit) = indent::edit(&area.value(), start as usize..end as usize, key, marker) else { return };
     _ = area.set_selection_range(edit.replaced.start as u32, edit.replaced.end as u32);
     replace_selection(&edit.inserted);
     _ = area.set_selection_range(edit.selection.start as u32, edit.selection.end as u32);
