@@ -98,7 +98,7 @@ pub fn of_night(night: Night, is_passed: bool, outcome: Option<TickOutcome>) -> 
     let outcome = outcome.filter(|outcome| outcome.is_good() == is_passed);
     let notes: Vec<String> = outcome.iter().map(ToString::to_string).collect();
     match outcome {
-        Some(outcome) if night == Night::LongPause => Chip::Tick(outcome).view(),
+        Some(outcome) if !night.is_graded() => Chip::Tick(outcome).view(),
         _ if is_passed => Chip::Passed.with_notes("oc-line", &notes),
         _ => Chip::Failed.with_notes("oc-line", &notes),
     }

@@ -37,39 +37,59 @@ pub enum Night {
     LateRenewal,
     LateRelease,
     BusyLock,
-    /// Follows a pass, and is not graded.
     LongPause,
+    LostReply,
+    /// The same night again, in which the payments have an idempotency key.
+    LostReplyWithKey,
 }
 
 impl Night {
     pub const GRADED: [Night; 6] =
         [Night::WakeTogether, Night::Crash, Night::LongJob, Night::LateRenewal, Night::LateRelease, Night::BusyLock];
 
+    /// These follow a pass, and show what the lock does not cover.
+    pub const UNGRADED: [Night; 3] = [Night::LongPause, Night::LostReply, Night::LostReplyWithKey];
+
+    pub fn all() -> impl Iterator<Item = Night> {
+        Night::GRADED.into_iter().chain(Night::UNGRADED)
+    }
+
+    pub fn is_graded(self) -> bool {
+        Night::GRADED.contains(&self)
+    }
+
     pub fn number(self) -> u8 {
-        self as u8 + 1
+        if self == Night::LostReplyWithKey { Night::LostReply.number() } else { self as u8 + 1 }
+    }
+
+    /// The number, made unique for the names of runs.
+    pub fn id(self) -> String {
+        format!("{}{}", self.number(), if self == Night::LostReplyWithKey { "-key" } else { "" })
     }
 
     pub fn title(self) -> &'static str {
         match self {
             Night::WakeTogether => "Both wake together",
             Night::Crash => "The holder crashes",
-            Night::LongJob => "A job of 1.5 leases",
+            Night::LongJob => "The job takes longer than the lease",
             Night::LateRenewal => "A’s renewal is held up until B has taken over",
             Night::LateRelease => "A’s release arrives while B holds the lock for the next tick",
-            Night::BusyLock => "The earlier tick needs 10 s more",
+            Night::BusyLock => "The next tick fires 10 s before the job ends",
             Night::LongPause => "A long pause, just before the payment",
+            Night::LostReply => "The bank pays, but its reply is lost",
+            Night::LostReplyWithKey => "The same lost reply, with an idempotency key",
         }
     }
 
     pub fn rule(self) -> &'static str {
         match self {
-            Night::WakeTogether => "A and B must not run the job side by side.",
+            Night::WakeTogether => "A and B get the same tick, and only one of them may pay it.",
             Night::Crash => "B must stop waiting within a minute, and a later try must get the lock within 10 minutes.",
-            Night::LongJob => "The lock must not be lost meanwhile.",
+            Night::LongJob => "A must keep the lock, and B must not pay the same tick.",
             Night::LateRenewal => "B’s key and its expiry must not change, and A must be told no.",
-            Night::LateRelease => "C must not get in while B works.",
+            Night::LateRelease => "C must not get in while B works, or pay B’s tick again.",
             Night::BusyLock => "B must run the next tick, but not while A works.",
-            Night::LongPause => "The tick should be paid once.",
+            Night::LongPause | Night::LostReply | Night::LostReplyWithKey => "The tick should be paid once.",
         }
     }
 }

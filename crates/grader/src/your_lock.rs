@@ -1,5 +1,5 @@
 //! Grades exercise `your-lock`: compiles the scripts, plays the six nights, and runs each script through the test cases of
-//! its own exercise. A lock that passes also plays the seventh night.
+//! its own exercise. A lock that passes also plays the nights that are not graded.
 
 use course::homework::your_lock::answer::{Lock, exercise_of};
 use course::homework::your_lock::take_home::ADD_MARK;
@@ -44,7 +44,7 @@ pub(super) async fn grade(
         }
     }
     progress.set_total(Night::GRADED.len() + untested.len());
-    let mut nights = play_nights(lab, &lock, progress).await?;
+    let mut nights = play_nights(lab, &Night::GRADED, &lock, progress).await?;
     for script in untested {
         let title = format!("the test cases of {}", script.name());
         let unseen = Progress::default();
@@ -65,7 +65,8 @@ pub(super) async fn grade(
     if let Some(failure) = nights.iter().find(|night| !night.is_passed).map(|night| failed_night(night, &lock)) {
         return Ok(Graded::Failed(Box::new(Failure { nights, ..failure })));
     }
-    nights.push(night::play(lab, Night::LongPause, &lock, progress).await?);
+    progress.set_total(progress.get().done + Night::UNGRADED.len());
+    nights.extend(play_nights(lab, &Night::UNGRADED, &lock, progress).await?);
     Ok(Graded::Passed { schedules: cases, score: None, details: None, nights })
 }
 
@@ -80,9 +81,14 @@ async fn compile(sandbox: &Sandbox, lock: &Lock) -> Result<Option<Mistake>, LabE
     Ok(None)
 }
 
-async fn play_nights(lab: &Lab, lock: &Lock, progress: &Progress) -> Result<Vec<NightResult>, LabError> {
+async fn play_nights(
+    lab: &Lab,
+    nights: &[Night],
+    lock: &Lock,
+    progress: &Progress,
+) -> Result<Vec<NightResult>, LabError> {
     let permits = &Semaphore::new(CONCURRENT_NIGHTS);
-    let nights = Night::GRADED.map(|night| async move {
+    let nights = nights.iter().copied().map(|night| async move {
         let _permit = permits.acquire().await;
         progress.track(&name(night), night.title(), Box::pin(night::play(lab, night, lock, progress))).await
     });
@@ -90,7 +96,7 @@ async fn play_nights(lab: &Lab, lock: &Lock, progress: &Progress) -> Result<Vec<
 }
 
 fn name(night: Night) -> String {
-    format!("night-{}", night.number())
+    format!("night-{}", night.id())
 }
 
 /// The nights have run by now, so an error is reported as a failure beside their results.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use clap::Args as ClapArgs;
 use course::homework::{EXERCISES, Exercise, Failure, Graded, Language, exercise};
-use domain::grading::{Night, NightResult};
+use domain::grading::NightResult;
 use domain::strategy::your_lock::Script;
 use engine::lab::{Lab, LabConfig};
 use engine::protocol::adapter::Program;
@@ -193,10 +193,10 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
 }
 
 fn night_line(result: &NightResult) -> String {
-    let word = match result.night {
-        Night::LongPause => "not graded",
-        _ if result.is_passed => "passed",
-        _ => "failed",
+    let word = match (result.night.is_graded(), result.is_passed) {
+        (false, _) => "not graded",
+        (true, true) => "passed",
+        (true, false) => "failed",
     };
     format!("\nnight {}, {word}: {}. {}", result.night.number(), result.night.title(), result.finding)
 }

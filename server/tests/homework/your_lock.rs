@@ -1,5 +1,7 @@
 //! Runs right, wrong and hostile locks through the nights of `your-lock`.
 
+use std::sync::Arc;
+
 use app::homework::forms;
 use course::homework::your_lock::EXERCISE;
 use course::homework::your_lock::answer::{LEASES_MS, Lock, WAITS_MS};
@@ -66,7 +68,7 @@ async fn the_wait_saves_night_6_and_breaks_night_1_until_the_mark_is_on() {
     let progress = Progress::default();
     let graded = grade_with_progress(&lab, &EXERCISE, EXERCISE.model.as_bytes(), &progress).await;
     assert!(matches!(graded, Graded::Passed { schedules: 300.., .. }), "{}", findings(&graded));
-    assert_eq!(progress.get().done, Night::GRADED.len(), "unchanged scripts run no test cases");
+    assert_eq!(progress.get().done, Night::all().count(), "unchanged scripts run no test cases");
     assert_tells(
         &graded,
         1,
@@ -146,7 +148,7 @@ async fn five_free_running_replicas_pay_each_tick_once_only_with_the_mark() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn three_right_locks_pass_and_pay_twice_in_the_seventh_night() {
+async fn three_right_locks_pass_and_pay_twice_after_a_pause_or_a_lost_reply() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let in_two_commands = [
@@ -174,7 +176,13 @@ async fn three_right_locks_pass_and_pay_twice_in_the_seventh_night() {
     for text in [lock(&[]), lock(&in_two_commands), lock(&looking_first)] {
         let graded = grade(&lab, &EXERCISE, text.as_bytes()).await;
         assert!(graded.is_passed(), "{text}\n{}", findings(&graded));
-        assert_eq!(graded.nights().iter().map(|night| night.payments).collect::<Vec<_>>(), [1, 1, 1, 1, 1, 1, 2]);
+        assert_eq!(graded.nights().iter().map(|night| night.payments).collect::<Vec<_>>(), [1, 1, 1, 1, 1, 1, 2, 2, 1]);
+        for night in &graded.nights()[7..] {
+            let count = |is_meant: fn(&Kind) -> bool| night.log.iter().filter(|event| is_meant(&event.kind)).count();
+            assert_eq!(count(|kind| matches!(kind, Kind::EffectSent { .. })), 2, "the waiter repeats the payment");
+            assert_eq!(count(|kind| matches!(kind, Kind::SlotDue { .. })), 2, "nobody fires the tick again");
+            assert!(judged(&night.log.iter().cloned().map(Arc::new).collect::<Vec<_>>()).overlaps.is_empty());
+        }
         for name in [CommandName::Acquire, CommandName::Renew, CommandName::Release] {
             let is_sent = |kind: &Kind| matches!(kind, Kind::Sent { command, .. } if command.name == name && text.contains(&command.text));
             assert!(graded.nights()[2].log.iter().any(|event| is_sent(&event.kind)), "{name}");

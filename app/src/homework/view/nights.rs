@@ -1,4 +1,4 @@
-//! The six nights of `your-lock`, whose results appear as they finish, and the seventh, which follows a guess.
+//! The six nights of `your-lock`, whose results appear as they finish, and the ungraded ones, which follow a guess.
 
 use domain::outcome::TickOutcome;
 use leptos::prelude::*;
@@ -99,7 +99,24 @@ fn storage() -> Option<web_sys::Storage> {
 }
 
 /// Radio buttons keep the result hidden until the guess, without a script.
-pub(super) fn seventh(result: &NightResult, proved_html: String, footer: AnyView) -> AnyView {
+pub(super) fn ungraded(results: &[NightResult], proved_html: String, footer: AnyView) -> AnyView {
+    let selected = RwSignal::new(None);
+    let row_of = |night| {
+        let result = results.iter().find(|result| result.night == night)?;
+        Some(row(night, Some(result.clone()), false, selected))
+    };
+    let eighth = match row_of(Night::LostReply) {
+        Some(without_key) => view! {
+            <p class="hw-part">
+                "The eighth night needs no pause and no crash. Both replicas get the tick, as in night 1, and one \
+                 message is lost."
+            </p>
+            {without_key}{row_of(Night::LostReplyWithKey)}
+        }
+        .into_any(),
+        None => view! { <p class="hw-part">"Grade your lock again to see an eighth night, in which the bank’s reply is lost."</p> }
+            .into_any(),
+    };
     let earlier = RwSignal::new(None::<String>);
     Effect::new(move |_| earlier.set(storage().and_then(|storage| storage.get_item(GUESS_KEY).ok()?)));
     let guesses = GUESSES.map(|(guess, reply)| {
@@ -121,12 +138,13 @@ pub(super) fn seventh(result: &NightResult, proved_html: String, footer: AnyView
                 {guesses}
             </div>
             <div class="seventh-told" id="h-told">
-                {row(result.night, Some(result.clone()), false, RwSignal::new(None))}
+                {row_of(Night::LongPause)}
+                <p class="hw-part">
+                    "Your scripts did nothing wrong. Their random token protects the key, but it is not a fencing \
+                     token: even if A showed it to the bank, the bank could not tell which of two tokens is newer."
+                </p>
+                {eighth}
                 <div class="hw-part">
-                    <p>
-                        "Your scripts did nothing wrong. Their random token protects the key, but it is no fencing token: \
-                         even if A showed it to the bank, the bank could not tell which of two tokens is newer."
-                    </p>
                     <h2 class="hw-level b">"What you proved"</h2>
                     <div inner_html=proved_html></div>
                 </div>

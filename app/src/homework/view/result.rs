@@ -87,8 +87,8 @@ fn report(session: Session, report: Report) -> AnyView {
     let button = if kind == ResultKind::Passed { "btn btn-main" } else { "btn" };
     let links = links.into_iter().map(|(href, text)| view! { <a class=button href=href>{text}</a> }).collect_view();
     let footer = view! { <footer class="res-f">{links}</footer> }.into_any();
-    let ending = match proved_html.zip(nights.last()) {
-        Some((proved, night)) => super::nights::seventh(night, proved, footer),
+    let ending = match proved_html {
+        Some(proved) => super::nights::ungraded(&nights, proved, footer),
         None => footer,
     };
     view! {

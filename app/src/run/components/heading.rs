@@ -48,10 +48,12 @@ pub(super) fn findings(state: ViewState, heading: Heading) -> AnyView {
 fn night(state: ViewState, NightFinding { night, why, at, .. }: NightFinding) -> AnyView {
     let text = with_code(if why.is_empty() { night.rule() } else { &why });
     let jump = at.map(|seq| button("btn-s with-scripts", || face("", "Where it went wrong"), move || state.seek(seq)));
+    let after = format!("/after/{}", state.id.get_untracked());
     let (next, label) = match night {
         Night::BusyLock => ("#h-report".to_owned(), "To the result".to_owned()),
-        Night::LongPause => ("#h-told".to_owned(), "What you proved".to_owned()),
-        _ => (format!("/after/{}", state.id.get_untracked()), format!("On to night {}", night.number() + 1)),
+        Night::LongPause | Night::LostReplyWithKey => ("#h-told".to_owned(), "What you proved".to_owned()),
+        Night::LostReply => (after, "The same night with a key".to_owned()),
+        _ => (after, format!("On to night {}", night.number() + 1)),
     };
     let next = format!("/homework/your-lock{next}");
     view! { <div class="night-foot"><p>{text}</p>{jump}<a class="btn btn-s btn-main" href=next>{label}</a></div> }

@@ -37,11 +37,14 @@ impl Heading {
 
     fn of_night(self, log: &[Event], run: &RunState, night: Night) -> Heading {
         let setup = &run.setup;
-        let facts = vec![
+        let mut facts = vec![
             pair("Lease", &duration_label(setup.lease_ms)),
             pair("Acquire may wait", &duration_label(setup.acquire_timeout_ms)),
             pair("Done mark", if setup.done_mark { "On" } else { "Off" }),
         ];
+        if !night.is_graded() {
+            facts.push(pair("Bank’s check", &words::checks(&setup.guard)));
+        }
         let Finding { is_passed, what, causes, at } = judge(night, setup, log, run.verdict());
         Heading {
             facts,
@@ -130,7 +133,7 @@ fn scripted_retry(log: &[Event]) -> Option<&str> {
 
 fn night_of(first: &Event) -> Option<Night> {
     let Kind::Began { tag: Some(tag), .. } = &first.kind else { return None };
-    Night::GRADED.into_iter().chain([Night::LongPause]).find(|night| your_lock::nights::tag(*night) == *tag)
+    Night::all().find(|night| your_lock::nights::tag(*night) == *tag)
 }
 
 /// The page that started the run whose first event this is.
@@ -145,8 +148,8 @@ fn origin(first: &Event) -> Option<(String, String)> {
         }
         RunKind::Lesson if part == "fix" => pair("/lesson/fix", "Fix the job"),
         RunKind::Lesson => pair("/lesson/guide", "Your own job"),
-        // Whoever has watched the seventh night is not asked to guess again.
-        RunKind::Homework if night_of(first) == Some(Night::LongPause) => {
+        // Whoever has watched a night that follows the guess is not asked to guess again.
+        RunKind::Homework if night_of(first).is_some_and(|night| !night.is_graded()) => {
             pair("/homework/your-lock#h-told", "Back to the exercise")
         }
         RunKind::Homework => pair(&format!("/homework/{part}"), "Back to the exercise"),

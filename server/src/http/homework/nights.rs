@@ -3,7 +3,7 @@
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use course::homework::your_lock::EXERCISE;
-use domain::grading::NightResult;
+use domain::grading::{Night, NightResult};
 
 use super::{ApiError, App, Learner, load, problem};
 
@@ -22,6 +22,7 @@ pub(super) async fn next(State(app): State<App>, Path(run): Path<String>, learne
 }
 
 fn run_after<'a>(nights: &'a [NightResult], run: &str) -> Option<&'a str> {
-    let number = nights.iter().find(|result| result.run.as_deref() == Some(run))?.night.number();
-    nights.iter().find(|result| result.night.number() == number + 1)?.run.as_deref()
+    let night = nights.iter().find(|result| result.run.as_deref() == Some(run))?.night;
+    let next = Night::all().skip_while(|earlier| *earlier != night).nth(1)?;
+    nights.iter().find(|result| result.night == next)?.run.as_deref()
 }

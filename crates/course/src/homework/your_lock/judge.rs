@@ -70,7 +70,7 @@ impl Run<'_> {
             return Some(Finding::failed("A was the first to ask, and did not get the lock.", None));
         }
         match self.night {
-            Night::WakeTogether | Night::BusyLock => None,
+            Night::WakeTogether | Night::BusyLock | Night::LostReplyWithKey => None,
             Night::Crash => self.crash(),
             Night::LongJob => self.long_job(),
             _ if self.grant_of("B").is_none() => Some(Finding::failed(
@@ -86,6 +86,13 @@ impl Run<'_> {
                 ))
             }
             Night::LateRelease => None,
+            Night::LostReply => {
+                let repeat = self.verdict.ticks.iter().find_map(|tick| tick.payments.get(1))?;
+                let what = "A never heard that the bank had paid, so it wrote no done mark and released the lock. B \
+                            was waiting, got the lock, and paid again.";
+                let cause = "Nobody crashed, and the lock did its job. But every replica that waits is also a retry.";
+                Some(Finding::failed(what, Some(repeat.event)).because(Some(cause)))
+            }
             Night::LongPause => {
                 let repeat = self.verdict.ticks.iter().find_map(|tick| tick.payments.get(1))?;
                 let cause =
@@ -144,7 +151,7 @@ impl Run<'_> {
         if let [first, second, ..] = tick.payments.as_slice() {
             let name = &second.attempt.replica;
             let holder = &first.attempt.replica;
-            let what = format!("{name} came shortly before {holder} paid, waited, and then paid the same tick again.");
+            let what = format!("{name} waited while {holder} paid, got the lock next, and paid the same tick again.");
             let cause = format!("The done mark is off, so nothing told {name} that the tick was already paid.");
             return Some(Finding::failed(what, self.grant_of(name)).because((!self.setup.done_mark).then_some(cause)));
         }
@@ -172,7 +179,10 @@ impl Run<'_> {
             Night::LateRenewal => "A stopped when its lease ended, and B paid. Your `renew` told A no.".to_owned(),
             Night::LateRelease => format!("B kept the lock. {}.", stayed_out("C")),
             Night::BusyLock => "B waited until A was done, and then paid the next tick.".to_owned(),
-            Night::LongPause => "The bank got no second payment.".to_owned(),
+            Night::LongPause | Night::LostReply => "The bank got no second payment.".to_owned(),
+            Night::LostReplyWithKey => {
+                "B sent the payment again, with the same idempotency key, and the bank ignored the repeat.".to_owned()
+            }
         }
     }
 

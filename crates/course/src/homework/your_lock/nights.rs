@@ -6,6 +6,7 @@
 use domain::action::{Action, Direction, Fire, Links, Milestone};
 use domain::event::{CommandName, Event, Kind, RunKind};
 use domain::grading::Night;
+use domain::guard::Guard;
 use domain::ids::Endpoint;
 use domain::setup::{Gated, ReplicaSetup, Setup};
 use domain::strategy::your_lock;
@@ -30,7 +31,7 @@ const SLACK_MS: u64 = 1000;
 
 /// The tag of a night's run.
 pub fn tag(night: Night) -> String {
-    RunKind::Homework.tag(format!("{}/{}", super::EXERCISE.slug, night.number()))
+    RunKind::Homework.tag(format!("{}/{}", super::EXERCISE.slug, night.id()))
 }
 
 /// Whether a stored night was played as the judge expects. Earlier releases let only one replica of one night wait.
@@ -98,6 +99,11 @@ impl Story {
             Night::LateRelease => story.late_release(),
             Night::BusyLock => story.busy_lock(),
             Night::LongPause => story.long_pause(),
+            Night::LostReply => story.lost_reply(),
+            Night::LostReplyWithKey => {
+                story.setup.guard = vec![Guard::UniqueSlot];
+                story.lost_reply();
+            }
         }
         story
     }
@@ -105,7 +111,7 @@ impl Story {
     /// The set-up, with all steps that may be played.
     pub fn scenario(&self) -> Scenario {
         Scenario {
-            name: format!("your-lock-{}", self.night.number()),
+            name: format!("your-lock-{}", self.night.id()),
             title: format!("Night {}: {}", self.night.number(), self.night.title()),
             timed: false,
             setup: self.setup.clone(),
@@ -207,6 +213,16 @@ impl Story {
         self.run("A", Milestone::Done);
     }
 
+    /// Nobody crashes, and nobody fires the tick again: B only waits, as in the first night.
+    fn lost_reply(&mut self) {
+        self.tick(&["A", "B"]);
+        self.ask("A", Milestone::Effect);
+        self.ask("B", Milestone::Effect);
+        self.always(Action::LoseReply(Links { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Bank] }));
+        self.run("A", Milestone::Done);
+        self.ask("B", Milestone::Done);
+    }
+
     fn begin_job(&mut self, work_ms: u64) {
         self.setup.replica.insert("A".to_owned(), ReplicaSetup { work_ms: Some(work_ms), ..ReplicaSetup::default() });
         self.tick(&["A"]);
@@ -290,7 +306,7 @@ mod tests {
     fn every_night_is_a_valid_scenario_file_with_one_lock_for_all() {
         for (lease_ms, wait_ms) in LEASES_MS.into_iter().zip(WAITS_MS) {
             let lock = Lock { lease_ms, wait_ms, ..Lock::read(EXERCISE.model).unwrap() };
-            for night in Night::GRADED.into_iter().chain([Night::LongPause]) {
+            for night in Night::all() {
                 let text = Story::of(night, &lock).scenario().to_toml();
                 let setup = Scenario::parse(&text).expect(&text).setup;
                 assert!(is_current(&setup));
