@@ -71,6 +71,9 @@ impl Page {
             Page::Homework(HomeworkPage::Exercise(of)) => {
                 ("/homework", of.exercise.title, homework::page::main(&of).to_html())
             }
+            Page::Homework(HomeworkPage::Ending(ending)) => {
+                ("/homework", "What you built", homework::ending::main(&ending).to_html())
+            }
             Page::Runs(runs) => ("/runs", "Runs", page::runs::ROOT.render(runs).to_html()),
             Page::Compare(runs) => ("/runs", "Two runs", page::compare::page(*runs).to_html()),
             Page::CompareWith(run, others) => {
@@ -90,6 +93,7 @@ pub fn document(page: Page) -> String {
         Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
         Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
         Page::Queue(queue) if queue.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
+        Page::Homework(HomeworkPage::Ending(_)) => String::new(),
         Page::Homework(_) | Page::Queue(_) | Page::Application(Some(_)) => PROGRAM.to_owned(),
         _ => String::new(),
     };

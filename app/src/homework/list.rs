@@ -10,8 +10,8 @@ use crate::ui::import::PROGRESS;
 
 pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
     let next = progress.next().map(|next| {
-        let has_begun = progress.exercises.values().any(|exercise_progress| exercise_progress.attempts > 0);
-        let label = if has_begun { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
+        let label =
+            if progress.has_begun() { format!("Continue with exercise {}", next.number) } else { "Begin".to_owned() };
         view! { <a class="btn btn-main btn-l" href=format!("/homework/{}", next.slug)>{label}</a> }
     });
     let parts =
@@ -25,7 +25,7 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
             </p>
             <p class="row">
                 {next}
-                <a class="btn" href="/lesson/certificate">"What you proved"</a>
+                <a class="btn" href=super::ending::PATH>"What you built"</a>
                 <span class="muted num">{format!("{} of {} passed", progress.passed(), counted().count())}</span>
             </p>
             {parts}

@@ -7,7 +7,7 @@
 //! | `state` | the learner's submissions and progress; server only |
 //! | `list` | the list of exercises; server only |
 //! | `page`, `result`, `trace` | prepare [`data`] from an exercise and its submissions; server only |
-//! | `proved` | what the learner's lock covers; server only |
+//! | `proved`, `ending` | what the learner's lock covers, and the page that ends the homework; server only |
 //! | [`data`] | what the page of an exercise shows |
 //! | `view` | the components of that page |
 //! | `session` | that page's state in the browser, and its requests |
@@ -18,6 +18,8 @@
 pub mod content;
 pub mod data;
 #[cfg(feature = "ssr")]
+pub mod ending;
+#[cfg(feature = "ssr")]
 pub mod forms;
 mod indent;
 #[cfg(feature = "ssr")]
@@ -25,7 +27,7 @@ pub(crate) mod list;
 #[cfg(feature = "ssr")]
 pub mod page;
 #[cfg(feature = "ssr")]
-pub(crate) mod proved;
+mod proved;
 #[cfg(feature = "ssr")]
 mod result;
 mod session;
@@ -50,4 +52,6 @@ pub enum HomeworkPage {
     List(HomeworkProgress),
     /// `/homework/{slug}`: one exercise.
     Exercise(Box<ExercisePage>),
+    /// `/homework/proved`: what the learner has built.
+    Ending(ending::Ending),
 }

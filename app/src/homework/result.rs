@@ -1,11 +1,12 @@
 //! Builds the text of the report on a graded submission.
 
 use course::homework::{EXERCISES, Failure, Graded, Language, Mistake, named_cases};
+use leptos::prelude::IntoAny;
 
 use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
-use super::state::{PassedAnswers, SubmissionView};
-use super::{forms, proved, trace};
+use super::state::SubmissionView;
+use super::{ending, forms, proved, trace};
 use crate::ui::{static_html, words};
 
 pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
@@ -20,7 +21,9 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         Graded::Passed { .. } if page.exercise.language == Language::Lock => Report {
             kind: ResultKind::Passed,
             headline: "Your lock got through all six nights, and your scripts pass their test cases.".to_owned(),
-            proved_html: Some(static_html(|| proved::view(attempt.number, &attempt.text, &PassedAnswers::new()))),
+            proved_html: Some(static_html(|| {
+                (proved::lists(&attempt.text), proved::download(attempt.number)).into_any()
+            })),
             links: vec![next_link(page)],
             notes: proved::warning(&attempt.text).into_iter().collect(),
             ..base
@@ -73,7 +76,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
     }
 }
 
-/// Links to the next exercise that is not passed, or to the certificate if there is none.
+/// Links to the next exercise that is not passed, or to the ending if there is none.
 fn next_link(page: &ExercisePage) -> (String, String) {
     let mut later = EXERCISES
         .into_iter()
@@ -81,7 +84,7 @@ fn next_link(page: &ExercisePage) -> (String, String) {
         .filter(|later| later.is_extra() == page.exercise.is_extra());
     match later.find(|exercise| page.progress.of(exercise).passed.is_none()).or_else(|| page.progress.next()) {
         Some(next) => (format!("/homework/{}", next.slug), format!("Next exercise: {}", next.title)),
-        None => ("/lesson/certificate#homework".to_owned(), "All passed: see what you proved".to_owned()),
+        None => (ending::PATH.to_owned(), "All passed: see what you built".to_owned()),
     }
 }
 

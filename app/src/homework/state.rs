@@ -37,6 +37,10 @@ impl HomeworkProgress {
         self.exercises.get(exercise.slug).cloned().unwrap_or_default()
     }
 
+    pub fn has_begun(&self) -> bool {
+        self.exercises.values().any(|exercise| exercise.attempts > 0)
+    }
+
     /// The number of passed exercises, without the extras.
     pub fn passed(&self) -> usize {
         counted().filter(|exercise| self.of(exercise).passed.is_some()).count()

@@ -155,7 +155,7 @@ fn a_pass_links_to_the_next_open_exercise() {
     };
     assert_eq!(next_after_lease(&["release", "fence"]), "/homework/fence");
     assert_eq!(next_after_lease(&["release"]), "/homework/release");
-    assert_eq!(next_after_lease(&["claim"]), "/lesson/certificate#homework");
+    assert_eq!(next_after_lease(&["claim"]), "/homework/proved");
 }
 
 #[test]

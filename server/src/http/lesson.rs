@@ -99,8 +99,7 @@ async fn agenda(State(app): State<App>, learner: Learner) -> Response {
 async fn certificate(State(app): State<App>, learner: Learner) -> Response {
     let proved = async {
         let homework = homework_progress(&app, &learner).await?;
-        let answers = super::homework::passed_answers(&app, &learner).await?;
-        Ok::<_, TutorError>(CertificateData { homework, answers, ..app.tutor.proved(&learner.0).await? })
+        Ok::<_, TutorError>(CertificateData { homework, ..app.tutor.proved(&learner.0).await? })
     };
     match proved.await {
         Ok(proved) => show(Page::Lesson(LessonPage::Certificate(Box::new(proved)))),

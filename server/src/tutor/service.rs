@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use app::homework::{HomeworkProgress, PassedAnswers};
+use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{Lesson, LessonProgress, Text};
 use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, RouteStop, RunData, SceneData, ScenePage};
@@ -187,7 +187,6 @@ impl Tutor {
             progress: lesson_progress,
             here,
             homework: HomeworkProgress::default(),
-            answers: PassedAnswers::new(),
             at_ms: Utc::now().timestamp_millis(),
         })
     }

@@ -81,6 +81,7 @@ pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
         place("passed", "/homework/redlock".to_owned(), EDITOR),
         place("your-lock", "/homework/your-lock".to_owned(), EDITOR),
         place("exercise", "/homework/claim".to_owned(), EDITOR),
+        place("built", "/homework/proved".to_owned(), HEADING),
         place("systems", "/systems".to_owned(), HEADING),
         place("no-application", "/app".to_owned(), HEADING),
         place("glossary", "/lesson/glossary".to_owned(), HEADING),

@@ -339,9 +339,9 @@ fn the_nights_are_the_learners_runs_and_never_run_outside_the_homework() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let report = learner.report_on("your-lock", your_lock::EXERCISE.model);
-    assert_eq!((report.kind, report.nights.len()), (ResultKind::Passed, 7), "{report:?}");
+    assert_eq!((report.kind, report.nights.len()), (ResultKind::Passed, 9), "{report:?}");
     let file = learner.ask("GET", "/api/homework/your-lock/attempts/1", FORM, "").body;
-    assert!(file.ends_with(your_lock::EXERCISE.model) && file.contains("markDone(tick)"), "{file}");
+    assert!(file.ends_with(your_lock::EXERCISE.model) && file.contains("markDone(JOB, tick)"), "{file}");
     let ids: Vec<_> = report.nights.iter().filter_map(|night| night.run.as_ref()).collect();
     let after_first = |who: &Learner| who.ask("GET", &format!("/homework/your-lock/after/{}", ids[0]), FORM, "");
     assert_eq!(after_first(&learner).header("location").unwrap(), format!("/runs/{}?play=1", ids[1]));
@@ -352,7 +352,9 @@ fn the_nights_are_the_learners_runs_and_never_run_outside_the_homework() {
         let imported = Learner::new(&lab).ask("POST", "/api/runs/import", "application/json", &file);
         assert!(imported.status < 400, "{}", imported.body);
     }
-    for (night, says) in [(5, "Passed"), (6, "The done mark did not help")] {
+    for (night, says) in
+        [(5, "Passed"), (6, "The done mark did not help"), (7, "every replica that waits is also a retry")]
+    {
         assert!(learner.page(&format!("/runs/{}", report.nights[night].run.as_ref().unwrap())).contains(says));
     }
     let link = learner::form(&[("setup", "strategy = 'your-lock'"), ("do", "pause = 'A'")]);
@@ -379,9 +381,8 @@ fn an_old_pass_stays_with_a_warning_and_the_final_page_has_the_learners_answers(
     let progress = include_str!("../stored-v6/progress.json");
     assert!(learner.ask("POST", "/api/lesson/progress", "application/json", progress).status < 400);
     let warns = |path| learner.ask("GET", path, FORM, "").body.contains("This lock waits, but has no done mark");
-    let places = ["/lesson/certificate", "/homework/your-lock", "/api/homework/answers.zip"];
+    let places = ["/homework/proved", "/homework/your-lock", "/api/homework/answers.zip"];
     assert_eq!(places.map(warns), [true; 3]);
-    assert!(!learner.page(places[0]).contains("closes this gap"));
 
     learner.grade("your-lock", your_lock::EXERCISE.model);
     learner.grade("pay", &format!("-- <b>my own key\n{}", pay::EXERCISE.model));
@@ -389,11 +390,10 @@ fn an_old_pass_stays_with_a_warning_and_the_final_page_has_the_learners_answers(
     learner.grade("fence", fence::EXERCISE.starter);
     assert_eq!(places.map(warns), [false; 3]);
     let page = learner.page(places[0]);
-    assert_eq!(page.matches("closes this gap").count(), 1);
     assert!(page.contains("my own key") && !page.contains("<b>my own") && !page.contains("a later failure"));
     // The archive is not compressed.
     let archive = learner.ask("GET", places[2], FORM, "").body;
-    for part in ["aegis-homework/pay.sql", "my own key", "not-passed/fence.sql", "markDone(tick)"] {
+    for part in ["aegis-homework/pay.sql", "my own key", "not-passed/fence.sql", "markDone(JOB, tick)"] {
         assert!(archive.contains(part), "{part}");
     }
 }

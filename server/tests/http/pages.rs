@@ -17,6 +17,7 @@ fn every_page_is_complete_and_has_a_content_security_policy() {
         ("/lesson/times", 200),
         ("/lesson/glossary", 200),
         ("/lesson/certificate", 200),
+        ("/homework/proved", 200),
         ("/no", 404),
     ];
     let steps = course::lesson::STEPS.iter().map(|step| (format!("/lesson/{}", step.number), 200));

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use course::homework::{EXERCISES, counted, your_lock};
+use course::homework::{EXERCISES, counted};
 use course::lesson::{Check, LessonStep, STEPS, finale};
 use leptos::prelude::*;
 
 use super::content::Lesson;
 use super::state::{LessonProgress, ProofAt};
-use crate::homework::{HomeworkProgress, Passed, PassedAnswers, proved};
+use crate::homework::{HomeworkProgress, Passed, ending};
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
@@ -36,7 +36,6 @@ pub struct CertificateData {
     /// The ids of the runs that still exist on this server. The certificate links only to these.
     pub here: BTreeSet<String>,
     pub homework: HomeworkProgress,
-    pub answers: PassedAnswers,
     /// The current time, in milliseconds since the Unix epoch.
     pub at_ms: i64,
 }
@@ -53,7 +52,7 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
         counted().count(),
         words::date(data.at_ms)
     );
-    let homework = homework(&data.homework, &data.answers);
+    let homework = homework(&data.homework);
     let nothing = || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
     view! {
         <main id="main" class="plain cert">
@@ -115,7 +114,7 @@ fn fixed_job(data: &CertificateData) -> Option<AnyView> {
 }
 
 /// The exercises that the learner passed.
-fn homework(homework_progress: &HomeworkProgress, answers: &PassedAnswers) -> Option<AnyView> {
+fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     let items = EXERCISES.into_iter().filter_map(|exercise| {
         let Passed { best, score, .. } = homework_progress.of(exercise).passed?;
         let attempt = best.map(|number| format!("?attempt={number}#h-result")).unwrap_or_default();
@@ -123,12 +122,10 @@ fn homework(homework_progress: &HomeworkProgress, answers: &PassedAnswers) -> Op
         let score = score.map(|score| format!(", passed in {score} moves"));
         Some(view! { <p><a href=path>{exercise.title}</a>{score}</p> }.into_any())
     });
-    let lock = answers.get(your_lock::EXERCISE.slug).map(|(number, lock)| proved::view(*number, lock, answers));
     ticked(items).map(|list| {
         view! {
             <section id="homework">
-                <h2>"Homework"</h2>{lock}<h3>"Exercises that you passed"</h3>{list}
-                <p><a class="btn" href="/api/homework/answers.zip" download>"Download all your answers"</a></p>
+                <h2>"Homework"</h2>{list}<p><a class="btn" href=ending::PATH>"What you built"</a></p>
             </section>
         }
         .into_any()

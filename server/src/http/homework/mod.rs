@@ -3,7 +3,7 @@
 //!
 //! | route | purpose |
 //! |---|---|
-//! | `GET /homework`, `/homework/{exercise}` | pages |
+//! | `GET /homework`, `/homework/{exercise}`, `/homework/proved` | pages |
 //! | `GET /homework/{exercise}?attempt=N`, `?text=starter` | the page with an earlier attempt or the original text |
 //! | `GET /homework/your-lock/after/{run}` | a redirect to the night that follows this one |
 //! | `POST /homework/{exercise}` | a form with `text` and `do`: `grade`, or `keep` to save the draft |
@@ -29,6 +29,7 @@ pub use submissions::Submissions;
 use app::Page;
 use app::homework::content::Text;
 use app::homework::data::{Grading, Results};
+use app::homework::ending::{self, Ending};
 use app::homework::{
     ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, Passed, PassedAnswers, SubmissionView,
 };
@@ -77,6 +78,7 @@ pub fn router() -> Router<App> {
     let drafts = rate_limited(drafts, DRAFTS, 1000 / DRAFTS_PER_SECOND);
     Router::new()
         .route("/homework", get(list))
+        .route(ending::PATH, get(proved))
         .route("/homework/{exercise}", get(page))
         .route("/api/homework/{exercise}/grading", get(grading))
         .route("/api/homework/{exercise}/results", get(results))
@@ -105,6 +107,13 @@ fn find_exercise(name: &str) -> Result<&'static Exercise, ApiError> {
 async fn list(State(app): State<App>, learner: Learner) -> Response {
     match homework_progress(&app, &learner).await {
         Ok(homework_progress) => show(Page::Homework(HomeworkPage::List(homework_progress))),
+        Err(error) => problem(ApiError::lab(error)),
+    }
+}
+
+async fn proved(State(app): State<App>, learner: Learner) -> Response {
+    match tokio::try_join!(homework_progress(&app, &learner), passed_answers(&app, &learner)) {
+        Ok((progress, answers)) => show(Page::Homework(HomeworkPage::Ending(Ending { progress, answers }))),
         Err(error) => problem(ApiError::lab(error)),
     }
 }
@@ -259,7 +268,7 @@ pub(super) async fn homework_progress(app: &App, learner: &Learner) -> Result<Ho
     Ok(to_progress(app.homework.control().await?.homework(&learner.0).await?))
 }
 
-pub(super) async fn passed_answers(app: &App, learner: &Learner) -> Result<PassedAnswers, LabError> {
+async fn passed_answers(app: &App, learner: &Learner) -> Result<PassedAnswers, LabError> {
     let answers = app.homework.control().await?.final_answers(&learner.0).await?;
     let passed = answers.into_iter().filter(|answer| answer.is_passed);
     Ok(passed

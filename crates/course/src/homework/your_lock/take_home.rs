@@ -1,7 +1,7 @@
 //! What a learner takes home: which failures the lock covers, and its file with the job that belongs around it.
 
 use super::answer::Lock;
-use crate::homework::{Exercise, fence, pay};
+use crate::homework::{Exercise, fence, lease, pay};
 
 /// The failures that a lock has been through when it passes.
 pub const COVERED: [&str; 4] = [
@@ -16,32 +16,43 @@ pub const COVERED_BY_MARK: &str =
 
 /// What the nights have taken for granted.
 pub const DUTIES: [&str; 2] = [
-    "The lock retries nothing by itself. After a crash or a timeout, something else has to fire the unpaid tick again.",
-    "The done marks need durable storage that all pods share, such as a table in your database. Name each by its \
-     tick’s planned time.",
+    "Keep the done marks in durable storage that all replicas share, such as a table in your database. Name each mark \
+     after the job and the tick’s planned time.",
+    "Give every call in the job a timeout. A job that hangs keeps renewing its lease, and blocks all replicas for good.",
 ];
 
 /// A failure that no such lock covers.
 pub struct Gap {
     pub failure: &'static str,
-    /// The exercise whose answer closes the gap.
-    pub exercise: &'static Exercise,
+    pub consequence: &'static str,
     pub remedy: &'static str,
+    /// The exercises in which the learner builds the remedy.
+    pub exercises: &'static [&'static Exercise],
 }
 
-pub const GAPS: [Gap; 2] = [
+pub const GAPS: [Gap; 3] = [
     Gap {
-        failure: "A holder that crashes after paying, but before it writes the done mark. If that tick is fired again, \
-                  it is paid twice.",
-        exercise: &pay::EXERCISE,
-        remedy: "With an idempotency key, the bank can ignore the repeat. If a tick is one payment, use the job’s name \
-                 and the tick’s planned time as the key.",
+        failure: "The payment or the done mark fails or times out.",
+        consequence: "The bank may have paid, but there is no mark, so the next replica that waits pays again. A crash \
+                      between the payment and the mark does the same if somebody fires the tick again.",
+        remedy: "Send an idempotency key, so that the bank can ignore the repeat. If a tick is one payment, make the \
+                 key from the job’s name and the tick’s planned time. Exercise 7 closes this gap at the bank.",
+        exercises: &[&pay::EXERCISE],
     },
     Gap {
-        failure: "A former holder that still writes, after a long pause or after Redis has lost the key.",
-        exercise: &fence::EXERCISE,
-        remedy: "An idempotency key stops its second payment, but refusing any other late write takes a fencing token. \
-                 Your Redis lock has none, and neither has ShedLock, so you also need a lock that numbers its holders.",
+        failure: "A former holder still writes, after a long pause or after Redis has lost the key.",
+        consequence: "An idempotency key stops its second payment, but it takes a fencing token to refuse any other \
+                      late write.",
+        remedy: "A Redis lock has no fencing token. Exercises 5 and 8 close this gap with another lock: a lease in \
+                 Postgres that numbers its holders, and a write that checks the number.",
+        exercises: &[&lease::EXERCISE, &fence::EXERCISE],
+    },
+    Gap {
+        failure: "The holder crashes or fails before it pays, and no other replica is still waiting.",
+        consequence: "Then the tick is never paid, because nothing fires it again. In the nights, the grader did that \
+                      for you.",
+        remedy: "If no tick may be lost, add a retry that keeps asking until the tick has its done mark.",
+        exercises: &[],
     },
 ];
 
@@ -54,19 +65,20 @@ const NOTES_BEGIN: &str = "# ---- How to use this lock ----\n";
 const NOTES_END: &str = "# ---- Your answer ----\n";
 
 const TERMS: &str = "KEYS[1] is the lock's key. ARGV holds a random token, the lease in ms, and the replica's clock, \
-    as far as a script needs them. lock.valid() compares that clock with the end of the lease. For a tested job in \
-    Spring, see “Your own job” at the end of the lesson.\n";
+    as far as a script needs them. lock.valid() compares that clock with the end of the lease. tick is the planned \
+    time of the tick, and not the time at which the timer fired. The download of all your answers has this job as a \
+    program that runs. For a tested job in Spring, see “Your own job” at the end of the lesson.\n";
 
 const JOB: &str = r#"
   var lock = waitFor(JOB, lease_ms, wait_ms);  // repeats your acquire until the wait is over
   if (lock == null) return;
   try {
-    if (isDone(tick)) return;                  // checks the done mark, after getting the lock
+    if (isDone(JOB, tick)) return;             // checks the done mark, after getting the lock
     lock.renewInBackground();                  // your renew, after each third of the lease
     var total = sumInvoices();
     if (!lock.valid()) return;
-    bank.pay(total);
-    markDone(tick);                            // writes it, after paying and before releasing
+    bank.pay(total, key(JOB, tick));           // the idempotency key, the same on every replica
+    markDone(JOB, tick);                       // writes it, after paying and before releasing
   } finally {
     lock.release();                            // your release
   }
@@ -87,7 +99,7 @@ pub fn file(answer: &str) -> String {
     notes.extend(["With the done mark, the job around these scripts looks like this:", JOB, TERMS]);
     notes.extend(DUTIES);
     notes.extend(["", "The lock does not cover:"]);
-    notes.extend(GAPS.iter().flat_map(|gap| ["", gap.failure, gap.remedy]));
+    notes.extend(GAPS.iter().flat_map(|gap| ["", gap.failure, gap.consequence, gap.remedy]));
     let lines = notes.join("\n").replace(". ", ".\n");
     let comment: String = lines.lines().map(|line| format!("# {line}").trim_end().to_owned() + "\n").collect();
     let file = format!("{NOTES_BEGIN}{comment}\n{NOTES_END}{answer}");
@@ -100,11 +112,20 @@ mod tests {
     use crate::homework::your_lock::EXERCISE;
 
     #[test]
+    fn a_remedy_names_its_exercises_by_their_numbers() {
+        for gap in GAPS {
+            let named: Vec<u8> = gap.remedy.split(' ').filter_map(|word| word.parse().ok()).collect();
+            assert_eq!(named, gap.exercises.iter().map(|exercise| exercise.number).collect::<Vec<_>>());
+        }
+    }
+
+    #[test]
     fn the_file_shows_the_mark_and_warns_without_it() {
         let old = EXERCISE.model.replace("done_mark = true\n", "");
         for (answer, has_mark) in [(EXERCISE.model, true), (&old, false)] {
             let text = file(answer);
-            assert!(text.contains("isDone(tick)") && text.contains("markDone(tick)"));
+            assert!(text.contains("isDone(JOB, tick)") && text.contains("markDone(JOB, tick)"));
+            assert!(text.contains("bank.pay(total, key(JOB, tick))"));
             assert_eq!(text.contains("WARNING"), !has_mark);
             assert_eq!(Lock::read(&text).unwrap().done_mark, has_mark);
             assert_eq!(file(&text), text);
