@@ -66,7 +66,7 @@ fn settings(answer: &str) -> Vec<Field> {
     let waits: &[u64] = if wait == Some(json!(longest)) { &answer::WAITS_MS } else { offered };
     vec![
         field("settings.lease_ms", "Lease", durations(&answer::LEASES_MS)),
-        field(WAIT, "Acquire may wait", durations(waits)),
+        field(WAIT, "Wait for the lock", durations(waits)),
         field(DONE_MARK, "Done mark", vec![option(false, "Off"), option(true, "On")]),
     ]
 }
@@ -74,7 +74,7 @@ fn settings(answer: &str) -> Vec<Field> {
 /// A lease or a wait of `your-lock`, in words.
 pub(crate) fn duration_label(ms: u64) -> String {
     match ms {
-        0 => "not at all".to_owned(),
+        0 => "Off".to_owned(),
         1..60_000 => film::span(ms),
         _ => format!("{} min", ms / 60_000),
     }

@@ -3,7 +3,7 @@
 use course::homework::{EXERCISES, Failure, Graded, Language, Mistake, named_cases};
 use leptos::prelude::IntoAny;
 
-use super::data::{Counterexample, Evidence, Report, ResultKind, belongs_to};
+use super::data::{Counterexample, Evidence, NightResult, Report, ResultKind, belongs_to};
 use super::page::ExercisePage;
 use super::state::SubmissionView;
 use super::{ending, forms, proved, trace};
@@ -14,7 +14,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         number: attempt.number,
         name: attempt.name(),
         text: forms::as_shown(page.exercise, &attempt.text),
-        nights: attempt.graded.nights().to_vec(),
+        nights: nights(page, attempt),
         ..Report::default()
     };
     match &attempt.graded {
@@ -31,8 +31,11 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         Graded::Passed { schedules, score, details, .. } => {
             let headline = match page.exercise.language {
                 Language::Moves => "Your moves reached the goal in every part of the exercise.".to_owned(),
-                Language::Toml => format!("No violation in {} states.", words::grouped(u64::from(*schedules))),
-                _ => no_violation(*schedules),
+                Language::Toml => format!(
+                    "Your machine broke no rule in any of its {} states.",
+                    words::grouped(u64::from(*schedules))
+                ),
+                _ => format!("Your answer passed {}.", test_cases(*schedules)),
             };
             let score = score.map(|score| format!("Score: {score} moves. Fewer are better."));
             // The details of `choose` only repeat its form.
@@ -44,6 +47,13 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
                 .collect();
             Report { kind: ResultKind::Passed, headline, notes, cases, links: vec![next_link(page)], ..base }
         }
+        // The nights say what went wrong. The failure's own words name the setting, for the command line.
+        Graded::Failed(failure) if !failure.nights.is_empty() && belongs_to(&failure.schedule, "night") => Report {
+            kind: ResultKind::Failed,
+            headline: failure.why.clone(),
+            context: "Read its timeline below, and work out what to change.".to_owned(),
+            ..base
+        },
         Graded::Failed(failure) => Report {
             kind: ResultKind::Failed,
             headline: format!("{}.", failure.why.trim_end_matches('.')),
@@ -74,6 +84,15 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             ..base
         },
     }
+}
+
+/// A night names the setting that is to blame only if an earlier attempt has failed because of it too.
+fn nights(page: &ExercisePage, attempt: &SubmissionView) -> Vec<NightResult> {
+    let setting = |night: &NightResult| night.blamed.as_ref().map(|blamed| blamed.setting);
+    let earlier = page.attempts.iter().filter(|other| other.number < attempt.number);
+    let known: Vec<_> = earlier.flat_map(|other| other.graded.nights()).map(setting).collect();
+    let nights = attempt.graded.nights().iter().cloned();
+    nights.map(|night| if known.contains(&setting(&night)) { night } else { night.without_setting() }).collect()
 }
 
 /// Links to the next exercise that is not passed, or to the ending if there is none.
@@ -166,15 +185,15 @@ pub(super) fn summary_line(graded: &Graded) -> String {
 /// Summarizes a passing submission in one line, with the number of test cases or of moves.
 fn passed_summary_line(schedules: u32, score: Option<u32>) -> String {
     match score {
-        None => format!("passed: {}", no_violation(schedules).to_lowercase()),
+        None => format!("passed {}", test_cases(schedules)),
         Some(score) => format!("passed in {score} moves"),
     }
 }
 
-fn no_violation(schedules: u32) -> String {
+fn test_cases(schedules: u32) -> String {
     match schedules {
-        1 => "No violation in 1 test case.".to_owned(),
-        n => format!("No violation in {} test cases.", words::grouped(u64::from(n))),
+        1 => "its test case".to_owned(),
+        n => format!("all {} test cases", words::grouped(u64::from(n))),
     }
 }
 

@@ -83,7 +83,7 @@ fn no_text_calls_something_safe_or_correct() {
 fn each_result_is_shown_with_its_own_words() {
     let page = |graded| render(&shown("release", "return 1", Some(graded)));
     let passed = page(Graded::passed(212));
-    assert!(passed.contains("No violation in 212 test cases.") && passed.contains("Model answer"), "{passed}");
+    assert!(passed.contains("Your answer passed all 212 test cases.") && passed.contains("Model answer"), "{passed}");
     let failed = page(Graded::Failed(Box::new(failure())));
     assert!(failed.contains("href=\"/runs/d90a?at=57\"") && failed.contains("1 &lt;b&gt;"), "{failed}");
     assert!(failed.contains("class=\"fail\"") && failed.contains("not run"), "{failed}");

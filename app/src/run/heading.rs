@@ -61,7 +61,7 @@ pub struct NightFinding {
     pub night: Night,
     pub is_passed: bool,
     pub what: String,
-    /// Empty if the night has passed.
+    /// Empty if the night has passed, or if only a setting is to blame. The learner is to find that one.
     pub why: String,
     /// The event at which the night went wrong.
     pub at: Option<u64>,

@@ -100,6 +100,9 @@ pub struct NightResult {
     pub is_passed: bool,
     /// What happened. Backticks mark code.
     pub finding: String,
+    /// The setting that `finding` ends by blaming. Results of earlier releases have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blamed: Option<Blamed>,
     /// The highest number of payments for one tick.
     pub payments: usize,
     /// The outcome of the worst tick. Results of earlier releases have none.
@@ -111,4 +114,31 @@ pub struct NightResult {
     /// The run's log. It is no part of a stored result.
     #[serde(skip)]
     pub log: Vec<Event>,
+}
+
+impl NightResult {
+    /// Leaves it to the reader to find out which setting is to blame.
+    #[must_use]
+    pub fn without_setting(mut self) -> NightResult {
+        if let Some(blamed) = self.blamed.take() {
+            self.finding = blamed.symptom;
+        }
+        self
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Blamed {
+    pub setting: WrongSetting,
+    /// The finding without its sentence about the setting.
+    pub symptom: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WrongSetting {
+    LongLease,
+    LongWait,
+    NoWait,
+    NoDoneMark,
 }

@@ -67,6 +67,7 @@ pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progre
         night,
         is_passed: finding.is_passed,
         finding: finding.text(),
+        blamed: finding.blamed(),
         payments: verdict.most_effects() as usize,
         outcome: verdict.summary().map(|summary| summary.outcome),
         run: progress.save_run(events).await?,

@@ -101,8 +101,8 @@ async fn two_of_the_eighteen_settings_pass_and_each_failed_night_names_its_setti
                 let cause = match result.night.number() {
                     1 | 3 | 5 if wait_ms > 0 && !has_mark => Some("again. The done mark is off"),
                     2 if lease_ms == 3_600_000 => Some("never paid. The lease is 60 min"),
-                    2 if wait_ms == 600_000 => Some("a minute. Acquire may wait 10 min"),
-                    6 if wait_ms == 0 => Some("never paid. Acquire may not wait"),
+                    2 if wait_ms == 600_000 => Some("a minute. A replica waits for up to 10 min"),
+                    6 if wait_ms == 0 => Some("never paid. The wait for the lock is off"),
                     _ => None,
                 };
                 assert_eq!(result.is_passed, cause.is_none(), "{text}{}", result.finding);

@@ -65,7 +65,7 @@ fn wrong_invalid_and_right_answers_are_graded_and_stored() {
     let broken = learner.grade("keep", "margin = one");
     assert!(broken.contains("Line 1, column 10.") && broken.contains("not TOML"), "{broken}");
     let right = learner.grade("keep", keep::EXERCISE.model);
-    assert!(right.contains("No violation in") && right.contains("Model answer"), "{right}");
+    assert!(right.contains("broke no rule in any") && right.contains("Model answer"), "{right}");
     assert!(right.contains("?attempt=1#h-result") && right.contains("?attempt=3#h-result"), "{right}");
     let first = learner.page("/homework/keep?attempt=1");
     assert!(first.contains("zero = &quot;Holding&quot;") && first.contains("class=\"viol-chip\""), "{first}");
@@ -102,7 +102,7 @@ fn failed_schedule_can_be_opened_as_a_run() {
     let scenario = Scenario::parse(&file).unwrap();
     assert_eq!(scenario.homework.unwrap().schedule, "3");
     let right = learner.grade("release", course::homework::release::EXERCISE.model);
-    assert!(right.contains("No violation in 2"), "{right}");
+    assert!(right.contains("Your answer passed all 2"), "{right}");
 }
 
 #[test]
@@ -360,6 +360,24 @@ fn the_nights_are_the_learners_runs_and_never_run_outside_the_homework() {
     let link = learner::form(&[("setup", "strategy = 'your-lock'"), ("do", "pause = 'A'")]);
     let refused = learner.ask("GET", &format!("/lab/moves?{link}"), FORM, "");
     assert!(refused.body.contains("only in the homework"), "{}", refused.status);
+}
+
+#[test]
+fn the_page_names_a_setting_only_when_it_has_failed_before() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let without_mark = your_lock::EXERCISE.model.replace("done_mark = true", "done_mark = false");
+    let first = learner.report_on("your-lock", &without_mark);
+    assert!(first.nights[0].finding.ends_with("paid the same tick again."), "{first:?}");
+    let replay = format!("/runs/{}", first.nights[0].run.as_ref().unwrap());
+    for page in [learner.page("/homework/your-lock"), learner.page(&replay)] {
+        assert!(!page.contains("done mark is off") && !page.contains("Turn the done mark on"), "{page}");
+    }
+
+    let second = learner.report_on("your-lock", &without_mark.replace("300000", "3600000"));
+    assert!(second.nights[0].finding.contains("The done mark is off"), "{second:?}");
+    assert!(second.nights[1].finding.ends_with("the tick was never paid."), "the lease fails for the first time");
+    assert!(!learner.page("/homework/your-lock?attempt=1").contains("done mark is off"));
 }
 
 #[test]

@@ -24,11 +24,22 @@ const GUESSES: [(&str, &str); 4] = [
 const GUESS_KEY: &str = "guess/your-lock";
 
 pub(super) fn six(session: Session) -> AnyView {
-    let selected = RwSignal::new(None);
+    let first_failed = move || {
+        let results = session.results.read();
+        results
+            .shown
+            .as_ref()?
+            .nights
+            .iter()
+            .find(|result| !result.is_passed && result.night.is_graded())
+            .map(|result| result.night)
+    };
+    let selected = RwSignal::new(untrack(first_failed));
+    Effect::new(move |_| selected.set(first_failed().filter(|_| !session.is_grading.get())));
     let rows = Night::GRADED.map(|night| {
         let find = move |all: &[NightResult]| all.iter().find(|result| result.night == night).cloned();
         let result = memo(move || match &*session.grading.read() {
-            Some(grading) => find(&grading.nights),
+            Some(grading) => find(&grading.nights).map(NightResult::without_setting),
             None => find(&session.results.read().shown.as_ref()?.nights),
         });
         reactive(move || row(night, result.get(), session.is_grading.get(), selected))
@@ -87,8 +98,8 @@ fn row(night: Night, result: Option<NightResult>, is_grading: bool, selected: Rw
         <div class="night" class:selected=is_selected>
             <div><b>{format!("{}. {}", night.number(), night.title())}</b><p class="ink2">{night.rule()}</p></div>
             <div class="night-result">{status}{buttons}</div>
-            {reactive(picture)}
             <div class="night-finding">{finding}</div>
+            {reactive(picture)}
         </div>
     }
     .into_any()

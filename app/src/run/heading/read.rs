@@ -39,13 +39,13 @@ impl Heading {
         let setup = &run.setup;
         let mut facts = vec![
             pair("Lease", &duration_label(setup.lease_ms)),
-            pair("Acquire may wait", &duration_label(setup.acquire_timeout_ms)),
+            pair("Wait for the lock", &duration_label(setup.acquire_timeout_ms)),
             pair("Done mark", if setup.done_mark { "On" } else { "Off" }),
         ];
         if !night.is_graded() {
             facts.push(pair("Bank’s check", &words::checks(&setup.guard)));
         }
-        let Finding { is_passed, what, causes, at } = judge(night, setup, log, run.verdict());
+        let Finding { is_passed, what, causes, at, .. } = judge(night, setup, log, run.verdict());
         Heading {
             facts,
             subject: Subject::Night(NightFinding { night, is_passed, what, why: causes.join(" "), at }),

@@ -2,7 +2,7 @@
 
 use domain::action::Action;
 use domain::event::{Blame, Event, Kind};
-use domain::grading::Night;
+use domain::grading::{Blamed, Night, WrongSetting};
 use domain::judge::Verdict;
 use domain::setup::Setup;
 use domain::strategy::your_lock::Script;
@@ -16,15 +16,33 @@ use super::nights::{PATIENCE_MS, TAKEOVER_MS};
 pub struct Finding {
     pub is_passed: bool,
     pub what: String,
-    /// The scripts' mistakes, and then the setting that is to blame.
+    /// The scripts' mistakes, or why no lock gets through this night.
     pub causes: Vec<String>,
+    /// The setting that is to blame, and a sentence that says so.
+    setting: Option<(WrongSetting, String)>,
     /// The event at which the night went wrong.
     pub at: Option<u64>,
 }
 
 impl Finding {
+    /// All that is known, the setting included.
     pub fn text(&self) -> String {
+        match &self.setting {
+            Some((_, sentence)) => format!("{} {sentence}", self.symptom()),
+            None => self.symptom(),
+        }
+    }
+
+    pub fn blamed(&self) -> Option<Blamed> {
+        self.setting.as_ref().map(|(setting, _)| Blamed { setting: *setting, symptom: self.symptom() })
+    }
+
+    fn symptom(&self) -> String {
         [std::slice::from_ref(&self.what), &self.causes].concat().join(" ")
+    }
+
+    fn blaming(self, setting: WrongSetting, sentence: Option<String>) -> Finding {
+        Finding { setting: sentence.map(|sentence| (setting, sentence)), ..self }
     }
 
     fn failed(what: impl Into<String>, at: Option<u64>) -> Finding {
@@ -112,7 +130,9 @@ impl Run<'_> {
                 "The lease is {}, and a crashed holder blocks the others that long.",
                 span(self.setup.lease_ms)
             );
-            return Some(finding.because((self.setup.lease_ms > TAKEOVER_MS).then_some(cause)));
+            return Some(
+                finding.blaming(WrongSetting::LongLease, (self.setup.lease_ms > TAKEOVER_MS).then_some(cause)),
+            );
         }
         let due = self.first("B", |kind| matches!(kind, Kind::SlotDue { .. }))?;
         let end = self.first("B", |kind| matches!(kind, Kind::Granted { .. } | Kind::Finished { .. }))?;
@@ -124,8 +144,11 @@ impl Run<'_> {
             return None;
         }
         let wait = span(self.setup.acquire_timeout_ms);
-        let cause = format!("Acquire may wait {wait}, so ticks and their threads pile up behind a busy lock.");
-        Some(Finding::failed("B was still waiting after a minute.", Some(end)).because(Some(cause)))
+        let cause = format!("A replica waits for up to {wait}, so ticks and their threads pile up behind a busy lock.");
+        Some(
+            Finding::failed("B was still waiting after a minute.", Some(end))
+                .blaming(WrongSetting::LongWait, Some(cause)),
+        )
     }
 
     fn long_job(&self) -> Option<Finding> {
@@ -153,15 +176,16 @@ impl Run<'_> {
             let holder = &first.attempt.replica;
             let what = format!("{name} waited while {holder} paid, got the lock next, and paid the same tick again.");
             let cause = format!("The done mark is off, so nothing told {name} that the tick was already paid.");
-            return Some(Finding::failed(what, self.grant_of(name)).because((!self.setup.done_mark).then_some(cause)));
+            let finding = Finding::failed(what, self.grant_of(name));
+            return Some(finding.blaming(WrongSetting::NoDoneMark, (!self.setup.done_mark).then_some(cause)));
         }
         if self.night != Night::BusyLock || self.grant_of("B").is_some() {
             return Some(Finding::failed("A tick was never paid.", None));
         }
-        let cause = "Acquire may not wait at all, although A needed only 10 s more.";
+        let cause = "The wait for the lock is off, so B gave up, although A needed only 10 s more.".to_owned();
         let finding =
             Finding::failed("B did not get the lock, so the next tick was never paid.", self.last_call_of("B"));
-        Some(finding.because((self.setup.acquire_timeout_ms == 0).then_some(cause)))
+        Some(finding.blaming(WrongSetting::NoWait, (self.setup.acquire_timeout_ms == 0).then_some(cause)))
     }
 
     fn good_ending(&self) -> String {
