@@ -9,7 +9,7 @@ use super::sheet::Sheet;
 use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, Body};
-use crate::ui::client::{reveal, sleep};
+use crate::ui::client::{is_narrow, reveal, sleep};
 use crate::ui::memo;
 
 const SAVE_DELAY_MS: i32 = 500;
@@ -227,8 +227,13 @@ fn focus_result() {
         let options = web_sys::FocusOptions::new();
         options.set_prevent_scroll(true);
         _ = result.unchecked_into::<web_sys::HtmlElement>().focus_with_options(&options);
-        reveal("#h-result");
-        reveal(".seventh [role=radiogroup]");
+        // Each of these is more important than the one before, and scrolls only as far as it needs to.
+        for part in ["#h-result", "#h-report", ".seventh [role=radiogroup]", ".hw-story.fail"] {
+            reveal(part);
+        }
+        if !is_narrow() {
+            reveal(".editor .mark");
+        }
     }
 }
 

@@ -141,7 +141,7 @@ fn progress_replaces_the_previous_result() {
     let grading = Some(Grading { running, done: 11, total: 225, ..Grading::default() });
     let html = render(&ExercisePage { grading, ..shown("release", "return 1", Some(Graded::passed(1))) });
     assert!(html.contains("Running: two locks") && html.contains("214 of 225 left"), "{html}");
-    assert_eq!((html.matches(">running<").count(), html.matches("chip-solid").count()), (1, 0));
+    assert_eq!((html.matches(">running<").count(), html.matches("res-passed").count()), (1, 0));
 }
 
 #[test]

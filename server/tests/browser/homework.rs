@@ -89,7 +89,7 @@ async fn table_exercise_fails_then_passes() {
     chrome.write(keep::EXERCISE.model).await;
     chrome.press("Grade").await;
     chrome
-        .until("the answer passed", "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'")
+        .until("the answer passed", "return document.querySelector('#h-result .res-passed')?.textContent === 'Passed'")
         .await;
     chrome.until("the discussion", "return document.querySelector('#h-after .prose') !== null").await;
     chrome
@@ -153,7 +153,7 @@ async fn exercise_can_be_done_by_keyboard_only() {
     let area = chrome.client.wait().for_element(Locator::Id("h-text")).await.unwrap();
     area.send_keys(CONTROL_ENTER).await.unwrap();
     chrome
-        .until("the answer passed", "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'")
+        .until("the answer passed", "return document.querySelector('#h-result .res-passed')?.textContent === 'Passed'")
         .await;
     chrome.save_screenshot("homework-redlock-passed").await;
     chrome.close().await;
@@ -188,7 +188,7 @@ async fn exercise_on_a_real_store_fails_then_passes() {
     // Grading continues after the learner leaves the page that started it.
     chrome.fetched("/api/homework/release/grading", "POST", release::EXERCISE.model).await;
     chrome.refresh().await;
-    let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
+    let passed = "return document.querySelector('#h-result .res-passed')?.textContent === 'Passed'";
     chrome.until_within(GRADING_LIMIT, "the answer passed", passed).await;
     let listed = release::EXERCISE.text.split(":::").find_map(|part| {
         let rows = part.strip_prefix("cases\n")?;
@@ -240,7 +240,7 @@ async fn all_other_exercises_fail_then_pass() {
         }
         chrome.write(course::homework::exercise(slug).unwrap().model).await;
         chrome.press("Grade").await;
-        let passed = "return document.querySelector('#h-result .chip-solid')?.textContent === 'Passed'";
+        let passed = "return document.querySelector('#h-result .res-passed')?.textContent === 'Passed'";
         chrome.until_within(GRADING_LIMIT, &format!("{slug} passed"), passed).await;
         chrome.save_screenshot(&format!("homework-{slug}-passed")).await;
         let done = format!("return document.querySelectorAll('#h-bar .sn.done').length === {number}");

@@ -51,7 +51,7 @@ pub(super) fn Editor(session: Session) -> impl IntoView {
                 <Icon name="undo" />"Reset to the starter code"
             </a>
         </header>
-        <CodeArea session area />
+        <div class="ed-b"><CodeArea session area /></div>
     };
     answer_form(session, body.into_any(), file_facts(session, command))
 }

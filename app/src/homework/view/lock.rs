@@ -1,33 +1,22 @@
-//! The page of `your-lock`: the three scripts and the settings in one column, and the nights in the other.
+//! The page of `your-lock`: the three scripts and the settings, beside the nights.
 
 use domain::strategy::your_lock::Script;
 use leptos::prelude::*;
 
 use super::answer::answer_form;
 use super::editor::CodeArea;
-use super::{Outcome, heading, hints, stories};
+use super::{beside_editor, code_block, stories};
 use crate::homework::data::Field;
 use crate::homework::session::Session;
+use crate::homework::sheet::Sheet;
 
 pub(super) fn page(session: Session, settings: Vec<Field>) -> AnyView {
-    let task = session.task.get_value();
-    let editors = Script::ALL.map(|script| editor(session, script));
+    let editors = view! { <div class="ed-b hw-lock">{Script::ALL.map(|script| editor(session, script))}</div> };
     let settings = settings.into_iter().map(|field| stories::pick(session, field)).collect_view();
-    view! {
-        <div class="hw hw-lock">
-            <article class="hw-t">
-                {heading(session)}
-                <div class="hw-d" inner_html=task.description_html></div>
-                {answer_form(session, editors.into_any(), settings.into_any())}
-            </article>
-            <div class="hw-w"><Outcome session />{hints(task.hints)}</div>
-            <div class="hw-t">
-                <p><a class="hw-step" href="?text=starter">"Start again from your latest answers to the three exercises"</a></p>
-                <div class="hw-d" inner_html=task.reference_html></div>
-            </div>
-        </div>
-    }
-    .into_any()
+    let restart = view! {
+        <p><a class="hw-step" href="?text=starter">"Start again from your passing answers to exercises 1 to 3"</a></p>
+    };
+    beside_editor(session, answer_form(session, editors.into_any(), settings.into_any()), restart.into_any())
 }
 
 fn editor(session: Session, script: Script) -> AnyView {
@@ -35,9 +24,19 @@ fn editor(session: Session, script: Script) -> AnyView {
     view! {
         <header class="panel-h">
             <h2 class="grow"><label for=format!("h-{name}")><code>{name}</code></label></h2>
-            <a class="hw-step" href=format!("/homework/{name}")>"Its exercise"</a>
+            <a class="hw-step" href=format!("/homework/{name}")>"Go to the exercise for "{name}</a>
         </header>
         <CodeArea session area=NodeRef::new() script />
     }
     .into_any()
+}
+
+/// An answer that cannot be changed.
+pub(super) fn summary(settings: &[Field], sheet: &Sheet) -> AnyView {
+    let settings = settings.iter().map(|field| format!("{}: {}.", field.label, sheet.label(field).unwrap_or_default()));
+    let scripts = Script::ALL.map(Script::name).map(|name| {
+        let code = sheet.scripts.get(name).map_or("", |script| script.trim_end());
+        view! { <h3 class="hw-part"><code>{name}</code></h3>{code_block(name, "lua", code)} }
+    });
+    view! { <p class="hw-part b">{settings.collect::<Vec<_>>().join(" ")}</p>{scripts} }.into_any()
 }

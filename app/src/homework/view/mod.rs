@@ -1,4 +1,5 @@
-//! The page of an exercise: the task in one column, and the answer with hints and result in the other.
+//! The page of an exercise: the task in one column, and the answer with its hints in the other. The result follows the
+//! task if the answer is code, so that both are in view together. It follows the answer if that is a form.
 
 use leptos::prelude::*;
 
@@ -37,7 +38,9 @@ fn exercise_page(data: ExerciseData) -> AnyView {
         }
     });
     let content = match input {
-        Input::Code => columns(session, heading(session), view! { <Editor session /> }.into_any()),
+        Input::Code => {
+            beside_editor(session, view! { <Editor session /> }.into_any(), view! { <Checks session /> }.into_any())
+        }
         Input::Lock(settings) => lock::page(session, settings),
         Input::Stories(stories) => columns(session, heading(session), stories::form(session, stories)),
         Input::Stage { parts, question } => stage::page(session, parts, question),
@@ -56,8 +59,22 @@ fn columns(session: Session, heading: AnyView, answer: AnyView) -> AnyView {
     view! {
         <div class="hw">
             <article class="hw-t">{heading}<div class="hw-d" inner_html=task.description_html></div></article>
-            <div class="hw-w">{answer}{hints(task.hints)}<Outcome session /></div>
+            <div class="hw-w hw-answer">{answer}{hints(task.hints)}<Outcome session /></div>
             <div class="hw-t"><div class="hw-d" inner_html=task.reference_html></div><Checks session /></div>
+        </div>
+    }
+    .into_any()
+}
+
+/// The editor stays where it is, while the task, the result and the reference scroll past it.
+fn beside_editor(session: Session, editor: AnyView, checks: AnyView) -> AnyView {
+    let task = session.task.get_value();
+    view! {
+        <div class="hw hw-code">
+            <article class="hw-t">{heading(session)}<div class="hw-d" inner_html=task.description_html></div></article>
+            <div class="hw-w hw-answer">{editor}{hints(task.hints)}</div>
+            <div class="hw-w"><Outcome session /></div>
+            <div class="hw-t"><div class="hw-d" inner_html=task.reference_html></div>{checks}</div>
         </div>
     }
     .into_any()
@@ -78,7 +95,7 @@ fn ExerciseBar(session: Session) -> impl IntoView {
             <li class:advanced=is_advanced>
                 <a href=format!("/homework/{slug}") aria-current=current title=tooltip>
                     {number_mark(number, is_passed)}
-                    <span class:sr=current.is_none()>{title}</span>
+                    <span class:sr=current.is_none() class:hide-s=current.is_some()>{title}</span>
                 </a>
             </li>
         }
@@ -119,7 +136,8 @@ fn Outcome(session: Session) -> impl IntoView {
 
 fn model_answer(session: Session, solution: Solution) -> AnyView {
     let answer = session.task.with_value(|task| match &task.input {
-        Input::Code | Input::Lock(_) => code_block("Model answer", &task.extension, &solution.code),
+        Input::Code => code_block("Model answer", &task.extension, &solution.code),
+        Input::Lock(settings) => lock::summary(settings, &solution.sheet),
         Input::Stories(stories) => stories::table(stories, &solution.sheet),
         Input::Stage { parts, question } => stage::summary(parts, question, &solution.sheet),
     });

@@ -12,7 +12,7 @@ use crate::ui::{reactive, with_code};
 /// The CSS class, icon and name of a result's label.
 fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {
     match kind {
-        ResultKind::Passed => ("chip chip-solid", "check", "Passed"),
+        ResultKind::Passed => ("chip res-passed", "check", "Passed"),
         ResultKind::Failed => ("viol-chip", "oct", "Failed"),
         ResultKind::YourError => ("chip", "file", "Error in your code"),
         ResultKind::LabFailed => ("chip", "sliders", "Not graded"),
@@ -30,7 +30,7 @@ pub(super) fn ResultPanel(session: Session) -> impl IntoView {
     };
     view! {
         <div id="h-result" tabindex="-1">
-            {reactive(progress)}{nights}{reactive(move || shown().map(|shown| report(session, shown)))}
+            {reactive(progress)}{reactive(move || shown().map(|shown| report(session, shown)))}{nights}
         </div>
         <p class="sr" role="status">{reactive(announcement)}</p>
     }
