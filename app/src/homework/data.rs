@@ -154,10 +154,29 @@ pub struct Report {
     /// What a lock that has passed covers, as HTML.
     pub proved_html: Option<String>,
     pub counterexample: Option<Counterexample>,
+    /// The result of each story of `choose`. After an error there are none.
+    #[serde(default)]
+    pub stories: Vec<StoryResult>,
     /// The name and title of each test case that can be looked at after a pass.
     pub cases: Vec<(String, String)>,
     /// The buttons below the result, as `(address, label)`.
     pub links: Vec<(String, String)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StoryResult {
+    /// The story's fields as they were graded, with their values.
+    pub choices: Vec<(String, String)>,
+    /// `None` if the story has passed.
+    pub failure: Option<StoryFailure>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StoryFailure {
+    pub why: String,
+    pub observed: String,
+    /// The id of the run, and the event that broke the rule.
+    pub run: Option<(String, u64)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

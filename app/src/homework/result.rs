@@ -3,7 +3,9 @@
 use course::homework::{EXERCISES, Failure, Graded, Language, Mistake, named_cases};
 use leptos::prelude::IntoAny;
 
-use super::data::{Counterexample, Evidence, NightResult, Report, ResultKind, belongs_to};
+use super::data::{
+    Counterexample, Evidence, Input, NightResult, Report, ResultKind, StoryFailure, StoryResult, belongs_to,
+};
 use super::page::ExercisePage;
 use super::state::SubmissionView;
 use super::{ending, forms, proved, trace};
@@ -15,6 +17,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         name: attempt.name(),
         text: forms::as_shown(page.exercise, &attempt.text),
         nights: nights(page, attempt),
+        stories: stories(page, attempt),
         ..Report::default()
     };
     match &attempt.graded {
@@ -54,11 +57,25 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             context: "Read its timeline below, and work out what to change.".to_owned(),
             ..base
         },
+        Graded::Failed(failure) if page.exercise.language == Language::Choice => {
+            let failed = failure.with_later().map(|failure| failure.schedule.as_str()).collect::<Vec<_>>();
+            let headline = match failed.split_last() {
+                Some((last, earlier @ [_, ..])) => format!("Stories {} and {last} failed.", earlier.join(", ")),
+                _ => format!("Story {} failed.", failure.schedule),
+            };
+            Report {
+                kind: ResultKind::Failed,
+                headline,
+                context: "Each story says what went wrong. Only the stories that you change run again.".to_owned(),
+                counterexample: Some(counterexample(page, attempt, failure)),
+                ..base
+            }
+        }
         Graded::Failed(failure) => Report {
             kind: ResultKind::Failed,
             headline: format!("{}.", failure.why.trim_end_matches('.')),
             context: match page.exercise.language {
-                Language::Choice | Language::Moves => format!("{}.", part_name(page, failure)),
+                Language::Moves => format!("{}.", part_name(page, failure)),
                 _ => schedule_title(failure),
             },
             notes: failure.later.iter().flatten().map(|later| later_note(page, later)).collect(),
@@ -84,6 +101,32 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             ..base
         },
     }
+}
+
+fn stories(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResult> {
+    let Input::Stories(forms) = forms::input(page.exercise, &attempt.text) else { return Vec::new() };
+    let (failures, count) = match &attempt.graded {
+        Graded::Passed { .. } => (Vec::new(), forms.len()),
+        Graded::Failed(failure) if failure.later.is_some() => (failure.with_later().collect(), forms.len()),
+        // Earlier releases stopped at the first story that failed.
+        Graded::Failed(failure) => (vec![&**failure], check_of(page, failure).map_or(0, |index| index + 1)),
+        Graded::YourError(_) | Graded::LabFailed { .. } => return Vec::new(),
+    };
+    let sheet = forms::sheet(page.exercise, &attempt.text).unwrap_or_default();
+    let results = forms.into_iter().take(count).enumerate().map(|(index, form)| {
+        let choices = form
+            .fields
+            .into_iter()
+            .filter_map(|field| Some((field.name.clone(), sheet.fields.get(&field.name)?.clone())));
+        let failure = failures.iter().find(|failure| check_of(page, failure) == Some(index));
+        let failure = failure.map(|failure| StoryFailure {
+            why: failure.why.clone(),
+            observed: failure.observed.clone(),
+            run: failure.run.clone().map(|run| (run, failure.at)),
+        });
+        StoryResult { choices: choices.collect(), failure }
+    });
+    results.collect()
 }
 
 /// A night names the setting that is to blame only if an earlier attempt has failed because of it too.
@@ -125,10 +168,9 @@ fn check_of(page: &ExercisePage, failure: &Failure) -> Option<usize> {
     checks.iter().position(|(key, _)| belongs_to(&failure.schedule, key) || failure.reason == *key)
 }
 
-/// What a form calls the part that failed.
+/// What the page of `break` calls the part that failed.
 fn part_name(page: &ExercisePage, failure: &Failure) -> String {
-    let word = if page.exercise.language == Language::Choice { "Story" } else { "Part" };
-    check_of(page, failure).map_or_else(|| "An earlier part".to_owned(), |index| format!("{word} {}", index + 1))
+    check_of(page, failure).map_or_else(|| "An earlier part".to_owned(), |index| format!("Part {}", index + 1))
 }
 
 fn later_note(page: &ExercisePage, failure: &Failure) -> String {

@@ -175,7 +175,7 @@ fn every_story_has_its_result_unless_an_earlier_release_stopped_before_it() {
         |html: &str| ["passed", "failed", "not run"].map(|word| html.matches(&format!("\"r\">{word}<")).count());
     let html = page(Graded::of_unpassed([failed_in("2"), failed_in("5")]));
     assert_eq!(counts(&html), [4, 2, 0]);
-    assert!(html.contains("Story 5 failed too."), "{html}");
+    assert!(html.contains("Stories 2 and 5 failed."), "{html}");
     assert_eq!(counts(&page(Some(failed_in("2")))), [1, 1, 4]);
     let unsure = Graded::of_unpassed([failed_in("2"), Graded::LabFailed { why: String::new() }]);
     assert_eq!(counts(&page(unsure)), [0, 0, 0]);

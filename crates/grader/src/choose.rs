@@ -16,8 +16,9 @@ use engine::run::runner::{Finished, Outcome, run};
 use scenario::{Problem, Scenario};
 use tokio::sync::Semaphore;
 
-use super::Progress;
 use super::graded::last_move;
+use super::last_choices::StoryResult;
+use super::{Homework, Progress};
 
 const MISSED: &str = "missed";
 const LOST: &str = "lost the lock";
@@ -46,14 +47,24 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     };
     progress.set_total(STORIES.len());
     let permits = Semaphore::new(CONCURRENT_RUNS);
+    let last_choices = &lab.extension::<Homework>().last_choices;
     let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
         let (permits, number) = (&permits, index + 1);
-        async move {
-            let played = Box::pin(play_story(lab, permits, number, story, choice));
-            progress.track(&number.to_string(), story.title, played).await
-        }
+        let known = progress.learner().and_then(|learner| last_choices.known(learner, &choices, index));
+        let result = async move {
+            match known {
+                Some(result) => result,
+                None => {
+                    with_stored_run(Box::pin(play_story(lab, permits, number, story, choice)).await, progress).await
+                }
+            }
+        };
+        async move { progress.track(&number.to_string(), story.title, result).await }
     });
     let results = futures_util::future::join_all(stories).await;
+    if let Some(learner) = progress.learner() {
+        last_choices.remember(learner, &choices, &results);
+    }
     let played = results.iter().flatten().sum();
     if let Some(graded) = Graded::of_unpassed(results.into_iter().filter_map(Result::err).map(|graded| *graded)) {
         return graded;
@@ -67,14 +78,22 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     }
 }
 
+/// Replaces the log of a failure with its stored run, where runs are stored.
+async fn with_stored_run(result: StoryResult, progress: &Progress) -> StoryResult {
+    let Err(graded) = result else { return result };
+    let log = match &*graded {
+        Graded::Failed(failure) if !failure.evidence.is_empty() => failure.evidence.iter().cloned().map(Arc::new),
+        _ => return Err(graded),
+    };
+    Err(match progress.save_run(log.collect()).await {
+        Ok(None) => graded,
+        Ok(run) => Box::new(graded.stored_as(run)),
+        Err(error) => Box::new(Graded::LabFailed { why: error.to_string() }),
+    })
+}
+
 /// Runs the scenarios of one use case and returns how many ran. An `Err` says why it did not pass.
-async fn play_story(
-    lab: &Lab,
-    permits: &Semaphore,
-    number: usize,
-    story: &Story,
-    choice: &Choice,
-) -> Result<u32, Box<Graded>> {
+async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story, choice: &Choice) -> StoryResult {
     if let Some(violation) = missing_store(story, choice) {
         return Err(failed(number, story, choice, String::new(), violation, &[]));
     }

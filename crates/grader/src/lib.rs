@@ -11,7 +11,7 @@
 //! |---|---|
 //! | `keep`, `redlock`, `break_it`, `choose`, `own_lock` | grading of the exercise of the same name |
 //! | `your_lock`, `night` | grading of the learner's whole lock, and one of its runs |
-//! | `passed_scripts` | remembers which scripts need no test cases any more |
+//! | `passed_scripts`, `last_choices` | remember which scripts and which stories of `choose` need not run again |
 //! | `queue` | lets submissions take turns |
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
 //! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
@@ -29,6 +29,7 @@ mod evidence;
 mod from_file;
 mod graded;
 mod keep;
+mod last_choices;
 mod lua;
 mod night;
 pub mod own_lock;
@@ -64,6 +65,7 @@ use tokio::sync::OnceCell;
 pub struct Homework {
     queues: queue::Queues,
     passed_scripts: passed_scripts::PassedScripts,
+    last_choices: last_choices::LastChoices,
     postgres: OnceCell<postgres::SandboxFactory>,
     redis: OnceCell<redis::SandboxFactory>,
 }

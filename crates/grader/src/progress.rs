@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 #[derive(Clone, Default)]
 pub struct Progress {
     grading: Arc<Mutex<Grading>>,
+    learner: Option<String>,
     save_run: Option<SaveRun>,
 }
 
@@ -19,9 +20,15 @@ pub struct Progress {
 pub type SaveRun = Arc<dyn Fn(Vec<Arc<Event>>) -> BoxFuture<'static, Result<String, LabError>> + Send + Sync>;
 
 impl Progress {
-    /// Each night is stored as soon as it ends, so that the learner can watch it while the grading goes on.
-    pub fn saving_nights(save_run: SaveRun) -> Progress {
-        Progress { save_run: Some(save_run), ..Progress::default() }
+    /// Each night and each failed story is stored as soon as it ends, so that the learner can watch a night while the
+    /// grading goes on.
+    pub fn of_learner(learner: &str, save_run: SaveRun) -> Progress {
+        Progress { learner: Some(learner.to_owned()), save_run: Some(save_run), ..Progress::default() }
+    }
+
+    /// `None` on the command line.
+    pub(super) fn learner(&self) -> Option<&str> {
+        self.learner.as_deref()
     }
 
     pub(super) async fn save_run(&self, log: Vec<Arc<Event>>) -> Result<Option<String>, LabError> {

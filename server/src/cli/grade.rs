@@ -168,7 +168,7 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
             format!("passed: {title}: no violation in {schedules} test cases{score}{details}{nights}")
         }
         Graded::Failed(failure) => {
-            let all = [&**failure].into_iter().chain(failure.later.iter().flatten());
+            let all = failure.with_later();
             let summary = all.map(|failure| failure_text(title, failure)).collect::<Vec<_>>().join("\n\n") + &nights;
             match failure.steps.contains("[[step]]") {
                 true => format!("{}\n{}", commented(&summary), failure.steps),

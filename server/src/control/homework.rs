@@ -96,7 +96,7 @@ impl Control {
     }
 
     /// Store a submission with its result, and return its id. `run` is the id of the run that contains the event log
-    /// of a failure. Save that run first.
+    /// of a failure. Save that run first. If the learner has deleted it, the submission gets none.
     pub async fn save_submission(
         &self,
         learner: &str,
@@ -109,7 +109,7 @@ impl Control {
         sqlx::query(TOUCH_LEARNER).bind(learner).execute(self.pool()).await?;
         Ok(sqlx::query_scalar(
             "insert into homework_submissions (learner, exercise, text, result, graded, run, score) \
-             values ($1, $2, $3, $4, $5::jsonb, $6, $7) returning id",
+             values ($1, $2, $3, $4, $5::jsonb, (select id from runs where id = $6), $7) returning id",
         )
         .bind(learner)
         .bind(exercise)

@@ -68,6 +68,11 @@ fn without_runs(mut graded: Graded) -> Graded {
     for night in graded.nights_mut() {
         night.run = None;
     }
+    if let Graded::Failed(failure) = &mut graded {
+        for later in failure.later.iter_mut().flatten() {
+            later.run = None;
+        }
+    }
     graded
 }
 

@@ -250,11 +250,36 @@ fn typed_answers_fill_the_forms_which_work_without_scripts() {
     assert_eq!(learner.press("/homework/choose", &learner::form(&fields)).status, 303);
     let page = learner.page("/homework/choose?attempt=1");
     assert!(page.contains("Redlock needs 5 independent nodes") && !page.contains("earlier version"), "{page}");
-    assert!(page.contains("Story 2 failed too") && page.contains("Story 6 failed too"), "{page}");
+    assert!(page.contains("Stories 1, 2 and 6 failed.") && page.contains("system has no Postgres"), "{page}");
 
     assert!(learner.page("/homework/break").contains("data-puzzle=\"break-redlock\""));
     learner.draft("break", break_it::EXERCISE.model);
     assert!(learner.page("/homework/break").replace("<!>", "").contains("<li>Step A until it is about to pay.</li>"));
+}
+
+#[test]
+fn each_failed_story_has_its_own_run_which_is_kept_while_the_story_is_unchanged() {
+    let lab = Served::start();
+    let learner = Learner::new(&lab);
+    let mut sheet = forms::sheet(&choose::EXERCISE, choose::EXERCISE.model).unwrap();
+    let mut grade_with = |changes: &[(&str, &str)]| {
+        sheet.fields.extend(changes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        let stories = learner.report_on("choose", &sheet.text()).stories;
+        stories.into_iter().map(|story| Some(story.failure?.run?.0)).collect::<Vec<_>>()
+    };
+    let first = grade_with(&[("story2.guard", "\"none\""), ("story3.guard", "\"none\"")]);
+    let [None, Some(second), Some(third), None, None, None] = &first[..] else { panic!("{first:?}") };
+    for run in [second, third] {
+        learner.page(&format!("/api/runs/{run}/timeline"));
+    }
+    assert!(!learner.page("/api/lesson/progress").contains(third.as_str()), "a progress file names no run");
+
+    let changed = grade_with(&[("story3.guard", "\"max-seen\"")]);
+    assert!(changed[1] == first[1] && changed[2].is_some() && changed[2] != first[2], "{changed:?}");
+
+    assert!(learner.ask("DELETE", &format!("/api/runs/{second}"), FORM, "").status < 400);
+    assert_eq!(grade_with(&[("story3.guard", "\"unique-slot\"")]), [None, None, None, None, None, None]);
+    assert!(learner.page("/homework/choose").contains("Story 2 failed."));
 }
 
 #[test]

@@ -77,6 +77,7 @@ fn report(session: Session, report: Report) -> AnyView {
         text,
         nights,
         proved_html,
+        stories,
         ..
     } = report;
     let (class, icon, kind_name) = label(kind);
@@ -99,7 +100,7 @@ fn report(session: Session, report: Report) -> AnyView {
                 <p><b class="b">{with_code(&headline)}</b>" "<span class="ink2">{context}</span></p>
                 <span class="muted num nw hide-s">{name}</span>
             </header>
-            {counterexample.map(failure)}
+            {counterexample.filter(|_| stories.is_empty()).map(failure)}
             <div class="res-m">{message.map(|message| view! { <samp>{message}</samp> })}{notes}</div>
             {ending}
             {super::cases::viewer(session, text, cases)}

@@ -1,14 +1,16 @@
-//! The form of `choose`: each story with its four choices.
+//! The form of `choose`: each story with its four choices, and with what went wrong if it has failed.
 
 use leptos::html::Select;
 use leptos::prelude::*;
 
 use super::answer::answer_form;
-use crate::homework::data::{Field, StoryForm};
+use crate::homework::data::{Field, StoryFailure, StoryForm};
 use crate::homework::session::Session;
 use crate::homework::sheet::Sheet;
+use crate::timeline;
 use crate::ui::icons::Icon;
-use crate::ui::reactive;
+use crate::ui::outcome::Chip;
+use crate::ui::{memo, reactive};
 
 pub(super) fn form(session: Session, stories: Vec<StoryForm>) -> AnyView {
     let stories = stories.into_iter().enumerate().map(|(index, one)| story(session, index, one));
@@ -16,16 +18,43 @@ pub(super) fn form(session: Session, stories: Vec<StoryForm>) -> AnyView {
 }
 
 fn story(session: Session, index: usize, StoryForm { title, text, fields }: StoryForm) -> AnyView {
-    let has_failed = move || session.has_failed(index);
-    let mark = move || has_failed().then(|| view! { <span class="row bad"><Icon name="oct" />"failed"</span> });
+    let result = memo(move || session.results.read().shown.as_ref()?.stories.get(index).cloned());
+    let is_changed = memo(move || {
+        let sheet = session.sheet.read();
+        result.read().iter().flat_map(|result| &result.choices).any(|(name, value)| !sheet.has(name, value))
+    });
+    let failure = memo(move || result.get()?.failure);
+    let mark = move || match (result.get()?.failure, is_changed.get()) {
+        (_, true) => Some(view! { <span class="muted">"Changed, and not graded yet"</span> }.into_any()),
+        (Some(_), false) => Some(Chip::Failed.view()),
+        (None, false) => Some(Chip::Passed.view()),
+    };
+    let has_failed = move || failure.read().is_some() && !is_changed.get();
     let name = format!("{}. {title}.", index + 1);
     let label = name.clone();
     view! {
-        <div class="hw-part" class:fail=has_failed role="group" aria-label=label>
+        <div class="hw-part hw-story" class:fail=has_failed role="group" aria-label=label>
             <p><b class="b">{name}</b>" "{text}</p>
             <div class="hw-picks">
                 {fields.into_iter().map(|field| pick(session, field)).collect_view()}{reactive(mark)}
             </div>
+            {reactive(move || failure.get().map(|failure| what_went_wrong(failure, is_changed)))}
+        </div>
+    }
+    .into_any()
+}
+
+fn what_went_wrong(StoryFailure { why, observed, run }: StoryFailure, is_changed: Memo<bool>) -> AnyView {
+    let note = move || is_changed.get().then_some("Before your change: ");
+    let stage = run.as_ref().map(|(run, at)| {
+        view! { <a class="btn btn-s" href=format!("/runs/{run}?at={at}")><Icon name="play" />"See it on the stage"</a> }
+    });
+    let picture =
+        run.map(|(run, _)| timeline::fetched(format!("/api/runs/{run}/timeline"), Some(format!("/runs/{run}"))));
+    view! {
+        <div class="hw-why">
+            <div class="hw-cause"><p class="grow">{reactive(note)}<b class="b">{why}</b>" "{observed}</p>{stage}</div>
+            {picture}
         </div>
     }
     .into_any()

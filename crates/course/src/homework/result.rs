@@ -59,7 +59,7 @@ pub struct Failure {
     /// The id of the stored run that contains the failed test case's event log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
-    /// The later test cases that failed too, without their logs. `None` if grading stopped at this one.
+    /// The later test cases that failed too. Their logs are left out, or stored as runs. `None` if grading stopped at this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub later: Option<Vec<Failure>>,
     /// The nights of `your-lock`.
@@ -68,6 +68,11 @@ pub struct Failure {
 }
 
 impl Failure {
+    /// This failure, and then the later ones.
+    pub fn with_later(&self) -> impl Iterator<Item = &Failure> {
+        std::iter::once(self).chain(self.later.iter().flatten())
+    }
+
     /// The kind of mistake in a few words. Most keys in [`Failure::reason`] can be shown as they are. The others are
     /// reworded here, because stored results and readers of the JSON output rely on them.
     pub fn headline(&self) -> &str {
@@ -165,7 +170,10 @@ impl Graded {
         }
         let mut failures = failures.into_iter();
         let first = failures.next()?;
-        let later = failures.map(|failure| Failure { evidence: Vec::new(), at: 0, ..failure });
+        let later = failures.map(|failure| {
+            let at = if failure.run.is_some() { failure.at } else { 0 };
+            Failure { evidence: Vec::new(), at, ..failure }
+        });
         Some(Graded::Failed(Box::new(Failure { later: Some(later.collect()), ..first })))
     }
 

@@ -74,7 +74,7 @@ impl Submissions {
     ) -> Result<JoinHandle<Result<(), RunArchiveError>>, SubmitError> {
         // Save the draft first, so that the text is not lost if another submission is still being graded.
         self.control().await?.save_draft(learner, exercise.slug, &text).await?;
-        let progress = Progress::saving_nights(save_run(archive.clone(), learner.to_owned()));
+        let progress = Progress::of_learner(learner, save_run(archive.clone(), learner.to_owned()));
         match self.grading.lock().entry(learner.to_owned()) {
             Entry::Occupied(other) => return Err(SubmitError::UnderWay(other.get().0.title)),
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),
