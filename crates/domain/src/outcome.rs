@@ -145,7 +145,7 @@ pub struct Summary {
     pub count: u32,
     /// How many ticks had any outcome.
     pub ticks: u32,
-    /// The number of payments, if the outcome is that of one tick, and "twice" would understate it.
+    /// The number of payments, if all ticks with that outcome had the same number, and "twice" would understate it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<u32>,
 }
@@ -173,7 +173,8 @@ impl Summary {
     pub fn and(self, other: Summary) -> Summary {
         let outcome = self.outcome.max(other.outcome);
         let count = [&self, &other].iter().filter(|part| part.outcome == outcome).map(|part| part.count).sum();
-        let times = self.times.or(other.times).filter(|_| count == 1);
+        let worst = [&self, &other].into_iter().filter(|part| part.outcome == outcome).map(|part| part.times);
+        let times = worst.reduce(|one, other| if one == other { one } else { None }).flatten();
         Summary { outcome, notes: &self.notes | &other.notes, count, ticks: self.ticks + other.ticks, times }
     }
 
@@ -211,5 +212,18 @@ impl fmt::Display for Summary {
             [] => f.write_str(&outcome),
             details => write!(f, "{outcome} ({})", details.join(", ")),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ticks_with_the_same_number_of_payments_are_summed_up_with_that_number() {
+        let paid = |payments| Summary::single(TickOutcome::Twice, BTreeSet::new()).with_payments(payments);
+        let once = Summary::single(TickOutcome::Once, BTreeSet::new());
+        assert_eq!(paid(5).and(once).and(paid(5)).to_string(), "paid 5 times (2 of 3 ticks)");
+        assert_eq!(paid(5).and(paid(2)).and(paid(5)).times, None);
     }
 }
