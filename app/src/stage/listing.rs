@@ -26,7 +26,16 @@ pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
     let lines = scenery.lines.clone();
     let scene = Scene { scenery: StoredValue::new(scenery), ..scene };
     let names = StoredValue::new(names);
-    let lines = lines.into_iter().enumerate().map(|(number, text)| line(scene, names, number, text));
+    // A card has little room, so a closing brace gets a low line without a number.
+    let mut number = 0;
+    let lines = lines.into_iter().enumerate().map(|(index, text)| {
+        if text.is_brace() {
+            return view! { <div class="st-line closing"><span class="st-gutter"></span><code>{text.text}</code></div> }
+                .into_any();
+        }
+        number += 1;
+        line(scene, names, index, number, text)
+    });
     // A low card shows only a part of a long listing.
     let (element, room) = client::measured::<leptos::html::Div>((0, 0));
     Effect::new(move |_| {
@@ -46,14 +55,20 @@ pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
     .into_any()
 }
 
-fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anchor, text }: Line) -> AnyView {
+fn line(
+    scene: Scene,
+    names: StoredValue<Vec<String>>,
+    index: usize,
+    number: usize,
+    Line { anchor, text }: Line,
+) -> AnyView {
     let is_shared = names.read_value().len() > 1;
     let added = use_context::<AddedCode>().map(|added| added.0.get_untracked()).unwrap_or_default();
     let is_added = added.iter().any(|code| text.contains(code));
     let is_own = move |replica: &&Replica| names.read_value().contains(&replica.name);
     let here = memo(move || {
         let frame = scene.frame.read();
-        let is_here = |replica: &&Replica| scene.scenery.with_value(|all| marked_line(all, replica)) == Some(number);
+        let is_here = |replica: &&Replica| scene.scenery.with_value(|all| marked_line(all, replica)) == Some(index);
         frame
             .replicas
             .iter()
@@ -75,7 +90,7 @@ fn line(scene: Scene, names: StoredValue<Vec<String>>, number: usize, Line { anc
     };
     let gutter = move || match here.get().as_slice() {
         [] if is_added => view! { <b role="img" aria-label="New line">"+"</b> }.into_any(),
-        [] => (number + 1).to_string().into_any(),
+        [] => number.to_string().into_any(),
         here if is_shared => here.iter().map(|(name, _)| badge(name)).collect_view().into_any(),
         _ => view! { <i class="st-marker" role="img" aria-label="Next line"></i> }.into_any(),
     };

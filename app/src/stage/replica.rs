@@ -2,7 +2,7 @@
 
 use domain::event::Fault;
 use domain::machine::TaskState;
-use film::{Cast, Frame, Health, Part, Replica, Scenery, pause_span, seconds, span, time_of_day};
+use film::{Cast, Frame, Health, Part, Replica, Scenery, exact_span, pause_span, seconds, time_of_day};
 use leptos::prelude::*;
 
 use super::layout::{Scene, foot};
@@ -123,7 +123,7 @@ fn earlier_pause(replica: &Replica) -> Option<AnyView> {
 fn clock_shift(replica: &Replica, frame: &Frame) -> Option<AnyView> {
     frame.faults.iter().filter(|fault| fault.replica() == Some(replica.name.as_str())).find_map(|fault| {
         let Fault::Clock { shift_ms, .. } = fault else { return None };
-        let text = format!("{}{}", if *shift_ms < 0 { "−" } else { "+" }, span(shift_ms.unsigned_abs()));
+        let text = format!("{}{}", if *shift_ms < 0 { "−" } else { "+" }, exact_span(shift_ms.unsigned_abs()));
         Some(
             view! { <span class="st-chip"><Icon name="clock" /><span class="sr">"Its clock: "</span>{text}</span> }
                 .into_any(),

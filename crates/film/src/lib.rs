@@ -73,7 +73,7 @@ pub use journal::{Entry, EntryKind, Journal, Tail};
 pub use message::{Answer, Fate, Message, Verb};
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
 pub use outline::Outline;
-pub use pills::{AMOUNT, euros, pause_span, seconds, span, time_of_day};
+pub use pills::{AMOUNT, euros, exact_span, pause_span, seconds, span, time_of_day};
 pub use scenery::{Cast, Line, Rules, Scenery, StoreKind};
 pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};
 pub use summary::{Cost, RunResult};

@@ -8,7 +8,7 @@ use domain::strategy::Anchor;
 
 use crate::caption::capitalized;
 use crate::timeline::{Edge, Lane, Mark, Sign, Timeline};
-use crate::{Change, Film, Frame, Reel, Replica, Verb, endpoint_title, span};
+use crate::{Change, Film, Frame, Reel, Replica, Verb, endpoint_title, exact_span};
 
 impl Reel {
     /// The timeline with a mark for each move, which is given as its first event, its replica and its label. The mark
@@ -69,7 +69,7 @@ impl Film {
             );
         }
         match main.change {
-            Change::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", span(ms)),
+            Change::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", exact_span(ms)),
             Change::Starts if last.running() > 1 => format!("{name} starts the job too, so now both are running it."),
             Change::Starts if replica.marker == Some(Anchor::Pay) => {
                 format!("{name} adds up the invoices, and is ready to pay.")

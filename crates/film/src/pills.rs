@@ -43,6 +43,15 @@ pub fn span(ms: u64) -> String {
     }
 }
 
+/// Like [`span`], but never rounds seconds away. This is for a time that somebody has chosen, or that a test case is about.
+pub fn exact_span(ms: u64) -> String {
+    let seconds = ms.saturating_add(500) / 1000;
+    if (100..7200).contains(&seconds) && !seconds.is_multiple_of(60) {
+        return format!("{} min {} s", seconds / 60, seconds % 60);
+    }
+    span(ms)
+}
+
 /// The length of a pause. In a long one, the tenths of a second would differ between runs of the same script.
 pub fn pause_span(ms: u64) -> String {
     span(if ms < 10_000 { ms } else { ms.saturating_add(500) / 1000 * 1000 })
@@ -84,6 +93,12 @@ pub(crate) fn command(name: Option<CommandName>, text: &str, params: &[Param], s
         Some((_, short)) => statement(short, params),
         None => clipped(&statement(&listing::in_one_line(text), params), COMMAND_CHARS),
     }
+}
+
+/// The call of a learner's script, with its key and its arguments. The replica's card shows the script itself.
+pub(crate) fn script_call(params: &[Param]) -> String {
+    let values: Vec<String> = (1..=params.len()).map(|number| format!("${number}")).collect();
+    statement(&format!("EVAL <your script> 1 {}", values.join(" ")), params)
 }
 
 /// A command with its values in the place of `$1`, or of a script's `KEYS[1]` and `ARGV[1]`.
@@ -217,6 +232,7 @@ mod tests {
             "EVAL if redis.call('GET', 'lock:settle-invoices') == 'c0ff' then \
              return redis.call('DEL', 'lock:settle-invoices') end return 0"
         );
+        assert_eq!(script_call(&params), "EVAL <your script> 1 lock:settle-invoices c0ff 3000");
         assert!(gist(redis_keys::EXTEND_OWN).contains("'lock:settle-invoices', 3000)"));
 
         let params = [Param::Text("job".into()), token];
@@ -236,6 +252,10 @@ mod tests {
     #[test]
     fn times_and_amounts() {
         assert_eq!([-5, 2_951, 99_949, 3_600_000].map(seconds), ["0.0 s", "3.0 s", "99.9 s", "60 min"]);
+        assert_eq!(
+            [90_000, 100_000, 301_000, 599_998, 7_230_000].map(exact_span),
+            ["90 s", "1 min 40 s", "5 min 1 s", "10 min", "2 h"]
+        );
         assert_eq!([7_203_650, -1000].map(time_of_day), ["02:00:03.6", "23:59:59.0"]);
         assert_eq!([0, AMOUNT, 1_002_003].map(euros), ["€0", "€48,200", "€1,002,003"]);
     }

@@ -137,8 +137,12 @@ impl Replica {
             Kind::EffectAnswered { answer, .. } => {
                 self.set_note(Anchor::Pay, bank_reply(answer).to_owned());
                 self.marker = Some(if scenery.has_lock() { Anchor::Release } else { Anchor::Audit });
-                if scenery.has_line(Anchor::Mark) && *answer == EffectAnswer::Accepted {
-                    self.marker = Some(Anchor::Mark);
+                if scenery.has_line(Anchor::Mark) {
+                    if *answer == EffectAnswer::Accepted || answer.is_ignored_repeat() {
+                        self.marker = Some(Anchor::Mark);
+                    } else {
+                        self.set_note(Anchor::Mark, "not reached".to_owned());
+                    }
                 }
             }
             Kind::Left { why, .. } => {

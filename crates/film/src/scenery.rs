@@ -68,6 +68,17 @@ pub struct Line {
     pub text: String,
 }
 
+impl Line {
+    fn brace(depth: usize) -> Line {
+        Line { anchor: None, text: format!("{}}}", "  ".repeat(depth)) }
+    }
+
+    /// Whether the line only closes a block.
+    pub fn is_brace(&self) -> bool {
+        self.text.trim_start() == "}"
+    }
+}
+
 /// What the store's card shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum StoreKind {
@@ -225,14 +236,14 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
     if setup.retry || setup.has_done_mark() { with_done_mark(lines, setup.has_done_mark()) } else { lines }
 }
 
-/// Puts `call` on a line of its own, where the job gives up the tick. A card has no room for lines of braces.
+/// Puts `call` on a line of its own, where the job gives up the tick.
 fn with_retry(mut lines: Vec<Line>, call: &str) -> Vec<Line> {
     if let Some(index) = lines.iter().position(|line| line.text.ends_with(") return;")) {
         let Line { anchor, text } = &lines[index];
         let condition =
             Line { anchor: anchor.filter(|anchor| *anchor != Anchor::Skip), text: text.replace("return;", "{") };
-        let retry = Line { anchor: Some(Anchor::Skip), text: format!("    {call}; return; }}") };
-        lines.splice(index..=index, [condition, retry]);
+        let retry = Line { anchor: Some(Anchor::Skip), text: format!("    {call}; return;") };
+        lines.splice(index..=index, [condition, retry, Line::brace(1)]);
     }
     lines
 }
@@ -256,7 +267,8 @@ fn with_done_mark(plain: Vec<Line>, reads: bool) -> Vec<Line> {
             Some(Anchor::Work) => add(anchor, format!("{indent}{}", text.trim_start())),
             Some(Anchor::Pay) => {
                 add(anchor, format!("{indent}{}", text.trim_start()));
-                add(Some(Anchor::Mark), format!("{indent}markDone(tick);{}", " }".repeat(open_blocks)));
+                add(Some(Anchor::Mark), format!("{indent}markDone(tick);"));
+                lines.extend((1..=open_blocks).rev().map(Line::brace));
             }
             _ => add(anchor, text),
         }
@@ -327,6 +339,7 @@ mod tests {
                 let reads = setup.has_done_mark();
                 assert_eq!(has, [renew && info.has_lease, retry, reads, retry || reads], "{code}");
                 assert_eq!(code.matches('{').count(), code.matches('}').count() + 1, "only the method is open: {code}");
+                assert!(!code.contains("; }"), "a closing brace has a line of its own: {code}");
             }
         }
     }

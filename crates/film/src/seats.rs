@@ -1,6 +1,6 @@
 //! Chooses the two replicas that have a card. The others are shown compactly.
 
-use crate::{Cast, Frame, Health, Replica, Scenery};
+use crate::{Cast, Change, Frame, Health, Replica, Scenery};
 
 const SEATS: usize = 2;
 
@@ -18,7 +18,8 @@ impl Frame {
     }
 
     /// The names on the cards, from left to right: the replicas that were pinned last, then the one that a fault has
-    /// struck, then the holder. A replica that was `seated` before keeps its side.
+    /// struck, then the holder. A replica that was `seated` before keeps its side, but the run's first
+    /// replica is always on the left, as it is in a run of two.
     pub fn seats(&self, scenery: &Scenery, pinned: &[String], seated: &[String]) -> Vec<String> {
         let mut chosen = self.present(scenery);
         if chosen.len() <= SEATS {
@@ -41,13 +42,15 @@ impl Frame {
                     .iter()
                     .any(|payment| payment.replica == *name && payment.tick + 1 == self.ticks.len()),
                 self.bank.payments.iter().any(|payment| payment.replica == *name),
-                seated.contains(name),
+                // A replay begins with the same cards, wherever it was before.
+                self.change != Change::Opening && seated.contains(name),
             ];
             std::cmp::Reverse((pinned.iter().position(|pin| pin == name), claims))
         });
         let mut names: Vec<String> = chosen[..SEATS].iter().map(|replica| replica.name.clone()).collect();
         names.sort();
-        if seated.first() == names.get(1) || seated.get(1) == names.first() {
+        let has_first = names.first() == scenery.replicas.first();
+        if !has_first && (seated.first() == names.get(1) || seated.get(1) == names.first()) {
             names.reverse();
         }
         names

@@ -62,7 +62,8 @@ impl Store {
         }
         let owner = self.owners.get(&token).cloned();
         let label = owner.as_ref().map_or_else(|| "value".to_owned(), |name| format!("{name}’s token"));
-        let expires = u64::try_from(pttl_ms).map_or_else(|_| "never".to_owned(), |ms| format!("in {}", film::span(ms)));
+        let expires =
+            u64::try_from(pttl_ms).map_or_else(|_| "never".to_owned(), |ms| format!("in {}", film::exact_span(ms)));
         self.set(quoted(key), vec![(label, token), ("expires".to_owned(), expires)], owner);
     }
 

@@ -40,7 +40,9 @@ impl Verb {
 pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (Verb, StepLine) {
     let (kind, action) = match action {
         Action::Session(fields) => return in_session(fields, settings),
-        Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => (StepKind::Time, format!("{} pass", film::span(*ms))),
+        Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => {
+            (StepKind::Time, format!("{} pass", film::exact_span(*ms)))
+        }
         Action::Sql(sql) => (StepKind::Request, trace::note(sql).unwrap_or(sql).to_owned()),
         Action::Redis { command, .. } if command.starts_with("DEL") => {
             (StepKind::Request, "releases the lock".to_owned())
@@ -81,7 +83,7 @@ fn in_session(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -> 
 fn argument(value: &Value) -> String {
     match value.get("clock_ms").and_then(Value::as_i64) {
         Some(0) => "on time".to_owned(),
-        Some(ms) => format!("{} {}", film::span(ms.unsigned_abs()), if ms > 0 { "ahead" } else { "behind" }),
+        Some(ms) => format!("{} {}", film::exact_span(ms.unsigned_abs()), if ms > 0 { "ahead" } else { "behind" }),
         None => quoted(&plain_text(value)),
     }
 }

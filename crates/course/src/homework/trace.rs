@@ -22,7 +22,7 @@ pub fn without_note(sql: &str) -> &str {
 /// A timestamp as its distance from `now_ms`, such as "in 30 s". `None` if the value is no timestamp.
 pub fn relative_time(value: &str, now_ms: i64) -> Option<String> {
     let ahead_ms = DateTime::parse_from_rfc3339(value).ok()?.timestamp_millis().saturating_sub(now_ms);
-    let span = film::span(ahead_ms.unsigned_abs());
+    let span = film::exact_span(ahead_ms.unsigned_abs());
     Some(if ahead_ms > 0 { format!("in {span}") } else { format!("{span} ago") })
 }
 
@@ -46,6 +46,7 @@ mod tests {
         let time = "1970-01-01T01:00:30.000123+01:00";
         assert_eq!(relative_time(time, 0).unwrap(), "in 30 s");
         assert_eq!(relative_time(time, 30_005).unwrap(), "5 ms ago");
+        assert_eq!(relative_time(time, 130_000).unwrap(), "1 min 40 s ago");
         assert_eq!(relative_time("settle", 0), None);
     }
 }

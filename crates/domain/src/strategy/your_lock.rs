@@ -4,12 +4,22 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Epochs, Info, redis_set_nx};
+use super::{Anchor, Epochs, Info, Listing, redis_set_nx};
 use crate::ids::CommandName;
 
 /// Why a run that only names this lock is refused.
 pub const ONLY_IN_HOMEWORK: &str =
     "your-lock needs your scripts, so it runs only in the homework, or with `aegis grade your-lock`";
+
+/// The stage has no room for `try` and `finally`, but a night shows that a payment which throws still releases the lock.
+const LISTING: Listing = &[
+    (Anchor::Acquire, "var lock = acquire(JOB);"),
+    (Anchor::Skip, "if (lock == null) return;"),
+    (Anchor::Work, "var total = sumInvoices();"),
+    (Anchor::Check, "if (lock.valid())"),
+    (Anchor::Pay, "  bank.pay(total);"),
+    (Anchor::Release, "lock.release(); // in finally"),
+];
 
 pub const INFO: Info = Info {
     name: "your-lock",
@@ -22,7 +32,7 @@ pub const INFO: Info = Info {
         (CommandName::Renew, Script::Renew.placeholder()),
     ],
     short_commands: &[],
-    listings: &[],
+    listings: &[(None, LISTING)],
     ..redis_set_nx::INFO
 };
 

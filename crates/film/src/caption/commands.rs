@@ -1,12 +1,13 @@
 //! The captions of commands and payments, and of their answers.
 
 use domain::event::CommandName;
-use domain::machine::LockState;
+use domain::guard::Guard;
+use domain::machine::{LockState, TaskState};
 use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 
 use super::{Context, listed};
-use crate::{Answer, ClaimState, Payment, Refusal, StoreKind, Verb, Wait, span};
+use crate::{Answer, Cast, ClaimState, Payment, Refusal, StoreKind, Verb, Wait, span};
 
 /// Two readings of one expiry differ by less than this.
 const SAME_EXPIRY_MS: i64 = 1000;
@@ -45,6 +46,9 @@ impl Context<'_> {
             Verb::MarkSending => format!("{name} notes in the row that the payment is about to leave."),
             Verb::Pay => match self.replica.fencing_token.filter(|_| self.scenery.is_fenced()) {
                 Some(token) => format!("{name} sends the payment, together with its fencing token {token}."),
+                None if self.scenery.cast == Cast::Jobs && self.scenery.guards.contains(&Guard::UniqueSlot) => {
+                    format!("{name} sends the payment, with the tick’s time as its idempotency key.")
+                }
                 None if self.is_paid() => {
                     format!("{name} sends its own payment for the same tick.")
                 }
@@ -244,6 +248,9 @@ impl Context<'_> {
                 "The lock is free again, and the tick has been paid twice.".into()
             }
             _ if !self.replica.state().is_final() => "The lock is free again.".into(),
+            _ if self.replica.state() == TaskState::Failed => {
+                format!("The lock is free again, and {name} records a failure.")
+            }
             _ => format!("The lock is free again, and {name} is done."),
         }
     }
@@ -288,6 +295,11 @@ impl Context<'_> {
                 format!("{name} stops waiting for the rest, because it has its majority.")
             }
             Verb::Upkeep(command) => format!("{name} has tried to {}, but hears nothing.", purpose(command).0),
+            Verb::Pay if self.scenery.has_line(Anchor::ReadMark) => {
+                format!(
+                    "{name} never hears from the bank and cannot tell whether it has paid, so it writes no done mark."
+                )
+            }
             Verb::Pay => format!("{name} never hears from the bank, and cannot tell whether it has paid."),
             _ => format!("{name} hears nothing from {}, and cannot tell what became of its command.", self.store),
         }

@@ -7,7 +7,7 @@ use domain::machine::TaskState;
 use domain::strategy::Anchor;
 
 use super::{Context, capitalized, listed};
-use crate::pills::span;
+use crate::pills::exact_span;
 use crate::wires::link_of;
 use crate::{Cast, StoreKind, endpoint_title};
 
@@ -35,12 +35,12 @@ impl Context<'_> {
             }
             Fault::Cut { .. } => format!("The network cuts {near} off from {far}, and neither side is told."),
             Fault::Delay { ms, jitter_ms: 0, .. } => {
-                format!("Messages between {near} and {far} now take {} longer.", span(*ms))
+                format!("Messages between {near} and {far} now take {} longer.", exact_span(*ms))
             }
             Fault::Delay { ms, jitter_ms, .. } => {
                 format!(
                     "Messages between {near} and {far} now take up to {} longer.",
-                    span(ms.saturating_add(*jitter_ms))
+                    exact_span(ms.saturating_add(*jitter_ms))
                 )
             }
             Fault::Hold { endpoint, .. } if endpoint.primary().is_some() => {
@@ -56,11 +56,11 @@ impl Context<'_> {
             Fault::ErrorReply { error, .. } => format!("{near}’s request to {far} fails with {error}."),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
-                format!("{name}’s clock is now {} {side}.", span(shift_ms.unsigned_abs()))
+                format!("{name}’s clock is now {} {side}.", exact_span(shift_ms.unsigned_abs()))
             }
             Fault::NodeClock { node, shift_ms } => {
                 let (side, when) = if *shift_ms < 0 { ("back", "later") } else { ("ahead", "sooner") };
-                let jump = span(shift_ms.unsigned_abs());
+                let jump = exact_span(shift_ms.unsigned_abs());
                 format!("The clock of {} jumps {jump} {side}, so its keys expire {when}.", self.title(*node))
             }
             Fault::Failover { node } => {

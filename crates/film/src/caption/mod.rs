@@ -13,7 +13,9 @@ use domain::ids::Endpoint;
 use domain::machine::{LockState, TaskState};
 use domain::strategy::Anchor;
 
-use crate::{Cast, Change, ClaimState, Frame, Health, Refusal, Replica, Scenery, StoreKind, Verb, Wait, seconds, span};
+use crate::{
+    Cast, Change, ClaimState, Frame, Health, Refusal, Replica, Scenery, StoreKind, Verb, Wait, exact_span, seconds,
+};
 
 struct Context<'a> {
     scenery: &'a Scenery,
@@ -97,7 +99,7 @@ impl Context<'_> {
             Change::Drains => format!("A deployment asks {all} to finish up and leave."),
             Change::Exited => format!("{name} has shut down."),
             Change::Cancelled => format!("The job on {all} is cancelled."),
-            Change::TimeSkips(ms) => format!("The clock moves on by {}.", span(ms)),
+            Change::TimeSkips(ms) => format!("The clock moves on by {}.", exact_span(ms)),
             Change::Restarted => format!("{name} is started again, and remembers nothing."),
             Change::TimePasses if !self.replica.is_alive() => {
                 format!("{store} cannot tell that {name} is dead, so everybody has to wait.")

@@ -21,10 +21,10 @@ impl Director {
         if self.has_scripts
             && let Some(script) = command.name.known().and_then(Script::of)
         {
-            text = script.placeholder().to_owned();
+            text = pills::script_call(&command.params);
             statement.clone_from(&command.text);
             self.replica(name).script =
-                Some(ScriptCall { name: text.clone(), text: command.text.clone(), reply: None });
+                Some(ScriptCall { name: script.placeholder().to_owned(), text: command.text.clone(), reply: None });
         }
         // A quorum lock repeats its release on the nodes that have not answered.
         let is_repeat =

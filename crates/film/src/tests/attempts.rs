@@ -203,6 +203,43 @@ fn a_done_mark_has_a_frame_and_stays_in_the_store() {
 }
 
 #[test]
+fn only_an_answer_that_means_paid_leads_to_the_done_mark() {
+    let answered = |answer: EffectAnswer| {
+        let mut log = Log::new(json!({ "strategy": "redis-set-nx", "done_mark": true }));
+        log.holds(10, "A.1.1", 1).paying(20, "A.1.1", 1);
+        log.by(30, "A.1.1", "effect_answered", json!({ "answer": answer, "took_us": 1 }));
+        last(&log)
+    };
+    for answer in [EffectAnswer::Accepted, EffectAnswer::Rejected(Guard::UniqueSlot)] {
+        let a = answered(answer).replicas.remove(0);
+        assert_eq!((a.marker, a.note(Anchor::Mark)), (Some(Anchor::Mark), None));
+    }
+    let Frame { replicas, caption, .. } = answered(EffectAnswer::Unknown);
+    assert_eq!((replicas[0].marker, replicas[0].note(Anchor::Mark)), (Some(Anchor::Release), Some("not reached")));
+    assert!(caption.ends_with("so it writes no done mark."), "{caption}");
+}
+
+#[test]
+fn a_payment_without_an_answer_is_told_with_its_key_its_missing_mark_and_its_failure() {
+    let mut log = Log::new(json!({ "strategy": "redis-set-nx", "done_mark": true, "guard": ["unique-slot"] }));
+    log.holds(10, "A.1.1", 1).task(12, "A.1.1", TaskState::Running).paying(20, "A.1.1", 1);
+    log.by(30, "A.1.1", "effect_answered", json!({ "answer": EffectAnswer::Unknown, "took_us": 1 }));
+    log.left(31, "A.1.1").command(40, "A.1.1", "release", Reply::Redis(Param::Int(1)));
+    log.store_reports(41, LockState::Free, None).task(42, "A.1.1", TaskState::Failed);
+    log.finished(42, "A.1.1", 1, Outcome::Failed);
+    assert_says(&log, "with the tick’s time as its idempotency key");
+    assert_says(&log, "free again, and A records a failure");
+    let story = film(&log).timeline.list(None).join("\n");
+    assert!(story.contains("so it writes no done mark"), "{story}");
+}
+
+#[test]
+fn skipped_time_is_told_to_the_second() {
+    let mut log = under("redis-set-nx");
+    assert_says(log.holds(10, "A.1.1", 1).step(20, json!({ "elapse": { "ms": 100_000 } })), "by 1 min 40 s.");
+}
+
+#[test]
 fn an_ignored_repeat_is_a_success() {
     let log = in_turn(EffectAnswer::Rejected(Guard::UniqueSlot));
     assert_says(&log, "ignores B’s repeat");

@@ -76,6 +76,9 @@ fn cards_go_to_the_pinned_the_struck_and_the_holder() {
     let names = |letters: &str| letters.chars().map(String::from).collect::<Vec<_>>();
     let seats = |pinned, seated| last(&log).seats(&film(&log).scenery, &names(pinned), &names(seated)).concat();
     assert_eq!([seats("", ""), seats("", "AC"), seats("B", "CE"), seats("ABD", "")], ["CE", "EC", "CB", "BD"]);
+    assert_eq!(seats("A", "CE"), "AC", "A is never on the right");
+    let Film { scenery, frames, .. } = film(&log);
+    assert_eq!(frames[0].seats(&scenery, &[], &names("CE")), ["A", "B"]);
 }
 
 #[test]

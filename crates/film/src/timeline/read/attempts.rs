@@ -9,7 +9,7 @@ use domain::ids::{AttemptId, Gate, Slot};
 use domain::log_model::{Attempt, Processes};
 use domain::machine::Outcome;
 use domain::outcome::{TickOutcome, TickResult};
-use domain::strategy::WAITING;
+use domain::strategy::{Anchor, WAITING};
 
 use super::{Begun, NAMED_MS, Reader, words};
 use crate::clock;
@@ -123,7 +123,11 @@ impl Reader<'_> {
                 self.settle(attempt, slot, *epoch, answer, *nth)
             }
             Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown, .. } if self.scenery.cast == Cast::Jobs => {
-                self.explain(attempt, Sign::Note, words(["gets no answer from the bank", "no answer"]));
+                let mut names = words(["gets no answer from the bank", "no answer"]);
+                if self.scenery.of_replica(&attempt.replica).has_line(Anchor::ReadMark) {
+                    names.insert(0, "gets no answer from the bank, so it writes no done mark".to_owned());
+                }
+                self.explain(attempt, Sign::Note, names);
             }
             Kind::Left { attempt, why, .. } => self.leave(attempt, why),
             Kind::FoundDone { attempt, .. } => {

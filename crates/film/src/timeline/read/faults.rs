@@ -11,7 +11,7 @@ use domain::ids::Endpoint;
 use super::{Begun, NAMED_MS, Reader, words};
 use crate::caption::listed;
 use crate::timeline::{Lane, Sign};
-use crate::{Cast, StoreKind, endpoint_title, link_of, pause_span, span};
+use crate::{Cast, StoreKind, endpoint_title, exact_span, link_of, pause_span, span};
 
 /// Faults of one kind that strike a replica's links within this time share a bar.
 const TOGETHER_MS: u64 = 100;
@@ -85,7 +85,8 @@ impl Reader<'_> {
             }
             Fault::NodeClock { node, shift_ms } => {
                 let way = if *shift_ms < 0 { "back" } else { "ahead" };
-                let long = format!("the clock of {} jumps {} {way}", self.title(*node), span(shift_ms.unsigned_abs()));
+                let long =
+                    format!("the clock of {} jumps {} {way}", self.title(*node), exact_span(shift_ms.unsigned_abs()));
                 self.holds.blow = Some("the clock jump");
                 self.begin(self.store_lane(), Sign::Blow, vec![long, "clock jumps".to_owned()]);
             }
@@ -169,7 +170,7 @@ impl Reader<'_> {
                 ("the standby gets no new writes".to_owned(), "standby lags")
             }
             Fault::Cut { .. } => (format!("cut off from {far}"), "cut off"),
-            Fault::Delay { ms, .. } => (format!("{} delay to {far}", span(*ms)), "delay"),
+            Fault::Delay { ms, .. } => (format!("{} delay to {far}", exact_span(*ms)), "delay"),
             Fault::Hold { direction: Direction::Request, .. } => {
                 (format!("requests to {far} are stuck"), "requests stuck")
             }
@@ -179,7 +180,7 @@ impl Reader<'_> {
             Fault::LoseReply { .. } => (format!("its next reply from {far} gets lost"), "next reply lost"),
             Fault::Clock { shift_ms, .. } => {
                 let side = if *shift_ms < 0 { "behind" } else { "ahead" };
-                (format!("its clock is {} {side}", span(shift_ms.unsigned_abs())), "wrong clock")
+                (format!("its clock is {} {side}", exact_span(shift_ms.unsigned_abs())), "wrong clock")
             }
             Fault::Failover { node } => (format!("{} fails over", self.title(*node)), "failover"),
             Fault::Pause { process: ProcessName::Store(store) } => {
