@@ -6,9 +6,10 @@ use app::run::state::history::History;
 use app::run::state::setup_period::{listed, setup_periods};
 use app::run::state::view::rows;
 use app::{Page, document};
-use domain::action::Action;
+use domain::action::{Action, NodeAction};
 use domain::event::{Kind, Source};
 use domain::guard::Guard;
+use domain::ids::Endpoint;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::packed::{pack_text, unpack_text};
 use domain::setup::{Setup, SetupChange};
@@ -27,6 +28,32 @@ fn audit_marks_slots_that_several_replicas_executed() {
     let audit = rows::sheets(&run, Some(SETTLE)).into_iter().find(|sheet| sheet.table.starts_with("audit")).unwrap();
     let harmed = audit.rows.iter().filter(|(_, cells)| cells.last().unwrap().harm).count();
     assert_eq!(harmed, 9, "three slots, each executed by three replicas");
+}
+
+#[test]
+fn a_job_with_done_marks_has_one_row_for_each_marked_tick() {
+    let rows = |log: &Log| {
+        let sheets = rows::sheets(&RunState::of(&log.events), Some(SETTLE));
+        sheets.into_iter().find(|sheet| sheet.table.starts_with("done marks")).map(|sheet| sheet.rows)
+    };
+    assert_eq!(rows(&collision()), None);
+    let mut log = Log::new(Setup { strategy: "redis-set-nx".into(), done_mark: true, ..Setup::by_hand() });
+    assert_eq!(rows(&log), Some(Vec::new()));
+    for (at_ms, name) in [(100.0, "B"), (200.0, "A")] {
+        let attempt = log.due(at_ms, name, SETTLE).id;
+        log.replica(at_ms, name, Kind::MarkedDone { attempt, slot: sample::settle_slot(0) });
+    }
+    let writers: Vec<_> = rows(&log).unwrap().into_iter().map(|(_, cells)| cells[2].replica.clone()).collect();
+    assert_eq!(writers, [Some("B".to_owned())]);
+}
+
+#[test]
+fn the_jump_of_a_clock_is_told_in_the_words_of_the_stage() {
+    let mut log = Log::new(Setup::by_hand());
+    log.step(100.0, Action::Node(NodeAction::ClockShift { clock_shift: Endpoint::Redis(1), ms: 600_000 }));
+    log.step(200.0, Action::Clock { replica: vec!["A".to_owned()], shift_ms: -2000 });
+    let moves: Vec<String> = RunState::of(&log.events).track.causes.into_iter().map(|cause| cause.text).collect();
+    assert_eq!(moves, ["set the clock of node 1 ahead by 10 min", "set the clock of A back by 2 s"]);
 }
 
 #[test]

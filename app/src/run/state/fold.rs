@@ -11,7 +11,7 @@ use domain::strategy::LockAt;
 use super::RunState;
 use super::replica::{AttemptView, Process, Replica};
 use super::setup_period::SetupPeriod;
-use super::track::{Cause, Effect};
+use super::track::{Cause, DoneMark, Effect};
 
 impl RunState {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
@@ -193,6 +193,9 @@ impl RunState {
         match &event.kind {
             Kind::CatalogBound { catalog } => {
                 self.replicas.entry(name.to_owned()).or_default().catalog = Some(catalog.clone())
+            }
+            Kind::MarkedDone { slot, .. } => {
+                self.track.add_done_mark(DoneMark { seq: event.seq, slot: slot.clone(), replica: name.to_owned() })
             }
             Kind::Ready => {
                 let replica = self.replicas.entry(name.to_owned()).or_default();

@@ -1,4 +1,4 @@
-//! The tab with the rows of the lock, audit and settlement tables, and the keys of each Redis node.
+//! The tab with the rows of the lock, audit and settlement tables, the done marks, and the keys of each Redis node.
 
 use leptos::prelude::*;
 
@@ -25,7 +25,7 @@ pub(super) fn Sheets() -> impl IntoView {
         })}
         <p class="foot">
             "These are the newest rows of each table. Rows written by the current event are highlighted. \
-             All values were read from the store."
+             The replicas report their done marks, and all other values were read from the store."
         </p>
     }
     .into_any()

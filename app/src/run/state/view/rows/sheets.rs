@@ -81,6 +81,9 @@ pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
         let lines = rows.iter().rev().map(line).collect();
         out.push(Sheet { store: "postgres".to_owned(), table: table.clone(), heads, rows: lines });
     }
+    if run.setup.retry || run.setup.has_done_mark() || !run.track.done_marks.is_empty() {
+        out.push(done_marks(run, schedule));
+    }
     out.push(audit(run, schedule));
     out.push(settlements(run, schedule));
     out
@@ -99,6 +102,25 @@ fn value_words(value: &Value) -> String {
     match text.get(11..23) {
         Some(time) if instant => time.to_owned(),
         _ => text.clone(),
+    }
+}
+
+fn done_marks(run: &RunState, schedule: Option<&str>) -> Sheet {
+    let marks = run.track.done_marks.iter().rev();
+    let rows =
+        marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(24).map(|mark| {
+            let cells = vec![
+                text_cell(words::clock(mark.slot.fire_ms)),
+                text_cell(mark.slot.schedule.clone()),
+                replica_cell(&mark.replica),
+            ];
+            (mark.seq == run.seq, cells)
+        });
+    Sheet {
+        store: "job".to_owned(),
+        table: "done marks, newest first".to_owned(),
+        heads: ["tick", "job", "set by"].map(|head| (head.to_owned(), false)).to_vec(),
+        rows: rows.collect(),
     }
 }
 
