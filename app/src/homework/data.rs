@@ -148,7 +148,7 @@ pub struct Report {
     pub message: Option<String>,
     pub notes: Vec<String>,
     pub error_line: Option<usize>,
-    /// The script that has this line, if the answer has several.
+    /// The script that has this line or has failed its test case, if the answer has several.
     pub error_script: Option<Script>,
     pub nights: Vec<NightResult>,
     /// What a lock that has passed covers, as HTML.

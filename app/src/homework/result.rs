@@ -1,6 +1,7 @@
 //! Builds the text of the report on a graded submission.
 
 use course::homework::{EXERCISES, Failure, Graded, Language, Mistake, named_cases};
+use domain::strategy::your_lock::Script;
 use leptos::prelude::IntoAny;
 
 use super::data::{
@@ -81,6 +82,9 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             notes: failure.later.iter().flatten().map(|later| later_note(page, later)).collect(),
             counterexample: Some(counterexample(page, attempt, failure)),
             links: run_links(page, failure),
+            error_script: Script::ALL.into_iter().find(|script| {
+                page.exercise.language == Language::Lock && belongs_to(&failure.schedule, script.name())
+            }),
             ..base
         },
         Graded::YourError(mistake) => Report {

@@ -1,5 +1,6 @@
 //! The state of an exercise's page in the browser. Saves the draft, submits it, and follows the grading.
 
+use domain::strategy::your_lock::Script;
 use leptos::prelude::*;
 use leptos::task::{spawn_local, tick};
 use wasm_bindgen::{JsCast, JsValue};
@@ -208,7 +209,7 @@ impl Session {
         // Do not take the focus from a learner who has continued typing.
         if submitted == *self.text.read_untracked() {
             tick().await;
-            focus_result();
+            focus_result(self.results.read_untracked().shown.as_ref().and_then(|shown| shown.error_script));
         }
     }
 
@@ -222,16 +223,22 @@ impl Session {
     }
 }
 
-fn focus_result() {
+/// `script` is the one to blame, if the answer has several.
+fn focus_result(script: Option<Script>) {
     if let Some(result) = document().get_element_by_id("h-result") {
         let options = web_sys::FocusOptions::new();
         options.set_prevent_scroll(true);
         _ = result.unchecked_into::<web_sys::HtmlElement>().focus_with_options(&options);
         // Each of these is more important than the one before, and scrolls only as far as it needs to.
-        for part in ["#h-result", "#h-report", ".seventh [role=radiogroup]", ".hw-story.fail"] {
+        let failed_night = "#h-report:not(:has(.res-b)) + .lock-nights .selected";
+        for part in ["#h-result", "#h-report", failed_night, ".seventh [role=radiogroup]", ".hw-story.fail"] {
             reveal(part);
         }
+        // In one column, the editor would push the result out of view.
         if !is_narrow() {
+            if let Some(script) = script {
+                reveal(&format!("#h-{}", script.name()));
+            }
             reveal(".editor .mark");
         }
     }

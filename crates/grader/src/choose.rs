@@ -116,7 +116,7 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
                     reason: "nobody came",
                     why: "The scenario could not continue, because a replica never reached an expected state.",
                     expected: "The scenario runs to its end.".to_owned(),
-                    observed: format!("{what}."),
+                    observed: sentence(what),
                     at: last_move(&finished.events),
                 };
                 return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
@@ -195,7 +195,7 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
     {
         let at = overlap.events.last().copied().unwrap_or(end);
         let why = "Two replicas ran the job at the same time.";
-        return violation("overlap", why, "Only one replica runs the job at a time.", overlap.text.clone(), at);
+        return violation("overlap", why, "Only one replica runs the job at a time.", sentence(&overlap.text), at);
     }
     if story.forbids_lost_locks
         && let Some((at, after_ms)) = lost_at_work(events)
@@ -213,7 +213,7 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
             "stale effect",
             why,
             "The bank accepts no payment from a former holder.",
-            stale.text.clone(),
+            sentence(&stale.text),
             at,
         );
     }
@@ -243,7 +243,7 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         for takeover in &verdict.takeover_ms {
             let observed = match takeover {
                 Some(ms) if *ms <= max_ms => continue,
-                Some(ms) => format!("The takeover took {ms} ms."),
+                Some(ms) => format!("Another replica got the lock only after {ms} ms."),
                 None => "Replica B waited for the lock, but never got it.".to_owned(),
             };
             let why = if takeover.is_none()
@@ -266,6 +266,12 @@ fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
         }
     }
     None
+}
+
+fn sentence(finding: &str) -> String {
+    let mut sentence = format!("{finding}.");
+    sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+    sentence
 }
 
 /// The first event that shows the store without the lock of the first holder, while that one still works, and how many

@@ -235,6 +235,7 @@ async fn all_other_exercises_fail_then_pass() {
         chrome.until(&format!("{slug} failed in {fails_in}"), &there).await;
         chrome.save_screenshot(&format!("homework-{slug}-failed")).await;
         check_no_box_scrolls(&chrome).await;
+        check_code_is_beside(&chrome, "#h-result .seq .fail").await;
         if slug == "lease" {
             check_run_of_sessions(&chrome).await;
         }
@@ -317,9 +318,12 @@ async fn choose_is_a_form() {
     one.client.goto(&format!("{}/homework/choose", lab.url)).await.unwrap();
     one.sees("[data-hydrated]").await;
     grade_form(&one, "Failed").await;
-    one.reads("#h-result", "Redlock needs 5 independent nodes").await;
+    one.reads(".hw-story.fail", "Redlock needs 5 independent nodes").await;
     one.until("six failed stories", "return document.querySelectorAll('.hw-part.fail').length === 6").await;
-    check_all_is_in_view(&one).await;
+    let drawn =
+        "return [...document.querySelectorAll('.hw-story')].map(story => +!!story.querySelector('.tl')).join('')";
+    one.until("a timeline for each story that ran", &format!("{drawn} === '011111'")).await;
+    assert_eq!(one.overflow(1440).await, 0);
     for (name, label) in [
         ("story1.strategy", "Redis SET NX"),
         ("story2.guard", "Current fencing token"),
@@ -354,7 +358,9 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.write_in("h-renew", renew::EXERCISE.model).await;
     grade(&one, "Failed").await;
     one.reads(".lock-nights", "paid twice").await;
+    one.sees(".night.selected .tl").await;
     check_no_box_scrolls(&one).await;
+    check_code_is_beside(&one, ".night.selected").await;
     one.press_by("[aria-label='Watch night 5']").await;
     one.sees(".lab[data-ready]").await;
     one.reads(".lab-said", "the tick fires on A").await;
@@ -381,8 +387,9 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.script("document.querySelector('.seventh').scrollIntoView({ block: 'end', behavior: 'instant' })").await;
     one.script("document.querySelector('[name=guess]').click()").await;
     one.until("the seventh night", is_told).await;
-    let is_in_view = "return document.querySelector('#h-told h2').getBoundingClientRect().bottom <= innerHeight";
-    one.until("the ending in view", is_in_view).await;
+    let is_in_view = "return document.querySelector('#h-told .night').getBoundingClientRect().bottom <= innerHeight";
+    one.until("the seventh night in view", is_in_view).await;
+    one.reads("#h-told .night.selected .tl", "pays again").await;
     // `scripts/shots --readme` names a file for the README's picture.
     if let Some(file) = std::env::var_os("AEGIS_ENDING") {
         one.resize(1440, 2000).await;
@@ -415,7 +422,7 @@ async fn grade_form(one: &Learner, expected: &str) {
 }
 
 async fn check_no_box_scrolls(chrome: &Chrome) {
-    let scrolling = "return [...document.querySelectorAll('main *:not(.sr, select)')]
+    let scrolling = "return [...document.querySelectorAll('main *:not(.sr, select, .ed-b)')]
         .filter(box => box instanceof HTMLElement && getComputedStyle(box).overflow !== 'visible')
         .filter(box => box.scrollHeight > box.clientHeight + 1 || box.scrollWidth > box.clientWidth + 1)
         .map(box => box.className || box.id)";
@@ -423,6 +430,22 @@ async fn check_no_box_scrolls(chrome: &Chrome) {
         chrome.resize(width, height).await;
         assert_eq!(chrome.script(scrolling).await, json!([]), "at {width}");
         assert_eq!(chrome.overflow(width).await, 0, "at {width}");
+    }
+}
+
+/// Checks that the editor and its button are in view beside this part of a failure, on a laptop too.
+async fn check_code_is_beside(chrome: &Chrome, failure: &str) {
+    let hidden = format!(
+        "const failure = document.querySelector('{failure}');
+        failure.scrollIntoView({{ block: 'center', behavior: 'instant' }});
+        return ['.ed-b', '#h-grade'].filter(css => {{
+            const box = document.querySelector(css).getBoundingClientRect();
+            return box.top < 0 || box.bottom > innerHeight || box.left < failure.getBoundingClientRect().right;
+        }})"
+    );
+    for (width, height) in [(1366, 657), (1440, 900)] {
+        chrome.resize(width, height).await;
+        assert_eq!(chrome.script(&hidden).await, json!([]), "at {width}");
     }
 }
 

@@ -1,7 +1,7 @@
 //! Grades sample submissions for the exercises `choose` and `redlock` against real stores.
 
 use common::{Part, data_dir, lab};
-use course::homework::{Graded, choose, exercise};
+use course::homework::{Graded, acquire, choose, exercise};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use grader::{Progress, grade_with_progress};
@@ -104,4 +104,24 @@ async fn thirty_right_answers_at_once_all_pass() {
     for graded in results {
         assert!(graded.is_passed(), "{:?}", graded.stored_as(None));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "scripts/test --all"]
+async fn acquire_is_graded_while_five_choices_wait() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let class: [Progress; 7] = Default::default();
+    let answer = choose::EXERCISE.model.as_bytes();
+    let gradings = class.iter().map(|progress| grade_with_progress(&lab, &choose::EXERCISE, answer, progress));
+    let waiting = || class.iter().filter(|progress| progress.get().place.is_some()).count();
+    let acquire = async {
+        common::until("five in the queue", || waiting() == 5).await;
+        let graded = common::grade(&lab, &acquire::EXERCISE, acquire::EXERCISE.model.as_bytes()).await;
+        (graded, waiting())
+    };
+    let (_, (graded, still_waiting)) = tokio::join!(join_all(gradings), acquire);
+    lab.close().await;
+    assert!(graded.is_passed(), "{graded:?}");
+    assert_eq!(still_waiting, 5);
 }

@@ -36,7 +36,7 @@ pub(super) fn summary(settings: &[Field], sheet: &Sheet) -> AnyView {
     let settings = settings.iter().map(|field| format!("{}: {}.", field.label, sheet.label(field).unwrap_or_default()));
     let scripts = Script::ALL.map(Script::name).map(|name| {
         let code = sheet.scripts.get(name).map_or("", |script| script.trim_end());
-        view! { <h3 class="hw-part"><code>{name}</code></h3>{code_block(name, "lua", code)} }
+        view! { <p class="hw-part"><code>{name}</code></p>{code_block(name, "lua", code)} }
     });
     view! { <p class="hw-part b">{settings.collect::<Vec<_>>().join(" ")}</p>{scripts} }.into_any()
 }

@@ -79,7 +79,8 @@ fn row(night: Night, result: Option<NightResult>, is_grading: bool, selected: Rw
     });
     let buttons = run.clone().map(|run| {
         let toggle = move |_| selected.set((!is_selected.get_untracked()).then_some(night));
-        let [show, watch] = ["Timeline of night", "Watch night"].map(|label| format!("{label} {}", night.number()));
+        let key = if night == Night::LostReplyWithKey { " with the key" } else { "" };
+        let [show, watch] = ["Timeline of night", "Watch night"].map(|label| format!("{label} {}{key}", night.number()));
         view! {
             <span class="row">
                 <button type="button" class="btn btn-s with-scripts" aria-label=show aria-expanded=move || is_selected.get().to_string() on:click=toggle>
@@ -111,7 +112,7 @@ fn storage() -> Option<web_sys::Storage> {
 
 /// Radio buttons keep the result hidden until the guess, without a script.
 pub(super) fn ungraded(results: &[NightResult], proved_html: String, footer: AnyView) -> AnyView {
-    let selected = RwSignal::new(None);
+    let selected = RwSignal::new(Some(Night::LostReply));
     let row_of = |night| {
         let result = results.iter().find(|result| result.night == night)?;
         Some(row(night, Some(result.clone()), false, selected))
