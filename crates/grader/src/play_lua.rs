@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use course::homework::conditions::Condition;
+use course::homework::conditions::{Condition, LAST_MOMENT_MS};
 use course::homework::lua::{Keys, LuaExercise, LuaJudge, MAX_SCRIPTS, Observation, Response, split};
 use course::homework::reason::truncated;
 use course::homework::schedule::{Arg, CaseStep, Replica, Schedule, command_line, escape};
@@ -19,6 +19,7 @@ use super::cpu_time::{CpuTime, starvation};
 use super::evidence::Evidence;
 use super::sandbox::redis::Sandbox;
 use super::sandbox::resp::Resp;
+use super::sandbox::stopped_clock::StoppedClock;
 use super::stop::Stop;
 
 /// The timeout for a learner's script. On timeout Redis is killed, because it cannot abort a script that has written
@@ -77,6 +78,9 @@ struct Play<'a> {
     keys: Keys,
     /// The number of keys that have expired since the server's start.
     expired: u64,
+    stopped: Option<StoppedClock>,
+    /// How long Redis took for the scripts of the current step, at most.
+    scripts_took: Duration,
 }
 
 /// Runs a test schedule, stopping at the first step that fails.
@@ -89,7 +93,19 @@ pub async fn play(
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
     let (pending, keys) = (BTreeMap::new(), Keys::new());
-    let mut play = Play { sandbox, lua, scripts, evidence, learner: None, pending, keys, expired: 0 };
+    let stopped = (schedule.condition == Condition::LastMoment).then(|| StoppedClock { now_ms: wall_ms() });
+    let mut play = Play {
+        sandbox,
+        lua,
+        scripts,
+        evidence,
+        learner: None,
+        pending,
+        keys,
+        expired: 0,
+        stopped,
+        scripts_took: Duration::ZERO,
+    };
     for empty in [vec!["SCRIPT", "FLUSH", "SYNC"], vec!["FLUSHALL"]] {
         let parts: Vec<Vec<u8>> = empty.into_iter().map(|word| word.as_bytes().to_vec()).collect();
         play.admin(&parts).await?;
@@ -106,14 +122,20 @@ pub async fn play(
         if schedule.condition == Condition::UnevenTimes && began.elapsed() > PROMPT_LIMIT && seen.is_ok() {
             return Err(Stop::Late);
         }
-        judge.check(step, &seen?)?;
+        let checked = judge.check(step, &seen?);
+        // A script may have been told that no time is left, and cannot be blamed for believing it.
+        if checked.is_err() && stopped.is_some() && play.scripts_took_ms() >= LAST_MOMENT_MS {
+            return Err(Stop::Late);
+        }
+        checked?;
     }
     Ok(())
 }
 
 impl Play<'_> {
     async fn step(&mut self, step: &CaseStep) -> Result<Observation, Stop> {
-        let began_ms = chrono::Utc::now().timestamp_millis();
+        let began_ms = self.now_ms();
+        self.scripts_took = Duration::ZERO;
         let mut answer = None;
         match step {
             CaseStep::Submit(by, args) => {
@@ -128,7 +150,8 @@ impl Play<'_> {
             CaseStep::Answer(by) => answer = Some(self.run(by.replica, usize::MAX).await?),
             CaseStep::Elapse(ms) => self.elapse(*ms).await?,
             CaseStep::Redis(by, parts) => {
-                let answer = self.admin(parts).await?;
+                let sent = self.stopped.map_or_else(|| parts.clone(), |clock| clock.command(parts));
+                let answer = self.admin(&sent).await?;
                 self.evidence.outsider(*by, &command_line(parts), &answer);
             }
             CaseStep::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
@@ -137,7 +160,18 @@ impl Play<'_> {
         let ended_ms = self.read_keys().await?;
         let expired = self.count_expired().await?;
         let before = std::mem::replace(&mut self.expired, expired);
+        // The real clock runs within a script, and the judges allow for the time that a step has taken.
+        let began_ms = if self.stopped.is_some() { began_ms - self.scripts_took_ms() } else { began_ms };
         Ok(Observation { answer, keys: self.keys.clone(), has_expired: self.expired > before, began_ms, ended_ms })
+    }
+
+    fn now_ms(&self) -> i64 {
+        self.stopped.map_or_else(wall_ms, |clock| clock.now_ms)
+    }
+
+    /// Rounded up.
+    fn scripts_took_ms(&self) -> i64 {
+        self.scripts_took.as_micros().div_ceil(1000) as i64
     }
 
     /// Compiles the script as the learner wrote it, without running it.
@@ -199,7 +233,11 @@ impl Play<'_> {
         self.evidence.command_sent(by, &name, text, params, SCRIPT_LIMIT.as_millis() as u64);
         let mut calls = Vec::new();
         let cpu_time = CpuTime::of(self.sandbox.pid());
-        let response = timeout(SCRIPT_LIMIT, learner.run(text, &args, &mut calls)).await;
+        let expiry = pending.args.first().and_then(|key| self.keys.get(key)?.1);
+        let wrapper = self.stopped.map(|clock| clock.wrapper(expiry)).unwrap_or_default();
+        let sent = Instant::now();
+        let response = timeout(SCRIPT_LIMIT, learner.run(text, &wrapper, &args, &mut calls)).await;
+        self.scripts_took += sent.elapsed();
         for (call, reply) in &calls {
             self.evidence.outsider(Some(by), &escape(call), &escape(reply));
         }
@@ -283,7 +321,7 @@ impl Play<'_> {
         for (key, (_, expires_ms)) in self.keys.clone() {
             if let Some(at) = expires_ms {
                 let mut command = redis::cmd("PEXPIREAT");
-                command.arg(key).arg(at - ms);
+                command.arg(key).arg(self.stopped.map_or(at - ms, |clock| clock.parked(at - ms)));
                 self.query::<i64>(command).await?;
             }
         }
@@ -309,12 +347,13 @@ impl Play<'_> {
             let read = read.query_async::<Vec<redis::Value>>(self.sandbox.admin()).await;
             let read = self.checked(read).await?;
             for (name, pair) in names.into_iter().zip(read.chunks(2)) {
-                if let Some(key) = value_and_expiry(pair) {
-                    keys.insert(name, key);
+                if let Some((value, expiry)) = value_and_expiry(pair) {
+                    let expiry = expiry.map(|at| self.stopped.map_or(at, |clock| clock.unparked(at)));
+                    keys.insert(name, (value, expiry));
                 }
             }
         }
-        let now_ms = chrono::Utc::now().timestamp_millis();
+        let now_ms = self.now_ms();
         let mut names: Vec<&Vec<u8>> = keys.keys().chain(self.keys.keys()).collect();
         names.sort();
         names.dedup();
@@ -331,6 +370,10 @@ impl Play<'_> {
         self.keys = keys;
         Ok(now_ms)
     }
+}
+
+fn wall_ms() -> i64 {
+    chrono::Utc::now().timestamp_millis()
 }
 
 /// Parses a key's value and expiry from two replies. Returns `None` if the key does not exist or expired between the

@@ -16,6 +16,10 @@ pub enum Condition {
     OldTransaction,
     /// Durations that are no whole seconds, and times close to each side of a limit.
     UnevenTimes,
+    /// A duration of a month, which does not fit into 32 bits of milliseconds.
+    LongTime,
+    /// A lease in Redis has [`LAST_MOMENT_MS`] left. The grader stops the clock, so only the steps let time pass.
+    LastMoment,
     EqualTimes,
     NoExpiry,
     /// Names or numbers that differ only a little, or only at one end.
@@ -27,6 +31,8 @@ pub enum Condition {
     /// The same request comes twice.
     Repeated,
     ManyRows,
+    /// The grader has searched very many invoices for two with the same idempotency key.
+    SearchedKeys,
     OtherPlans,
     /// A rival has written, and has not committed.
     RivalUncommitted,
@@ -56,6 +62,9 @@ pub const UNEVEN_MS: [i64; 3] = [61_650, 90_350, 2_592_000_550];
 /// How far before a limit a time lies that must not count as beyond it. This is less than half a second, and more than
 /// the steps of such a test case may take.
 pub const NEAR_LIMIT_MS: i64 = 350;
+
+/// What is left of a lease in its last moment.
+pub const LAST_MOMENT_MS: i64 = 10;
 
 /// The time zones of A, B and C: west of UTC, east of it, and UTC itself.
 pub const ZONES: [&str; 3] = ["America/New_York", "Asia/Tokyo", "UTC"];

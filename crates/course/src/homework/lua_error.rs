@@ -26,9 +26,24 @@ const NEEDS_TONUMBER: &str = "ARGV and GET give you strings, so use tonumber(…
 const MISSING_KEY: &str =
     "This value is false, which is what Redis gives you for a missing key, so check for that first";
 const MISSING_VALUE: &str = "A value is nil here: KEYS and ARGV count from 1, and hold only what the task lists";
+const NO_SUCH_COMMAND: &str = "The first argument must be just the name of a command, such as GET, SET or DEL";
+
+/// How Redis and Valkey refuse a command or an option that they do not know, or that the sandbox does not allow.
+const REFUSALS: [&str; 5] =
+    ["Unknown Redis command", "Unknown command", "can't run this command", "no permissions to run", "syntax error"];
+
+/// What newer servers offer in place of a script. The first match counts.
+const SHORTCUTS: [(&str, &str); 3] = [
+    (
+        "delex",
+        "DELEX with IFEQ compares and deletes in one command, and is a right way to release a lock from Redis 8.4 on",
+    ),
+    ("delifeq", "DELIFEQ compares and deletes in one command, and is a right way to release a lock from Valkey 9 on"),
+    ("ifeq", "SET with IFEQ compares and writes in one command, but only from Redis 8.4 and Valkey 8.1 on"),
+];
 
 /// Parts of the messages of a running script, and their causes. The first match counts.
-const CAUSES: [(&str, &str); 22] = [
+const CAUSES: [(&str, &str); 23] = [
     ("readonly table", NEEDS_LOCAL),
     ("create global variable", NEEDS_LOCAL),
     ("global variable 'null'", "Lua has no null, and GET returns false for a missing key"),
@@ -48,7 +63,8 @@ const CAUSES: [(&str, &str); 22] = [
     ("must be strings or integers", MISSING_VALUE),
     ("perform arithmetic", "+ only adds numbers, and Lua joins strings with two dots"),
     ("syntax error", "Redis does not understand these options, each of which must be an argument of its own"),
-    ("Unknown Redis command", "The first argument must be just the name of a command, such as GET, SET or DEL"),
+    ("Unknown Redis command", NO_SUCH_COMMAND),
+    ("Unknown command", NO_SUCH_COMMAND),
     ("keys mentioned", "The lock's key is KEYS[1], without quotes"),
     ("access a key", "The lock's key is KEYS[1], without quotes"),
 ];
@@ -87,6 +103,14 @@ pub fn of_compiler(mistake: Mistake, answer: &str) -> Mistake {
 /// Explains why a script has failed while it ran. `earlier` holds the scripts that stand before it in the answer.
 pub fn of_run(mistake: Mistake, script: &str, earlier: &str) -> Mistake {
     let words = own_words(&mistake.message);
+    if REFUSALS.iter().any(|refusal| words.contains(refusal))
+        && let Some((_, shortcut)) = SHORTCUTS.iter().find(|(word, _)| sends(script, &[word]))
+    {
+        let message = format!(
+            "{shortcut}. This exercise wants the steps written out, so that your script runs on older servers too"
+        );
+        return Mistake { message, ..mistake };
+    }
     let unknown = words.split_once("global variable '").and_then(|(_, rest)| rest.split('\'').next());
     let advice = if unknown.is_some_and(|name| earlier.contains(&format!("local {name}"))) {
         Some("The line of three dashes splits your answer into separate scripts, which share no variables")
@@ -121,14 +145,39 @@ fn compact_lines(script: &str) -> impl Iterator<Item = String> {
     code.map(|line| line.to_lowercase().replace('"', "'").split_whitespace().collect())
 }
 
+/// Whether the script has one of these commands or options, which are given in lower case.
+pub(super) fn sends(script: &str, words: &[&str]) -> bool {
+    compact_lines(script).any(|line| words.iter().any(|word| line.contains(&format!("'{word}'"))))
+}
+
+/// Whether this line takes the reply of `SETNX` or `EXISTS` for a boolean, or keeps it for a line that does.
+fn tests_a_count(line: &str, script: &str) -> bool {
+    let Some((before, after)) = line.split_once("('setnx'").or_else(|| line.split_once("('exists'")) else {
+        return false;
+    };
+    let after = after.split_once(')').map_or("", |(_, rest)| rest);
+    if after.starts_with("then") || after.starts_with("and") {
+        return !before.contains("==") && !before.contains("~=");
+    }
+    let Some((name, _)) = before.strip_prefix("local").and_then(|rest| rest.split_once('=')) else { return false };
+    let tests = [format!("if{name}then"), format!("ifnot{name}then"), format!("return{name}and")];
+    !after.starts_with(['=', '~', '<', '>'])
+        && compact_lines(script).any(|line| tests.iter().any(|test| line.contains(test)))
+}
+
 /// Points out a command of Redis that is used for something that it does not do.
 fn misused_command(line: &str, script: &str) -> Option<&'static str> {
-    let condition = line.strip_prefix("if").and_then(|rest| Some(rest.split_once("then")?.0)).unwrap_or_default();
-    let is_a_number = ["('setnx'", "('exists'"].iter().any(|call| condition.contains(call));
-    if is_a_number && !condition.contains(['=', '<', '>']) {
+    let compares_with_nil = line.contains("==nil") || line.contains("~=nil");
+    if tests_a_count(line, script) {
         Some("SETNX and EXISTS reply with 1 or 0, and 0 counts as true in Lua. So compare the reply, as in `== 1`.")
+    } else if compares_with_nil && !line.contains("tonumber") && !without_texts(script).contains("false") {
+        Some(
+            "GET gives you `false` for a missing key, and so does a SET that changes nothing. In Lua, that is not `nil`.",
+        )
     } else if line.contains("('expire'") && !script.contains("1000") {
         Some("EXPIRE counts seconds, and the lease is in milliseconds, so use PEXPIRE.")
+    } else if sends(line, &["ex", "setex"]) && !script.contains("1000") {
+        Some("EX and SETEX count seconds, and the lease is in milliseconds, so use PX or PSETEX.")
     } else if line.contains("expireat'") && !script.to_lowercase().contains("pexpiretime") {
         Some("PEXPIREAT takes a time on Redis's clock, which is not the replica's clock. Use PEXPIRE with the lease.")
     } else {
@@ -137,6 +186,7 @@ fn misused_command(line: &str, script: &str) -> Option<&'static str> {
 }
 
 /// Points out valid Lua that does not mean what it seems to. Only for a script that has failed a test case.
+/// The text follows the explanation of the broken rule, which therefore does not guess at these causes.
 pub fn pitfall(answer: &str) -> Option<&'static str> {
     let code = without_texts(answer);
     let negates_operand = |line: &str| line.contains("if not redis.") && line.contains("==") && !line.contains(" or ");
@@ -225,7 +275,16 @@ mod tests {
 
     #[test]
     fn a_pitfall_is_named_only_if_the_code_has_it() {
-        for wrong in ["return ARGV[0]", "if not redis.call('GET', k) == t then", "local function take() return 1 end"] {
+        for wrong in [
+            "return ARGV[0]",
+            "if not redis.call('GET', k) == t then",
+            "local function take() return 1 end",
+            "if not redis.call('EXISTS', k) then",
+            "return redis.call('SETNX', k, v) and 1 or 0",
+            "local busy = redis.call('EXISTS', k)\nif busy then return 0 end",
+            "if redis.call('GET', k) == nil then",
+            "redis.call('SET', k, v, 'NX', 'EX', t)",
+        ] {
             assert!(pitfall(wrong).is_some(), "{wrong}");
         }
         for right in [
@@ -235,9 +294,29 @@ mod tests {
             "if redis.call('SETNX', k, v)\n== 1 then",
             "if not (redis.call('GET', k) == t) then",
             "local function take() end take()",
+            "if 0 == redis.call('EXISTS', k) then",
+            "local busy = redis.call('EXISTS', k) == 1\nif busy then return 0 end",
+            "if held == nil or held == false then",
         ] {
             assert_eq!(pitfall(right), None, "{right}");
         }
+    }
+
+    #[test]
+    fn a_newer_command_is_explained_whether_the_server_knows_it_or_not() {
+        let explained = |words: &str, script| {
+            of_run(Mistake { message: words.to_owned(), ..Mistake::default() }, script, "").message
+        };
+        for words in [
+            "ERR Unknown Redis command called from script",
+            "ERR Unknown command called from script",
+            "ERR ACL failure in script: User learner has no permissions to run the 'delex' command",
+        ] {
+            assert!(explained(words, "redis.call('DELEX', k, 'IFEQ', t)").starts_with("DELEX with IFEQ"), "{words}");
+            assert!(explained(words, "redis.call(\"delifeq\", k, t)").starts_with("DELIFEQ"), "{words}");
+            assert!(explained(words, "redis.call('HGET', k) -- or 'DELEX'").contains(words), "{words}");
+        }
+        assert!(explained("ERR syntax error", "redis.call('SET', k, t, 'IFEQ', t)").starts_with("SET with IFEQ"));
     }
 
     #[test]

@@ -31,9 +31,12 @@ pub fn dropped_zone(condition: Condition, sql: &str) -> Option<&'static str> {
 
 pub const ROUNDED_TIME: Reason = (
     "rounded time",
-    "Your answer goes wrong when a time is no whole number of seconds, or lies close to its limit. Use the \
-     milliseconds as they are, without rounding, a margin or a cap. In whole seconds, 1900 ms become 1 s or 2 s.",
+    "Your answer is off by a fraction of a second. Use the milliseconds as they are, without rounding them or adding a \
+     margin. In whole seconds, for example, 1900 ms become 1 s or 2 s.",
 );
+
+/// A time that is off by this much is wrong for another reason than rounding.
+pub const BEYOND_ROUNDING_MS: i64 = 1000;
 
 /// Whether `sql` contains one of `names`, ignoring comments and string literals. A name is a lower-case word, or a
 /// parameter such as `$5`.

@@ -8,10 +8,12 @@
 //! | [`wire`] | the learner's connection to Postgres |
 //! | [`redis`] | the Redis server of a submission |
 //! | [`resp`] | the learner's connection to Redis |
+//! | [`stopped_clock`] | keeps the keys in Redis from ageing |
 
 pub mod postgres;
 pub mod redis;
 pub mod resp;
+pub mod stopped_clock;
 pub mod wire;
 
 use std::path::{Path, PathBuf};

@@ -35,9 +35,10 @@ impl Resp {
     }
 
     /// Runs a script that compiles, with one key and its arguments. `calls` gets what it called and printed.
-    pub async fn run(&mut self, script: &str, args: &[&[u8]], calls: &mut Vec<Call>) -> Response {
-        let text =
-            with_prelude("local function script(redis, print, ...)", script) + "\nend\n" + include_str!("traced.lua");
+    /// `wrapper` is Lua code that may replace the function `script`.
+    pub async fn run(&mut self, script: &str, wrapper: &str, args: &[&[u8]], calls: &mut Vec<Call>) -> Response {
+        let function = with_prelude("local function script(redis, print, ...)", script);
+        let text = format!("{function}\nend\n{wrapper}{}", include_str!("traced.lua"));
         let command = [&[b"EVAL", text.as_bytes(), b"1"], args].concat();
         self.exchange(&command, |input| parse_traced(input, calls)).await
     }

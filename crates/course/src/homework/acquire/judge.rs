@@ -3,7 +3,7 @@
 
 use super::reasons::Rule;
 use crate::homework::lua::{Keys, LuaJudge, Observation, ROUNDING_MS, Response, describe, is_changed, reply_in_words};
-use crate::homework::reason::Violation;
+use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
 use crate::homework::schedule::{Arg, CaseStep, escape};
 
 #[derive(Default)]
@@ -46,13 +46,25 @@ fn check_new_key(key: &[u8], token: &[u8], lease_ms: i64, seen: &Observation) ->
     let ran_ms = seen.began_ms - ROUNDING_MS..=seen.ended_ms + ROUNDING_MS;
     let rule = match seen.keys.get(key) {
         None if seen.has_expired && ran_ms.contains(&(seen.began_ms + lease_ms)) => return Ok(()),
-        None if seen.has_expired => Rule::WrongLease,
+        None if seen.has_expired => Rule::LeaseTooShort,
         None => Rule::NotTaken,
         Some((value, _)) if value != token => Rule::WrongToken,
         Some((_, None)) => Rule::NoExpiry,
-        Some((_, Some(at))) if !ran_ms.contains(&at.saturating_sub(lease_ms)) => Rule::WrongLease,
+        Some((_, Some(at))) if !ran_ms.contains(&at.saturating_sub(lease_ms)) => {
+            wrong_lease(lease_ms, at - seen.began_ms)
+        }
         Some(_) => return Ok(()),
     };
     let expected = format!("{} = {}, expires in {lease_ms} ms", escape(key), escape(token));
     Err(Violation::new(rule, expected, describe(&seen.keys, key, seen)))
+}
+
+fn wrong_lease(asked_ms: i64, got_ms: i64) -> Rule {
+    if asked_ms >= BEYOND_ROUNDING_MS && got_ms.saturating_sub(asked_ms).saturating_abs() < BEYOND_ROUNDING_MS {
+        Rule::LeaseSlightlyOff
+    } else if got_ms < asked_ms {
+        Rule::LeaseTooShort
+    } else {
+        Rule::LeaseTooLong
+    }
 }

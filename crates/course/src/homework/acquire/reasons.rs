@@ -1,6 +1,7 @@
 //! The mistakes that the judge of `acquire` can find, and what the learner reads about each.
 
 use crate::homework::conditions::Condition;
+use crate::homework::lua_error::sends;
 use crate::homework::reason::{Explain, ROUNDED_TIME, Reason};
 
 #[derive(Clone, Copy, Debug)]
@@ -8,7 +9,9 @@ pub enum Rule {
     NotTaken,
     WrongToken,
     NoExpiry,
-    WrongLease,
+    LeaseTooShort,
+    LeaseTooLong,
+    LeaseSlightlyOff,
     Overwritten,
     ChangedLease,
     AddedExpiry,
@@ -19,13 +22,9 @@ pub enum Rule {
 }
 
 impl Explain for Rule {
-    fn reason(&self, condition: Condition, _: &str) -> Reason {
+    fn reason(&self, condition: Condition, script: &str) -> Reason {
         match (condition, self) {
-            (_, Rule::NotTaken) => (
-                "free lock not taken",
-                "The lock was free, but your script did not create its key. If you look first, remember that GET \
-                 gives you `false` for a missing key, not `nil`, and that 0 counts as true.",
-            ),
+            (_, Rule::NotTaken) => ("free lock not taken", why_not_taken(script)),
             (_, Rule::WrongToken) => (
                 "token not stored",
                 "The key must hold exactly your token. That is how you will later tell your own lock from somebody \
@@ -35,11 +34,24 @@ impl Explain for Rule {
                 "lock never expires",
                 "Your key has no expiry. If its holder crashes, nobody ever gets the lock again.",
             ),
-            (Condition::UnevenTimes, Rule::WrongLease) => ROUNDED_TIME,
-            (_, Rule::WrongLease) => (
+            (Condition::UnevenTimes, Rule::LeaseSlightlyOff) => ROUNDED_TIME,
+            (_, Rule::LeaseSlightlyOff) => (
                 "lease length",
-                "The key must last as long as the lease in ARGV[2]. That is in milliseconds, as are PX and PEXPIRE, \
-                 while EX and EXPIRE count seconds.",
+                "Your key misses the lease in ARGV[2] by a fraction of a second. Use the lease as it is.",
+            ),
+            (_, Rule::LeaseTooShort) => (
+                "lease length",
+                "Your key expires before the lease in ARGV[2] is over. The holder counts on the whole lease, however long \
+                 it is, so another replica can get the lock while it still works.",
+            ),
+            (_, Rule::LeaseTooLong) => (
+                "lease length",
+                "Your key lasts longer than the lease in ARGV[2]. If its holder crashes, the other replicas wait too long.",
+            ),
+            (Condition::UnevenTimes | Condition::LastMoment, Rule::Overwritten) => (
+                "took a busy lock",
+                "A's lease was almost over, and your script treated the lock as free. But A may work until its lease \
+                 ends, so now two replicas can run the job at once. A lock is busy for as long as its key exists.",
             ),
             (_, Rule::Overwritten) => (
                 "took a busy lock",
@@ -60,11 +72,9 @@ impl Explain for Rule {
                 "changed another lock",
                 "Your script changed a key that it was not asked for. Use KEYS[1] exactly as it is given.",
             ),
-            (_, Rule::FalseSuccess) => (
-                "answer",
-                "The lock was busy, but your script returned 1, so both replicas run the job. In Lua, 0 counts as \
-                 true, and `false` is not equal to `nil`.",
-            ),
+            (_, Rule::FalseSuccess) => {
+                ("answer", "The lock was busy, but your script returned 1, so both replicas run the job.")
+            }
             (_, Rule::FalseRefusal) => (
                 "answer",
                 "Your script took the lock, but returned 0, so nobody runs the job. A successful SET replies with a \
@@ -76,5 +86,17 @@ impl Explain for Rule {
                  missing `return` into nil, and the reply of SET into the text OK.",
             ),
         }
+    }
+}
+
+fn why_not_taken(script: &str) -> &'static str {
+    if sends(script, &["xx"]) {
+        "The lock was free, but your script did not create its key. With XX, SET writes only a key that exists already. \
+         NX is its opposite."
+    } else if sends(script, &["pttl", "ttl"]) {
+        "The lock was free, but your script did not create its key. PTTL and TTL reply with -2 for a missing key, and \
+         with -1 for a key that never expires."
+    } else {
+        "The lock was free, but your script did not create its key."
     }
 }

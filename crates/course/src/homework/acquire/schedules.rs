@@ -1,6 +1,6 @@
 //! The test cases of the exercise `acquire`.
 
-use crate::homework::conditions::{Condition, NEAR_LIMIT_MS, UNEVEN_MS};
+use crate::homework::conditions::{Condition, LAST_MOMENT_MS, NEAR_LIMIT_MS, UNEVEN_MS};
 use crate::homework::lua;
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule};
 
@@ -39,6 +39,16 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
             vec![a_asks(), CaseStep::Elapse(LEASE_MS - NEAR_LIMIT_MS), b_asks()],
         )
         .under(Condition::UnevenTimes),
+        Schedule::new(
+            "6-2",
+            "B asks in the last moment of A's lease",
+            vec![
+                lua::acquire(Some("A"), KEY, b"7f3a9c21", Some(LEASE_MS.unsigned_abs())),
+                CaseStep::Elapse(LEASE_MS - LAST_MOMENT_MS),
+                b_asks(),
+            ],
+        )
+        .under(Condition::LastMoment),
         Schedule::new("7", "A's key has no expiry", vec![lua::acquire(Some("A"), KEY, b"7f3a9c21", None), b_asks()]),
         Schedule::new(
             "7-2",

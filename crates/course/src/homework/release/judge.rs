@@ -111,10 +111,12 @@ impl Model {
                     return Err(Violation::new(Rule::Extended, "A's lease does not become longer", observed));
                 }
                 Some((_, now)) if now != expires && !is_own => {
-                    let at =
-                        |at: &Option<i64>| at.map_or("never".to_owned(), |at| format!("in {} ms", at - seen.ended_ms));
-                    let expected = format!("{} still expires {}", escape(name), at(expires));
-                    return Err(Violation::new(Rule::ChangedOtherLease, expected, format!("it expires {}", at(now))));
+                    let expiry = |at: &Option<i64>| match at {
+                        Some(at) => format!("expires in {} ms", at - seen.ended_ms),
+                        None => "has no expiry".to_owned(),
+                    };
+                    let expected = format!("{} still {}", escape(name), expiry(expires));
+                    return Err(Violation::new(Rule::ChangedOtherLease, expected, format!("it {}", expiry(now))));
                 }
                 Some(_) => {}
             }

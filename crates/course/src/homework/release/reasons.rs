@@ -41,9 +41,10 @@ impl Explain for Rule {
             (Condition::OtherLocks | Condition::LookAlikeNames, Rule::FreedOther) => {
                 ("freed another lock", "The script freed a lock that it was not asked to free.")
             }
-            (Condition::Random | Condition::NoExpiry | Condition::UnevenTimes, Rule::FreedOther) => {
-                ("freed another's", "Your script deleted a lock whose token was not the caller's.")
-            }
+            (
+                Condition::Random | Condition::NoExpiry | Condition::UnevenTimes | Condition::LastMoment,
+                Rule::FreedOther,
+            ) => ("freed another's", "Your script deleted a lock whose token was not the caller's."),
             (_, Rule::FreedOther) => {
                 ("freed another's", "A's lease had expired and B held the lock. A's release freed B's lock.")
             }

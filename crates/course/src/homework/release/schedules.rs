@@ -1,4 +1,4 @@
-use crate::homework::conditions::{Condition, NEAR_LIMIT_MS};
+use crate::homework::conditions::{Condition, LAST_MOMENT_MS, NEAR_LIMIT_MS};
 use crate::homework::lua::{self, look_alike_tokens, token_of_all_marks};
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 
@@ -123,8 +123,13 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         all.push(Schedule::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
     }
     all.extend([
-        both("12", "a replica releases the lock with the token of its earlier grant", b"replica-A:1", b"replica-A:2")
-            .under(Condition::SameReplica),
+        both(
+            "12",
+            "a replica has taken the lock again, and releases it with its old token",
+            b"replica-A:1",
+            b"replica-A:2",
+        )
+        .under(Condition::SameReplica),
         Schedule::new(
             "12-2",
             "a lock without expiry",
@@ -173,13 +178,20 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         Schedule::new("17-2", "A holds several locks whose keys differ only a little", steps)
             .under(Condition::LookAlikeNames),
     );
-    let steps = vec![
-        acquire("A", KEY, A, Some(LEASE_MS)),
-        CaseStep::Elapse(LEASE_MS as i64 - NEAR_LIMIT_MS),
-        release("B", KEY, B),
-        release("A", KEY, A),
-    ];
-    all.push(Schedule::new("18", "B and A release shortly before A's lease ends", steps).under(Condition::UnevenTimes));
+    let before_end = |left_ms| {
+        vec![
+            acquire("A", KEY, A, Some(LEASE_MS)),
+            CaseStep::Elapse(LEASE_MS as i64 - left_ms),
+            release("B", KEY, B),
+            release("A", KEY, A),
+        ]
+    };
+    all.extend([
+        Schedule::new("18", "B and A release shortly before A's lease ends", before_end(NEAR_LIMIT_MS))
+            .under(Condition::UnevenTimes),
+        Schedule::new("18-2", "B and A release in the last moment of A's lease", before_end(LAST_MOMENT_MS))
+            .under(Condition::LastMoment),
+    ]);
     all.extend((1..=SEEDS).map(random_series));
     all
 }

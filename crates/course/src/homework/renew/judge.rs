@@ -3,7 +3,7 @@
 
 use super::reasons::Rule;
 use crate::homework::lua::{Keys, LuaJudge, Observation, ROUNDING_MS, Response, describe, is_changed, reply_in_words};
-use crate::homework::reason::Violation;
+use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
 use crate::homework::schedule::{Arg, CaseStep, escape};
 
 #[derive(Default)]
@@ -42,7 +42,9 @@ impl LuaJudge for Model {
                     Rule::TooLong
                 })
             }
-            Some(left_ms) if left_ms < lease_ms.saturating_sub(tolerance_ms) => Some(Rule::TooShort),
+            Some(left_ms) if left_ms < lease_ms.saturating_sub(tolerance_ms) => {
+                Some(if lease_ms - left_ms < BEYOND_ROUNDING_MS { Rule::SlightlyShort } else { Rule::TooShort })
+            }
             Some(left_ms) => (left_ms < had_ms - tolerance_ms).then_some(Rule::Shortened),
         };
         if let Some(rule) = broken {

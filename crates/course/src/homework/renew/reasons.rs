@@ -10,6 +10,7 @@ pub enum Rule {
     LostOwn,
     Shortened,
     TooShort,
+    SlightlyShort,
     TooLong,
     AddedUp,
     NoRefusal,
@@ -20,9 +21,14 @@ pub enum Rule {
 impl Explain for Rule {
     fn reason(&self, condition: Condition, _: &str) -> Reason {
         match (condition, self) {
-            (Condition::UnevenTimes, Rule::TooShort | Rule::TooLong | Rule::Shortened | Rule::WrongDeadline) => {
+            (Condition::UnevenTimes, Rule::SlightlyShort | Rule::TooLong | Rule::Shortened | Rule::WrongDeadline) => {
                 ROUNDED_TIME
             }
+            (Condition::LastMoment, Rule::TooShort | Rule::RefusedOwn | Rule::LostOwn) => (
+                "not renewed",
+                "A's lease was almost over, but the key still held A's token. So nobody else has had the lock, and the \
+                 renewal must succeed.",
+            ),
             (_, Rule::RefusedOwn) => (
                 "wrong deadline",
                 "The key holds the caller's token, but your script returned 0, so the holder believes that it has lost \
@@ -47,9 +53,10 @@ impl Explain for Rule {
                 "Your script shortened the key's expiry. The replica relies on the longer lease that it already has, so a \
                  delayed renewal must not shorten it.",
             ),
-            (_, Rule::TooShort) => {
-                ("not renewed", "After a renewal, the key must last for at least the requested lease.")
-            }
+            (_, Rule::TooShort | Rule::SlightlyShort) => (
+                "not renewed",
+                "After a renewal, the key must last for at least the requested lease, however long that is.",
+            ),
             (_, Rule::AddedUp) => (
                 "retries add up",
                 "Your script added the lease to the time that was left, so it grows with every renewal and retry. If A \

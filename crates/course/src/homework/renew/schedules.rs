@@ -1,6 +1,6 @@
 //! The test cases of the exercise `renew`.
 
-use crate::homework::conditions::{Condition, NEAR_LIMIT_MS, UNEVEN_MS};
+use crate::homework::conditions::{Condition, LAST_MOMENT_MS, NEAR_LIMIT_MS, UNEVEN_MS};
 use crate::homework::lua;
 use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule};
 
@@ -99,6 +99,9 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
             .under(Condition::LookAlikeNames),
     );
     all.extend(uneven());
+    let almost_all = CaseStep::Elapse(4 * MINUTE_MS - LAST_MOMENT_MS);
+    let steps = vec![a_acquires(), almost_all, renew("B", KEY, "B:1", 4, 3), a_renews()];
+    all.push(Schedule::new("11", "B and A renew in the last moment of A's lease", steps).under(Condition::LastMoment));
     all.extend((1..=RANDOM_SCHEDULES).map(random_series));
     all
 }

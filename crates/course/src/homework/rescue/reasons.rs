@@ -20,6 +20,11 @@ impl Explain for Rule {
         }
         match (condition, self) {
             (Condition::UnevenTimes, Rule::RescuedLive | Rule::DeadLeft) => ROUNDED_TIME,
+            (Condition::LongTime, Rule::RescuedLive | Rule::DeadLeft) => (
+                "long limit misjudged",
+                "Your statement misjudges a heartbeat when the limit is a month. Compare the whole silence with the whole \
+                 limit, without a cap and without dropping the days.",
+            ),
             (Condition::ManyRows, Rule::DeadLeft) => (
                 "dead claim left",
                 "Your statement rescued only some of the dead claims. The task asks for every one, so it must not have a \

@@ -138,7 +138,8 @@ fn near_limit((number, limit_ms): (u8, i64)) -> Schedule {
         CaseStep::Submit("A", vec![Arg::Int(limit_ms), Arg::Clock(0)]),
     ];
     let title = format!("heartbeats close to each side of a limit of {limit_ms} ms");
-    Schedule::new(format!("11-{number}"), title, steps).under(Condition::UnevenTimes)
+    let condition = if i32::try_from(limit_ms).is_ok() { Condition::UnevenTimes } else { Condition::LongTime };
+    Schedule::new(format!("11-{number}"), title, steps).under(condition)
 }
 
 fn many_dead() -> Schedule {
