@@ -6,6 +6,8 @@
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
+use course::homework::conditions::Condition;
+use course::homework::pay::key_search;
 use course::homework::schedule::{
     Arg, CaseStep, ExerciseSettings, Replica, Schedule, Session, command_line, grader, learner, unescape,
 };
@@ -74,6 +76,11 @@ impl ExerciseSteps<'_> {
         self.schedules.iter().flat_map(|schedule| &schedule.steps)
     }
 
+    /// Whether a test case gets its invoices from a search, so that they differ from answer to answer.
+    fn has_search(&self) -> bool {
+        self.schedules.iter().any(|schedule| schedule.condition == Condition::SearchedKeys)
+    }
+
     fn step(&self, case: &str, action: &Action, waiting: &BTreeSet<Session>) -> Result<CaseStep, String> {
         let not_known = "the statement must be copied from one of the exercise's built-in test cases";
         let step = match action {
@@ -89,6 +96,7 @@ impl ExerciseSteps<'_> {
                 .all()
                 .find(|step| matches!(step, CaseStep::Sql(known) if without_note(known) == without_note(sql)))
                 .cloned()
+                .or_else(|| key_search::step_with(sql).filter(|_| self.has_search()))
                 .ok_or(not_known)?,
             Action::Redis { command: text, .. } => {
                 let is = |step: &&CaseStep| matches!(step, CaseStep::Redis(_, parts) if command_line(parts) == *text);

@@ -74,6 +74,10 @@ struct LuaPlayer<'a> {
 }
 
 impl Player for LuaPlayer<'_> {
+    async fn prepare(&mut self, schedule: Schedule) -> Result<Schedule, String> {
+        Ok(schedule)
+    }
+
     async fn play_submission(&mut self, schedule: &Schedule) -> Played {
         play_once(self.sandbox, self.task, self.text, schedule, self.watch).await
     }

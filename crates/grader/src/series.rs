@@ -28,6 +28,8 @@ pub(super) type Played = (Result<(), Stop>, Evidence);
 
 /// Runs test schedules in one sandbox. Each schedule starts with an empty store.
 pub(super) trait Player: Send {
+    /// Lets a test case aim at the submission before it is played. The error says why that has failed.
+    fn prepare(&mut self, schedule: Schedule) -> impl Future<Output = Result<Schedule, String>> + Send;
     fn play_submission(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
     fn play_model_answer(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
 }
@@ -41,8 +43,12 @@ pub(super) async fn play_all(
 ) -> Result<Graded, Schedule> {
     let count = schedules.len();
     progress.set_total(count);
-    for mut schedule in schedules {
-        let mut played = progress.track(&schedule.name, &schedule.title, play_promptly(player, &schedule)).await;
+    for schedule in schedules {
+        let (name, title) = (schedule.name.clone(), schedule.title.clone());
+        let (mut schedule, mut played) = match progress.track(&name, &title, prepare_and_play(player, schedule)).await {
+            Ok(both) => both,
+            Err(why) => return Ok(Graded::LabFailed { why }),
+        };
         if let (Err(Stop::Violated(violation)), evidence) = &played
             && schedule.condition.is_series()
             && (schedule.is_random() || evidence.steps_begun() > SHORT_STEPS)
@@ -59,6 +65,15 @@ pub(super) async fn play_all(
         }
     }
     Ok(Graded::passed(count as u32))
+}
+
+pub(super) async fn prepare_and_play(
+    player: &mut impl Player,
+    schedule: Schedule,
+) -> Result<(Schedule, Played), String> {
+    let schedule = player.prepare(schedule).await?;
+    let played = play_promptly(player, &schedule).await;
+    Ok((schedule, played))
 }
 
 /// Runs a test schedule, and repeats it while it is too late to give a verdict.

@@ -1,5 +1,7 @@
 //! Grades the learner's SQL statement. Runs the exercise's test schedules in order until one fails.
 
+mod key_search;
+
 use course::homework::schedule::Schedule;
 use course::homework::sql::SqlExercise;
 use course::homework::{Graded, Mistake};
@@ -12,7 +14,7 @@ use super::evidence::Evidence;
 use super::graded::{Stopwatch, result_of, within_limit};
 use super::play_sql::play;
 use super::sandbox::postgres::{Sandbox, SandboxFactory};
-use super::series::{Played, Player, play_all, play_promptly};
+use super::series::{Played, Player, play_all, prepare_and_play};
 use super::stop::Stop;
 
 /// Runs the learner's statement through all test schedules of the exercise.
@@ -44,8 +46,9 @@ pub async fn grade_schedule(
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
     let mut player = SqlPlayer { sandbox: &mut sandbox, task, text, watch: &Stopwatch::default() };
-    let (played, evidence) = play_promptly(&mut player, &schedule).await;
+    let played = prepare_and_play(&mut player, schedule).await;
     sandbox.close().await;
+    let (schedule, (played, evidence)) = played.map_err(LabError::Lab)?;
     if played.is_ok() {
         return Ok((Graded::passed(1), evidence.finish()));
     }
@@ -63,6 +66,10 @@ struct SqlPlayer<'a> {
 }
 
 impl Player for SqlPlayer<'_> {
+    async fn prepare(&mut self, schedule: Schedule) -> Result<Schedule, String> {
+        key_search::searched(self.sandbox, self.text, schedule).await
+    }
+
     async fn play_submission(&mut self, schedule: &Schedule) -> Played {
         play_once(self.sandbox, self.task, self.text, schedule, self.watch).await
     }

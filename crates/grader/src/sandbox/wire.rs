@@ -100,25 +100,32 @@ impl PostgresSession {
 
     /// Sends a statement with parameters.
     pub async fn send(&mut self, sql: &str, params: &[TypedParam]) {
-        let count = (params.len() as u16).to_be_bytes();
-        let mut parse = [&[0], sql.as_bytes(), &[0], &count].concat();
-        params.iter().for_each(|one| parse.extend(one.oid.to_be_bytes()));
-        // Bind the unnamed statement to the unnamed portal. Parameters and results use the text format.
-        let mut bind = [&[0, 0, 0, 0][..], &count].concat();
-        for one in params {
-            bind.extend((one.text.len() as u32).to_be_bytes());
-            bind.extend(one.text.bytes());
-        }
-        bind.extend([0, 0]);
-        let all = [
-            encode(b'P', &parse),
-            encode(b'B', &bind),
-            encode(b'D', b"P\0"),
-            encode(b'E', &[0, 0, 0, 0, 0]),
-            encode(b'S', &[]),
-        ];
+        let all = [parse(sql, params), bind(params), encode(b'D', b"P\0"), execute(), encode(b'S', &[])];
         // Ignore write errors: `response` reports a closed connection.
         let _ = self.write(&all.concat()).await;
+    }
+
+    /// Runs a statement once for each list of parameters, in one transaction. The response has the rows of all runs.
+    pub async fn run_many(&mut self, sql: &str, calls: &[Vec<TypedParam>]) -> Response {
+        let mut all = parse(sql, calls.first().map_or(&[], Vec::as_slice));
+        for params in calls {
+            all.extend_from_slice(&bind(params));
+            all.extend_from_slice(&execute());
+        }
+        all.extend(encode(b'S', &[]));
+        // Postgres stops reading while nobody reads its rows.
+        let (mut reader, mut writer) = self.stream.split();
+        let mut unsent = all.as_slice();
+        while !unsent.is_empty() && self.bytes.len() <= MAX_BYTES {
+            tokio::select! {
+                written = writer.write(unsent) => match written {
+                    Ok(count @ 1..) => unsent = &unsent[count..],
+                    _ => break,
+                },
+                read = reader.read_buf(&mut self.bytes) => if !matches!(read, Ok(1..)) { break },
+            }
+        }
+        self.response().await
     }
 
     /// Sends a statement without parameters.
@@ -216,6 +223,28 @@ impl PostgresSession {
             }
         }
     }
+}
+
+/// The message that prepares the unnamed statement.
+fn parse(sql: &str, params: &[TypedParam]) -> Vec<u8> {
+    let mut body = [&[0], sql.as_bytes(), &[0], &(params.len() as u16).to_be_bytes()].concat();
+    params.iter().for_each(|one| body.extend(one.oid.to_be_bytes()));
+    encode(b'P', &body)
+}
+
+/// The message that binds the unnamed statement to the unnamed portal. Parameters and results use the text format.
+fn bind(params: &[TypedParam]) -> Vec<u8> {
+    let mut body = [&[0, 0, 0, 0][..], &(params.len() as u16).to_be_bytes()].concat();
+    for one in params {
+        body.extend_from_slice(&(one.text.len() as u32).to_be_bytes());
+        body.extend_from_slice(one.text.as_bytes());
+    }
+    body.extend_from_slice(&[0, 0]);
+    encode(b'B', &body)
+}
+
+fn execute() -> Vec<u8> {
+    encode(b'E', &[0, 0, 0, 0, 0])
 }
 
 /// The detail of a notice, if it is the tree of a statement.

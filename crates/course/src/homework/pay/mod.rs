@@ -2,6 +2,7 @@
 
 mod clock_in_key;
 mod judge;
+pub mod key_search;
 mod query_tree;
 mod reasons;
 mod schedules;

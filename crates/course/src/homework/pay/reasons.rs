@@ -27,6 +27,12 @@ impl Explain for Rule {
                 "Your key shortens or changes the customer or the number, so two different invoices got the same key. The \
                  bank treated the second one as a retry, and never paid it.",
             ),
+            (Condition::SearchedKeys, Rule::SharedKey) => (
+                "key too short",
+                "Your key has too few possible values. The grader tried many invoices, and these two got the same key, so \
+                 the bank never paid the second one. With 32 bits, that takes only about 80,000 invoices. Keep the \
+                 customer and the number whole, or use all of a long hash.",
+            ),
             (Condition::RowRewritten, Rule::NewKey) => (
                 "key changes with the row",
                 "The invoice was imported again after the crash, with a new id and amount. Your key changed with the \

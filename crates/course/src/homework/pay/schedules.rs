@@ -1,6 +1,7 @@
 //! The test cases of the exercise `pay`. The bank pays as soon as the learner's statement returns a row. A rollback
 //! after the payment simulates a crash.
 
+use super::key_search::unsearched_case;
 use crate::homework::conditions::{
     Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, ZONES_WITH_OTHER_DATES, both_before_write, in_zones, look_alike_names,
 };
@@ -13,17 +14,22 @@ type Invoice<'a> = (&'a str, i64);
 const INVOICE: Invoice = ("acme", 7);
 const RANDOM_SCHEDULES: u64 = 10;
 
+pub(super) fn add_invoice((customer, number): &Invoice) -> CaseStep {
+    let sql = format!("insert into invoice values (default, '{customer}', {number}, 1200, false)");
+    CaseStep::Sql(noted(&sql, &format!("adds invoice {number} of “{customer}”")))
+}
+
+pub(super) fn pay_invoices(invoices: &[Invoice]) -> Vec<CaseStep> {
+    pay_all(invoices).0
+}
+
 /// Builds the steps of a test case, and gives every payment attempt its own token.
 #[derive(Default)]
 struct Steps(Vec<CaseStep>);
 
 impl Steps {
     fn with(invoices: &[Invoice]) -> Steps {
-        let insert = |(customer, number): &Invoice| {
-            let sql = format!("insert into invoice values (default, '{customer}', {number}, 1200, false)");
-            CaseStep::Sql(noted(&sql, &format!("adds invoice {number} of “{customer}”")))
-        };
-        Steps(invoices.iter().map(insert).collect())
+        Steps(invoices.iter().map(add_invoice).collect())
     }
 
     fn then(mut self, step: CaseStep) -> Steps {
@@ -100,6 +106,7 @@ pub(super) fn schedules() -> Vec<Schedule> {
         case("8", "customers whose names differ only a little", pay_all(&names)).under(Condition::LookAlikeNames),
         case("8-2", "invoice numbers that differ only at one end", pay_all(&numbers)).under(Condition::LookAlikeNames),
         case("9", "two thousand invoices, with very large amounts", many_invoices()).under(Condition::ManyRows),
+        unsearched_case(),
     ];
     fixed.into_iter().chain((1..=RANDOM_SCHEDULES).map(random_series)).collect()
 }

@@ -1,0 +1,168 @@
+//! Finds two invoices with the same idempotency key, if an answer's keys have too few bits.
+//!
+//! With 32 bits, it takes about 80,000 invoices until two keys are equal, and the statement needs seconds for that many.
+//! So the search goes beyond a small sample only if the keys look short. What it finds becomes an ordinary test case,
+//! which alone decides the verdict.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::schedules::{add_invoice, pay_invoices};
+use crate::homework::conditions::Condition;
+use crate::homework::schedule::{Arg, CaseStep, Random, Schedule};
+use crate::homework::trace::without_note;
+
+/// Among this many keys of 32 bits, two are equal in all but 3 of 100,000 cases.
+const MAX_INVOICES: usize = 300_000;
+const SAMPLE: usize = 128;
+const BATCH: usize = 500;
+
+/// The invoices differ in a number of 15 digits, so a key that keeps all of it shows almost 50 bits. From this many
+/// bits on, a search would too often take its full time and find nothing.
+const SUSPECT_BITS: f64 = 34.0;
+
+/// The grader's statements before and after a search. Nobody reads the audit log of a search.
+pub const BEFORE_SEARCH: &str = "alter table invoice disable trigger noted";
+pub const AFTER_SEARCH: &str = "alter table invoice enable trigger noted";
+
+/// An answer may hash the number, the customer, or both.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Invoice {
+    WithNumber(i64),
+    OfCustomer(i64),
+}
+
+impl Invoice {
+    fn customer_and_number(self) -> (String, i64) {
+        match self {
+            Invoice::WithNumber(number) => ("acme".to_owned(), number),
+            Invoice::OfCustomer(number) => (format!("customer-{number}"), 7),
+        }
+    }
+
+    /// The parameters with which the learner's statement pays this invoice.
+    pub fn args(self) -> Vec<Arg> {
+        let (customer, number) = self.customer_and_number();
+        vec![Arg::Text(customer), Arg::Int(number), Arg::text("search")]
+    }
+}
+
+/// The grader's statement that leaves only these invoices in the table.
+pub fn load(invoices: &[Invoice]) -> String {
+    let row = |invoice: &Invoice| {
+        let (customer, number) = invoice.customer_and_number();
+        format!("(default, '{customer}', {number}, 1200, false)")
+    };
+    format!("truncate invoice; insert into invoice values {}", invoices.iter().map(row).collect::<Vec<_>>().join(", "))
+}
+
+/// The test case as it is played if the search finds nothing.
+pub fn unsearched_case() -> Schedule {
+    case_of([Invoice::WithNumber(100_000_000_000_001), Invoice::OfCustomer(100_000_000_000_001)])
+}
+
+fn case_of(pair: [Invoice; 2]) -> Schedule {
+    let pair = pair.map(Invoice::customer_and_number);
+    let steps = pay_invoices(&pair.each_ref().map(|(customer, number)| (customer.as_str(), *number)));
+    Schedule::new("10", "two invoices out of very many", steps).under(Condition::SearchedKeys)
+}
+
+/// The step with this SQL, if it adds an invoice that a search can find. The step is built anew from the invoice's
+/// digits, so a scenario file cannot smuggle other SQL in.
+pub fn step_with(sql: &str) -> Option<CaseStep> {
+    let numbers = sql.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok());
+    let mut steps =
+        numbers.take(1).flat_map(|number| [Invoice::WithNumber(number), Invoice::OfCustomer(number)]).map(|invoice| {
+            let (customer, number) = invoice.customer_and_number();
+            add_invoice(&(&customer, number))
+        });
+    steps.find(|step| matches!(step, CaseStep::Sql(own) if without_note(own) == without_note(sql)))
+}
+
+/// A search through one kind of invoices. It always tries the same ones, in the same order.
+pub struct Search {
+    kind: fn(i64) -> Invoice,
+    random: Random,
+    keys: BTreeMap<String, Invoice>,
+}
+
+impl Search {
+    pub fn all() -> [Search; 2] {
+        let kinds: [fn(i64) -> Invoice; 2] = [Invoice::WithNumber, Invoice::OfCustomer];
+        kinds.map(|kind| Search { kind, random: Random::from_seed(1), keys: BTreeMap::new() })
+    }
+
+    /// The invoices to try next, or `None` if the search is over.
+    pub fn next_batch(&mut self) -> Option<Vec<Invoice>> {
+        let size = match self.keys.len() {
+            0 => SAMPLE,
+            SAMPLE if bits(self.keys.keys()) >= SUSPECT_BITS => return None,
+            MAX_INVOICES.. => return None,
+            _ => BATCH,
+        };
+        Some((0..size).map(|_| (self.kind)(self.random.between(100_000_000_000_000, 999_999_999_999_999))).collect())
+    }
+
+    /// Returns the test case with this invoice and an earlier one, if they have the same key.
+    pub fn note(&mut self, invoice: Invoice, key: String) -> Option<Schedule> {
+        let earlier = self.keys.insert(key, invoice)?;
+        Some(case_of([earlier, invoice]))
+    }
+}
+
+/// Estimates how many bits vary in these keys, from the characters at each position. Only the keys of the commonest
+/// length count, because a constant ending would otherwise seem to vary.
+fn bits<'a>(keys: impl Iterator<Item = &'a String>) -> f64 {
+    let mut by_length: BTreeMap<usize, Vec<&[u8]>> = BTreeMap::new();
+    for key in keys {
+        by_length.entry(key.len()).or_default().push(key.as_bytes());
+    }
+    let Some((length, keys)) = by_length.into_iter().max_by_key(|(_, keys)| keys.len()) else { return 0.0 };
+    let choices = |at: usize| keys.iter().map(|key| key[at]).collect::<BTreeSet<_>>().len();
+    (0..length).map(|at| (choices(at) as f64).log2()).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of invoices that the search has tried, and whether it has found two.
+    fn search(key: impl Fn(i64) -> String) -> (usize, bool) {
+        let [mut search, _] = Search::all();
+        let mut count = 0;
+        while let Some(batch) = search.next_batch() {
+            for invoice in batch {
+                count += 1;
+                if search.note(invoice, key(invoice.customer_and_number().1)).is_some() {
+                    return (count, true);
+                }
+            }
+        }
+        (count, false)
+    }
+
+    fn hash(number: i64) -> i64 {
+        Random::from_seed(number.unsigned_abs()).between(i32::MIN.into(), i32::MAX.into())
+    }
+
+    #[test]
+    fn keys_of_32_bits_are_searched_until_two_are_equal() {
+        assert!(search(|number| format!("{:08x}", hash(number) as u32)).1);
+        assert!(search(|number| format!("{} of the customer acme", hash(number))).1);
+    }
+
+    #[test]
+    fn long_keys_are_only_sampled() {
+        assert_eq!(search(|number| format!("acme/{number}")), (SAMPLE, false));
+        assert_eq!(search(|number| format!("{number:x}")), (SAMPLE, false));
+    }
+
+    #[test]
+    fn a_file_may_add_a_found_invoice_and_nothing_else() {
+        for step in case_of([Invoice::WithNumber(123), Invoice::OfCustomer(456)]).steps {
+            let CaseStep::Sql(sql) = &step else { continue };
+            assert_eq!(step_with(sql).as_ref(), Some(&step));
+            assert_eq!(step_with(&format!("{}; drop table invoice", without_note(sql))), None);
+            assert_eq!(step_with(&format!("{sql}\n; drop table invoice")).as_ref(), Some(&step));
+        }
+    }
+}
