@@ -41,6 +41,8 @@ async fn a_beginners_error_in_lua_is_explained_at_its_line() {
         ("if ARGV[1] <> 'a' then return 0 end", 1, "~= instead of <>"),
         ("if ARGV[1] then\n  print(1)\nend if;\nreturn 0", 3, "just “end”"),
         ("return redis.get(KEYS[1])", 1, "redis.call"),
+        ("\nreturn redis.call('DELEX', KEYS[1], 'IFEQ', ARGV[1])", 2, "from Redis 8.4 on. This exercise wants"),
+        ("return redis.call('DELIFEQ', KEYS[1], ARGV[1])", 1, "from Valkey 9 on. This exercise wants"),
         ("local mine = 1\n---\nreturn mine", 3, "three dashes"),
         ("return 1 end local function other()", 1, "expected"),
     ] {
@@ -126,6 +128,20 @@ async fn a_failure_names_its_cause_and_not_a_similar_one() {
             "redis.call('SETNX', KEYS[1], ARGV[1]) then redis.call('PEXPIRE', KEYS[1], ARGV[2])",
             "0 counts as true",
         ),
+        ("acquire", "'NX'", "'XX'", "With XX"),
+        ("acquire", "'PX'", "'EX'", "count seconds"),
+        (
+            "acquire",
+            set,
+            "redis.call('SETNX', KEYS[1], ARGV[1]) == 1 then redis.call('EXPIRE', KEYS[1], ARGV[2])",
+            " seconds",
+        ),
+        ("acquire", set, "redis.call('GET', KEYS[1]) == nil then", "not `nil`"),
+        ("acquire", "ARGV[2]", "math.min(ARGV[2], 3600000)", "expires before the lease"),
+        ("fence", "for share", "FOR KEY\nSHARE", "too weak"),
+        ("fence", "for share", "and (true or exists (select from lock for update))", "did not reach the lock's row"),
+        ("fence", "for share", "-- for share", "Nothing in your statement"),
+        ("lease", "<= clock_timestamp()", "<= least(clock_timestamp(), $5)", "the caller's own clock"),
         ("renew", "'PEXPIRE'", "'EXPIRE'", "EXPIRE counts seconds"),
         ("renew", "'PEXPIRE', KEYS[1], ", "'PEXPIREAT', KEYS[1], ARGV[3] + ", "not the replica's clock"),
         ("optimistic", "version = $2", "version = $2 and state = 'free'", "matched no row"),
@@ -134,7 +150,55 @@ async fn a_failure_names_its_cause_and_not_a_similar_one() {
         let exercise = exercise(slug).unwrap();
         let graded = grade(&lab, exercise, exercise.model.replace(right, wrong).as_bytes()).await;
         let Graded::Failed(failure) = graded else { panic!("{wrong}: {graded:?}") };
-        assert!(failure.why.contains(says), "{wrong}: {}", failure.why);
+        assert_eq!(failure.why.matches(says).count(), 1, "{wrong}: {}", failure.why);
     }
     lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_that_has_lost_its_expiry_is_said_to_have_none() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let release = exercise("release").unwrap();
+    let wrong = release.model.replace("return 0", "redis.call('GETEX', KEYS[1], 'PERSIST') return 0");
+    let graded = grade(&lab, release, wrong.as_bytes()).await;
+    let Graded::Failed(failure) = graded else { panic!("{graded:?}") };
+    assert!(failure.observed.contains("it has no expiry"), "{}", failure.observed);
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_hints_name_the_solution() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    for (slug, first_idea, solution) in [
+        ("lease", ("clock_timestamp()", "now()"), "clock_timestamp"),
+        ("optimistic", ("version = $2", "true"), "sub-select"),
+        ("fence", ("for share", ""), "for share"),
+    ] {
+        let exercise = exercise(slug).unwrap();
+        let graded = grade(&lab, exercise, exercise.model.replace(first_idea.0, first_idea.1).as_bytes()).await;
+        let Graded::Failed(failure) = graded else { panic!("{slug}: {graded:?}") };
+        let (task, _) = exercise.text.split_once(":::discussion").unwrap();
+        for text in [task, exercise.starter, &failure.why] {
+            assert!(!text.contains(solution), "{slug}: {text}");
+        }
+        assert!(exercise.hints.concat().contains(solution), "{slug}");
+    }
+    lab.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_in_its_last_moment_is_drawn_with_the_time_that_is_left() {
+    let data = data_dir();
+    let lab = lab(data.path()).await;
+    let acquire = exercise("acquire").unwrap();
+    let case = course::homework::named_cases("acquire", "").into_iter().find(|case| case.name == "6-2").unwrap();
+    // It looks at the key only after far more than the 10 ms.
+    let slow = format!("for turn = 1, 20000000 do end\n{}", acquire.model);
+    let log = grader::play_case(&lab, acquire, &slow, case).await.unwrap().unwrap();
+    lab.close().await;
+    let last = steps(log.iter()).unwrap().pop().unwrap();
+    assert_eq!((last.violation, last.replies), (None, vec!["0".to_owned()]));
+    assert!(last.store.records[0].fields.iter().any(|(_, value)| value == "in 10 ms"), "{:?}", last.store);
 }

@@ -96,7 +96,7 @@ impl Model {
         let is_holder = newest.is_some_and(|(_, holder)| holder == replica);
         let is = match newest {
             Some((newest, _)) => format!("whose newest fencing token is {newest}"),
-            None => "which was never granted".to_owned(),
+            None => "which nobody ever took".to_owned(),
         };
         let what = format!("{replica}'s write with fencing token {epoch} to {lock}, {is}");
         match (is_current, answer.rows.as_slice()) {

@@ -23,8 +23,8 @@ pub const EXERCISE: Exercise = Exercise {
     hints: [
         "The ledger shows only the holders that have already written to it. Where can you see a newer holder that has \
          not written yet?",
-        "The write's fencing token must equal `epoch` in the lock's row. Also consider that another replica may take \
-         the lock over between your check and your commit.",
+        "The write's fencing token must equal `epoch` in the lock's row, and that row must not change until you commit. A \
+         select can lock the rows that it reads: it then ends with `for share`, or with `for update`.",
         "insert ... select ... from lock where name = $1 and epoch = $3 for share: the row stays locked until commit.",
     ],
 };

@@ -1,7 +1,7 @@
 //! The mistakes that the judge of `fence` can find, and what the learner reads about each.
 
 use crate::homework::conditions::Condition;
-use crate::homework::reason::{Explain, Reason};
+use crate::homework::reason::{Explain, Reason, without_comments_and_quotes};
 
 #[derive(Clone, Copy, Debug)]
 pub enum Rule {
@@ -17,7 +17,7 @@ pub enum Rule {
 }
 
 impl Explain for Rule {
-    fn reason(&self, condition: Condition, _: &str) -> Reason {
+    fn reason(&self, condition: Condition, sql: &str) -> Reason {
         match (condition, self) {
             (_, Rule::TouchedWhenRejecting) => (
                 "wrote although it rejected",
@@ -30,7 +30,7 @@ impl Explain for Rule {
             ),
             (Condition::SameReplica, Rule::AcceptedBeforeNewerWrote) => (
                 "accepted the same replica's older grant",
-                "A acquired the lock twice, and your statement accepted a write with the fencing token of the first grant. \
+                "A acquired the lock twice, and your statement accepted a write with the first of its fencing tokens. \
                  Compare fencing tokens, not holder names.",
             ),
             (Condition::LookAlikeNames, Rule::NotWritten) => (
@@ -43,11 +43,11 @@ impl Explain for Rule {
             ),
             (_, Rule::AcceptedUngrantedToken) => (
                 "accepted an epoch that was never granted",
-                "The write's fencing token is larger than the lock's newest, so it was never granted to any replica.",
+                "The write's fencing token is larger than the lock's newest, so no replica ever got it.",
             ),
             (_, Rule::AcceptedUnknownLock) => (
                 "accepted for a lock nobody took",
-                "The lock has no row, so it was never granted, and nothing may be written.",
+                "The lock has no row, so nobody ever took it, and nothing may be written.",
             ),
             (Condition::Repeated, Rule::Rejected) => (
                 "own second write rejected",
@@ -79,11 +79,7 @@ impl Explain for Rule {
                 "The write carries the lock's newest fencing token, so it must be accepted. Even after its lease has \
                  expired, a replica stays the newest holder until another one takes the lock.",
             ),
-            (_, Rule::TakeoverSlipped) => (
-                "takeover slipped between check and commit",
-                "The fencing token passed your check, but another replica took over the lock before A committed its write. \
-                 Keep the row that you check locked until the transaction ends.",
-            ),
+            (_, Rule::TakeoverSlipped) => ("takeover slipped between check and commit", why_slipped(sql)),
             (_, Rule::NotWritten) => {
                 ("not written", "The statement's result does not match what it wrote to the ledger.")
             }
@@ -93,5 +89,20 @@ impl Explain for Rule {
                  write, and no row if it rejects the write.",
             ),
         }
+    }
+}
+
+fn why_slipped(sql: &str) -> &'static str {
+    let code = without_comments_and_quotes(sql).to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+    if ["for share", "for update", "for no key update"].iter().any(|clause| code.contains(clause)) {
+        "B took over the lock before A had committed its write, so your locking clause did not reach the lock's row. \
+         Postgres locks only the rows that it really reads, and never runs a `with` select or a sub-select whose result \
+         nothing uses. Lock the row in the same select that compares the fencing token."
+    } else if code.contains("for key share") {
+        "B took over the lock before A had committed its write. `for key share` is too weak to prevent that: it only keeps \
+         others from deleting the row or changing its key, and a takeover changes other columns."
+    } else {
+        "The fencing token passed your check, but B took over the lock before A had committed its write. So A's write \
+         arrives as that of a former holder. Nothing in your statement made B wait."
     }
 }

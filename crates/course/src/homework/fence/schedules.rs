@@ -97,7 +97,7 @@ pub fn schedules() -> Vec<Schedule> {
         .under(Condition::OtherLocks),
         Schedule::new(
             "8",
-            "A writes with a fencing token that was never granted",
+            "A writes with a fencing token that nobody ever got",
             vec![grant("settle", 2, "A"), write("A", "s1", 7)],
         ),
         Schedule::new(
@@ -106,10 +106,10 @@ pub fn schedules() -> Vec<Schedule> {
             vec![grant("settle", (1 << 53) + 1, "A"), write("A", "s1", 1 << 53), write("A", "s2", (1 << 53) + 1)],
         )
         .under(Condition::LookAlikeTokens),
-        Schedule::new("9", "a lock that was never granted", vec![write("A", "s1", 1)]),
+        Schedule::new("9", "a lock that nobody ever took", vec![write("A", "s1", 1)]),
         Schedule::new(
             "10",
-            "B takes over before A's write is committed: B must wait",
+            "B takes over before A's write is committed",
             vec![
                 grant("settle", 1, "A"),
                 CaseStep::Begin(learner("A")),

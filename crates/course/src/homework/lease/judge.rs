@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use chrono::DateTime;
 
 use super::reasons::Rule;
-use crate::homework::reason::Violation;
+use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
 use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
 
@@ -201,7 +201,9 @@ impl Model {
                 let expected = "expires_at must be the time of the statement plus the lease duration";
                 let side = if off < 0 { "early" } else { "late" };
                 let observed = format!("expires_at is {} too {side}", film::span(off.unsigned_abs().div_ceil(1000)));
-                return Err(Violation::new(Rule::WrongLength, expected, observed));
+                let rule =
+                    if off.abs() < BEYOND_ROUNDING_MS * 1000 { Rule::LengthSlightlyOff } else { Rule::WrongLength };
+                return Err(Violation::new(rule, expected, observed));
             }
             self.rows.insert(name.clone(), expires_us);
             let newest = self.epochs.entry(name).or_insert(epoch);

@@ -22,10 +22,11 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.sql"),
     text: include_str!("text.md"),
     hints: [
-        "Replicas' clocks differ. Whose clock must decide whether a lease is over?",
-        "One upsert is enough: its WHERE clause decides whether an existing row is taken over. Note that now() does \
-         not advance within a transaction.",
-        "on conflict (name) do update set ..., epoch = lease.epoch + 1 where lease.expires_at <= clock_timestamp()",
+        "Replicas' clocks differ, so none of them can decide whether a lease is over. Which clock do they all share?",
+        "Compute every time in the database. But now() is the time at which the transaction began, and does not advance \
+         within it. Postgres also has statement_timestamp() and clock_timestamp().",
+        "clock_timestamp() is the time at this very moment. Use it in place of $5, both where you compare the old \
+         lease's end and where you compute the new one.",
     ],
 };
 

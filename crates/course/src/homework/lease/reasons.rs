@@ -11,6 +11,7 @@ pub enum Rule {
     EpochNotIncreased,
     TakenWhileLive,
     WrongLength,
+    LengthSlightlyOff,
     NotInserted,
     ExpiredNotTaken,
     TakenAgain,
@@ -26,7 +27,7 @@ impl Explain for Rule {
         match (condition, self) {
             (_, Rule::WrongReply) => (
                 "answer",
-                "If your statement grants the lease, it must return one row with `token` and `epoch`. If the lease is \
+                "If your statement takes the lease, it must return one row with `token` and `epoch`. If the lease is \
                  already held, the statement must return no row and change nothing. The caller has no other way to know \
                  whether it holds the lease.",
             ),
@@ -44,32 +45,30 @@ impl Explain for Rule {
             ),
             (_, Rule::EpochNotIncreased) => (
                 "epoch not increased",
-                "Each grant needs a larger fencing token than every earlier grant of the same lock. Otherwise the writes \
-                 of an old holder cannot be recognised.",
+                "Whoever takes the lease needs a larger fencing token than everybody who had this lock before. Otherwise \
+                 the writes of an old holder cannot be recognised.",
             ),
-            (Condition::WrongClock, _) if uses(&["$5"]) => (
+            (Condition::WrongClock | Condition::Random, _) if uses(&["$5"]) => (
                 "application clock",
-                "The statement relies on a replica's clock, which may be ahead or behind by any amount. The database's \
-                 clock is the one that all replicas share.",
+                "Your statement relies on `$5`, the caller's own clock, and that clock was wrong. A replica's clock can be \
+                 ahead or behind by any amount, so the replicas disagree on when a lease ends.",
             ),
             (Condition::OldTransaction, _) if uses(&["now"]) => (
                 "now() stands still in an old transaction",
-                "now() returns the time at which the transaction began, which may be long ago. clock_timestamp() returns \
-                 the current time.",
+                "A's transaction had been open for a while, and now() still returned the time at which it began.",
             ),
             (Condition::OldTransaction, _)
                 if uses(&["current_timestamp", "transaction_timestamp", "localtimestamp"]) =>
             {
                 (
                     "the transaction's time stands still",
-                    "The statement uses the time at which the transaction began, which may be long ago. clock_timestamp() \
-                 returns the current time.",
+                    "A's transaction had been open for a while, and your statement still used the time at which it began.",
                 )
             }
             (Condition::RivalUncommitted | Condition::BothBeforeWrite, Rule::TakenWhileLive) => (
                 "both hold",
-                "B's check did not see A's grant, which was not committed yet. After waiting for A, B took the lease \
-                 anyway.",
+                "B's check did not see that A had taken the lease, because A had not committed yet. After waiting for A, \
+                 B took the lease anyway.",
             ),
             (Condition::RivalAfterRead, Rule::TakenWhileLive) => (
                 "both hold",
@@ -92,20 +91,20 @@ impl Explain for Rule {
             }
             (_, Rule::TakenAgain) => (
                 "taken while live",
-                "The lease was still valid, and your statement granted it again to a caller with the holder's name. That \
-                 caller may be the next tick, or another pod with the same name, so two jobs would run at once.",
+                "The lease was still valid, and your statement gave it again to a caller with the holder's name. That \
+                 caller may be the next tick, or another replica with the same name, so two jobs would run at once.",
             ),
-            (Condition::UnevenTimes, Rule::WrongLength) => ("lease length", reason::ROUNDED_TIME.1),
-            (_, Rule::WrongLength) => (
+            (Condition::UnevenTimes, Rule::LengthSlightlyOff) => ("lease length", reason::ROUNDED_TIME.1),
+            (_, Rule::WrongLength | Rule::LengthSlightlyOff) => (
                 "lease length",
-                "The lease must last the requested duration, measured on the database's clock from the time of the call.",
+                "The lease must begin when your statement runs, and last as long as `$4` says, however long that is.",
             ),
             (_, Rule::NotInserted) => (
                 "no row yet",
                 "The lock was never taken before, so there is no row to update. The statement must insert it.",
             ),
             (_, Rule::ExpiredNotTaken) => {
-                ("expired never taken", "The lease had expired, but your statement did not grant it to the caller.")
+                ("expired never taken", "The lease had expired, but your statement did not give it to the caller.")
             }
         }
     }

@@ -41,6 +41,13 @@ fn insert_lease(lock: &str, epoch: i64, in_ms: i64) -> CaseStep {
     CaseStep::Sql(noted(&sql, &format!("gives Z the lease “{lock}”, with fencing token {epoch}")))
 }
 
+/// B takes over an expired lease, and then takes a lock that has no row.
+fn with_wrong_clock(name: &str, title: &str, ahead_ms: i64) -> Schedule {
+    let take = |lock, number| CaseStep::Submit("B", args(lock, "B", number, LEASE_MS, ahead_ms));
+    let steps = vec![insert_lease("settle", 7, -1000), take("settle", 1), take("dispatch", 2)];
+    Schedule::new(name, title, steps).under(Condition::WrongClock)
+}
+
 pub fn schedules() -> Vec<Schedule> {
     let mut all = vec![
         Schedule::new("1", "the lock was never taken", vec![align_to_tenth(), take("A", 1, LEASE_MS)]),
@@ -102,6 +109,8 @@ pub fn schedules() -> Vec<Schedule> {
             vec![CaseStep::Submit("A", args("settle", "A", 1, LEASE_MS, -3_600_000)), take("B", 2, LEASE_MS)],
         )
         .under(Condition::WrongClock),
+        with_wrong_clock("6-2", "B's clock is an hour behind, and the lease has expired", -3_600_000),
+        with_wrong_clock("6-3", "B's clock is an hour ahead, and the lease has expired", 3_600_000),
         Schedule::new(
             "7",
             "A acquires a lease long after A's transaction began",

@@ -47,7 +47,7 @@ impl Explain for Rule {
             (_, Rule::NotClaimed) if uses(sql, &["returning"]) => (
                 "free slot not claimed",
                 "The tick still had the version that the replica had read, but your `where` matched no row. Check each \
-                 of its conditions: the id is $1, the version is $2, and the state of a free tick is 'due'.",
+                 of its conditions against the row. The state of a free tick is 'due'.",
             ),
             (_, Rule::NotClaimed) => (
                 "free slot not claimed",
