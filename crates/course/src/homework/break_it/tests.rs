@@ -17,6 +17,17 @@ fn the_model_has_the_fewest_known_moves() {
 }
 
 #[test]
+fn only_the_hints_give_the_trick_and_the_reason_away() {
+    let board = crate::lesson::puzzle::find("break-redlock").unwrap();
+    let (task, _) = EXERCISE.text.split_once(":::discussion").unwrap();
+    for text in [task, board.goal, board.situation, EXERCISE.starter] {
+        assert!(!text.contains("jump") && !text.contains("forget"), "{text}");
+    }
+    assert!(!task.contains("row in") && !task.contains("**current**"), "{task}");
+    assert!(super::REDLOCK_HINTS.concat().contains("jump") && EXERCISE.hints.concat().contains(" row"));
+}
+
+#[test]
 fn an_invalid_move_is_refused_with_its_line() {
     for (from, to, line, says) in [
         ("\"B done\"", "\"C done\"", 6, "`C done` is not a move"),

@@ -22,8 +22,8 @@ pub(super) const SET_NX: Puzzle = Puzzle {
 
 pub(super) const REDLOCK: Puzzle = Puzzle {
     id: "break-redlock",
-    goal: "Pay twice, once by a former holder, without waiting",
-    situation: "The buttons with three dots have more faults. A node forgets A’s key if you crash and start it, or if its clock jumps past the key’s expiry.",
+    goal: "Pay twice, once by a former holder, before its lease runs out",
+    situation: "Both replicas have the tick, and this time you cannot let the lease run out. The buttons with three dots have more faults.",
     setup: || without_retry("redlock"),
     tools: &[Tool::Pause, Tool::Crash, Tool::Menus],
     ways: &[Way { hints: &REDLOCK_HINTS, ..FORMER_HOLDER }],
