@@ -27,6 +27,7 @@ mod machine;
 mod matrix;
 mod order;
 mod page;
+mod pictures;
 mod places;
 mod recording;
 mod returning;

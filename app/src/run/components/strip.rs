@@ -3,7 +3,7 @@
 use domain::ids::Slot;
 use domain::outcome::{Summary, TickResult};
 use domain::promise::Promise;
-use film::Focus;
+use film::{Focus, Frame};
 use leptos::prelude::*;
 
 use super::button::{button, face, when};
@@ -11,6 +11,7 @@ use super::view_state::ViewState;
 use crate::run::heading::{Breach, Subject};
 use crate::run::state::view::catalog;
 use crate::run::story::final_outcome;
+use crate::stage::player::Pace;
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::{self, Chip};
 use crate::ui::{memo, reactive, words};
@@ -97,6 +98,23 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
                 }
             })
         });
+        let so_far = memo(move || {
+            let is_replayed = state.player.pace.get() != Pace::Live && !state.player.is_at_end();
+            let is_on_stage = match &*state.focus.read() {
+                Focus::Tick(shown) => shown.fire_ms == fire_ms,
+                Focus::Job(_) => true,
+            };
+            if !is_replayed || !is_on_stage {
+                return None;
+            }
+            let frame = state.player.frame(0)?;
+            state.with_ticks(|ticks| progress(&frame, ticks.iter().rfind(|tick| tick.slot == *slot.read_value())?))
+        });
+        let result = move || match (so_far.get(), outcome.get()) {
+            (Some(text), _) => view! { <em>{text}</em> }.into_any(),
+            (None, Some(chip)) => chip.view(),
+            (None, None) => view! { <em>"Running"</em> }.into_any(),
+        };
         let strike = state.subject.read_value().strike_at(fire_ms);
         let time = move || {
             let time_ms = state.time_of(&slot.read_value());
@@ -105,7 +123,7 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
         view! {
             <button class="lab-tick" aria-pressed=move || (current.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>
                 <span>{reactive(time)}{strike.map(|label| view! { <b>{format!(" · {label}")}</b> })}</span>
-                {reactive(move || outcome.get().map_or_else(|| view! { <em>"Running"</em> }.into_any(), Chip::view))}
+                {reactive(result)}
             </button>
         }
     };
@@ -137,6 +155,19 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
         </div>
     }
     .into_any()
+}
+
+/// How a tick stands in a frame of its replay. `None` once the frame has all of its payments, so that the strip never
+/// says more than the bank below it.
+fn progress(frame: &Frame, tick: &TickResult) -> Option<String> {
+    let Some(index) = frame.ticks.iter().position(|fire_ms| *fire_ms == tick.slot.fire_ms) else {
+        return Some("Not due yet".to_owned());
+    };
+    match frame.bank.accepted().filter(|payment| payment.tick == index).count() {
+        0 => Some("Not paid yet".to_owned()),
+        count if count < tick.payments.len() => Some(format!("Paid {} so far", words::times(count))),
+        _ => None,
+    }
 }
 
 /// A narrow strip scrolls sideways. This leaves the page where it is.

@@ -143,7 +143,7 @@ async fn nights_of_your_lock() {
     }
     let runs =
         walk.learner.script("return [...document.querySelectorAll('.night a.btn')].map(link => link.pathname)").await;
-    for (number, run) in (1..).zip(serde_json::from_value::<[String; 7]>(runs).unwrap()) {
+    for (number, run) in (1..).zip(serde_json::from_value::<[String; 9]>(runs).unwrap()) {
         walk.learner.client.goto(&format!("{}{run}", walk.lab.url)).await.unwrap();
         walk.learner.sees(".lab[data-ready]").await;
         walk.look(&format!("night-{number}")).await;
