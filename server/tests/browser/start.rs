@@ -33,6 +33,26 @@ async fn with_reduced_motion_the_run_stands_at_its_end() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
+async fn a_phone_shows_the_whole_run_and_every_link_of_the_top_bar() {
+    let lab = Served::start();
+    let chrome = Chrome::open_with_reduced_motion(390, 844).await;
+    chrome.client.goto(&lab.url).await.unwrap();
+    let is_uncovered = "const box = css => document.querySelector(css).getBoundingClientRect();
+        return box('.st-audit').bottom <= box('.st-controls').top";
+    chrome.until("the audit table above the caption", is_uncovered).await;
+    let are_whole = "const bar = document.querySelector('.nav');
+        return bar.scrollWidth <= bar.clientWidth && bar.getBoundingClientRect().right <= innerWidth";
+    for width in [390, 360, 320] {
+        chrome.resize(width, 844).await;
+        chrome
+            .until(&format!("all links at {width}"), &format!("if (innerWidth !== {width}) return false; {are_whole}"))
+            .await;
+    }
+    chrome.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn the_lesson_begins_without_scrolling() {
     let lab = Served::start();
     let chrome = Chrome::open_with_reduced_motion(1440, 900).await;
