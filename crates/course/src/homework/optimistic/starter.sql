@@ -1,2 +1,4 @@
--- $1: the tick's id. $2: the version that you have read. $3: your replica's name.
--- Return the new version if you got the tick, and no row if it has changed.
+-- $1: the tick's id. $2: the version that you have read.
+-- $3: your replica's name.
+-- Return the new version if you got the tick,
+-- and no row if it has changed.
