@@ -37,8 +37,8 @@ pub(super) fn input(exercise: &Exercise, answer: &str) -> Input {
             });
             let question = Field {
                 name: "part3.because".to_owned(),
-                label: "Now the job uses the database lease instead, and the bank looks up the current fencing token. \
-                    Why can A no longer pay as a former holder?"
+                label: "Now the job uses the database lease instead, and the bank checks the fencing token. \
+                    Why can A no longer pay as a former holder, even before B has paid?"
                     .to_owned(),
                 options: REASONS.map(|reason| option(reason.name, reason.text)).into(),
             };

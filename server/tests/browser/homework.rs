@@ -257,7 +257,7 @@ async fn check_run_of_sessions(chrome: &Chrome) {
         "location.href = '/runs/' + document.querySelector('#h-result a[href$=scenario]').pathname.split('/')[3]";
     chrome.script(open).await;
     chrome.until("the run", SESSIONS).await;
-    let broken = "return document.querySelector('.seq .fail .viol')?.textContent.includes('which may be ahead')";
+    let broken = "return document.querySelector('.seq .fail .viol')?.textContent.includes('that clock was wrong')";
     chrome.until("the step that broke the rule", broken).await;
     assert_eq!(chrome.script(WHO).await, "A,B", "the session of each step");
     assert_eq!(chrome.script("return document.querySelector('main button') === null").await, true, "only the picture");

@@ -25,7 +25,7 @@ fn story(session: Session, index: usize, StoryForm { title, text, fields }: Stor
     });
     let failure = memo(move || result.get()?.failure);
     let mark = move || match (result.get()?.failure, is_changed.get()) {
-        (_, true) => Some(view! { <span class="muted">"Changed, and not graded yet"</span> }.into_any()),
+        (_, true) => Some(view! { <span class="muted">"Changed"</span> }.into_any()),
         (Some(_), false) => Some(Chip::Failed.view()),
         (None, false) => Some(Chip::Passed.view()),
     };

@@ -314,11 +314,13 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
         SubmissionView { number, counted, at_ms: submitted_at.timestamp_millis(), graded, text }
     });
     let attempts: Vec<SubmissionView> = attempts.collect();
+    let text = scripts::opening_text(&control, &learner.0, exercise, draft.as_ref()).await?;
     Ok(ExercisePage {
         exercise,
         progress: homework_progress,
-        kept_ms: draft.as_ref().map(|draft| draft.saved_at.timestamp_millis()),
-        text: scripts::opening_text(&control, &learner.0, exercise, draft.as_ref()).await?,
+        // A text with a newer script in it is not the saved draft.
+        kept_ms: draft.filter(|draft| draft.text == text).map(|draft| draft.saved_at.timestamp_millis()),
+        text,
         shown: attempts.first().cloned(),
         attempts,
         grading,
