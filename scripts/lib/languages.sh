@@ -6,7 +6,7 @@ MYPY_VERSION=2.5.0
 PYTHON_CHECKERS=("ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION")
 PYTHON_CHECKERS_FOLDER=$CACHE/ruff-$RUFF_VERSION-mypy-$MYPY_VERSION
 PYTHON_SOURCES=(gallery/locks/redis_py_asyncio.py gallery/schedulers/{apscheduler/scheduler,celery-redbeat/tasks}.py)
-PYTHON_SOURCES+=(server/tests/testers/own/several.py)
+PYTHON_SOURCES+=(server/tests/testers/own/several.py crates/course/src/homework/your_lock/program/job.py)
 PYTHON_TESTS=(server/tests/testers/own/advisory.py server/tests/testers/own/planted.py)
 RECIPES=(database-lease claim-per-tick redis-lease redis-claim)
 # Version 10.17 needs Node 22.

@@ -32,7 +32,7 @@ group_of() {
     browser:* | *:install::* | *:http::homework::* | *:homework::answers::*) echo heavy ;;
     *:homework::choose::* | *:homework::moves::* | *:homework::shapes::* | *:homework::your_lock::*) echo heavy ;;
     *:homework::hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
-    *:portable::* | *:http::fleet::* | *:http::times::*) echo heavy ;;
+    *:portable::* | *:http::fleet::* | *:http::times::* | *:homework::program::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
     *:one_outcome::the_rest_* | *:finale::every_setting_* | *:scenes::extras | *:missing_stores::all_*) echo heavy ;;
     *:timelines::the_rest_*) echo heavy ;;
@@ -80,7 +80,7 @@ needs_linux() {
     case $program:$1 in
     browser:* | engine:warden::limits::*) ;;
     integration:processes::* | integration:run::* | *:project::scripts::* | *:stores::arena::* | *:data::control::*) ;;
-    integration:homework::hostile::* | integration:homework::your_lock::*) ;;
+    integration:homework::hostile::* | integration:homework::your_lock::* | integration:homework::program::*) ;;
     integration:http::end::* | integration:http::lesson::* | integration:http::matrix::*) ;;
     *:testers::application::* | *:testers::own::*) ;;
     *) return 1 ;;

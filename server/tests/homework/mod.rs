@@ -8,6 +8,7 @@ mod kept;
 mod messages;
 mod moves;
 mod mutations;
+mod program;
 mod shapes;
 mod twenty;
 mod your_lock;

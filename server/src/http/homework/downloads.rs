@@ -1,11 +1,12 @@
-//! Hands out a learner's answers as the files that `aegis grade` reads.
+//! Hands out a learner's answers as the files that `aegis grade` reads, and a lock that has passed also as a program.
 
 use std::io::{Cursor, Write};
 
 use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::IntoResponse;
-use course::homework::your_lock::take_home;
+use course::homework::your_lock::answer::Lock;
+use course::homework::your_lock::{program, take_home};
 use course::homework::{Exercise, Language, exercise};
 use zip::ZipWriter;
 use zip::result::ZipResult;
@@ -47,11 +48,23 @@ fn zip(answers: Vec<Answer>) -> ZipResult<Vec<u8>> {
             continue;
         };
         let folder = if answer.is_passed { "" } else { "not-passed/" };
+        if answer.is_passed
+            && exercise.language == Language::Lock
+            && let Ok(lock) = Lock::read(&answer.text)
+        {
+            for (name, content) in program::files(&lock) {
+                add(&mut zip, &format!("{}/{name}", exercise.slug), &content)?;
+            }
+        }
         let (name, content) = file(exercise, answer.text);
-        zip.start_file(format!("aegis-homework/{folder}{name}"), SimpleFileOptions::default())?;
-        zip.write_all(content.as_bytes())?;
+        add(&mut zip, &format!("{folder}{name}"), &content)?;
     }
     Ok(zip.finish()?.into_inner())
+}
+
+fn add(zip: &mut ZipWriter<Cursor<Vec<u8>>>, path: &str, content: &str) -> ZipResult<()> {
+    zip.start_file(format!("aegis-homework/{path}"), SimpleFileOptions::default())?;
+    Ok(zip.write_all(content.as_bytes())?)
 }
 
 /// The file's name and content.

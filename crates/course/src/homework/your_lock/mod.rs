@@ -7,12 +7,14 @@
 //! | [`nights`] | the steps of each night |
 //! | [`judge`] | finds in a night's log whether it has passed, and which setting is to blame if not |
 //! | `calls` | finds in that log where a script has broken its contract |
+//! | [`program`] | the Python job around the scripts of a lock that has passed |
 //! | [`take_home`] | what a lock that has passed covers, and its file |
 
 pub mod answer;
 mod calls;
 pub mod judge;
 pub mod nights;
+pub mod program;
 pub mod take_home;
 
 use super::definition::{Exercise, Language};
