@@ -1,5 +1,5 @@
-//! The exercise in which real replicas run the learner's three scripts through six nights, and then through a seventh
-//! that no lock survives.
+//! The exercise in which real replicas run the learner's three scripts through six nights, and then through two
+//! more that no lock survives.
 //!
 //! | module | what it holds |
 //! |---|---|
