@@ -1,36 +1,69 @@
 //! Limits how many sets of stores a server starts at once. A start takes a whole core, and more of them would upset the
 //! timing of the runs that are playing.
 
-use tokio::sync::{Notify, Semaphore, SemaphorePermit};
+use std::time::Duration;
+
+use tokio::sync::{Notify, Semaphore, SemaphorePermit, watch};
+use tokio::time::timeout;
+
+/// How long a grading's start gives way to short work. With a limit, a stream of short work cannot starve it.
+const GIVE_WAY_LIMIT: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Urgency {
     /// A learner waits for this start.
     Click,
+    /// A run that grades homework. It is served like a click, but such starts together leave one core free, and they
+    /// give way to [`Starts::short_work`].
+    Grading,
     Background,
 }
 
 pub struct Starts {
     free: Semaphore,
+    free_for_grading: Semaphore,
+    /// Has one receiver for each piece of short work.
+    short_work: watch::Sender<()>,
     freed: Notify,
 }
 
 /// The right to start stores, until it is dropped.
 pub struct Turn<'a> {
     permit: Option<SemaphorePermit<'a>>,
+    _grading: Option<SemaphorePermit<'a>>,
     freed: &'a Notify,
 }
 
 impl Starts {
+    /// A server's `at_once` is one more than its number of cores.
     pub fn new(at_once: Option<usize>) -> Starts {
-        Starts { free: Semaphore::new(at_once.unwrap_or(Semaphore::MAX_PERMITS)), freed: Notify::new() }
+        let at_once = at_once.unwrap_or(Semaphore::MAX_PERMITS);
+        let for_grading = at_once.saturating_sub(2).max(1);
+        Starts {
+            free: Semaphore::new(at_once),
+            free_for_grading: Semaphore::new(for_grading),
+            short_work: watch::Sender::new(()),
+            freed: Notify::new(),
+        }
+    }
+
+    /// Announces work that takes a fraction of a second on free cores, and several times as long beside a start. It
+    /// lasts until the result is dropped.
+    #[must_use]
+    pub fn short_work(&self) -> impl Send + use<> {
+        self.short_work.subscribe()
     }
 
     /// Clicks are served in their order. Background work starts only while no click waits.
     pub async fn turn(&self, urgency: Urgency) -> Turn<'_> {
+        let mut grading = None;
+        if urgency == Urgency::Grading {
+            grading = self.free_for_grading.acquire().await.ok();
+            _ = timeout(GIVE_WAY_LIMIT, self.short_work.closed()).await;
+        }
         // It exists already, so that a click which is cancelled just as it gets its permit wakes the others too.
-        let mut turn = Turn { permit: None, freed: &self.freed };
-        if urgency == Urgency::Click {
+        let mut turn = Turn { permit: None, _grading: grading, freed: &self.freed };
+        if urgency != Urgency::Background {
             turn.permit = self.free.acquire().await.ok();
             return turn;
         }
@@ -59,6 +92,30 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_grading_gives_way_to_short_work_but_not_for_ever() {
+        let starts = Starts::new(None);
+        let work = starts.short_work();
+        let mut grading = pin!(starts.turn(Urgency::Grading));
+        assert!(grading.as_mut().now_or_never().is_none());
+        drop(work);
+        assert!(grading.now_or_never().is_some());
+
+        let _endless = starts.short_work();
+        assert!(timeout(GIVE_WAY_LIMIT * 30, starts.turn(Urgency::Grading)).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn gradings_leave_room_for_others() {
+        let starts = Starts::new(Some(3));
+        let first = starts.turn(Urgency::Grading).now_or_never().unwrap();
+        let mut second = pin!(starts.turn(Urgency::Grading));
+        assert!(second.as_mut().now_or_never().is_none());
+        assert!(starts.turn(Urgency::Click).now_or_never().is_some());
+        drop(first);
+        assert!(second.now_or_never().is_some());
+    }
 
     #[test]
     fn click_goes_before_background_work_that_has_waited_longer() {

@@ -104,7 +104,10 @@ async fn grade_in_turn(
     let homework = lab.extension::<Homework>();
     let _turn = homework.queues.of(exercise.language).turn(&progress).await?;
     match exercise.language {
-        Language::Lua => lua::grade(&lab, homework.redis().await?, lua_task(exercise)?, &text, &progress).await,
+        Language::Lua => {
+            let _work = lab.starts.short_work();
+            lua::grade(&lab, homework.redis().await?, lua_task(exercise)?, &text, &progress).await
+        }
         Language::Sql => {
             let task = sql_task(exercise)
                 .ok_or_else(|| LabError::Lab(format!("the exercise {} has no tables", exercise.slug)))?;

@@ -25,6 +25,7 @@ impl Environment {
         super::adapters::check(&plan.setup)?;
         let urgency = match RunKind::of(plan.tag.as_deref()) {
             Some(RunKind::Matrix | RunKind::Race) => Urgency::Background,
+            Some(RunKind::Homework) if !plan.live => Urgency::Grading,
             Some(RunKind::Lesson | RunKind::Homework | RunKind::Search) | None => Urgency::Click,
         };
         let _turn = lab.starts.turn(urgency).await;

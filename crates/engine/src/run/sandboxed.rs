@@ -35,7 +35,7 @@ pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String)
         pairs: BTreeSet::new(),
         live: false,
     };
-    let _turn = lab.starts.turn(Urgency::Click).await;
+    let _turn = lab.starts.turn(Urgency::Grading).await;
     let arena = lab.sandbox_arena(Sandbox { scripts, key: key(scenario) }).await.map_err(ActError::arena)?;
     Box::pin(Environment::around(Arc::new(arena), plan, lab.new_reservation(), BTreeMap::new())).await?.started().await
 }

@@ -9,6 +9,9 @@
 //! | [`redis`] | the Redis server of a submission |
 //! | [`resp`] | the learner's connection to Redis |
 //! | [`stopped_clock`] | keeps the keys in Redis from ageing |
+//!
+//! A sandbox starts without a turn of `Lab::starts`. The queues of gradings bound their number, and with a turn a
+//! script would wait behind the stores of long gradings.
 
 pub mod postgres;
 pub mod redis;

@@ -9,7 +9,6 @@ use std::time::Duration;
 use engine::arena::embedded::POSTGRES;
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::starts::Urgency;
 use engine::stores::cluster::{Cluster, PostgresLauncher};
 use engine::stores::programs::Postgres;
 use engine::stores::template::{Template, TemplateRecipe};
@@ -142,7 +141,6 @@ pub struct Sandbox {
 impl Sandbox {
     /// Starts a cluster and creates the exercise's tables.
     pub async fn open(lab: &Lab, factory: &SandboxFactory, schema: &'static str) -> Result<Sandbox, LabError> {
-        let _turn = lab.starts.turn(Urgency::Click).await;
         let folder = Folder::new(lab)?;
         let data = folder.path().join(POSTGRES);
         let (template, user, to) = (factory.template.clone(), factory.launcher.user.clone(), data.clone());

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use course::homework::lua::Response;
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::starts::Urgency;
 use engine::stores::programs::{self, Program};
 use engine::stores::redis_node::{connect, unix};
 use engine::stores::redis_sandbox::{self, LEARNER, LIMITS, REDIS_7};
@@ -63,7 +62,6 @@ pub struct Sandbox {
 
 impl Sandbox {
     pub async fn open(lab: &Lab, factory: &SandboxFactory) -> Result<Sandbox, LabError> {
-        let _turn = lab.starts.turn(Urgency::Click).await;
         let folder = Folder::new(lab)?;
         let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
         let password = format!("{:032x}", rand::random::<u128>());
