@@ -67,6 +67,9 @@ impl Model {
         let claim = Claim { id: *id, version: read + 1, replica: replica.clone() };
         let expected = format!("one row, with the version {}", claim.version);
         match answer.rows.as_slice() {
+            [] if self.promised.is_empty() && !self.written.is_empty() => {
+                return Err(Violation::new(Rule::NoReply, expected, "no row"));
+            }
             [] => return Err(Violation::new(Rule::NotClaimed, expected, "no row")),
             [row] if row.first() == Some(&Some(claim.version.to_string())) => {}
             [row] => return Err(Violation::new(Rule::WrongReply, expected, row_in_words(row))),

@@ -7,6 +7,8 @@ use crate::homework::reason::{Explain, Reason, uses, without_comments_and_quotes
 pub enum Rule {
     ClaimedChanged,
     NotClaimed,
+    /// The statement has changed a row, and returned none.
+    NoReply,
     WrongReply,
     NotWritten,
     OtherRowChanged,
@@ -51,8 +53,13 @@ impl Explain for Rule {
             ),
             (_, Rule::NotClaimed) => (
                 "free slot not claimed",
-                "The tick still had the version that the replica had read, but your statement returned no row. An \
-                 update returns one only with `returning`.",
+                "The tick still had the version that the replica had read, but your statement neither claimed it nor \
+                 returned a row.",
+            ),
+            (_, Rule::NoReply) => (
+                "answer",
+                "Your statement changed the tick but returned no row, so the replica believes that it did not get it. \
+                 An update returns a row only with `returning`.",
             ),
             (_, Rule::WrongReply) => (
                 "answer",
