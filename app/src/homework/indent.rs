@@ -33,6 +33,10 @@ pub(super) fn edit(text: &str, selection: Range<usize>, key: Key, marker: &str) 
     if key == Key::Enter {
         let line = String::from_utf16_lossy(&units[start..selection.start]);
         let deeper = if opens_block(&line, marker) { INDENT } else { "" };
+        let above = String::from_utf16_lossy(&units[..start]);
+        if let Some(line) = line.strip_prefix(INDENT).filter(|_| closes_too_deep(&line, &above, marker)) {
+            return Some(insert(start..selection.end, format!("{line}\n{}{deeper}", indentation(line))));
+        }
         return Some(insert(selection, format!("\n{}{deeper}", indentation(&line))));
     }
     if key == Key::Tab && selected.is_empty() {
@@ -58,6 +62,16 @@ fn opens_block(line: &str, marker: &str) -> bool {
     let last_word = code.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
     // In SQL, `do` belongs to `on conflict`, and an indented next line suits that too.
     code.ends_with(['(', '{']) || ["then", "else", "do"].iter().any(|word| last_word.eq_ignore_ascii_case(word))
+}
+
+/// Whether the line ends a block, but is still indented like the block's content in the text `above` it.
+fn closes_too_deep(line: &str, above: &str, marker: &str) -> bool {
+    let Some(previous) = above.lines().rfind(|line| !line.trim().is_empty()) else { return false };
+    let depth = indentation(previous).len() + if opens_block(previous, marker) { INDENT.len() } else { 0 };
+    let first_word = line.split_whitespace().next().unwrap_or_default();
+    // In SQL, the `else` of a `case` keeps the depth of its `when`, and has its value on the same line.
+    let closes = first_word.starts_with(')') || matches!(first_word, "end" | "elseif") || line.trim() == "else";
+    closes && indentation(line).len() >= depth
 }
 
 fn shift(lines: &str, key: Key) -> String {
@@ -86,9 +100,9 @@ fn toggle_comment(lines: &str, marker: &str) -> String {
     toggled.collect::<Vec<_>>().join("\n")
 }
 
-fn insert(replaced: Range<usize>, whitespace: String) -> Edit {
-    let caret = replaced.start + whitespace.len();
-    Edit { replaced, inserted: whitespace, selection: caret..caret }
+fn insert(replaced: Range<usize>, inserted: String) -> Edit {
+    let caret = replaced.start + inserted.encode_utf16().count();
+    Edit { replaced, inserted, selection: caret..caret }
 }
 
 #[cfg(test)]
@@ -128,6 +142,19 @@ mod tests {
         }
         for line in ["if a then return 0 end", "-- and then", "a = strengthen", "to_do", "f()", "x = 'then'"] {
             assert_eq!(press(&format!(" {line}[]"), Key::Enter), Some(format!(" {line}\n []")));
+        }
+    }
+
+    #[test]
+    fn enter_moves_the_end_of_a_block_back_only_once() {
+        for (before, after) in [
+            ("if a then\n  b\n  end -- 🔒[]", "if a then\n  b\nend -- 🔒\n[]"),
+            ("if a then\n  b\n  else[]", "if a then\n  b\nelse\n  []"),
+            ("  f(\n    )[]", "  f(\n  )\n  []"),
+            ("  if a then\n    b\n  end[]", "  if a then\n    b\n  end\n  []"),
+            ("  a\n  ending = 1[]", "  a\n  ending = 1\n  []"),
+        ] {
+            assert_eq!(press(before, Key::Enter).as_deref(), Some(after), "{before:?}");
         }
     }
 
