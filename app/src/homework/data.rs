@@ -95,6 +95,22 @@ pub struct Results {
     pub attempts: Vec<AttemptLine>,
 }
 
+impl Results {
+    pub fn stories(&self) -> &[StoryResult] {
+        self.shown.as_ref().map_or(&[], |shown| &shown.stories)
+    }
+
+    /// The index of the story to look at after a failed grading: one that has changed since `before`, if there is
+    /// one, and among those a failed one.
+    pub fn story_to_show(&self, before: &Results) -> Option<usize> {
+        let stories = self.stories();
+        stories.iter().find(|story| story.failure.is_some())?;
+        let is_unchanged =
+            |index: usize| before.stories().get(index).is_some_and(|old| old.choices == stories[index].choices);
+        (0..stories.len()).min_by_key(|index| (is_unchanged(*index), stories[*index].failure.is_none()))
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExerciseLink {
     pub number: u8,

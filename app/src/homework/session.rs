@@ -204,12 +204,16 @@ impl Session {
                 && self.grading_error.read_untracked().is_some());
         self.grading_error
             .set(is_lost.then(|| "The lab stopped before grading had finished. Grade your answer again.".to_owned()));
+        let story = results.story_to_show(&self.results.read_untracked());
         self.results.set(results);
         self.grading.set(None);
         // Do not take the focus from a learner who has continued typing.
         if submitted == *self.text.read_untracked() {
             tick().await;
             focus_result(self.results.read_untracked().shown.as_ref().and_then(|shown| shown.error_script));
+            if let Some(index) = story {
+                reveal(&format!("#h-story-{index}"));
+            }
         }
     }
 
@@ -231,7 +235,7 @@ fn focus_result(script: Option<Script>) {
         _ = result.unchecked_into::<web_sys::HtmlElement>().focus_with_options(&options);
         // Each of these is more important than the one before, and scrolls only as far as it needs to.
         let failed_night = "#h-report:not(:has(.res-b)) + .lock-nights .selected";
-        for part in ["#h-result", "#h-report", failed_night, ".seventh [role=radiogroup]", ".hw-story.fail"] {
+        for part in ["#h-result", "#h-report", failed_night, ".seventh [role=radiogroup]"] {
             reveal(part);
         }
         // In one column, the editor would push the result out of view.

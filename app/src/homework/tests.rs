@@ -182,6 +182,21 @@ fn every_story_has_its_result_unless_an_earlier_release_stopped_before_it() {
 }
 
 #[test]
+fn after_a_grading_the_page_shows_the_story_that_was_changed() {
+    let starter = exercise("choose").unwrap().starter;
+    let mut sheet = super::forms::sheet(exercise("choose").unwrap(), starter).unwrap();
+    sheet.set("story6.lease_ms".to_owned(), "30000".to_owned());
+    let results = |text: &str, failed: &[&str]| {
+        let graded = Graded::of_unpassed(failed.iter().map(|story| failed_in(story)));
+        shown("choose", text, graded.or(Some(Graded::passed(11)))).results()
+    };
+    let first = results(starter, &["2", "6"]);
+    assert_eq!(first.story_to_show(&shown("choose", starter, None).results()), Some(1));
+    assert_eq!(results(&sheet.text(), &["2"]).story_to_show(&first), Some(5));
+    assert_eq!(results(&sheet.text(), &[]).story_to_show(&first), None);
+}
+
+#[test]
 fn break_shows_its_former_first_part_only_for_an_answer_that_has_it() {
     let model = exercise("break").unwrap().model;
     let new = render(&shown("break", model, Some(failed_in("3"))));

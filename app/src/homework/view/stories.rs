@@ -14,11 +14,18 @@ use crate::ui::{memo, reactive};
 
 pub(super) fn form(session: Session, stories: Vec<StoryForm>) -> AnyView {
     let stories = stories.into_iter().enumerate().map(|(index, one)| story(session, index, one));
-    answer_form(session, stories.collect_view().into_any(), ().into_any())
+    let count = stories.len();
+    let score = move || {
+        let results = session.results.read();
+        let passed = results.stories().iter().filter(|story| story.failure.is_none()).count();
+        (!results.stories().is_empty())
+            .then(|| view! { <b class="b ink2">{format!("{passed} of {count} stories passed")}</b> })
+    };
+    answer_form(session, stories.collect_view().into_any(), reactive(score))
 }
 
 fn story(session: Session, index: usize, StoryForm { title, text, fields }: StoryForm) -> AnyView {
-    let result = memo(move || session.results.read().shown.as_ref()?.stories.get(index).cloned());
+    let result = memo(move || session.results.read().stories().get(index).cloned());
     let is_changed = memo(move || {
         let sheet = session.sheet.read();
         result.read().iter().flat_map(|result| &result.choices).any(|(name, value)| !sheet.has(name, value))
@@ -33,7 +40,7 @@ fn story(session: Session, index: usize, StoryForm { title, text, fields }: Stor
     let name = format!("{}. {title}.", index + 1);
     let label = name.clone();
     view! {
-        <div class="hw-part hw-story" class:fail=has_failed role="group" aria-label=label>
+        <div class="hw-part hw-story" id=format!("h-story-{index}") class:fail=has_failed role="group" aria-label=label>
             <p><b class="b">{name}</b>" "{text}</p>
             <div class="hw-picks">
                 {fields.into_iter().map(|field| pick(session, field)).collect_view()}{reactive(mark)}
