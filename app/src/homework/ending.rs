@@ -20,7 +20,15 @@ pub struct Ending {
 pub(crate) fn main(Ending { progress, answers }: &Ending) -> AnyView {
     let lock = answers.get(your_lock::EXERCISE.slug).map(|(_, lock)| lock.as_str());
     let lists = lock.map(|lock| {
-        view! { <section><h2>"Know which failure your lock covers"</h2>{proved::lists(lock)}</section> }
+        view! {
+            <section>
+                <h2>"Know which failure your lock covers"</h2>{proved::lists(lock)}
+                <p>
+                    "In Spring you would not write the lock yourself. "<a class="hw-step" href="/lesson/guide">"Your own job"</a>
+                    " has a tested job with ShedLock, a retry and the key."
+                </p>
+            </section>
+        }
     });
     let rows: Vec<_> = EXERCISES.into_iter().filter_map(|exercise| answer(exercise, progress, answers)).collect();
     let rows = (!rows.is_empty()).then(|| view! { <section><h2>"Your answers"</h2><ul>{rows}</ul></section> });
@@ -152,7 +160,7 @@ mod tests {
             let steps: Vec<_> = html.split("<a ").filter(|link| link.contains("btn-main")).collect();
             assert!(matches!(steps[..], [only] if only.contains(step)), "{html}");
             assert_eq!(html.contains("You built a Redis lock"), passed >= 4, "{html}");
-            assert!(!html.contains("lesson"), "{html}");
+            assert!(!html.contains("steps"), "{html}");
         }
     }
 

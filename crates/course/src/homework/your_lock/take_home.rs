@@ -5,7 +5,7 @@ use crate::homework::{Exercise, fence, lease, pay};
 
 /// The failures that a lock has been through when it passes.
 pub const COVERED: [&str; 4] = [
-    "A crashed holder: its key expires, so the lock becomes free again.",
+    "A lock that a crash leaves behind: its key expires, so later ticks can run.",
     "A job that outlasts the lease: the holder renews it.",
     "A late renewal or release: the token keeps it away from the next holder’s lock.",
     "An earlier tick that runs a little over: the next one waits for up to 30 s.",
@@ -48,9 +48,9 @@ pub const GAPS: [Gap; 3] = [
         exercises: &[&lease::EXERCISE, &fence::EXERCISE],
     },
     Gap {
-        failure: "The holder crashes or fails before it pays.",
+        failure: "A tick is left unpaid by a crash or an error before the payment.",
         consequence: "Only a replica that is still waiting can take the tick over, and after a crash the lease outlasts \
-                      the wait. Then the tick is never paid. In the nights, the grader fired it again for you.",
+                      the wait. In the nights, the grader fired such a tick again for you.",
         remedy: "If no tick may be lost, add a retry that keeps asking until the tick has its done mark.",
         exercises: &[],
     },
