@@ -35,6 +35,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
         Graded::Passed { schedules, score, details, .. } => {
             let headline = match page.exercise.language {
                 Language::Moves => "Your moves reached the goal in every part of the exercise.".to_owned(),
+                Language::Choice => "Your choices passed all six stories.".to_owned(),
                 Language::Toml => format!(
                     "Your machine broke no rule in any of its {} states.",
                     words::grouped(u64::from(*schedules))
@@ -251,12 +252,13 @@ fn place(mistake: &Mistake) -> String {
     match (mistake.line, mistake.column) {
         (Some(line), Some(column)) => format!("Line {line}, column {column}."),
         (Some(line), None) => format!("Line {line}."),
+        _ if mistake.still_running.is_some() => "Your answer did not finish.".to_owned(),
         _ => "Your answer does not run.".to_owned(),
     }
 }
 
 fn during(mistake: &Mistake) -> String {
-    let schedule = mistake.schedule.as_ref().map(|schedule| format!("In test case {schedule}."));
+    let schedule = mistake.schedule.as_ref().map(|schedule| format!("This happened in test case {schedule}."));
     let running = mistake.still_running.as_ref().map(|what| format!("Still running: {what}."));
     schedule.into_iter().chain(running).collect::<Vec<_>>().join(" ")
 }

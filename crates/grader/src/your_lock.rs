@@ -58,7 +58,7 @@ pub(super) async fn grade(
             Graded::YourError(mistake) => error_in_case(mistake),
             failed @ Graded::LabFailed { .. } => return Ok(failed),
         };
-        let title = format!("Your {} in test case {}: {}", script.name(), failure.schedule, failure.title);
+        let title = format!("Your {} script failed test case {}: {}", script.name(), failure.schedule, failure.title);
         let schedule = format!("{}-{}", script.name(), failure.schedule);
         return Ok(Graded::Failed(Box::new(Failure { schedule, title, nights, ..failure })));
     }

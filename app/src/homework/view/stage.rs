@@ -30,8 +30,8 @@ pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> 
         <div class="hw-top">
             {heading(session)}
             <p class="ink2 grow">
-                "A former holder is a replica whose lock has gone to the other. Fewer moves give a better score, and \
-                 steps of one replica in a row count as one."
+                "Redlock needs three of its five nodes. A former holder is a replica whose lock has gone to the other. \
+                 Fewer moves give a better score, and steps of one replica in a row count as one."
             </p>
             <details class="rules" hidden=move || open.get() == last>
                 <summary>"The whole task"</summary>

@@ -38,7 +38,7 @@ pub struct Tables {
 }
 
 /// Describes the SQL functions that the sandbox allows.
-pub const FUNCTIONS: &str = "every function except those that wait, lock, notify, return random values, \
+pub const FUNCTIONS: &str = "every function except those that wait, take advisory locks, notify, return random values, \
                              change settings, run SQL, or access files or other sessions";
 
 /// The name of the gate that pauses the learner's statement just before it writes a row. It is a check constraint.

@@ -48,7 +48,7 @@ pub const SQL: SqlExercise = SqlExercise {
         elapse: "", // Nothing in this table expires.
         keys: &[("invoice", "id")],
         rights: "select from `invoice`, and update its `paid`",
-        functions: "every function except those that wait, lock, notify, change settings, run SQL, or access files or \
+        functions: "every function except those that wait, take advisory locks, notify, change settings, run SQL, or access files or \
                     other sessions",
     },
     schedules: schedules::schedules,

@@ -22,7 +22,7 @@ pub(super) const SET_NX: Puzzle = Puzzle {
 
 pub(super) const REDLOCK: Puzzle = Puzzle {
     id: "break-redlock",
-    goal: "Pay twice, once by a former holder, before its lease runs out",
+    goal: "Pay twice, once by a former holder",
     situation: "Both replicas have the tick, and this time you cannot let the lease run out. The buttons with three dots have more faults.",
     setup: || without_retry("redlock"),
     tools: &[Tool::Pause, Tool::Crash, Tool::Menus],
