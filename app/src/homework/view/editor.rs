@@ -176,7 +176,11 @@ fn replace_selection(text: &str) {
 fn file_facts(session: Session, command: String) -> AnyView {
     let max_bytes = session.task.read_value().max_bytes;
     let bytes = move || session.text.read().len();
-    let size = move || format!("{} of {} bytes", words::grouped(bytes() as u64), words::grouped(max_bytes as u64));
+    // The footer has little room, and the size matters only near the limit.
+    let size = move || {
+        (bytes() > max_bytes / 2)
+            .then(|| format!("{} of {} bytes", words::grouped(bytes() as u64), words::grouped(max_bytes as u64)))
+    };
     let is_too_long = move || bytes() > max_bytes;
     view! {
         <span class="hide-s"><code>{command}</code></span>
