@@ -81,7 +81,7 @@ async fn pause_past_the_lease(one: &Learner) {
     one.make_moves("A", &["acquire", "run"]).await;
     one.make_moves("B", &["acquire"]).await;
     one.reads("[data-step=B]", "retry").await;
-    one.reads("[data-replica=B] .st-line[data-anchor=skip]", "retryUntilDone(tick); return; }will retry").await;
+    one.reads("[data-replica=B] .st-line[data-anchor=skip]", "retryUntilDone(tick); return;will retry").await;
     one.reads(".st-command > p", "0 rows").await;
     one.press("Whole statement").await;
     one.reads(".st-statement:popover-open", "values ('settle-invoices'::text").await;
