@@ -18,7 +18,7 @@ pub struct Ending {
 }
 
 pub(crate) fn main(Ending { progress, answers }: &Ending) -> AnyView {
-    let lock = answers.get(your_lock::EXERCISE.slug).map(|(_, lock)| lock.as_str());
+    let lock = answers.get(your_lock::EXERCISE.slug).map(String::as_str);
     let lists = lock.map(|lock| {
         view! {
             <section>
@@ -96,7 +96,7 @@ fn download(class: &'static str) -> AnyView {
 
 /// A passed exercise with what it has shown, and the learner's code if it has some.
 fn answer(exercise: &'static Exercise, progress: &HomeworkProgress, answers: &PassedAnswers) -> Option<AnyView> {
-    let (_, text) = answers.get(exercise.slug)?;
+    let text = answers.get(exercise.slug)?;
     let score = progress.of(exercise).passed?.score.map(|score| format!(" You needed {score} moves."));
     let code = exercise.language.needs_sandbox().then(|| {
         let code = code_block(exercise.title, exercise.language.extension(), text.trim());
@@ -139,7 +139,7 @@ mod tests {
         for exercise in passed {
             let progress = ExerciseProgress { attempts: 1, passed: Some(Passed::default()) };
             ending.progress.exercises.insert(exercise.slug.to_owned(), progress);
-            ending.answers.insert(exercise.slug.to_owned(), (1, exercise.model.to_owned()));
+            ending.answers.insert(exercise.slug.to_owned(), exercise.model.to_owned());
         }
         static_html(|| main(&ending))
     }

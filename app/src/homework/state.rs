@@ -74,5 +74,5 @@ impl SubmissionView {
     }
 }
 
-/// The number and text of the latest submission that has passed, by the exercise's slug.
-pub type PassedAnswers = BTreeMap<String, (u32, String)>;
+/// The text of the latest submission that has passed, by the exercise's slug.
+pub type PassedAnswers = BTreeMap<String, String>;

@@ -52,14 +52,12 @@ from_row!(ExerciseSummary: exercise, submissions, attempts, best, schedules, sco
 /// A submission without the details of its result.
 pub struct Answer {
     pub exercise: String,
-    /// Its number among the learner's submissions to the exercise, from 1.
-    pub number: i64,
     pub text: String,
     pub is_passed: bool,
     pub submitted_at: DateTime<Utc>,
 }
 
-from_row!(Answer: exercise, number, text, is_passed, submitted_at);
+from_row!(Answer: exercise, text, is_passed, submitted_at);
 
 struct SubmissionRow {
     id: i64,
@@ -152,8 +150,7 @@ impl Control {
     /// For each exercise, the latest submission that has passed, or else the latest one.
     pub async fn final_answers(&self, learner: &str) -> Result<Vec<Answer>, LabError> {
         let answers = sqlx::query_as(
-            "select distinct on (exercise) exercise, text, result = 'passed' as is_passed, submitted_at, \
-                    row_number() over (partition by exercise order by id) as number \
+            "select distinct on (exercise) exercise, text, result = 'passed' as is_passed, submitted_at \
              from homework_submissions where learner = $1 order by exercise, is_passed desc, submitted_at desc",
         );
         Ok(answers.bind(learner).fetch_all(self.pool()).await?)

@@ -271,9 +271,7 @@ pub(super) async fn homework_progress(app: &App, learner: &Learner) -> Result<Ho
 async fn passed_answers(app: &App, learner: &Learner) -> Result<PassedAnswers, LabError> {
     let answers = app.homework.control().await?.final_answers(&learner.0).await?;
     let passed = answers.into_iter().filter(|answer| answer.is_passed);
-    Ok(passed
-        .map(|answer| (answer.exercise, (u32::try_from(answer.number).unwrap_or_default(), answer.text)))
-        .collect())
+    Ok(passed.map(|answer| (answer.exercise, answer.text)).collect())
 }
 
 fn to_progress(rows: Vec<Row>) -> HomeworkProgress {
