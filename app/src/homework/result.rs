@@ -68,7 +68,9 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             Report {
                 kind: ResultKind::Failed,
                 headline,
-                context: "Each story says what went wrong. Only the stories that you change run again.".to_owned(),
+                context: "Each story says what went wrong. Only the stories that you change run again, or the failed \
+                          ones if you change none."
+                    .to_owned(),
                 counterexample: Some(counterexample(page, attempt, failure)),
                 ..base
             }
