@@ -30,6 +30,9 @@ const SERVER_ONLY_VARIABLES: [&str; 8] = [
 
 fn main() -> ExitCode {
     instruct_cargo("rustc-env", format_args!("BUILD_KIND={}", build_kind()));
+    // Two tests on real stores cannot run in one process at the same time: a lab that closes kills all orphans that its
+    // process has adopted. Cargo sets this variable when it runs the tests of this package, and of no other.
+    instruct_cargo("rustc-env", "RUST_TEST_THREADS=1");
     match page_folder() {
         Ok(folder) => {
             instruct_cargo("rustc-env", format_args!("EMBEDDED_PAGE={}", folder.display()));
