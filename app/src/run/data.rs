@@ -5,7 +5,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use domain::event::EndReason;
 use domain::lack::Lacks;
 use domain::outcome::Summary;
-use serde::{Deserialize, Serialize};
+use domain::packed::{pack_text, unpack_text};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::heading::Heading;
 use super::state::RunState;
@@ -28,6 +29,20 @@ pub struct RunPage {
     /// Whether a watcher can go on to the present lab of the run's owner.
     pub has_successor: bool,
     pub lacks: Lacks,
+}
+
+/// In JSON, the page is one string in the packed form, which the browser decodes faster.
+impl Serialize for RunPage {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&pack_text(self))
+    }
+}
+
+impl<'de> Deserialize<'de> for RunPage {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<RunPage, D::Error> {
+        let text = <String as Deserialize>::deserialize(deserializer)?;
+        unpack_text(&text).map_err(serde::de::Error::custom)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -255,21 +270,4 @@ pub struct RunMetrics {
     pub overlaps: u32,
     /// The most effects (such as payments) that were accepted for one job occurrence. More than 1 means a duplicate.
     pub effects_per_slot: u32,
-}
-
-/// The id of the element that holds a page's embedded data.
-pub(crate) const EMBEDDED: &str = "run-data";
-
-/// Serialize a run into a `<script>` element, which `embedded` reads in the browser. The type `text/plain` prevents
-/// execution.
-#[cfg(feature = "ssr")]
-pub(crate) fn embed(page: &RunPage) -> String {
-    format!("<script type=\"text/plain\" id=\"{EMBEDDED}\">{}</script>", domain::packed::pack_text(page))
-}
-
-/// Read the run that this page embeds.
-#[cfg(feature = "hydrate")]
-pub(crate) fn embedded() -> Option<RunPage> {
-    let text = leptos::prelude::document().get_element_by_id(EMBEDDED)?.text_content()?;
-    domain::packed::unpack_text(&text).ok()
 }

@@ -44,7 +44,7 @@ fn on_shared(stores: &OwnArena) -> Served {
 fn lab_page(learner: &Learner) -> RunPage {
     let html = learner.page("/lab");
     let (_, data) = html.split_once("id=\"run-data\">").unwrap();
-    domain::packed::unpack_text(data.split_once("</script>").unwrap().0).unwrap()
+    serde_json::from_str(data.split_once("</script>").unwrap().0).unwrap()
 }
 
 fn start(learner: &Learner, choice: &Start) -> Answer {

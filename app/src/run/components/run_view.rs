@@ -11,30 +11,19 @@ use crate::run::data::RunPage;
 use crate::stage::Stage;
 use crate::timeline::{Control, below_stage, of_reels};
 use crate::ui::memo;
+use crate::ui::root::Root;
 
-/// The id of the element that the browser hydrates.
-const ROOT: &str = "run";
+pub(crate) const ROOT: Root<RunPage> = Root { id: "run", view: run_view };
 
-/// Render a run to HTML, followed by the serialized data that the browser needs for hydration.
 #[cfg(feature = "ssr")]
-pub(crate) fn render(page: RunPage) -> String {
+pub(crate) fn main(page: RunPage) -> AnyView {
     use super::sequence::Sequence;
     if let crate::run::heading::Subject::Steps(steps) = page.heading.subject.clone() {
         let title = heading::title(&page.heading, page.state.title.into_any());
         let picture = view! { <div class="panel"><Sequence steps /></div> };
-        return view! { <main id="main" class="plain">{title}{picture}</main> }.to_html();
+        return view! { <main id="main" class="plain">{title}{picture}</main> }.into_any();
     }
-    let data = crate::run::data::embed(&page);
-    format!("<main id=\"main\"><div id=\"{ROOT}\" data-root>{}</div>{data}</main>", run_view(page).to_html())
-}
-
-/// Hydrate the run view, if this page has one.
-#[cfg(feature = "hydrate")]
-pub fn hydrate() {
-    use wasm_bindgen::JsCast;
-    let Some(root) = document().get_element_by_id(ROOT).and_then(|root| root.dyn_into().ok()) else { return };
-    let page = crate::run::data::embedded().expect("the HTML and the WebAssembly should have the same version");
-    leptos::mount::hydrate_from(root, move || run_view(page)).forget();
+    view! { <main id="main">{ROOT.render(page)}</main> }.into_any()
 }
 
 fn run_view(mut page: RunPage) -> AnyView {
