@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [short, rest, homework, matrix, locks, schedulers, browser, engines, lab, installation, recipes, macos]
+        part: [short, rest, homework, matrix, locks, schedulers, browser, engines, lab, installation, recipes, leptos, macos]
     env:
       # The oldest Rust that Cargo.toml allows.
       RUSTUP_TOOLCHAIN: "1.94"
@@ -28,6 +28,8 @@ jobs:
         with:
           # All parts share one cache, and this part compiles the most libraries.
           save-if: ${{ matrix.part == 'rest' }}
+      - if: matrix.part == 'leptos'
+        run: cargo install --locked cargo-leptos@0.3.10
       - run: scripts/test --all ${{ matrix.part }}
 
   deny:

@@ -53,83 +53,106 @@ pub enum Page {
 }
 
 impl Page {
-    /// Returns the path of the top bar link to highlight, the page's title, and the HTML of its `<main>` element.
-    fn parts(self) -> (&'static str, &'static str, String) {
+    /// Whether the page needs the WebAssembly program.
+    fn is_interactive(&self) -> bool {
         match self {
-            Page::Start => ("/", "", crate::home::page().to_html()),
-            Page::Diagnose(diagnosis) => (diagnose::PATH, diagnosis.title(), diagnosis.main().to_html()),
-            Page::Causes(symptom) => (diagnose::PATH, symptom.title(), diagnose::list::page(symptom).to_html()),
-            Page::BeforeShipping => ("/lesson", "Before you ship it", diagnose::list::before_shipping().to_html()),
-            Page::OwnLock => ("", "Your own lock", crate::home::own_lock::page().to_html()),
-            Page::Run(run) if run.owner && run.live => ("/lab", "Lab", run_view::render(*run)),
-            Page::Run(run) => ("/runs", "Run", run_view::render(*run)),
-            Page::Lesson(page @ LessonPage::Systems(_)) => ("/systems", page.title(), page.main().to_html()),
-            Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main().to_html()),
-            Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix).to_html()),
-            Page::Application(Some(page)) => ("/systems", "Your scheduler", application::ROOT.render(page).to_html()),
-            Page::Application(None) => ("/systems", "Your scheduler", application::without_application().to_html()),
-            Page::Homework(HomeworkPage::List(progress)) => {
-                ("/homework", "Homework", homework::list::main(&progress).to_html())
-            }
-            Page::Homework(HomeworkPage::Exercise(of)) => {
-                ("/homework", of.exercise.title, homework::page::main(&of).to_html())
-            }
+            Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) | Page::Queue(_) => true,
+            Page::Lesson(lesson) => lesson.is_interactive(),
+            Page::Homework(homework) => !matches!(homework, HomeworkPage::Ending(_)),
+            Page::Application(application) => application.is_some(),
+            _ => false,
+        }
+    }
+
+    /// Returns the path of the top bar link to highlight, the page's title, and its `<main>` element.
+    fn parts(self) -> (&'static str, &'static str, AnyView) {
+        match self {
+            Page::Start => ("/", "", crate::home::page()),
+            Page::Diagnose(diagnosis) => (diagnose::PATH, diagnosis.title(), diagnosis.main()),
+            Page::Causes(symptom) => (diagnose::PATH, symptom.title(), diagnose::list::page(symptom)),
+            Page::BeforeShipping => ("/lesson", "Before you ship it", diagnose::list::before_shipping()),
+            Page::OwnLock => ("", "Your own lock", crate::home::own_lock::page()),
+            Page::Run(run) if run.owner && run.live => ("/lab", "Lab", run_view::main(*run)),
+            Page::Run(run) => ("/runs", "Run", run_view::main(*run)),
+            Page::Lesson(page @ LessonPage::Systems(_)) => ("/systems", page.title(), page.main()),
+            Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main()),
+            Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix)),
+            Page::Application(Some(page)) => ("/systems", "Your scheduler", application::ROOT.render(page)),
+            Page::Application(None) => ("/systems", "Your scheduler", application::without_application()),
+            Page::Homework(HomeworkPage::List(progress)) => ("/homework", "Homework", homework::list::main(&progress)),
+            Page::Homework(HomeworkPage::Exercise(of)) => ("/homework", of.exercise.title, homework::page::main(&of)),
             Page::Homework(HomeworkPage::Ending(ending)) => {
-                ("/homework", "What you built", homework::ending::main(&ending).to_html())
+                ("/homework", "What you built", homework::ending::main(&ending))
             }
-            Page::Runs(runs) => ("/runs", "Runs", page::runs::ROOT.render(runs).to_html()),
-            Page::Compare(runs) => ("/runs", "Two runs", page::compare::page(*runs).to_html()),
-            Page::CompareWith(run, others) => {
-                ("/runs", "Two runs", page::compare::choose::page(&run, &others).to_html())
-            }
-            Page::Moves(moves) => ("/lab", "Moves", page::moves::page(moves).to_html()),
-            Page::Queue(queue) => ("/lab", "Waiting for a lab", crate::run::page::queue::ROOT.render(queue).to_html()),
-            Page::Missing => ("", "Not found", missing::page().to_html()),
-            Page::Problem(problem) => ("", "Not shown", problem::page(problem).to_html()),
+            Page::Runs(runs) => ("/runs", "Runs", page::runs::ROOT.render(runs)),
+            Page::Compare(runs) => ("/runs", "Two runs", page::compare::page(*runs)),
+            Page::CompareWith(run, others) => ("/runs", "Two runs", page::compare::choose::page(&run, &others)),
+            Page::Moves(moves) => ("/lab", "Moves", page::moves::page(moves)),
+            Page::Queue(queue) => ("/lab", "Waiting for a lab", crate::run::page::queue::ROOT.render(queue)),
+            Page::Missing => ("", "Not found", missing::page()),
+            Page::Problem(problem) => ("", "Not shown", problem::page(problem)),
         }
     }
 }
 
-/// Render the whole document of a page.
-pub fn document(page: Page) -> String {
-    let program = match &page {
-        Page::Start | Page::Run(_) | Page::Matrix(_) | Page::Runs(_) => PROGRAM.to_owned(),
-        Page::Lesson(lesson) if lesson.is_interactive() => PROGRAM.to_owned(),
-        Page::Queue(queue) if queue.fields.is_empty() => format!("{PROGRAM}{RELOAD_WITHOUT_SCRIPTS}"),
-        Page::Homework(HomeworkPage::Ending(_)) => String::new(),
-        Page::Homework(_) | Page::Queue(_) | Page::Application(Some(_)) => PROGRAM.to_owned(),
-        _ => String::new(),
-    };
-    let owner = Owner::new();
-    owner.with(|| {
-        let (here, title, main) = page.parts();
-        let title = if title.is_empty() { "Aegis".to_owned() } else { format!("{title} · Aegis") };
-        let (bar, help) = (frame::bar(here).to_html(), page::help::dialog().to_html());
-        let status = frame::status().to_html();
-        let state = if program.is_empty() { "ready" } else { "loading" };
-        format!(
-            "<!DOCTYPE html><html lang=\"en\" data-page=\"{state}\">{HEAD}<title>{title}</title>{program}</head>\
-             <body>{status}{bar}{main}{help}</body></html>"
-        )
-    })
+/// Renders the whole document of a page. With the `reload_port` of `cargo leptos watch`, it reloads after each edit.
+pub fn document(page: Page, reload_port: Option<u16>) -> String {
+    Owner::new().with(|| shell(page, reload_port).to_html())
 }
 
-const HEAD: &str = r#"<head><meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<meta name="description" content="Real replicas, real stores, real faults: which failure does your lock cover?">
-<link rel="icon" type="image/svg+xml" href="/favicon.svg">
-<script src="/theme.js"></script>
-<script src="/status.js"></script>
-<script src="/translation.js"></script>
-<link rel="stylesheet" href="/pkg/aegis.css">
-<script src="/frame.js" defer></script>
-"#;
+fn shell(page: Page, reload_port: Option<u16>) -> AnyView {
+    let is_interactive = page.is_interactive();
+    let refreshes = matches!(&page, Page::Queue(queue) if queue.fields.is_empty());
+    let (current_link, title, main) = page.parts();
+    let title = if title.is_empty() { "Aegis".to_owned() } else { format!("{title} · Aegis") };
+    view! {
+        <!DOCTYPE html>
+        <html lang="en" data-page=if is_interactive { "loading" } else { "ready" }>
+            <head>
+                {common_head()}
+                <title>{title}</title>
+                {is_interactive.then(hydration_scripts)}
+                {refreshes.then(refresh_without_scripts)}
+                {reload_port.map(auto_reload)}
+            </head>
+            <body>{frame::status()} {frame::bar(current_link)} {main} {page::help::dialog()}</body>
+        </html>
+    }
+    .into_any()
+}
 
-/// The tags that load the WebAssembly bundle.
-const PROGRAM: &str = r#"<link rel="modulepreload" href="/pkg/aegis.js">
-<script type="module" src="/load.js" async data-program></script>
-<script type="module" src="/hydrate.js" data-program></script>
-"#;
+fn common_head() -> AnyView {
+    view! {
+        <meta charset="utf-8" />
+        <meta name="viewport" content="width=device-width, initial-scale=1" />
+        <meta name="color-scheme" content="light dark" />
+        <meta name="description" content="Real replicas, real stores, real faults: which failure does your lock cover?" />
+        <link rel="icon" type="image/svg+xml" href="/favicon.svg" />
+        <script src="/theme.js"></script>
+        <script src="/status.js"></script>
+        <script src="/translation.js"></script>
+        <link rel="stylesheet" href="/pkg/aegis.css" />
+        <script src="/frame.js" defer></script>
+    }
+    .into_any()
+}
 
-const RELOAD_WITHOUT_SCRIPTS: &str = r#"<noscript><meta http-equiv="refresh" content="5"></noscript>"#;
+/// Loads the WebAssembly program. Leptos' `HydrationScripts` is an inline script, which the content security policy
+/// forbids.
+fn hydration_scripts() -> AnyView {
+    view! {
+        <link rel="modulepreload" href="/pkg/aegis.js" />
+        <script type="module" src="/load.js" async data-program></script>
+        <script type="module" src="/hydrate.js" data-program></script>
+    }
+    .into_any()
+}
+
+fn refresh_without_scripts() -> AnyView {
+    view! { <noscript><meta http-equiv="refresh" content="5" /></noscript> }.into_any()
+}
+
+fn auto_reload(port: u16) -> AnyView {
+    let options = LeptosOptions::builder().output_name("aegis").reload_port(port.into()).build();
+    view! { <AutoReload options /> }.into_any()
+}

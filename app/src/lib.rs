@@ -24,7 +24,7 @@
 //!   `ui::client::http`, never HTML.
 //! - Readers can see a root's data in the page's source. Leave out what they must not know yet, such as the result of
 //!   something that they are asked to predict.
-//! - Browsers translate the page. Put code and stored values into an element that `style/static/translation.js` lists.
+//! - Browsers translate the page. Put code and stored values into an element that `public/translation.js` lists.
 //! - The content security policy forbids inline scripts and style attributes.
 //! - All pages share one WebAssembly program, whose size `scripts/lint` limits. A release must also stay under 1.1 MB
 //!   compressed (`scripts/bench` measures that). Keep what only the server needs behind the feature `ssr`, and send the
@@ -54,7 +54,7 @@ pub const PAGE_HEADER: &str = "x-aegis-page";
 /// Hydrate the interactive parts of this page.
 #[cfg(feature = "hydrate")]
 pub fn hydrate() {
-    run::components::run_view::hydrate();
+    run::components::run_view::ROOT.hydrate();
     lesson::scenes::ROOT.hydrate();
     lesson::finale::BENCH.hydrate();
     lesson::finale::NIGHT.hydrate();

@@ -31,7 +31,7 @@ fn render(cells: &[ShownCell]) -> String {
         explanation: "A <slept>.".to_owned(),
         ..MatrixPage::default()
     };
-    let html = document(Page::Matrix(Box::new(page))).replace("<!>", "");
+    let html = document(Page::Matrix(Box::new(page)), None).replace("<!>", "");
     html[html.find("<main").unwrap()..html.find("</main>").unwrap()].to_owned()
 }
 

@@ -19,7 +19,7 @@ use crate::sample;
 
 /// The page of a stored run with this log.
 pub fn page(log: &Log) -> String {
-    document(Page::Run(Box::new(RunPage::new("run".to_owned(), &log.events, false, false))))
+    document(Page::Run(Box::new(RunPage::new("run".to_owned(), &log.events, false, false))), None)
 }
 
 #[test]

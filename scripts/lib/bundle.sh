@@ -6,7 +6,7 @@
 SITE=$ROOT/target/site
 # Tells server/build.rs to embed this page instead of building its own.
 export AEGIS_PAGE=$SITE
-# `local`, `unoptimised` for scripts/dev, or `hosted` for a page that is also compressed with brotli.
+# `local`, or `hosted` for a page that is also compressed with brotli.
 PAGE_KIND=local
 # The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
@@ -70,12 +70,7 @@ build_page() {
     pack_page && mv "$PAGE_STAMP.new" "$PAGE_STAMP"
 }
 
-compile_frontend() {
-    case $PAGE_KIND in
-    unoptimised) wasm_build -p frontend --profile wasm-release --config "$ROOT/.cargo/dev.toml" ;;
-    local | hosted) wasm_build -p frontend --profile wasm-release ;;
-    esac
-}
+compile_frontend() { wasm_build -p frontend --profile wasm-release; }
 
 pack_page() {
     local wasm=$WASM_FOLDER/$WASM_TARGET/wasm-release/frontend.wasm

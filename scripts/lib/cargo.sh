@@ -24,6 +24,10 @@ with_huge_pages() {
     fi
 }
 
+# Version 0.3.11 needs Rust 1.96, which is newer than the oldest that builds Aegis.
+# shellcheck disable=SC2034 # For the messages of scripts/dev and scripts/test.
+INSTALL_CARGO_LEPTOS='cargo install --locked cargo-leptos@0.3.10'
+
 CARGO_OPTIONS=(--locked --target-dir "$ROOT/target")
 
 # native_cargo SUBCOMMAND ...: builds for this machine.

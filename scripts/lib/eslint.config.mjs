@@ -9,6 +9,6 @@ const globals = {
 };
 
 // The type checker knows the browser's globals.
-const page = { files: ["style/static/*.js", "server/tests/browser/layout/*.js"], rules: { "no-undef": "off" } };
+const page = { files: ["public/*.js", "server/tests/browser/layout/*.js"], rules: { "no-undef": "off" } };
 
 export default [js.configs.recommended, { languageOptions: { globals } }, page];

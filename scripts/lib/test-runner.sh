@@ -26,6 +26,8 @@ group_of() {
     *:one_outcome::lab_and_matrix_* | *:free_play::* | *:fleet::every_incident_*) echo alone ;;
     # Fifty replicas take both cores.
     *:install::*_fifty_replicas) echo alone ;;
+    # The compiler takes both cores.
+    browser:cargo_leptos::*) echo alone ;;
     # Twenty clients reach the bank at once, and it gives its database only three seconds for each.
     *:bank::disconnects::*) echo alone ;;
     # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.
@@ -63,6 +65,7 @@ parts_of_ignored() {
     # Another test, a script or a person starts these.
     *:shots::every_page* | *:recording::* | *:homework::twenty::* | *:warden::server_to_kill) ;;
     *:install::*) echo installation ;;
+    browser:cargo_leptos::*) echo leptos ;;
     *_with_all_stores) echo rest ;;
     browser:*::by_mouse*) echo rest browser ;;
     browser:engines::*) echo engines ;;

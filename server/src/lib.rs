@@ -10,10 +10,12 @@
 //! | `application` | the table of `aegis serve --app` |
 //! | [`tutor`] | leads a learner through the lesson |
 //! | `compat` | what only the routes of earlier releases need |
+//! | `cargo_leptos` | what changes under `cargo leptos watch` |
 //! | [`site`], `http` | the files of the page, and the routes |
 //! | [`cli`] | the commands |
 
 mod application;
+mod cargo_leptos;
 pub mod cli;
 mod compat;
 pub mod control;

@@ -9,6 +9,8 @@ use std::time::SystemTime;
 
 use include_dir::Dir;
 
+use crate::cargo_leptos::CARGO_LEPTOS;
+
 static EMBEDDED: OnceLock<&Dir<'_>> = OnceLock::new();
 
 /// The output folder of the frontend build, relative to the checkout.
@@ -35,8 +37,12 @@ pub enum Site {
 }
 
 impl Site {
-    /// Chooses where to load the assets from. `folder` is the value of `AEGIS_SITE`, which takes precedence.
+    /// Chooses where to load the assets from. `folder` is the value of `AEGIS_SITE`, which takes precedence unless
+    /// cargo-leptos has started the program.
     pub fn find(folder: Option<&Path>) -> Site {
+        if let Some(cargo_leptos) = &*CARGO_LEPTOS {
+            return Site::Folder(cargo_leptos.site_root.clone());
+        }
         match (folder, EMBEDDED.get()) {
             (Some(folder), _) => Site::Folder(folder.to_owned()),
             (None, Some(files)) if REQUIRED.iter().all(|file| files.contains(file)) => Site::Embedded(files),

@@ -116,18 +116,18 @@ fn way(Way { icon, title, text, href, button }: Way, note: AnyView) -> AnyView {
 mod tests {
     #[test]
     fn the_short_route_is_offered() {
-        assert!(crate::document(crate::Page::Start).contains("route=short"));
+        assert!(crate::document(crate::Page::Start, None).contains("route=short"));
     }
 
     #[test]
     fn the_way_to_an_own_lock_leads_to_its_commands() {
-        assert!(crate::document(crate::Page::Start).contains("href=\"/own-lock\""));
-        assert!(crate::document(crate::Page::OwnLock).contains("aegis serve --lock"));
+        assert!(crate::document(crate::Page::Start, None).contains("href=\"/own-lock\""));
+        assert!(crate::document(crate::Page::OwnLock, None).contains("aegis serve --lock"));
     }
 
     #[test]
     fn the_recorded_run_is_complete_without_a_script() {
-        let page = crate::document(crate::Page::Start);
+        let page = crate::document(crate::Page::Start, None);
         let figure = &page[page.find("<figure").unwrap()..page.find("</figure>").unwrap()];
         for part in ["Pod A", "Pod B", "Paid twice", "One tick, two runs", "02:00:0", "@"] {
             assert!(figure.contains(part), "{part} is not in {figure}");

@@ -5,19 +5,17 @@
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
-use bundle::{Effort, Sources, pack, restyle};
+use bundle::{Effort, Sources, pack};
 
 #[allow(clippy::print_stdout)] // Prints the sizes of the files.
 fn main() -> Result<()> {
     let args: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
-    let style = PathBuf::from("style");
     let (wasm, out, compression) = match &args[..] {
-        [flag, out] if flag.as_os_str() == "--style" => return restyle(&style, out),
         [wasm, out] => (wasm, out, Effort::Quick),
         [wasm, out, flag] if flag.as_os_str() == "--compress" => (wasm, out, Effort::Best),
-        _ => bail!("usage: pack FRONTEND_WASM FOLDER [--compress], or pack --style FOLDER"),
+        _ => bail!("usage: pack FRONTEND_WASM FOLDER [--compress]"),
     };
-    let sources = Sources { wasm: wasm.clone(), style, compression };
+    let sources = Sources { wasm: wasm.clone(), style: "style/main.css".into(), assets: "public".into(), compression };
     for file in pack(&sources, out)? {
         println!("   {:<16} {:>8} bytes, {:>7} compressed", file.path.display(), file.bytes, file.sent_bytes);
     }

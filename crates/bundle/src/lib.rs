@@ -27,14 +27,16 @@ const NAME: &str = "aegis";
 pub struct Sources {
     /// The frontend, compiled for wasm32-unknown-unknown.
     pub wasm: PathBuf,
-    /// The folder with `main.css`, which imports the other stylesheets, and with `static`, which is served from `/`.
+    /// The stylesheet that imports all others.
     pub style: PathBuf,
+    /// The folder whose files are served from `/`.
+    pub assets: PathBuf,
     pub compression: Effort,
 }
 
 /// Packs the frontend into the folder `out`. Returns the compressed files, with paths relative to `out`.
 pub fn pack(sources: &Sources, out: &Path) -> Result<Vec<Compressed>> {
-    let fresh = with_style(&sources.style, out)?;
+    let fresh = with_style_and_assets(sources, out)?;
     bindings::write(&sources.wasm, NAME, &fresh.join("pkg"))?;
     let mut files = precompress::folder(&fresh, sources.compression)?;
     for file in &mut files {
@@ -44,27 +46,17 @@ pub fn pack(sources: &Sources, out: &Path) -> Result<Vec<Compressed>> {
     Ok(files)
 }
 
-/// Replaces the stylesheet and the static files in `out`, and keeps the wasm and its bindings. Nothing is compressed.
-pub fn restyle(style: &Path, out: &Path) -> Result<()> {
-    let fresh = with_style(style, out)?;
-    for extension in ["js", "wasm"] {
-        let file = format!("pkg/{NAME}.{extension}");
-        fs::copy(out.join(&file), fresh.join(&file)).with_context(|| format!("copy {file}"))?;
-    }
-    replace(out, &fresh)
-}
-
 /// Creates the folder that will replace `out`, with the stylesheet and the static files.
-fn with_style(style: &Path, out: &Path) -> Result<PathBuf> {
+fn with_style_and_assets(sources: &Sources, out: &Path) -> Result<PathBuf> {
     let fresh = out.with_extension("new");
     if fresh.exists() {
         fs::remove_dir_all(&fresh).with_context(|| format!("remove {}", fresh.display()))?;
     }
     let pkg = fresh.join("pkg");
     fs::create_dir_all(&pkg).with_context(|| format!("create {}", pkg.display()))?;
-    let css = stylesheet::join(&style.join("main.css"))?;
+    let css = stylesheet::join(&sources.style)?;
     fs::write(pkg.join(format!("{NAME}.css")), css).context("write the stylesheet")?;
-    copy_files(&style.join("static"), &fresh)?;
+    copy_files(&sources.assets, &fresh)?;
     Ok(fresh)
 }
 
@@ -104,24 +96,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_style_keeps_the_wasm_and_leaves_no_old_copy() {
+    fn old_folder_stays_until_the_new_one_is_complete() {
         let top = tempfile::tempdir().unwrap();
-        let style = top.path().join("style");
+        let sources = Sources {
+            wasm: top.path().join("missing.wasm"),
+            style: top.path().join("main.css"),
+            assets: top.path().join("public"),
+            compression: Effort::Quick,
+        };
         let out = top.path().join("site");
-        fs::create_dir_all(style.join("static")).unwrap();
+        fs::create_dir_all(&sources.assets).unwrap();
+        fs::write(sources.assets.join("theme.js"), "script").unwrap();
+        fs::write(&sources.style, "new").unwrap();
         fs::create_dir_all(out.join("pkg")).unwrap();
-        for file in ["aegis.css", "aegis.css.gz", "aegis.js", "aegis.wasm"] {
-            fs::write(out.join("pkg").join(file), "old").unwrap();
-        }
-        let read = |file: &str| fs::read_to_string(out.join("pkg").join(file)).unwrap();
+        fs::write(out.join("pkg/aegis.css"), "old").unwrap();
+        fs::write(out.join("pkg/aegis.css.gz"), "old").unwrap();
+        let read = |file: &str| fs::read_to_string(out.join(file)).unwrap();
 
-        fs::write(style.join("main.css"), "@import wrong").unwrap();
-        restyle(&style, &out).unwrap_err();
-        assert_eq!(read("aegis.css"), "old");
+        pack(&sources, &out).unwrap_err();
+        assert_eq!(read("pkg/aegis.css"), "old");
 
-        fs::write(style.join("main.css"), "new").unwrap();
-        restyle(&style, &out).unwrap();
-        assert_eq!(["aegis.css", "aegis.js", "aegis.wasm"].map(read), ["new\n", "old", "old"]);
+        let fresh = with_style_and_assets(&sources, &out).unwrap();
+        replace(&out, &fresh).unwrap();
+        assert_eq!(["pkg/aegis.css", "theme.js"].map(read), ["new\n", "script"]);
         assert!(!out.join("pkg/aegis.css.gz").exists());
     }
 }

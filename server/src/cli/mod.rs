@@ -25,7 +25,7 @@ use std::io::IsTerminal;
 use std::process::ExitCode;
 
 use clap::builder::Styles;
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use engine::text::printable;
 use engine::{adapter, output, replica, warden};
 use tracing_subscriber::EnvFilter;
@@ -34,6 +34,7 @@ use tracing_subscriber::fmt::format::debug_fn;
 
 use self::command::{EXIT_OK, EXIT_USAGE};
 use self::log_repeats::WithoutRepeats;
+use crate::cargo_leptos::CARGO_LEPTOS;
 
 /// The log levels if `AEGIS_LOG` is not set.
 const LOG_LEVELS: &str = "warn,server=info,sqlx=error";
@@ -103,7 +104,7 @@ pub fn main(version: &'static str) -> ExitCode {
         if field.name() == "message" { write!(writer, "{value}") } else { write!(writer, "{field}={value}") }
     });
     log.fmt_fields(fields.delimited(" ")).map_event_format(WithoutRepeats::new).init();
-    let matches = Cli::command().version(version).try_get_matches();
+    let matches = parse(Cli::command().version(version));
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return print_usage(&error),
@@ -132,10 +133,18 @@ pub fn main(version: &'static str) -> ExitCode {
     }
 }
 
+fn parse(mut command: clap::Command) -> Result<ArgMatches, clap::Error> {
+    let mut arguments = std::env::args_os().collect();
+    if let Some(cargo_leptos) = &*CARGO_LEPTOS {
+        command = cargo_leptos.adapt(command, &mut arguments);
+    }
+    command.try_get_matches_from(arguments)
+}
+
 /// Prints clap's help or error. Clap quotes arguments as they are, between its own colour codes, so a text with
 /// unprintable characters is printed without colours.
 fn print_usage(error: &clap::Error) -> ExitCode {
-    let plain = Cli::command().styles(Styles::plain()).try_get_matches().err();
+    let plain = parse(Cli::command().styles(Styles::plain())).err();
     let plain = plain.map(|error| error.render().ansi().to_string()).unwrap_or_default();
     if printable(&plain) == plain {
         _ = error.print();

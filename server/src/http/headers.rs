@@ -6,11 +6,18 @@ use axum::http::{HeaderValue, header};
 use axum::middleware::Next;
 use axum::response::Response;
 
-/// The content security policy of pages. It allows scripts from files, but no inline scripts.
-pub const PAGE_POLICY: HeaderValue = HeaderValue::from_static(
-    "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self' data:; \
-     connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
-);
+/// The content security policy of pages. It allows scripts from files, but no inline scripts. The one exception is
+/// `cargo leptos watch`, whose inline script listens on `reload_port`.
+pub fn page_policy(reload_port: Option<u16>) -> String {
+    let (inline, socket) = match reload_port {
+        Some(port) => (" 'unsafe-inline'", format!(" ws://*:{port}")),
+        None => ("", String::new()),
+    };
+    format!(
+        "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'{inline}; style-src 'self'; img-src 'self' data:; \
+         connect-src 'self'{socket}; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+    )
+}
 
 pub async fn add_defaults(request: Request, next: Next) -> Response {
     let is_api = request.uri().path().starts_with("/api/");

@@ -14,7 +14,7 @@ use axum::{Json, Router};
 use domain::event::{Blame, Closing, Event, Kind};
 
 use super::App;
-use super::headers::PAGE_POLICY;
+use super::headers::page_policy;
 use super::learner::Learner;
 use super::live::owned;
 use super::problem::ApiError;
@@ -146,7 +146,9 @@ pub(super) fn show(page: Page) -> Response {
 }
 
 fn answer(status: StatusCode, page: Page) -> Response {
-    (status, [(header::CONTENT_SECURITY_POLICY, PAGE_POLICY)], Html(document(page))).into_response()
+    let reload_port = crate::cargo_leptos::reload_port();
+    let policy = [(header::CONTENT_SECURITY_POLICY, page_policy(reload_port))];
+    (status, policy, Html(document(page, reload_port))).into_response()
 }
 
 pub(super) async fn run_page(app: &App, id: String, learner: &Learner) -> Result<Box<RunPage>, ApiError> {

@@ -6,6 +6,7 @@ mod common;
 
 mod application;
 mod axe;
+mod cargo_leptos;
 // The benchmark shares this module, so some of its functions are unused here.
 #[allow(dead_code)]
 mod chrome;

@@ -1,6 +1,7 @@
 //! Tests of the pages in general: status, headers, errors, metrics, and the comparison of runs.
 
-use crate::common::served::Served;
+use crate::common::data_dir;
+use crate::common::served::{Served, serve};
 
 #[test]
 fn every_page_is_complete_and_has_a_content_security_policy() {
@@ -31,6 +32,23 @@ fn every_page_is_complete_and_has_a_content_security_policy() {
         assert!(!answer.body.contains(" style=\""), "{path} has a style that its policy forbids");
         assert!(!answer.body.contains("<script>"), "{path} has a script that its policy forbids");
     }
+}
+
+#[test]
+fn variables_of_cargo_leptos_change_nothing_in_a_build_without_it() {
+    let data = data_dir();
+    let mut command = serve(data.path(), 0);
+    command.envs([
+        ("LEPTOS_BIN_DIR", "server"),
+        ("LEPTOS_SITE_ROOT", "target/leptos/site"),
+        ("LEPTOS_SITE_ADDR", "127.0.0.1:3000"),
+        ("LEPTOS_RELOAD_PORT", "3001"),
+        ("LEPTOS_WATCH", "true"),
+    ]);
+    let answer = Served::spawn(&mut command, data).get("/");
+    let policy = answer.header("content-security-policy").unwrap();
+    assert!(!policy.contains("unsafe-inline") && !policy.contains("ws:"), "{policy}");
+    assert!(!answer.body.contains("live_reload"));
 }
 
 #[test]

@@ -32,6 +32,13 @@ fn macos_check_adds_its_target_or_says_that_it_was_skipped() {
 }
 
 #[test]
+fn without_cargo_leptos_its_check_is_skipped_and_says_how_to_install_it() {
+    let (passed, text) = checks("source scripts/lib/leptos.sh; check_cargo_leptos", &[]);
+    let skipped = text.lines().find(|line| line.starts_with("skipped"));
+    assert!(passed && skipped.is_some_and(|line| line.contains("cargo install --locked cargo-leptos")), "{text}");
+}
+
+#[test]
 fn job_in_the_background_fails_at_its_first_failing_command() {
     for (command, passes) in [("true", true), ("false", false)] {
         let job = format!("job() {{ echo began; {command}; echo ended; }}");

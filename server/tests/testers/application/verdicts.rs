@@ -117,7 +117,7 @@ fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
 
     let events = Export::read(folder.read(&format!("matrix/{stem}.json")).as_bytes()).unwrap().events;
     let log: Vec<_> = events.iter().map(|event| (**event).clone()).collect();
-    let page = app::document(app::Page::Run(Box::new(RunPage::new(String::new(), &log, false, false))));
+    let page = app::document(app::Page::Run(Box::new(RunPage::new(String::new(), &log, false, false))), None);
     let (_, outcome_line) = page.split_once("lab-said").unwrap();
     assert_says(outcome_line.split("</div>").next().unwrap(), &["Never paid"]);
 
