@@ -12,13 +12,10 @@ use crate::run::data::AppResult;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::sleep;
 use crate::ui::icons::Icon;
-use crate::ui::root::Root;
 use crate::ui::{advice_text, memo, reactive};
 
 const POLL_MS: i32 = 1000;
 const COLUMNS: [&str; 4] = ["Fault", "Outcome", "What happened", "Run"];
-
-pub(crate) const ROOT: Root<ApplicationPage> = Root { id: "app-page", view: page };
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ApplicationPage {
@@ -60,7 +57,8 @@ impl ApplicationPage {
     }
 }
 
-fn page(first: ApplicationPage) -> AnyView {
+#[island]
+pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
     let title = format!("Does {} run its job exactly once?", first.name);
     let intro =
         format!("Each run starts {}. The lab then causes one fault, and the bank counts the payments.", first.settings);

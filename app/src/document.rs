@@ -4,16 +4,18 @@
 
 use leptos::prelude::*;
 
-use crate::application::{self, ApplicationPage};
+use crate::application::{self, Application, ApplicationPage};
 use crate::diagnose::{self, Diagnosis, Symptom};
 use crate::homework::{self, HomeworkPage};
 use crate::lesson::pages::LessonPage;
-use crate::matrix::MatrixPage;
+use crate::matrix::{MatrixPage, view::MatrixView};
 use crate::run::components::run_view;
 use crate::run::data::{ComparedRun, MovesPage, QueuePage, RunLine, RunPage};
-use crate::run::page;
+use crate::run::page::{self, queue::QueueView, runs::RunsView};
+use crate::ui::frame::{self, IslandRoot};
+use crate::ui::html::Html;
+use crate::ui::missing;
 use crate::ui::problem::{self, PageProblem};
-use crate::ui::{frame, missing};
 
 pub enum Page {
     /// `/`: the start page.
@@ -76,19 +78,31 @@ impl Page {
             Page::Run(run) => ("/runs", "Run", run_view::main(*run)),
             Page::Lesson(page @ LessonPage::Systems(_)) => ("/systems", page.title(), page.main()),
             Page::Lesson(lesson) => ("/lesson", lesson.title(), lesson.main()),
-            Page::Matrix(matrix) => ("/matrix", "Matrix", crate::matrix::ROOT.render(*matrix)),
-            Page::Application(Some(page)) => ("/systems", "Your scheduler", application::ROOT.render(page)),
+            Page::Matrix(page) => {
+                let main = view! { <IslandRoot id="matrix-page"><MatrixView page=*page /></IslandRoot> };
+                ("/matrix", "Matrix", main.into_any())
+            }
+            Page::Application(Some(first)) => {
+                let main = view! { <IslandRoot id="app-page"><Application first /></IslandRoot> };
+                ("/systems", "Your scheduler", main.into_any())
+            }
             Page::Application(None) => ("/systems", "Your scheduler", application::without_application()),
             Page::Homework(HomeworkPage::List(progress)) => ("/homework", "Homework", homework::list::main(&progress)),
             Page::Homework(HomeworkPage::Exercise(of)) => ("/homework", of.exercise.title, homework::page::main(&of)),
             Page::Homework(HomeworkPage::Ending(ending)) => {
                 ("/homework", "What you built", homework::ending::main(&ending))
             }
-            Page::Runs(runs) => ("/runs", "Runs", page::runs::ROOT.render(runs)),
+            Page::Runs(runs) => {
+                let main = view! { <IslandRoot id="runs-page"><RunsView runs /></IslandRoot> };
+                ("/runs", "Runs", main.into_any())
+            }
             Page::Compare(runs) => ("/runs", "Two runs", page::compare::page(*runs)),
             Page::CompareWith(run, others) => ("/runs", "Two runs", page::compare::choose::page(&run, &others)),
             Page::Moves(moves) => ("/lab", "Moves", page::moves::page(moves)),
-            Page::Queue(queue) => ("/lab", "Waiting for a lab", crate::run::page::queue::ROOT.render(queue)),
+            Page::Queue(page) => {
+                let main = view! { <IslandRoot id="line-page"><QueueView page /></IslandRoot> };
+                ("/lab", "Waiting for a lab", main.into_any())
+            }
             Page::Missing => ("", "Not found", missing::page()),
             Page::Problem(problem) => ("", "Not shown", problem::page(problem)),
         }
@@ -105,12 +119,15 @@ fn shell(page: Page, reload_port: Option<u16>) -> AnyView {
     let refreshes = matches!(&page, Page::Queue(queue) if queue.fields.is_empty());
     let (current_link, title, main) = page.parts();
     let title = if title.is_empty() { "Aegis".to_owned() } else { format!("{title} · Aegis") };
+    // After a child, Leptos writes a comment, which a title would show as text.
+    let mut title_html = Html::new();
+    title_html.text(&title);
     view! {
         <!DOCTYPE html>
         <html lang="en" data-page=if is_interactive { "loading" } else { "ready" }>
             <head>
                 {common_head()}
-                <title>{title}</title>
+                <title inner_html=title_html.finish()></title>
                 {is_interactive.then(hydration_scripts)}
                 {refreshes.then(refresh_without_scripts)}
                 {reload_port.map(auto_reload)}

@@ -14,16 +14,16 @@
 //! | [`application`] | the page of the user's own application |
 //! | [`homework`] | texts and pages of the homework |
 //! | [`lesson`] | texts, scenes and pages of the lesson |
-//! | `document` | the document around every page; server only |
+//! | `document` | the shell around every page; server only |
 //!
 //! # How to build a page
 //! - Write the page as Leptos components, and add it to [`Page`]. The server renders it. Use links and forms where you
 //!   can, so that the page also works without scripts.
-//! - Make each interactive part a `ui::root::Root`: a component and the data that it starts from. Add the root to
-//!   `hydrate`, and let [`document()`] load the WebAssembly program for the page. To update a root, fetch new data with
+//! - Make each interactive part an `#[island]` with a name of its own, and put it into an `IslandRoot`. Let
+//!   `Page::is_interactive` load the WebAssembly program for the page. To update an island, fetch new data with
 //!   `ui::client::http`, never HTML.
-//! - Readers can see a root's data in the page's source. Leave out what they must not know yet, such as the result of
-//!   something that they are asked to predict.
+//! - Readers can see an island's data in the page's source. Leave out what they must not know yet, such as the result
+//!   of something that they are asked to predict.
 //! - Browsers translate the page. Put code and stored values into an element that `public/translation.js` lists.
 //! - The content security policy forbids inline scripts and style attributes.
 //! - All pages share one WebAssembly program, whose size `scripts/lint` limits. A release must also stay under 1.1 MB
@@ -50,25 +50,6 @@ pub mod ui;
 
 /// The header by which the server recognises a request of these pages.
 pub const PAGE_HEADER: &str = "x-aegis-page";
-
-/// Hydrate the interactive parts of this page.
-#[cfg(feature = "hydrate")]
-pub fn hydrate() {
-    run::components::run_view::ROOT.hydrate();
-    lesson::scenes::ROOT.hydrate();
-    lesson::finale::BENCH.hydrate();
-    lesson::finale::NIGHT.hydrate();
-    lesson::job::ROOT.hydrate();
-    lesson::times::ROOT.hydrate();
-    ui::import::PROGRESS.hydrate();
-    homework::view::ROOT.hydrate();
-    matrix::ROOT.hydrate();
-    application::ROOT.hydrate();
-    application::gallery::ROOT.hydrate();
-    run::page::queue::ROOT.hydrate();
-    run::page::runs::ROOT.hydrate();
-    home::ROOT.hydrate();
-}
 
 #[cfg(feature = "ssr")]
 pub use document::{Page, document};

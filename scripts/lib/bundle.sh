@@ -10,8 +10,9 @@ export AEGIS_PAGE=$SITE
 PAGE_KIND=local
 # The stamp file holds the settings of the last build. Its modification time is the start of that build.
 PAGE_STAMP=$ROOT/target/site.stamp
-# The limit for the wasm of the profile `wasm-release` as it is sent, with gzip.
-MAX_WASM_BYTES=1600000
+# The limit for the wasm of the profile `wasm-release` as it is sent, with gzip. With brotli, that is about the 1.1 MB
+# that a release may have.
+MAX_WASM_BYTES=1610000
 
 page_settings() { printf '%s %s' "$PAGE_KIND" "${AEGIS_WASM_TOOLCHAIN:-any}"; }
 

@@ -15,10 +15,7 @@ use crate::run::data::AppResult;
 use crate::timeline;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
-use crate::ui::root::Root;
 use crate::ui::{client, memo, reactive, with_code};
-
-pub(crate) const ROOT: Root<GalleryGrid> = Root { id: "gallery-grid", view: grid };
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GalleryGrid {
@@ -123,7 +120,8 @@ impl State {
     }
 }
 
-fn grid(grid: GalleryGrid) -> AnyView {
+#[island]
+pub(crate) fn Gallery(grid: GalleryGrid) -> impl IntoView {
     let heads: Vec<AnyView> = grid.columns.iter().map(head).collect();
     let corner = format!("{} faults", grid.faults.len());
     let rows = 0..grid.faults.len();

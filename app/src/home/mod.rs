@@ -15,12 +15,10 @@ use crate::stage::{Stage, ViewChoice};
 use crate::ui::client::prefers_reduced_motion;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
-use crate::ui::root::Root;
-
-pub(crate) const ROOT: Root<Show> = Root { id: "replay", view: replay };
 
 /// Plays the recorded run in a loop. Without scripts, or with reduced motion, it stands at its end.
-fn replay(show: Show) -> AnyView {
+#[island]
+pub(crate) fn Replay(show: Show) -> impl IntoView {
     let player = Player::new(show, Pace::Paused);
     Effect::new(move |_| {
         untrack(|| player.start());

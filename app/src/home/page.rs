@@ -15,8 +15,9 @@ use film::{Film, Show};
 use leptos::prelude::*;
 use serde::Deserialize;
 
-use super::ROOT;
+use super::Replay;
 use crate::lesson::pages::short_route;
+use crate::ui::frame::IslandRoot;
 use crate::ui::icons::Icon;
 
 /// A file written by `aegis run --record`. Only the events are deserialized.
@@ -89,7 +90,7 @@ pub(crate) fn page() -> AnyView {
                          you. That way you know what each failure does to your job before production shows you."
                     </p>
                 </div>
-                {SHOW.clone().map(|show| ROOT.render(show))}
+                {SHOW.clone().map(|show| view! { <IslandRoot id="replay"><Replay show /></IslandRoot> })}
             </div>
             <div class="ways">
                 {way(Way { text: &lesson, ..LESSON }, view! { <a href=short_route::path_of(1)>{shorter}</a> }.into_any())}

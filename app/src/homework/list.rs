@@ -6,7 +6,8 @@ use leptos::prelude::*;
 use super::content::Text;
 use super::state::{ExerciseProgress, HomeworkProgress, Passed};
 use super::view::number_mark;
-use crate::ui::import::PROGRESS;
+use crate::ui::frame::IslandRoot;
+use crate::ui::import::ProgressFile;
 
 pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
     let next = progress.next().map(|next| {
@@ -30,7 +31,7 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
             </p>
             {parts}
             <p class="ink2">"To continue in another browser, export your homework and lesson progress as one file."</p>
-            {PROGRESS.render(())}
+            <IslandRoot id="progress-file"><ProgressFile /></IslandRoot>
         </main>
     }
     .into_any()

@@ -7,9 +7,10 @@ use super::content::Text;
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, Results, Solution, Task};
 use super::list::step_link;
 use super::state::{HomeworkProgress, SubmissionView};
-use super::view::{ROOT, changed_parts};
+use super::view::{ExerciseView, changed_parts};
 use super::{forms, result};
 use crate::run::test_case::StepLine;
+use crate::ui::frame::IslandRoot;
 use crate::ui::{static_html, words};
 
 const ATTEMPTS_BEFORE_SOLUTION: u32 = 3;
@@ -33,7 +34,8 @@ pub struct ExercisePage {
 }
 
 pub(crate) fn main(page: &ExercisePage) -> AnyView {
-    ROOT.render(page.data())
+    let data = page.data();
+    view! { <IslandRoot id="exercise"><ExerciseView data /></IslandRoot> }.into_any()
 }
 
 impl ExercisePage {

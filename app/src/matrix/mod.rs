@@ -18,8 +18,6 @@ use film::Show;
 use film::timeline::Timeline;
 use serde::{Deserialize, Serialize};
 
-use crate::ui::root::Root;
-
 mod cell;
 pub(crate) mod focus;
 pub mod place;
@@ -27,12 +25,10 @@ pub(crate) mod selection;
 mod state;
 #[cfg(feature = "ssr")]
 pub mod tradeoffs;
-mod view;
+pub(crate) mod view;
 
 pub use cell::{CellState, Guess, Measured, Obstacle, PendingRun, Score, ShownCell};
 pub use place::{CellName, Extent, MatrixQuery, Retry};
-
-pub(crate) const ROOT: Root<MatrixPage> = Root { id: "matrix-page", view: view::matrix_page };
 
 /// The data of the matrix page. All of it is sent to the browser, so it must not reveal results that the learner has
 /// yet to guess.

@@ -57,6 +57,13 @@ pub(crate) fn status() -> AnyView {
     .into_any()
 }
 
+/// The element around an island. Its buttons look disabled while a slow page loads, and `hydrate.js` sets
+/// `data-hydrated` on it. `id` is also its CSS class.
+#[component]
+pub(crate) fn IslandRoot(id: &'static str, children: Children) -> AnyView {
+    view! { <div id=id class=id data-root>{children()}</div> }.into_any()
+}
+
 /// The logo: a shield with the sign "≠".
 const SHIELD: &str = concat!(
     r#"<path d="M9 1 16.5 3.6v5.9c0 4.5-3 7.7-7.5 9.4-4.5-1.7-7.5-4.9-7.5-9.4V3.6Z" fill="none" stroke="currentColor" "#,

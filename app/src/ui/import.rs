@@ -3,12 +3,9 @@
 use leptos::prelude::*;
 
 use super::client::http::{self, Body};
-use super::root::Root;
 
-/// Export and import of the learner's progress.
-pub(crate) const PROGRESS: Root<()> = Root { id: "progress-file", view: progress_file };
-
-fn progress_file((): ()) -> AnyView {
+#[island]
+pub(crate) fn ProgressFile() -> impl IntoView {
     const PATH: &str = "/api/lesson/progress";
     let error = RwSignal::new(None);
     let reload = Callback::new(|()| _ = window().location().reload());

@@ -2,9 +2,8 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `root` | renders an interactive part of a page with its data, and hydrates it |
 //! | `client` | requests, timers and other services of the browser |
-//! | `frame`, `missing`, `problem` | the top bar and the error pages; server only |
+//! | `frame`, `missing`, `problem` | the top bar, the element around an island, and the error pages; server only |
 //! | `icons`, `agreement`, `copy`, `import`, `keyed` | small components |
 //! | [`outcome`] | the chip that shows how a tick was paid |
 //! | [`html`] | writes markup as a string, for pictures with many shapes |
@@ -29,7 +28,6 @@ pub(crate) mod missing;
 pub mod outcome;
 #[cfg(feature = "ssr")]
 pub mod problem;
-pub(crate) mod root;
 pub mod words;
 
 use std::hash::Hash;

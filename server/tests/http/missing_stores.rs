@@ -43,8 +43,10 @@ fn on_shared(stores: &OwnArena) -> Served {
 
 fn lab_page(learner: &Learner) -> RunPage {
     let html = learner.page("/lab");
-    let (_, data) = html.split_once("id=\"run-data\">").unwrap();
-    serde_json::from_str(data.split_once("</script>").unwrap().0).unwrap()
+    let (_, props) = html.split_once(" data-props=\"").unwrap();
+    let props = props.split_once('"').unwrap().0.replace("&quot;", "\"");
+    let props: serde_json::Value = serde_json::from_str(&props).unwrap();
+    serde_json::from_value(props["page"].clone()).unwrap()
 }
 
 fn start(learner: &Learner, choice: &Start) -> Answer {

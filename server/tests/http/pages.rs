@@ -26,6 +26,7 @@ fn every_page_is_complete_and_has_a_content_security_policy() {
         let answer = lab.get(&path);
         assert_eq!(answer.status, status, "{path}");
         assert!(answer.body.contains("</html>"), "{path} is not complete");
+        assert!(answer.body.contains("Aegis</title>"), "{path} has markup in its title");
         let policy = answer.header("content-security-policy").unwrap_or_default();
         assert!(policy.contains("script-src 'self' "), "{path}: {policy}");
         assert!(!policy.contains("unsafe-inline"), "{path}: {policy}");

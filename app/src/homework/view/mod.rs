@@ -6,7 +6,6 @@ use leptos::prelude::*;
 use super::data::{AttemptLine, ExerciseData, ExerciseLink, Input, Solution};
 use super::session::Session;
 use crate::ui::icons::Icon;
-use crate::ui::root::Root;
 use crate::ui::{highlight, reactive};
 
 mod answer;
@@ -23,9 +22,8 @@ use checks::Checks;
 use editor::Editor;
 use result::ResultPanel;
 
-pub(crate) const ROOT: Root<ExerciseData> = Root { id: "exercise", view: exercise_page };
-
-fn exercise_page(data: ExerciseData) -> AnyView {
+#[island]
+pub(crate) fn ExerciseView(data: ExerciseData) -> impl IntoView {
     let input = data.task.input.clone();
     let has_form = !matches!(input, Input::Code);
     let session = Session::new(data);

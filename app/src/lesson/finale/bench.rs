@@ -17,7 +17,8 @@ const MATRIX_WITH_KEY: &str = "/matrix?guard=unique-slot";
 
 type Page = RwSignal<BenchPage>;
 
-pub(super) fn page(page: BenchPage) -> AnyView {
+#[island]
+pub(crate) fn BenchView(page: BenchPage) -> impl IntoView {
     let page = RwSignal::new(page);
     let remote = Remote::new(PATH, &format!("/api{PATH}"));
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));

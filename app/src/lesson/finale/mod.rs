@@ -17,19 +17,19 @@ mod tests;
 
 use leptos::prelude::*;
 
-use self::data::{BenchPage, NightLine, NightPage, NightStatus};
+#[cfg(feature = "ssr")]
+use self::data::{BenchPage, NightPage};
+use self::data::{NightLine, NightStatus};
 use crate::stage::remote::Poll;
+#[cfg(feature = "ssr")]
+use crate::ui::frame::IslandRoot;
 use crate::ui::outcome::Chip;
-use crate::ui::root::Root;
 
 pub const PATH: &str = "/lesson/fix";
 /// Shows the part of `/diagnose` about a lock that does nothing.
 pub const IN_EFFECT_PATH: &str = "/lesson/fix/in-effect";
 /// The finale's place in the list of steps. No page shows it.
 pub const NUMBER: u8 = 9;
-
-pub(crate) const BENCH: Root<BenchPage> = Root { id: "fix-bench", view: bench::page };
-pub(crate) const NIGHT: Root<NightPage> = Root { id: "fix-night", view: night::page };
 
 #[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]
@@ -42,8 +42,12 @@ pub enum FinalePage {
 impl FinalePage {
     pub(crate) fn main(self) -> AnyView {
         let content = match self {
-            FinalePage::Bench(page) => BENCH.render(page),
-            FinalePage::Night(page) => NIGHT.render(page),
+            FinalePage::Bench(page) => {
+                view! { <IslandRoot id="fix-bench"><bench::BenchView page /></IslandRoot> }.into_any()
+            }
+            FinalePage::Night(page) => {
+                view! { <IslandRoot id="fix-night"><night::NightView first=page /></IslandRoot> }.into_any()
+            }
         };
         view! { <main id="main" class="lesson">{content}</main> }.into_any()
     }

@@ -15,7 +15,8 @@ use crate::ui::client::{prefers_reduced_motion, reveal};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, outcome, reactive};
 
-pub(super) fn page(first: NightPage) -> AnyView {
+#[island]
+pub(crate) fn NightView(first: NightPage) -> impl IntoView {
     let page = RwSignal::new(first.clone());
     let remote = Remote::new(PATH, &format!("/api{}", first.shown.path));
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));

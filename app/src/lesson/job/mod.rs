@@ -13,9 +13,6 @@ use super::scenes::view::controls::submit_on_change;
 use crate::stage::remote::Remote;
 use crate::ui::icons::Icon;
 use crate::ui::memo;
-use crate::ui::root::Root;
-
-pub(crate) const ROOT: Root<JobPage> = Root { id: "job", view: page };
 
 const PATH: &str = "/lesson/guide";
 /// How long after the last key the page follows a text field.
@@ -31,7 +28,8 @@ pub struct JobPage {
     pub code: Code,
 }
 
-fn page(page: JobPage) -> AnyView {
+#[island]
+pub(crate) fn JobView(page: JobPage) -> impl IntoView {
     // The questions are built once, to keep the focus and what is being typed.
     let questions = page.questions_html.clone();
     let page = RwSignal::new(page);

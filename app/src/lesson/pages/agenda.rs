@@ -7,6 +7,7 @@ use super::content::Lesson;
 use super::short_route;
 use crate::lesson::scenes::data::{RouteStop, StepProgress};
 use crate::lesson::scenes::view::step_bar::badge;
+use crate::ui::frame::IslandRoot;
 use crate::ui::import;
 
 const INTRO: &str = "A nightly job has paid your suppliers twice, and you’re on call. We’ll reproduce that, add a lock, \
@@ -48,7 +49,7 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
             <section class="agenda-k">
                 <h2>"Your progress as a file"</h2>
                 <p class="ink2">{ABOUT_FILE}</p>
-                {import::PROGRESS.render(())}
+                <IslandRoot id="progress-file"><import::ProgressFile /></IslandRoot>
             </section>
         </main>
     }

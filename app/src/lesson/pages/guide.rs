@@ -23,6 +23,7 @@ use crate::lesson::job::{self, JobPage};
 use crate::lesson::scenes::data::StepProgress;
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::lesson::times;
+use crate::ui::frame::IslandRoot;
 use crate::ui::icons::Icon;
 use crate::ui::{static_html, with_code};
 
@@ -96,7 +97,7 @@ pub(super) fn main(guide: Guide) -> AnyView {
     view! {
         <main id="main" class="guide">
             {step_bar(&guide.steps, None, None)}
-            {job::ROOT.render(guide.job)}
+            <IslandRoot id="job"><job::JobView page=guide.job /></IslandRoot>
             {questions::zones()}
             {guide.decision.view()}
         </main>

@@ -26,11 +26,13 @@ pub mod systems;
 mod tests;
 
 pub use content::{Lesson, Text};
-use leptos::prelude::AnyView;
+use leptos::prelude::*;
 pub use state::{LessonProgress, ProofAt};
 
 use super::finale::FinalePage;
 use super::scenes::data::{RouteStop, ScenePage, StepProgress};
+use super::times::TimesView;
+use crate::ui::frame::IslandRoot;
 
 #[derive(Clone, Debug)]
 pub enum LessonPage {
@@ -82,7 +84,9 @@ impl LessonPage {
             LessonPage::Step(page) => step::main(*page),
             LessonPage::Finale(page) => page.main(),
             LessonPage::Guide(guide) => guide::main(*guide),
-            LessonPage::Times(page) => super::times::ROOT.render(*page),
+            LessonPage::Times(page) => {
+                view! { <IslandRoot id="times"><TimesView page=*page /></IslandRoot> }.into_any()
+            }
             LessonPage::Glossary => glossary::main(),
             LessonPage::Systems(grid) => systems::main(*grid),
             LessonPage::Certificate(proved) => certificate::main(&proved),

@@ -4,8 +4,9 @@ use course::lesson::StageOption;
 use leptos::prelude::*;
 
 use super::glossary;
-use crate::lesson::scenes;
 use crate::lesson::scenes::data::ScenePage;
+use crate::lesson::scenes::view::Scenes;
+use crate::ui::frame::IslandRoot;
 
 pub(super) fn main(page: ScenePage) -> AnyView {
     let number = page.step;
@@ -14,7 +15,11 @@ pub(super) fn main(page: ScenePage) -> AnyView {
     let mut classes = vec!["lesson"];
     classes.extend(step.iter().flat_map(|step| step.stage).map(|option| class_of(*option)));
     let class = classes.join(" ");
-    view! { <main id="main" class=class data-step=number>{scenes::ROOT.render(page)} {terms}</main> }.into_any()
+    view! { <main id="main" class=class data-step=number>{scenes(page)} {terms}</main> }.into_any()
+}
+
+fn scenes(page: ScenePage) -> AnyView {
+    view! { <IslandRoot id="scenes"><Scenes page /></IslandRoot> }.into_any()
 }
 
 fn class_of(option: StageOption) -> &'static str {
@@ -26,5 +31,5 @@ fn class_of(option: StageOption) -> &'static str {
 
 /// Renders a lesson step as an HTML fragment.
 pub fn fragment(page: ScenePage) -> String {
-    Owner::new().with(|| scenes::ROOT.render(page).to_html())
+    Owner::new().with(|| scenes(page).to_html())
 }

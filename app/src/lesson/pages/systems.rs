@@ -9,6 +9,7 @@ use leptos::prelude::*;
 
 pub use self::measured::{Tested, grid};
 use crate::application::gallery::{self, GalleryGrid};
+use crate::ui::frame::IslandRoot;
 use crate::ui::markup::{Claim, Markup};
 
 /// Returns the page's HTML, its claims about which strategy covers which fault, and any markup errors.
@@ -28,8 +29,8 @@ pub fn text() -> (String, Vec<Claim>, Vec<String>) {
 
 pub(super) fn main(grid: GalleryGrid) -> AnyView {
     let intro = intro(grid.facts.clone());
-    view! { <main id="main"><div class="mx-page systems-top">{intro}{gallery::ROOT.render(grid)}</div>{tables()}</main> }
-        .into_any()
+    let gallery = view! { <IslandRoot id="gallery-grid"><gallery::Gallery grid /></IslandRoot> };
+    view! { <main id="main"><div class="mx-page systems-top">{intro}{gallery}</div>{tables()}</main> }.into_any()
 }
 
 fn intro(facts: Vec<(String, String)>) -> AnyView {

@@ -12,7 +12,3 @@ mod state;
 #[cfg(test)]
 mod tests;
 pub(crate) mod view;
-
-use crate::ui::root::Root;
-
-pub(crate) const ROOT: Root<data::ScenePage> = Root { id: "scenes", view: view::scene_page };

@@ -34,7 +34,8 @@ use dock::Dock;
 use explanation::Explanation;
 use tabs::Tabs;
 
-pub(crate) fn scene_page(page: ScenePage) -> AnyView {
+#[island]
+pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
     let state = SceneState::new(page);
     provide_context(state);
     provide_context(AddedCode(memo(move || state.scene(|scene| scene.added.clone()))));

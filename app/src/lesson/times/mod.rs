@@ -22,11 +22,9 @@ use leptos::prelude::*;
 
 use self::data::{Status, TimesPage};
 use crate::ui::client::http::{self, Body, Notice};
-use crate::ui::root::Root;
 use crate::ui::{client, reactive};
 
 pub const PATH: &str = "/lesson/times";
-pub(crate) const ROOT: Root<TimesPage> = Root { id: "times", view: page };
 
 /// A held arrow key moves a slider many times a second. Only the value at which it rests is sent.
 const SETTLE_MS: i32 = 120;
@@ -87,7 +85,8 @@ impl TimesPage {
     }
 }
 
-fn page(page: TimesPage) -> AnyView {
+#[island]
+pub(crate) fn TimesView(page: TimesPage) -> impl IntoView {
     let waiting = page.next_query();
     let state = State {
         page: RwSignal::new(page),

@@ -23,7 +23,8 @@ mod header;
 mod menu;
 mod race;
 
-pub(super) fn matrix_page(page: MatrixPage) -> AnyView {
+#[island]
+pub(crate) fn MatrixView(page: MatrixPage) -> impl IntoView {
     let state = MatrixState::new(page);
     let is_busy = state.select(|page| page.unfinished > 0);
     client::on_change("/api/matrix/events", is_busy, move || state.refresh());

@@ -10,10 +10,9 @@ use super::{controls, drive, heading, incidents, keys, menu, setup, strip, tools
 use crate::run::data::RunPage;
 use crate::stage::Stage;
 use crate::timeline::{Control, below_stage, of_reels};
+#[cfg(feature = "ssr")]
+use crate::ui::frame::IslandRoot;
 use crate::ui::memo;
-use crate::ui::root::Root;
-
-pub(crate) const ROOT: Root<RunPage> = Root { id: "run", view: run_view };
 
 #[cfg(feature = "ssr")]
 pub(crate) fn main(page: RunPage) -> AnyView {
@@ -23,10 +22,12 @@ pub(crate) fn main(page: RunPage) -> AnyView {
         let picture = view! { <div class="panel"><Sequence steps /></div> };
         return view! { <main id="main" class="plain">{title}{picture}</main> }.into_any();
     }
-    view! { <main id="main">{ROOT.render(page)}</main> }.into_any()
+    view! { <main id="main"><IslandRoot id="run"><RunView page /></IslandRoot></main> }.into_any()
 }
 
-fn run_view(mut page: RunPage) -> AnyView {
+#[island]
+pub(crate) fn RunView(page: RunPage) -> impl IntoView {
+    let mut page = page;
     let Ok(poster) = serde_json::from_str(&page.poster) else { return "This run cannot be drawn.".into_any() };
     let heading = page.heading.clone();
     let previous_run = page.previous_run.take();

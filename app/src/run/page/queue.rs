@@ -7,13 +7,12 @@ use crate::run::data::QueuePage;
 use crate::ui::client::http::{self, Body};
 use crate::ui::client::sleep;
 use crate::ui::reactive;
-use crate::ui::root::Root;
 
 const POLL_MS: i32 = 1500;
 
-pub(crate) const ROOT: Root<QueuePage> = Root { id: "line-page", view: page };
-
-fn page(QueuePage { position, labs, path, fields }: QueuePage) -> AnyView {
+#[island]
+pub(crate) fn QueueView(page: QueuePage) -> impl IntoView {
+    let QueuePage { position, labs, path, fields } = page;
     // The position in the waiting queue. `None` while the server is not responding.
     let position = RwSignal::new(Some(position));
     let (form, is_post) = (NodeRef::<Form>::new(), !fields.is_empty());

@@ -5,7 +5,6 @@ use leptos::prelude::*;
 
 use crate::run::data::RunLine;
 use crate::ui::reactive;
-use crate::ui::root::Root;
 
 mod filter;
 mod state;
@@ -14,9 +13,8 @@ mod table;
 use state::RunList;
 use table::RunTable;
 
-pub(crate) const ROOT: Root<Vec<RunLine>> = Root { id: "runs-page", view: page };
-
-fn page(runs: Vec<RunLine>) -> AnyView {
+#[island]
+pub(crate) fn RunsView(runs: Vec<RunLine>) -> impl IntoView {
     let list = RunList::new(runs);
     view! {
         <main id="main" class="plain">
