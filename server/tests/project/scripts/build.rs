@@ -139,3 +139,26 @@ fn each_profile_builds_its_own_program_with_the_same_wasm_and_packer() {
     }
     assert!(system.error_of("cd; scripts/build --profile fast").contains("release or quick-build"));
 }
+
+/// Runs `scripts/dev` with these programs. Returns whether it succeeded, and its output.
+fn dev(programs: &[(&str, &str)], options: &str) -> (bool, String) {
+    let system = System::with(programs);
+    // The script finds this file in place of the functions that would install things.
+    system.write("scripts/lib/all.sh", "source \"$REAL/scripts/lib/all.sh\"; set_up() { :; }; add_target() { :; }");
+    system.bash(&format!(r#"cp scripts/dev "$HOME/scripts"; REAL=$PWD "$HOME/scripts/dev" {options}"#))
+}
+
+#[test]
+fn dev_tells_cargo_leptos_the_port_or_says_how_to_install_it() {
+    let cargo = ("cargo", r#"echo "$* at $LEPTOS_SITE_ADDR and $LEPTOS_RELOAD_PORT""#);
+    for (options, ports) in [
+        ("--port 4000 --labs 2", "127.0.0.1:4000 and 4001"),
+        ("--port=3001", "127.0.0.1:3001 and 3002"),
+        ("--labs 2", " and "),
+    ] {
+        let expected = format!("leptos watch -- {options} at {ports}\n");
+        assert_eq!(dev(&[cargo, ("cargo-leptos", "")], options), (true, expected));
+    }
+    let (passed, output) = dev(&[cargo], "");
+    assert!(!passed && output.contains("cargo install --locked cargo-leptos"), "{output}");
+}
