@@ -2,8 +2,8 @@
 
 use domain::action::Direction;
 
-use crate::judge::{Breach, Symptom};
-use crate::transcript::{Call, FaultKind, Hit, Message, NEVER, Transcript};
+use crate::judge::{Breach, LockSymptom};
+use crate::transcript::{FaultKind, InjectedFault, LockCall, NEVER, StoreMessage, Transcript};
 
 /// A longer excerpt loses its middle, except for the faults and the request that is to blame.
 const MAX_LINES: usize = 16;
@@ -14,12 +14,12 @@ const MAX_WORDS: usize = 8;
 /// A silence of this length is shown, because a lease may have ended in it.
 const LONG_SILENCE_US: u64 = 1_000_000;
 /// The commands with which a client opens or tests a connection.
-const GREETINGS: &[&str] = &["AUTH", "CLIENT", "HELLO", "INFO", "PING", "(ping)"];
+const HANDSHAKE_COMMANDS: &[&str] = &["AUTH", "CLIENT", "HELLO", "INFO", "PING", "(ping)"];
 
-struct Line {
+struct ExcerptLine {
     at_us: u64,
     /// For a request, the line without the parts that vary between repetitions.
-    gist: Option<String>,
+    repeat_key: Option<String>,
     text: String,
     count: usize,
     is_decisive: bool,
@@ -28,11 +28,13 @@ struct Line {
 impl Breach {
     /// The requests and answers that led to the breach, one per line, in the order in which the store saw them.
     pub fn excerpt(&self, transcript: &Transcript) -> Vec<String> {
-        let struck_us = |hit: &Hit| hit.message.map_or(hit.at_us, |index| transcript.messages[index].at_us);
+        let struck_us = |injected: &InjectedFault| {
+            injected.message.map_or(injected.at_us, |index| transcript.messages[index].at_us)
+        };
         let from_us = self.faults(transcript).map(struck_us).fold(self.from_us, u64::min);
         let mut lines = self.request_lines(transcript, from_us);
-        lines.extend(answers(self, transcript).map(Line::event));
-        lines.extend(faults(transcript).map(|fault| Line { is_decisive: true, ..Line::event(fault) }));
+        lines.extend(answers(self, transcript).map(ExcerptLine::event));
+        lines.extend(faults(transcript).map(|fault| ExcerptLine { is_decisive: true, ..ExcerptLine::event(fault) }));
         lines.retain(|line| (from_us..=self.at_us).contains(&line.at_us));
         lines.sort_by_key(|line| line.at_us);
         note_silences(&mut lines);
@@ -44,23 +46,26 @@ impl Breach {
         texts
     }
 
-    fn request_lines(&self, transcript: &Transcript, from_us: u64) -> Vec<Line> {
+    fn request_lines(&self, transcript: &Transcript, from_us: u64) -> Vec<ExcerptLine> {
         // If the breach is a wait, a reply that came after it would hide what it waited for.
         let is_wait = matches!(
             self.symptom,
-            Symptom::WaitsInStore | Symptom::Overwaits | Symptom::Hangs | Symptom::SilentDuringFault
+            LockSymptom::WaitsInStore
+                | LockSymptom::ExceedsWaitLimit
+                | LockSymptom::Hangs
+                | LockSymptom::SilentDuringFault
         );
         let struck: Vec<u64> =
-            self.faults(transcript).filter_map(|hit| Some(transcript.messages[hit.message?].seq)).collect();
+            self.faults(transcript).filter_map(|injected| Some(transcript.messages[injected.message?].seq)).collect();
         let mut lines = Vec::new();
         for message in transcript.messages_between(from_us, self.at_us) {
-            let is_decisive = struck.contains(&message.seq) || message.seq == self.culprit;
+            let is_decisive = struck.contains(&message.seq) || message.seq == self.blamed_seq;
             let is_related = message.held.is_some()
                 || transcript.call_of(message).is_some_and(|call| self.shows(call))
-                || !transcript.is_elsewhere(message, &self.lock);
-            if is_decisive || (is_related && !message.is_one_of(GREETINGS)) {
+                || !transcript.is_for_other_lock(message, &self.lock);
+            if is_decisive || (is_related && !message.is_one_of(HANDSHAKE_COMMANDS)) {
                 let until_us = if is_wait || message.held == Some(Direction::Request) { self.at_us } else { NEVER };
-                lines.push(Line { is_decisive, ..request_line(message, until_us) });
+                lines.push(ExcerptLine { is_decisive, ..request_line(message, until_us) });
             }
         }
         lines
@@ -71,19 +76,23 @@ impl Breach {
         if self.faults(transcript).next().is_some() {
             return None;
         }
-        let hit = transcript.hits.iter().rfind(|hit| hit.at_us < self.from_us)?;
-        Some(format!("({:.1} s earlier, {})", (self.from_us - hit.at_us) as f64 / 1e6, hit.words(transcript)))
+        let injected = transcript.injected_faults.iter().rfind(|injected| injected.at_us < self.from_us)?;
+        Some(format!(
+            "({:.1} s earlier, {})",
+            (self.from_us - injected.at_us) as f64 / 1e6,
+            injected.describe(transcript)
+        ))
     }
 
     /// The process that is to blame may have mixed its names up.
-    fn shows(&self, call: &Call) -> bool {
+    fn shows(&self, call: &LockCall) -> bool {
         call.lock == self.lock || call.replica == self.replica
     }
 }
 
-impl Line {
-    fn event((at_us, text): (u64, String)) -> Line {
-        Line { at_us, gist: None, text, count: 1, is_decisive: false }
+impl ExcerptLine {
+    fn event((at_us, text): (u64, String)) -> ExcerptLine {
+        ExcerptLine { at_us, repeat_key: None, text, count: 1, is_decisive: false }
     }
 
     fn into_text(self) -> String {
@@ -91,9 +100,9 @@ impl Line {
     }
 }
 
-fn without_middle(lines: Vec<Line>) -> Vec<String> {
+fn without_middle(lines: Vec<ExcerptLine>) -> Vec<String> {
     if lines.len() <= MAX_LINES {
-        return lines.into_iter().map(Line::into_text).collect();
+        return lines.into_iter().map(ExcerptLine::into_text).collect();
     }
     let middle = MAX_LINES / 2 - 1..lines.len() - MAX_LINES / 2;
     let decisive: Vec<usize> =
@@ -110,7 +119,7 @@ fn without_middle(lines: Vec<Line>) -> Vec<String> {
     texts
 }
 
-fn note_silences(lines: &mut [Line]) {
+fn note_silences(lines: &mut [ExcerptLine]) {
     for index in 1..lines.len() {
         let silence_us = lines[index].at_us - lines[index - 1].at_us;
         if silence_us >= LONG_SILENCE_US {
@@ -120,11 +129,11 @@ fn note_silences(lines: &mut [Line]) {
 }
 
 /// Shows a request once between two events, also if loops of several requests or replicas interleave.
-fn folded(lines: Vec<Line>) -> Vec<Line> {
-    let mut shown: Vec<Line> = Vec::new();
+fn folded(lines: Vec<ExcerptLine>) -> Vec<ExcerptLine> {
+    let mut shown: Vec<ExcerptLine> = Vec::new();
     for line in lines {
-        let mut recent = shown.iter_mut().rev().take(MAX_LINES).take_while(|earlier| earlier.gist.is_some());
-        match recent.find(|earlier| earlier.gist == line.gist) {
+        let mut recent = shown.iter_mut().rev().take(MAX_LINES).take_while(|earlier| earlier.repeat_key.is_some());
+        match recent.find(|earlier| earlier.repeat_key == line.repeat_key) {
             Some(earlier) => {
                 earlier.count += 1;
                 earlier.is_decisive |= line.is_decisive;
@@ -138,7 +147,7 @@ fn folded(lines: Vec<Line>) -> Vec<Line> {
 /// The answers and the reports of a loss.
 fn answers(breach: &Breach, transcript: &Transcript) -> impl Iterator<Item = (u64, String)> {
     let name =
-        move |call: &Call| if transcript.has_several_locks() { format!(" {}", call.lock) } else { String::new() };
+        move |call: &LockCall| if transcript.has_several_locks() { format!(" {}", call.lock) } else { String::new() };
     let answers = transcript.calls.iter().filter(|call| breach.shows(call)).filter_map(move |call| {
         let answer = call.answer.as_ref()?;
         let took_ms = (answer.at_us - call.sent_us) / 1000;
@@ -160,22 +169,22 @@ fn faults(transcript: &Transcript) -> impl Iterator<Item = (u64, String)> {
     let deaths = transcript.processes.iter().filter_map(|process| {
         Some((process.death?.at_us, format!("{} dies", transcript.calls[*process.calls.first()?].replica)))
     });
-    let faults = transcript.hits.iter().filter_map(|hit| {
-        let text = match hit.kind {
-            FaultKind::Cut => format!("{} is cut off", hit.replica),
-            FaultKind::SlowLink => format!("{}'s link becomes slow", hit.replica),
-            FaultKind::Reset => format!("{} loses its connection", hit.replica),
-            FaultKind::Cancel => format!("{} cancels its call", hit.replica),
+    let faults = transcript.injected_faults.iter().filter_map(|injected| {
+        let text = match injected.kind {
+            FaultKind::Cut => format!("{} is cut off", injected.replica),
+            FaultKind::SlowLink => format!("{}'s link becomes slow", injected.replica),
+            FaultKind::Reset => format!("{} loses its connection", injected.replica),
+            FaultKind::Cancel => format!("{} cancels its call", injected.replica),
             FaultKind::ScriptsForgotten => "Redis forgets its scripts".to_owned(),
             FaultKind::Kill | FaultKind::LateRequest | FaultKind::SlowReply | FaultKind::ErrorReply => return None,
         };
-        Some((hit.at_us, text))
+        Some((injected.at_us, text))
     });
     deaths.chain(faults)
 }
 
 /// Shows the reply only if it had come by `until_us`.
-fn request_line(message: &Message, until_us: u64) -> Line {
+fn request_line(message: &StoreMessage, until_us: u64) -> ExcerptLine {
     let reply = message.reply.as_ref().filter(|(at_us, _)| *at_us <= until_us);
     let (replied_us, reply) = reply.map_or((message.at_us, "no reply"), |(at_us, text)| (*at_us, text));
     let (at_us, note) = match message.held {
@@ -188,18 +197,18 @@ fn request_line(message: &Message, until_us: u64) -> Line {
         .split(' ')
         .filter(|word| matches!(*word, "0" | "1") || !word.bytes().any(|byte| byte.is_ascii_digit()))
         .collect();
-    Line {
+    ExcerptLine {
         at_us,
-        gist: Some(format!("{} {:?} {outcome:?}{note}", message.replica, message.shape())),
-        text: format!("{}   {} → {}{note}", message.replica, brief(&message.text), brief(reply)),
+        repeat_key: Some(format!("{} {:?} {outcome:?}{note}", message.replica, message.without_values())),
+        text: format!("{}   {} → {}{note}", message.replica, shorten_request(&message.text), shorten_request(reply)),
         count: 1,
         is_decisive: false,
     }
 }
 
 /// Shortens long words, and leaves out the middle of a statement. A script is shown as the commands that it calls.
-fn brief(text: &str) -> String {
-    let mut words: Vec<String> = text.split(' ').map(short).collect();
+fn shorten_request(text: &str) -> String {
+    let mut words: Vec<String> = text.split(' ').map(shorten_word).collect();
     if words.len() > MAX_WORDS {
         let calls: Vec<&str> = text.split("call(").skip(1).filter_map(|call| call.split(['\'', '"']).nth(1)).collect();
         let (kept, gap) = if calls.is_empty() {
@@ -213,7 +222,7 @@ fn brief(text: &str) -> String {
 }
 
 /// Tokens differ at their start, and paths and keys at their end. The functions of Postgres differ in the middle.
-fn short(word: &str) -> String {
+fn shorten_word(word: &str) -> String {
     let length = word.chars().count();
     let is_function = word.starts_with("pg_") && length <= 3 * MAX_WORD;
     if length <= MAX_WORD || is_function {

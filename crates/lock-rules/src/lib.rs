@@ -6,29 +6,29 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`plan`], `script`, `story` | healthy runs, and one strike for each of their requests and each fault |
+//! | [`plan`], `script`, `description` | healthy runs, and one strike for each of their requests and each fault |
 //! | [`lasting`] | the runs in which a condition lasts for ten leases |
 //! | [`history`] | histories that are generated from a seed, and how a failing one is shrunk |
 //! | [`transcript`], `traffic` | the calls, store requests and faults in a log |
-//! | `claim` | one acquire and what followed: when it was surely held, and when it must be over |
+//! | `acquisition` | one acquire and what followed: when it must have been held, and when it must be over |
 //! | [`judge`] | the checker: the breaches of a history, and what they rest on |
 //! | [`warning`] | what deserves a look, although it breaks no promise |
-//! | `words`, `advice`, `excerpt` | a breach as a sentence, its remedy, and the commands around it |
+//! | `sentences`, `advice`, `excerpt` | a breach as a sentence, its remedy, and the commands around it |
 //!
 //! Like `domain`, this crate does no I/O, and reads no clock.
 
+mod acquisition;
 mod advice;
-mod claim;
+mod description;
 mod excerpt;
 pub mod history;
 pub mod judge;
 pub mod lasting;
 pub mod plan;
 mod script;
-mod story;
+mod sentences;
 #[cfg(test)]
 mod tests;
 mod traffic;
 pub mod transcript;
 pub mod warning;
-mod words;

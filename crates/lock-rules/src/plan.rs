@@ -1,12 +1,12 @@
-//! Plans the runs. Rehearsals play healthy workloads, and show the store requests of each call. Every further run
-//! strikes at one of these requests with one fault, or makes a condition last.
+//! Plans the runs. Baseline runs play workloads without faults, and show the store requests of each call. Every further
+//! run strikes at one of these requests with one fault, or makes a condition last.
 
 use domain::action::{Request, StoreError};
 use domain::ids::Endpoint;
 use domain::strategy::own::Profile;
 
-use crate::lasting::Condition;
-use crate::transcript::{Call, FaultKind, Message, Transcript};
+use crate::lasting::LastingCondition;
+use crate::transcript::{FaultKind, LockCall, StoreMessage, Transcript};
 
 /// The lease that the scripts ask for.
 pub const LEASE_MS: u64 = 2000;
@@ -15,25 +15,25 @@ pub const MAX_LEASE_MS: u64 = 15_000;
 /// How many renewals a long hold has. Together they outlast the first lease.
 pub(crate) const RENEWALS: usize = 4;
 /// The most requests of one call that are struck.
-const MAX_PLACES: usize = 6;
+const MAX_TARGET_REQUESTS: usize = 6;
 /// The most repetitions of one command that are struck in a polling loop.
 const MAX_POLLS: usize = 3;
 
 /// One run of the test.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Trial {
-    pub(crate) play: Play,
+pub struct ScriptedRun {
+    pub(crate) kind: ScriptKind,
     /// Whether A asks its library to renew by itself.
     pub(crate) renew: bool,
-    pub(crate) habits: Habits,
+    pub(crate) behaviour: LeaseBehaviour,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Play {
+pub(crate) enum ScriptKind {
     Healthy(Workload),
-    Struck(Strike),
+    WithStrike(PlannedStrike),
     /// With the lock's stores.
-    Lasting(Condition, &'static [Endpoint]),
+    Lasting(LastingCondition, &'static [Endpoint]),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,34 +45,34 @@ pub(crate) enum Workload {
     /// A gives up waiting for B, while C waits behind it.
     GiveUp,
     /// B dies while A waits.
-    Inherit,
+    HolderDies,
     /// A and C both wait for B.
     Compete,
     /// B takes over from A and dies. Only then does A renew, and it asks for a long lease.
-    Overstay,
+    RenewAfterTakeover,
 }
 
-/// What a rehearsal has shown about A's grants.
+/// What a baseline run has shown about A's grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Habits {
+pub(crate) struct LeaseBehaviour {
     /// The real lease.
     pub lease_ms: u64,
-    pub renewal: Renewal,
+    pub renewal: RenewalMode,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Renewal {
+pub(crate) enum RenewalMode {
     None,
     OnRequest,
     ByItself,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Strike {
-    pub moment: Moment,
+pub(crate) struct PlannedStrike {
+    pub moment: StrikeMoment,
     /// `None` in the quiet moments `Holding` and `Waiting`.
-    pub place: Option<Place>,
-    pub fault: Fault,
+    pub target: Option<TargetRequest>,
+    pub fault: ScriptedFault,
     /// The links of A that are struck.
     pub links: Vec<Endpoint>,
     /// Whether these are only some of the lock's nodes.
@@ -81,7 +81,7 @@ pub(crate) struct Strike {
 
 /// What A is doing when the fault strikes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Moment {
+pub(crate) enum StrikeMoment {
     /// The first acquire of a new process, on an empty store.
     FirstAcquire,
     Acquire,
@@ -89,7 +89,7 @@ pub(crate) enum Moment {
     /// The last renewal of a long hold.
     LaterRenew,
     /// A renewal that the library sends by itself.
-    OwnRenewal,
+    BackgroundRenewal,
     Release,
     /// A release early in a long lease, which outlasts a client's timeouts and retries.
     EarlyRelease,
@@ -105,22 +105,22 @@ pub(crate) enum Moment {
 
 /// One store request of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct TargetRequest {
     /// Counted from 1.
     pub nth: u64,
-    /// How many requests the call had in the rehearsal.
-    pub of: u64,
+    /// How many requests the call had in the baseline run.
+    pub total: u64,
     pub command: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fault {
+pub(crate) enum ScriptedFault {
     /// The store runs the request, and then A dies.
     Kill,
     /// The request waits until B holds the lock. If B held it before, until B has released it.
     LateRequest,
     /// The request waits until B has acquired and released the lock.
-    PasserBy,
+    LateRequestAfterRelease,
     /// The reply waits as a late request does. That of the library's own renewal waits until A has begun to release.
     SlowReply,
     /// The connection is reset after the store has run the request.
@@ -139,44 +139,59 @@ pub(crate) enum Fault {
     ErrorReply,
 }
 
-const ON_ANY_REQUEST: &[Fault] = &[
-    Fault::Kill,
-    Fault::LateRequest,
-    Fault::PasserBy,
-    Fault::SlowReply,
-    Fault::LostReply,
-    Fault::LostRequest,
-    Fault::LostReplyAndRetry,
-    Fault::ScriptsForgotten,
-    Fault::CancelBefore,
-    Fault::CancelAfter,
-    Fault::ErrorReply,
+const ON_ANY_REQUEST: &[ScriptedFault] = &[
+    ScriptedFault::Kill,
+    ScriptedFault::LateRequest,
+    ScriptedFault::LateRequestAfterRelease,
+    ScriptedFault::SlowReply,
+    ScriptedFault::LostReply,
+    ScriptedFault::LostRequest,
+    ScriptedFault::LostReplyAndRetry,
+    ScriptedFault::ScriptsForgotten,
+    ScriptedFault::CancelBefore,
+    ScriptedFault::CancelAfter,
+    ScriptedFault::ErrorReply,
 ];
-const ON_FAILURE: &[Fault] = &[Fault::LostReply, Fault::LostRequest, Fault::CancelBefore, Fault::CancelAfter];
-const ON_FIRST_USE: &[Fault] = &[Fault::Kill, Fault::LateRequest, Fault::LostReply];
-const ON_HOLDING: &[Fault] =
-    &[Fault::Kill, Fault::LateRequest, Fault::PasserBy, Fault::LostRequest, Fault::ScriptsForgotten];
-const ON_WAITER: &[Fault] = &[Fault::Kill, Fault::LateRequest, Fault::SlowReply, Fault::LostReply, Fault::CancelAfter];
-const ON_SOME_NODES: &[Fault] = &[Fault::LateRequest, Fault::LostReply];
+const ON_FAILURE: &[ScriptedFault] =
+    &[ScriptedFault::LostReply, ScriptedFault::LostRequest, ScriptedFault::CancelBefore, ScriptedFault::CancelAfter];
+const ON_FIRST_USE: &[ScriptedFault] = &[ScriptedFault::Kill, ScriptedFault::LateRequest, ScriptedFault::LostReply];
+const ON_HOLDING: &[ScriptedFault] = &[
+    ScriptedFault::Kill,
+    ScriptedFault::LateRequest,
+    ScriptedFault::LateRequestAfterRelease,
+    ScriptedFault::LostRequest,
+    ScriptedFault::ScriptsForgotten,
+];
+const ON_WAITER: &[ScriptedFault] = &[
+    ScriptedFault::Kill,
+    ScriptedFault::LateRequest,
+    ScriptedFault::SlowReply,
+    ScriptedFault::LostReply,
+    ScriptedFault::CancelAfter,
+];
+const ON_SOME_NODES: &[ScriptedFault] = &[ScriptedFault::LateRequest, ScriptedFault::LostReply];
 
 /// The library's real lease is too long to wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LongLease {
+pub struct LeaseTooLong {
     pub lease_ms: u64,
 }
 
 /// The healthy runs, in the order in which [`strikes`] needs their transcripts.
-pub fn rehearsals() -> [Trial; 4] {
-    let trial = |workload, renew| Trial {
-        play: Play::Healthy(workload),
+pub fn baseline_runs() -> [ScriptedRun; 4] {
+    let scripted_run = |workload, renew| ScriptedRun {
+        kind: ScriptKind::Healthy(workload),
         renew,
-        habits: Habits { lease_ms: LEASE_MS, renewal: if renew { Renewal::ByItself } else { Renewal::OnRequest } },
+        behaviour: LeaseBehaviour {
+            lease_ms: LEASE_MS,
+            renewal: if renew { RenewalMode::ByItself } else { RenewalMode::OnRequest },
+        },
     };
     [
-        trial(Workload::Hold, false),
-        trial(Workload::Hold, true),
-        trial(Workload::Wait, false),
-        trial(Workload::GiveUp, false),
+        scripted_run(Workload::Hold, false),
+        scripted_run(Workload::Hold, true),
+        scripted_run(Workload::Wait, false),
+        scripted_run(Workload::GiveUp, false),
     ]
 }
 
@@ -184,60 +199,70 @@ pub fn rehearsals() -> [Trial; 4] {
 pub fn strikes(
     profile: &Profile,
     [plain, renewing, waiting, giving_up]: [&Transcript; 4],
-) -> Result<Vec<Trial>, LongLease> {
-    let mut plan = Plan { stores: profile.info().uses, can_cancel: profile.can_cancel, trials: Vec::new() };
-    let plain = Rehearsal::of(plain, false, plan.stores)?;
-    let renewing = Rehearsal::of(renewing, true, plan.stores)?;
+) -> Result<Vec<ScriptedRun>, LeaseTooLong> {
+    let mut plan =
+        StrikePlanner { stores: profile.info().uses, can_cancel: profile.can_cancel, scripted_runs: Vec::new() };
+    let plain = BaselineRun::of(plain, false, plan.stores)?;
+    let renewing = BaselineRun::of(renewing, true, plan.stores)?;
     let has_optional_watchdog =
-        renewing.habits.renewal == Renewal::ByItself && plain.habits.renewal != Renewal::ByItself;
-    for condition in Condition::ALL {
-        plan.make_last(&plain, condition);
+        renewing.behaviour.renewal == RenewalMode::ByItself && plain.behaviour.renewal != RenewalMode::ByItself;
+    for condition in LastingCondition::ALL {
+        plan.add_lasting_condition(&plain, condition);
         if has_optional_watchdog && condition.needs_renewals() {
-            plan.make_last(&renewing, condition);
+            plan.add_lasting_condition(&renewing, condition);
         }
     }
     if plain.acquire(0).iter().map(|one| one.command()).ne(plain.acquire(1).iter().map(|one| one.command())) {
-        plan.strike(&plain, Moment::FirstAcquire, &plain.acquire(0), ON_FIRST_USE);
+        plan.strike(&plain, StrikeMoment::FirstAcquire, &plain.acquire(0), ON_FIRST_USE);
     }
     plan.strike_hold(&plain, ON_ANY_REQUEST);
     if plan.stores.len() == 1 && !plain.transcript.has_sessions() {
-        plan.strike(&plain, Moment::EarlyRelease, &plain.release(), &[Fault::LostReply]);
+        plan.strike(&plain, StrikeMoment::EarlyRelease, &plain.release(), &[ScriptedFault::LostReply]);
     }
     if has_optional_watchdog {
         // Acquire and release send what they sent above, but now a failure may leave the renewals running.
         plan.strike_hold(&renewing, ON_FAILURE);
     }
-    let waiting = Rehearsal { transcript: waiting, ..plain };
-    plan.strike(&waiting, Moment::Wait, &waiting.wait(), ON_WAITER);
-    let giving_up = Rehearsal { transcript: giving_up, ..plain };
-    plan.strike(&giving_up, Moment::GiveUp, &giving_up.wait(), &[Fault::LateRequest]);
+    let waiting = BaselineRun { transcript: waiting, ..plain };
+    plan.strike(&waiting, StrikeMoment::Wait, &waiting.wait(), ON_WAITER);
+    let giving_up = BaselineRun { transcript: giving_up, ..plain };
+    plan.strike(&giving_up, StrikeMoment::GiveUp, &giving_up.wait(), &[ScriptedFault::LateRequest]);
     if has_optional_watchdog {
         // A grant that a waiter overlooks soon expires, unless the library renews it.
-        plan.strike(&renewing, Moment::Wait, &waiting.wait(), &[Fault::LostReply, Fault::CancelAfter]);
-        plan.strike(&renewing, Moment::GiveUp, &giving_up.wait(), &[Fault::LateRequest]);
+        plan.strike(
+            &renewing,
+            StrikeMoment::Wait,
+            &waiting.wait(),
+            &[ScriptedFault::LostReply, ScriptedFault::CancelAfter],
+        );
+        plan.strike(&renewing, StrikeMoment::GiveUp, &giving_up.wait(), &[ScriptedFault::LateRequest]);
     }
-    plan.add(&plain, Moment::Waiting, None, Fault::LateRequest, plan.stores);
-    let overstay = (plain.habits.renewal == Renewal::OnRequest).then_some(Workload::Overstay);
-    for workload in [Workload::Inherit, Workload::Compete].into_iter().chain(overstay) {
-        plan.trials.push(Trial { play: Play::Healthy(workload), renew: false, habits: plain.habits });
+    plan.add(&plain, StrikeMoment::Waiting, None, ScriptedFault::LateRequest, plan.stores);
+    let late_renewal = (plain.behaviour.renewal == RenewalMode::OnRequest).then_some(Workload::RenewAfterTakeover);
+    for workload in [Workload::HolderDies, Workload::Compete].into_iter().chain(late_renewal) {
+        plan.scripted_runs.push(ScriptedRun {
+            kind: ScriptKind::Healthy(workload),
+            renew: false,
+            behaviour: plain.behaviour,
+        });
     }
-    Ok(plan.trials)
+    Ok(plan.scripted_runs)
 }
 
-/// What the rehearsals have shown about a lock. Generated histories aim their faults by it.
+/// What the baseline runs have shown about a lock. Generated histories aim their faults by it.
 #[derive(Clone, Debug)]
-pub struct Survey {
+pub struct LockBaseline {
     pub(crate) profile: Profile,
-    pub(crate) plain: Habits,
-    /// The habits of a lock that is asked to renew by itself.
-    pub(crate) renewing: Habits,
-    pub(crate) requests: Requests,
+    pub(crate) plain: LeaseBehaviour,
+    /// The behaviour of a lock that is asked to renew by itself.
+    pub(crate) renewing: LeaseBehaviour,
+    pub(crate) requests: RequestCounts,
     pub(crate) uses_cached_scripts: bool,
 }
 
 /// How many store requests each call has.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Requests {
+pub(crate) struct RequestCounts {
     pub first_acquire: usize,
     pub acquire: usize,
     /// Up to the point at which a polling loop only repeats itself.
@@ -246,20 +271,23 @@ pub(crate) struct Requests {
     pub release: usize,
 }
 
-impl Survey {
-    pub fn of(profile: &Profile, [plain, renewing, waiting, _]: [&Transcript; 4]) -> Result<Survey, LongLease> {
+impl LockBaseline {
+    pub fn of(
+        profile: &Profile,
+        [plain, renewing, waiting, _]: [&Transcript; 4],
+    ) -> Result<LockBaseline, LeaseTooLong> {
         let stores = profile.info().uses;
-        let plain = Rehearsal::of(plain, false, stores)?;
-        let waiting = Rehearsal { transcript: waiting, ..plain };
-        let polls: Vec<&str> = waiting.wait().into_iter().map(Message::command).collect();
-        Ok(Survey {
+        let plain = BaselineRun::of(plain, false, stores)?;
+        let waiting = BaselineRun { transcript: waiting, ..plain };
+        let polls: Vec<&str> = waiting.wait().into_iter().map(StoreMessage::command).collect();
+        Ok(LockBaseline {
             profile: profile.clone(),
-            plain: plain.habits,
-            renewing: Rehearsal::of(renewing, true, stores)?.habits,
-            requests: Requests {
+            plain: plain.behaviour,
+            renewing: BaselineRun::of(renewing, true, stores)?.behaviour,
+            requests: RequestCounts {
                 first_acquire: plain.acquire(0).len(),
                 acquire: plain.acquire(1).len(),
-                wait: places(&polls, true).last().map_or(0, |place| place.nth as usize),
+                wait: target_requests(&polls, true).last().map_or(0, |target| target.nth as usize),
                 renew: plain.renewal(RENEWALS - 1).len(),
                 release: plain.release().len(),
             },
@@ -269,62 +297,67 @@ impl Survey {
 }
 
 #[derive(Clone, Copy)]
-struct Rehearsal<'a> {
+struct BaselineRun<'a> {
     transcript: &'a Transcript,
     renew: bool,
-    habits: Habits,
+    behaviour: LeaseBehaviour,
     /// The link whose requests are counted. With several nodes it is the last, which every struck subset contains.
     link: Option<Endpoint>,
 }
 
-impl<'a> Rehearsal<'a> {
-    fn of(transcript: &'a Transcript, renew: bool, stores: &[Endpoint]) -> Result<Rehearsal<'a>, LongLease> {
+impl<'a> BaselineRun<'a> {
+    fn of(transcript: &'a Transcript, renew: bool, stores: &[Endpoint]) -> Result<BaselineRun<'a>, LeaseTooLong> {
         let calls = || transcript.calls.iter().filter(|call| call.replica == "A");
         let grant = calls().find(|call| call.success() == Some(true)).and_then(|call| call.answer.as_ref());
         let lease_ms = grant.and_then(|grant| grant.reply.lease_ms).unwrap_or(LEASE_MS);
         if lease_ms > MAX_LEASE_MS {
-            return Err(LongLease { lease_ms });
+            return Err(LeaseTooLong { lease_ms });
         }
         let renewal = if grant.is_some_and(|grant| grant.reply.renews) {
-            Renewal::ByItself
+            RenewalMode::ByItself
         } else if calls().any(|call| matches!(call.request, Request::Renew { .. }) && call.success() == Some(true)) {
-            Renewal::OnRequest
+            RenewalMode::OnRequest
         } else {
-            Renewal::None
+            RenewalMode::None
         };
-        Ok(Rehearsal { transcript, renew, habits: Habits { lease_ms, renewal }, link: stores.last().copied() })
+        Ok(BaselineRun {
+            transcript,
+            renew,
+            behaviour: LeaseBehaviour { lease_ms, renewal },
+            link: stores.last().copied(),
+        })
     }
 
     /// The requests of A's call number `index`, counted from 0 among the calls that satisfy `is`.
-    fn requests(&self, index: usize, is: fn(&Request) -> bool) -> Vec<&'a Message> {
+    fn requests(&self, index: usize, is: fn(&Request) -> bool) -> Vec<&'a StoreMessage> {
         let mut calls = self.transcript.calls.iter().filter(|call| call.replica == "A" && is(&call.request));
         let messages = calls.nth(index).into_iter().flat_map(|call| self.transcript.messages_of(call));
         messages.filter(|message| Some(message.to) == self.link).collect()
     }
 
-    fn acquire(&self, index: usize) -> Vec<&'a Message> {
+    fn acquire(&self, index: usize) -> Vec<&'a StoreMessage> {
         self.requests(index, |request| matches!(request, Request::Acquire { .. }))
     }
 
-    fn renewal(&self, index: usize) -> Vec<&'a Message> {
+    fn renewal(&self, index: usize) -> Vec<&'a StoreMessage> {
         self.requests(index, |request| matches!(request, Request::Renew { .. }))
     }
 
-    fn release(&self) -> Vec<&'a Message> {
+    fn release(&self) -> Vec<&'a StoreMessage> {
         self.requests(1, |request| *request == Request::Release)
     }
 
     /// The requests that the library sent by itself during the long hold.
-    fn own_renewals(&self) -> Vec<&'a Message> {
+    fn background_renewals(&self) -> Vec<&'a StoreMessage> {
         let held = self.transcript.calls.iter().rfind(|call| call.replica == "A" && call.is_acquire());
-        let from_us = held.map(Call::end_us).unwrap_or_default();
+        let from_us = held.map(LockCall::end_us).unwrap_or_default();
         let messages =
             self.transcript.messages.iter().filter(|message| message.replica == "A" && message.at_us > from_us);
         messages.filter(|message| message.call.is_none() && Some(message.to) == self.link).take(MAX_POLLS).collect()
     }
 
     /// The requests that A sent while B held the lock.
-    fn wait(&self) -> Vec<&'a Message> {
+    fn wait(&self) -> Vec<&'a StoreMessage> {
         let release =
             self.transcript.calls.iter().filter(|call| call.replica == "B" && call.request == Request::Release);
         let until_us = release.map(|call| call.sent_us).min().unwrap_or(u64::MAX);
@@ -341,79 +374,96 @@ fn is_cached_script(command: &str) -> bool {
 }
 
 /// Chooses the requests of a call that are struck. Of many, it takes the last, because the first set up a connection.
-pub(crate) fn places(commands: &[&str], is_loop: bool) -> Vec<Place> {
-    let mut places: Vec<Place> = Vec::new();
+pub(crate) fn target_requests(commands: &[&str], is_loop: bool) -> Vec<TargetRequest> {
+    let mut targets: Vec<TargetRequest> = Vec::new();
     for (nth, command) in (1..).zip(commands) {
-        if is_loop && places.iter().filter(|place| place.command == *command).count() == MAX_POLLS {
+        if is_loop && targets.iter().filter(|target| target.command == *command).count() == MAX_POLLS {
             break;
         }
-        places.push(Place { nth, of: commands.len() as u64, command: (*command).to_owned() });
+        targets.push(TargetRequest { nth, total: commands.len() as u64, command: (*command).to_owned() });
     }
-    places.split_off(places.len().saturating_sub(MAX_PLACES))
+    targets.split_off(targets.len().saturating_sub(MAX_TARGET_REQUESTS))
 }
 
-struct Plan {
+struct StrikePlanner {
     stores: &'static [Endpoint],
     can_cancel: bool,
-    trials: Vec<Trial>,
+    scripted_runs: Vec<ScriptedRun>,
 }
 
-impl Plan {
-    fn make_last(&mut self, rehearsal: &Rehearsal, condition: Condition) {
-        let Rehearsal { renew, habits, .. } = *rehearsal;
-        let lacks_renewals = condition.needs_renewals() && habits.renewal == Renewal::None;
+impl StrikePlanner {
+    fn add_lasting_condition(&mut self, baseline: &BaselineRun, condition: LastingCondition) {
+        let BaselineRun { renew, behaviour, .. } = *baseline;
+        let lacks_renewals = condition.needs_renewals() && behaviour.renewal == RenewalMode::None;
         if condition.is_possible_on(self.stores) && !lacks_renewals {
-            self.trials.push(Trial { play: Play::Lasting(condition, self.stores), renew, habits });
+            self.scripted_runs.push(ScriptedRun {
+                kind: ScriptKind::Lasting(condition, self.stores),
+                renew,
+                behaviour,
+            });
         }
     }
 
-    fn strike_hold(&mut self, rehearsal: &Rehearsal, on_calls: &[Fault]) {
-        self.strike(rehearsal, Moment::Acquire, &rehearsal.acquire(1), on_calls);
-        self.strike(rehearsal, Moment::Release, &rehearsal.release(), on_calls);
-        match rehearsal.habits.renewal {
-            Renewal::None => {}
-            Renewal::ByItself => self.strike(rehearsal, Moment::OwnRenewal, &rehearsal.own_renewals(), ON_ANY_REQUEST),
-            Renewal::OnRequest => {
-                let first = rehearsal.renewal(0);
-                let last = rehearsal.renewal(RENEWALS - 1);
-                self.strike(rehearsal, Moment::Renew, &first, ON_ANY_REQUEST);
+    fn strike_hold(&mut self, baseline: &BaselineRun, on_calls: &[ScriptedFault]) {
+        self.strike(baseline, StrikeMoment::Acquire, &baseline.acquire(1), on_calls);
+        self.strike(baseline, StrikeMoment::Release, &baseline.release(), on_calls);
+        match baseline.behaviour.renewal {
+            RenewalMode::None => {}
+            RenewalMode::ByItself => {
+                self.strike(baseline, StrikeMoment::BackgroundRenewal, &baseline.background_renewals(), ON_ANY_REQUEST)
+            }
+            RenewalMode::OnRequest => {
+                let first = baseline.renewal(0);
+                let last = baseline.renewal(RENEWALS - 1);
+                self.strike(baseline, StrikeMoment::Renew, &first, ON_ANY_REQUEST);
                 if first.iter().map(|one| one.command()).ne(last.iter().map(|one| one.command())) {
-                    self.strike(rehearsal, Moment::LaterRenew, &last, ON_ANY_REQUEST);
+                    self.strike(baseline, StrikeMoment::LaterRenew, &last, ON_ANY_REQUEST);
                 }
             }
         }
-        for fault in
-            ON_HOLDING.iter().filter(|fault| **fault != Fault::ScriptsForgotten || rehearsal.uses_cached_scripts())
+        for fault in ON_HOLDING
+            .iter()
+            .filter(|fault| **fault != ScriptedFault::ScriptsForgotten || baseline.uses_cached_scripts())
         {
-            self.add(rehearsal, Moment::Holding, None, *fault, self.stores);
+            self.add(baseline, StrikeMoment::Holding, None, *fault, self.stores);
         }
     }
 
-    fn strike(&mut self, rehearsal: &Rehearsal, moment: Moment, requests: &[&Message], faults: &[Fault]) {
+    fn strike(
+        &mut self,
+        baseline: &BaselineRun,
+        moment: StrikeMoment,
+        requests: &[&StoreMessage],
+        faults: &[ScriptedFault],
+    ) {
         let commands: Vec<&str> = requests.iter().map(|message| message.command()).collect();
-        let is_wait = matches!(moment, Moment::Wait | Moment::GiveUp);
-        let can_cancel = self.can_cancel && matches!(moment, Moment::Acquire | Moment::Release | Moment::Wait);
-        for place in places(&commands, is_wait) {
+        let is_wait = matches!(moment, StrikeMoment::Wait | StrikeMoment::GiveUp);
+        let can_cancel =
+            self.can_cancel && matches!(moment, StrikeMoment::Acquire | StrikeMoment::Release | StrikeMoment::Wait);
+        for target in target_requests(&commands, is_wait) {
             for &fault in faults {
                 let applies = match fault {
-                    Fault::LostReplyAndRetry => moment == Moment::Acquire,
-                    Fault::ScriptsForgotten => is_cached_script(&place.command),
-                    Fault::CancelBefore | Fault::CancelAfter => can_cancel,
-                    Fault::ErrorReply => !StoreError::of(self.stores[0]).is_empty(),
+                    ScriptedFault::LostReplyAndRetry => moment == StrikeMoment::Acquire,
+                    ScriptedFault::ScriptsForgotten => is_cached_script(&target.command),
+                    ScriptedFault::CancelBefore | ScriptedFault::CancelAfter => can_cancel,
+                    ScriptedFault::ErrorReply => !StoreError::of(self.stores[0]).is_empty(),
                     _ => true,
                 };
                 if !applies {
                     continue;
                 }
-                self.add(rehearsal, moment, Some(place.clone()), fault, self.stores);
-                if self.stores.len() > 1 && !is_wait && moment != Moment::FirstAcquire && ON_SOME_NODES.contains(&fault)
+                self.add(baseline, moment, Some(target.clone()), fault, self.stores);
+                if self.stores.len() > 1
+                    && !is_wait
+                    && moment != StrikeMoment::FirstAcquire
+                    && ON_SOME_NODES.contains(&fault)
                 {
                     // Take the last nodes, so that a library which asks one after the other has the first ones already.
                     for count in 1..=self.stores.len() / 2 + 1 {
                         self.add(
-                            rehearsal,
+                            baseline,
                             moment,
-                            Some(place.clone()),
+                            Some(target.clone()),
                             fault,
                             &self.stores[self.stores.len() - count..],
                         );
@@ -423,28 +473,41 @@ impl Plan {
         }
     }
 
-    fn add(&mut self, rehearsal: &Rehearsal, moment: Moment, place: Option<Place>, fault: Fault, links: &[Endpoint]) {
-        let strike = Strike { moment, place, fault, links: links.to_vec(), is_subset: links.len() < self.stores.len() };
-        self.trials.push(Trial { play: Play::Struck(strike), renew: rehearsal.renew, habits: rehearsal.habits });
+    fn add(
+        &mut self,
+        baseline: &BaselineRun,
+        moment: StrikeMoment,
+        target: Option<TargetRequest>,
+        fault: ScriptedFault,
+        links: &[Endpoint],
+    ) {
+        let strike =
+            PlannedStrike { moment, target, fault, links: links.to_vec(), is_subset: links.len() < self.stores.len() };
+        self.scripted_runs.push(ScriptedRun {
+            kind: ScriptKind::WithStrike(strike),
+            renew: baseline.renew,
+            behaviour: baseline.behaviour,
+        });
     }
 }
 
-impl Trial {
-    pub(crate) fn strike(&self) -> Option<&Strike> {
-        match &self.play {
-            Play::Healthy(_) | Play::Lasting(..) => None,
-            Play::Struck(strike) => Some(strike),
+impl ScriptedRun {
+    pub(crate) fn strike(&self) -> Option<&PlannedStrike> {
+        match &self.kind {
+            ScriptKind::Healthy(_) | ScriptKind::Lasting(..) => None,
+            ScriptKind::WithStrike(strike) => Some(strike),
         }
     }
 
     /// Whether the run means something only if its fault has met a request.
     pub fn aims_at_a_request(&self) -> bool {
-        self.strike().is_some_and(|strike| strike.place.is_some())
+        self.strike().is_some_and(|strike| strike.target.is_some())
     }
 
     /// Whether the library did not send the request that the fault was aimed at.
     pub fn has_missed(&self, transcript: &Transcript) -> bool {
-        let has_hit = transcript.has_held_message() || transcript.landed().contains(&FaultKind::ErrorReply);
-        self.aims_at_a_request() && !has_hit
+        let was_injected =
+            transcript.has_held_message() || transcript.injected_fault_kinds().contains(&FaultKind::ErrorReply);
+        self.aims_at_a_request() && !was_injected
     }
 }

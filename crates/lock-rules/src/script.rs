@@ -1,4 +1,4 @@
-//! Writes the scenario of a trial. A is struck, B is its rival, and C finds out whether B's lock has survived.
+//! Writes the scenario of a scripted run. A is struck, B is its rival, and C finds out whether B's lock has survived.
 //!
 //! Scripts have no branches. A `call` that a program would not make, such as a release after a refused acquire, is
 //! skipped when the script is played, and the rules judge whatever happened.
@@ -12,19 +12,21 @@ use domain::promise::Promise;
 use domain::setup::{Setup, StrategyName};
 use scenario::{Expect, Scenario, Step};
 
-use crate::plan::{Fault, LEASE_MS, Moment, Play, RENEWALS, Renewal, Strike, Trial, Workload};
+use crate::plan::{
+    LEASE_MS, PlannedStrike, RENEWALS, RenewalMode, ScriptKind, ScriptedFault, ScriptedRun, StrikeMoment, Workload,
+};
 
 /// The lease of B and C. It outlasts every run, so that only a bug can end it.
 pub(crate) const LONG_LEASE_MS: u64 = 120_000;
 /// How long after the end of a lease a script looks at the lock. It exceeds the rules' grace.
-pub(crate) const BEYOND_MS: u64 = 900;
+pub(crate) const PAST_LEASE_MS: u64 = 900;
 /// The `wait_ms` of an acquire that should find the lock free.
 pub(crate) const PROBE_MS: u64 = 400;
 const GIVE_UP_MS: u64 = 1000;
 /// How long a waiter stays after the lock should be free. It exceeds the time for which the rules let it sleep.
-const PATIENCE_MS: u64 = 6000;
+const EXTRA_WAIT_MS: u64 = 6000;
 /// The time for something that the log cannot show, such as a call reaching its library's queue.
-pub(crate) const MOMENT_MS: u64 = 150;
+pub(crate) const SHORT_WAIT_MS: u64 = 150;
 
 pub(crate) const REPLICAS: [&str; 3] = ["A", "B", "C"];
 
@@ -59,7 +61,7 @@ pub(crate) fn replica_of(step: &Action) -> Option<&str> {
     }
 }
 
-impl Trial {
+impl ScriptedRun {
     /// The scenario, which expects the lock to keep `promises`.
     pub fn scenario(&self, strategy: StrategyName, promises: &[Promise]) -> Scenario {
         let expect = Expect { promises: promises.to_vec(), ..Expect::default() };
@@ -67,22 +69,22 @@ impl Trial {
     }
 
     pub(crate) fn steps(&self) -> Vec<Action> {
-        let mut script = Script { trial: self, steps: Vec::new() };
-        match &self.play {
-            Play::Healthy(workload) => script.healthy(*workload),
-            Play::Struck(strike) => script.struck(strike),
-            Play::Lasting(condition, stores) => script.lasting(*condition, stores),
+        let mut script = ScriptBuilder { scripted_run: self, steps: Vec::new() };
+        match &self.kind {
+            ScriptKind::Healthy(workload) => script.healthy(*workload),
+            ScriptKind::WithStrike(strike) => script.with_strike(strike),
+            ScriptKind::Lasting(condition, stores) => script.lasting(*condition, stores),
         }
         script.steps
     }
 }
 
-struct Script<'a> {
-    trial: &'a Trial,
+struct ScriptBuilder<'a> {
+    scripted_run: &'a ScriptedRun,
     steps: Vec<Action>,
 }
 
-impl Script<'_> {
+impl ScriptBuilder<'_> {
     fn healthy(&mut self, workload: Workload) {
         self.warm_up();
         match workload {
@@ -90,91 +92,98 @@ impl Script<'_> {
                 self.warm_up();
                 self.acquire(0);
                 self.renewals(RENEWALS);
-                self.visit("B", 0);
+                self.acquire_and_release("B", 0);
                 self.release("A");
                 if self.renews_by_itself() {
                     self.sleep(self.lease_ms());
                 }
             }
             Workload::Wait => {
-                self.take("B", 0);
-                self.start("A", self.request(self.patience_ms()));
-                self.sleep(self.lease_ms() + 2 * MOMENT_MS);
+                self.acquire_long("B", 0);
+                self.start_call("A", self.request(self.long_wait_ms()));
+                self.sleep(self.lease_ms() + 2 * SHORT_WAIT_MS);
                 self.release("B");
-                self.answer("A");
+                self.await_answer("A");
                 self.release("A");
             }
             Workload::GiveUp => {
-                self.take("B", 0);
-                self.start("A", self.request(GIVE_UP_MS));
-                self.sleep(2 * MOMENT_MS);
-                self.start(
+                self.acquire_long("B", 0);
+                self.start_call("A", self.request(GIVE_UP_MS));
+                self.sleep(2 * SHORT_WAIT_MS);
+                self.start_call(
                     "C",
-                    Request::Acquire { lease_ms: LONG_LEASE_MS, wait_ms: self.patience_ms(), renew: false },
+                    Request::Acquire { lease_ms: LONG_LEASE_MS, wait_ms: self.long_wait_ms(), renew: false },
                 );
-                self.answer("A");
-                self.sleep(2 * MOMENT_MS);
+                self.await_answer("A");
+                self.sleep(2 * SHORT_WAIT_MS);
                 self.release("B");
-                self.answer("C");
+                self.await_answer("C");
                 self.release("C");
             }
             Workload::Compete => {
-                self.take("B", 0);
-                self.start("A", self.request(self.patience_ms()));
-                self.start("C", self.request(self.patience_ms()));
-                self.sleep(2 * MOMENT_MS);
+                self.acquire_long("B", 0);
+                self.start_call("A", self.request(self.long_wait_ms()));
+                self.start_call("C", self.request(self.long_wait_ms()));
+                self.sleep(2 * SHORT_WAIT_MS);
                 self.release("B");
                 // Either may win. The release of the one that still waits is skipped.
-                self.sleep(4 * MOMENT_MS);
+                self.sleep(4 * SHORT_WAIT_MS);
                 self.release("C");
                 for waiter in ["A", "C"] {
-                    self.answer(waiter);
+                    self.await_answer(waiter);
                     self.release(waiter);
                 }
             }
-            Workload::Overstay => {
+            Workload::RenewAfterTakeover => {
                 self.acquire(0);
                 self.take_over();
                 self.steps.push(Action::Kill(vec!["B".to_owned()]));
                 self.call("A", Request::Renew { lease_ms: LONG_LEASE_MS });
-                self.outlast_lease();
-                return self.call("C", self.request(self.watch_ms()));
+                self.sleep_past_lease();
+                return self.call("C", self.request(self.takeover_wait_ms()));
             }
-            Workload::Inherit => {
+            Workload::HolderDies => {
                 self.call("B", self.request(0));
-                self.start("A", self.request(self.patience_ms()));
-                self.sleep(2 * MOMENT_MS);
+                self.start_call("A", self.request(self.long_wait_ms()));
+                self.sleep(2 * SHORT_WAIT_MS);
                 self.steps.push(Action::Kill(vec!["B".to_owned()]));
-                self.answer("A");
+                self.await_answer("A");
                 self.release("A");
-                return self.take("C", PROBE_MS);
+                return self.acquire_long("C", PROBE_MS);
             }
         }
-        self.take("B", PROBE_MS);
+        self.acquire_long("B", PROBE_MS);
     }
 
-    fn struck(&mut self, strike: &Strike) {
+    fn with_strike(&mut self, strike: &PlannedStrike) {
         let links = Links { replica: vec!["A".to_owned()], endpoint: strike.links.clone() };
         self.prepare(strike.moment);
-        match (&strike.place, strike.fault) {
-            (Some(place), Fault::ErrorReply) => {
+        match (&strike.target, strike.fault) {
+            (Some(target), ScriptedFault::ErrorReply) => {
                 let error = StoreError::of(strike.links[0])[0];
-                self.steps.push(Action::ErrorReply { links: links.clone(), error, nth: Some(place.nth), lasts: false });
-                self.run_into_fault(strike);
+                self.steps.push(Action::ErrorReply {
+                    links: links.clone(),
+                    error,
+                    nth: Some(target.nth),
+                    lasts: false,
+                });
+                self.trigger_fault(strike);
             }
-            (Some(place), fault) => {
-                self.steps.push(Action::Hold { links: links.clone(), what: fault.holds(), nth: Some(place.nth) });
-                self.run_into_fault(strike);
+            (Some(target), fault) => {
+                self.steps.push(Action::Hold { links: links.clone(), what: fault.holds(), nth: Some(target.nth) });
+                self.trigger_fault(strike);
                 if strike.links.len() > 1 || strike.is_subset {
-                    self.sleep(MOMENT_MS);
+                    self.sleep(SHORT_WAIT_MS);
                 }
             }
-            (None, Fault::LateRequest | Fault::PasserBy) => self.steps.push(Action::Cut(links.clone())),
+            (None, ScriptedFault::LateRequest | ScriptedFault::LateRequestAfterRelease) => {
+                self.steps.push(Action::Cut(links.clone()))
+            }
             (None, _) => {}
         }
         match strike.moment {
-            Moment::Wait | Moment::GiveUp | Moment::Waiting => self.strike_waiter(strike, &links),
-            Moment::EarlyRelease => {
+            StrikeMoment::Wait | StrikeMoment::GiveUp | StrikeMoment::Waiting => self.strike_waiter(strike, &links),
+            StrikeMoment::EarlyRelease => {
                 self.reset(&links);
                 self.resume(strike, &links);
             }
@@ -183,102 +192,105 @@ impl Script<'_> {
     }
 
     /// The steps before the call that is struck.
-    fn prepare(&mut self, moment: Moment) {
-        if moment != Moment::FirstAcquire {
+    fn prepare(&mut self, moment: StrikeMoment) {
+        if moment != StrikeMoment::FirstAcquire {
             self.warm_up();
         }
         match moment {
-            Moment::FirstAcquire | Moment::Acquire => {}
-            Moment::Release | Moment::OwnRenewal => self.acquire(0),
-            Moment::EarlyRelease => self.take("A", 0),
-            Moment::Renew | Moment::LaterRenew => {
+            StrikeMoment::FirstAcquire | StrikeMoment::Acquire => {}
+            StrikeMoment::Release | StrikeMoment::BackgroundRenewal => self.acquire(0),
+            StrikeMoment::EarlyRelease => self.acquire_long("A", 0),
+            StrikeMoment::Renew | StrikeMoment::LaterRenew => {
                 self.acquire(0);
-                self.renewals(if moment == Moment::Renew { 0 } else { RENEWALS - 1 });
+                self.renewals(if moment == StrikeMoment::Renew { 0 } else { RENEWALS - 1 });
                 self.sleep(self.lease_ms() / 3);
             }
-            Moment::Holding => {
+            StrikeMoment::Holding => {
                 self.acquire(0);
                 self.renewals(RENEWALS);
             }
-            Moment::Wait | Moment::GiveUp => self.take("B", 0),
-            Moment::Waiting => {
-                self.take("B", 0);
-                self.start("A", self.request(self.lease_ms() + self.patience_ms()));
-                self.sleep(2 * MOMENT_MS);
+            StrikeMoment::Wait | StrikeMoment::GiveUp => self.acquire_long("B", 0),
+            StrikeMoment::Waiting => {
+                self.acquire_long("B", 0);
+                self.start_call("A", self.request(self.lease_ms() + self.long_wait_ms()));
+                self.sleep(2 * SHORT_WAIT_MS);
             }
         }
     }
 
     /// Goes on until the fault has met a request of A.
-    fn run_into_fault(&mut self, strike: &Strike) {
+    fn trigger_fault(&mut self, strike: &PlannedStrike) {
         match strike.moment {
-            Moment::FirstAcquire | Moment::Acquire => self.acquire(0),
-            Moment::Renew | Moment::LaterRenew => self.renew(),
-            Moment::Release | Moment::EarlyRelease => self.release("A"),
-            Moment::Wait => self.acquire(self.patience_ms()),
-            Moment::GiveUp => self.acquire(GIVE_UP_MS),
-            Moment::OwnRenewal if strike.fault == Fault::ErrorReply => {
+            StrikeMoment::FirstAcquire | StrikeMoment::Acquire => self.acquire(0),
+            StrikeMoment::Renew | StrikeMoment::LaterRenew => self.renew(),
+            StrikeMoment::Release | StrikeMoment::EarlyRelease => self.release("A"),
+            StrikeMoment::Wait => self.acquire(self.long_wait_ms()),
+            StrikeMoment::GiveUp => self.acquire(GIVE_UP_MS),
+            StrikeMoment::BackgroundRenewal if strike.fault == ScriptedFault::ErrorReply => {
                 let event = EventPattern { kind: "fault_ended".to_owned(), replica: None, fields: BTreeMap::new() };
                 self.steps.push(Action::Wait(Wait::Event { event, count: 1, limit_ms: 3 * self.lease_ms() }));
-                self.sleep(MOMENT_MS);
+                self.sleep(SHORT_WAIT_MS);
             }
-            Moment::OwnRenewal => {
+            StrikeMoment::BackgroundRenewal => {
                 let fields = BTreeMap::from([("is_held".to_owned(), true.into())]);
                 let event = EventPattern { kind: "adapter_traffic".to_owned(), replica: Some("A".to_owned()), fields };
                 self.steps.push(Action::Wait(Wait::Event { event, count: 1, limit_ms: 3 * self.lease_ms() }));
             }
-            Moment::Holding | Moment::Waiting => {}
+            StrikeMoment::Holding | StrikeMoment::Waiting => {}
         }
     }
 
-    fn strike_holder(&mut self, strike: &Strike, links: &Links) {
+    fn strike_holder(&mut self, strike: &PlannedStrike, links: &Links) {
         match strike.fault {
-            Fault::Kill => {
+            ScriptedFault::Kill => {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
                 self.free_link(strike, links);
                 self.check_expiry();
             }
-            Fault::SlowReply if strike.moment == Moment::OwnRenewal => {
-                self.start("A", Request::Release);
-                self.sleep(MOMENT_MS);
+            ScriptedFault::SlowReply if strike.moment == StrikeMoment::BackgroundRenewal => {
+                self.start_call("A", Request::Release);
+                self.sleep(SHORT_WAIT_MS);
                 self.resume(strike, links);
                 self.sleep(self.lease_ms());
-                self.take("B", PROBE_MS);
+                self.acquire_long("B", PROBE_MS);
             }
-            Fault::LateRequest | Fault::SlowReply => {
-                self.take("B", self.lease_ms() + BEYOND_MS);
+            ScriptedFault::LateRequest | ScriptedFault::SlowReply => {
+                self.acquire_long("B", self.lease_ms() + PAST_LEASE_MS);
                 self.resume(strike, links);
                 self.check_rivals_lock(strike.moment);
             }
-            Fault::PasserBy => {
-                self.visit("B", self.lease_ms() + BEYOND_MS);
+            ScriptedFault::LateRequestAfterRelease => {
+                self.acquire_and_release("B", self.lease_ms() + PAST_LEASE_MS);
                 self.resume(strike, links);
                 // A program whose library renews by itself never asks, so the library must speak first.
-                self.await_own_renewal();
+                self.await_background_renewal();
                 self.renew();
-                self.visit("B", 0);
+                self.acquire_and_release("B", 0);
                 self.release("A");
-                self.take("B", PROBE_MS);
+                self.acquire_long("B", PROBE_MS);
             }
-            Fault::ErrorReply => {
+            ScriptedFault::ErrorReply => {
                 self.resume(strike, links);
-                self.visit("B", 0);
-                self.await_own_renewal();
-                self.visit("B", 0);
+                self.acquire_and_release("B", 0);
+                self.await_background_renewal();
+                self.acquire_and_release("B", 0);
                 self.renew();
                 self.check_recovery();
             }
-            Fault::LostReply | Fault::LostRequest => {
+            ScriptedFault::LostReply | ScriptedFault::LostRequest => {
                 self.reset(links);
                 self.resume(strike, links);
                 self.renew();
-                self.take("B", if strike.place.is_none() { self.lease_ms() + BEYOND_MS } else { PROBE_MS });
+                self.acquire_long(
+                    "B",
+                    if strike.target.is_none() { self.lease_ms() + PAST_LEASE_MS } else { PROBE_MS },
+                );
                 self.renew();
-                self.await_own_renewal();
+                self.await_background_renewal();
                 self.release("B");
                 self.check_recovery();
             }
-            Fault::LostReplyAndRetry => {
+            ScriptedFault::LostReplyAndRetry => {
                 self.reset(links);
                 self.resume(strike, links);
                 self.sleep(self.lease_ms() / 2);
@@ -286,92 +298,92 @@ impl Script<'_> {
                 self.acquire(0);
                 self.acquire(0);
                 // B waits beyond the lease of the lost grant, but not beyond that of the new one.
-                self.take("B", self.lease_ms() * 3 / 4);
+                self.acquire_long("B", self.lease_ms() * 3 / 4);
             }
-            Fault::ScriptsForgotten => {
+            ScriptedFault::ScriptsForgotten => {
                 self.steps.extend(links.endpoint.iter().map(|node| Action::Node(NodeAction::ScriptFlush(*node))));
                 self.resume(strike, links);
                 self.renew();
                 // B must not come before A has tried again, because B may load the scripts for both.
                 self.check_recovery();
             }
-            Fault::CancelBefore | Fault::CancelAfter => {
+            ScriptedFault::CancelBefore | ScriptedFault::CancelAfter => {
                 self.cancel(strike, links);
                 self.release("A");
                 self.release("A");
-                if strike.moment != Moment::Release {
+                if strike.moment != StrikeMoment::Release {
                     return self.check_expiry();
                 }
-                self.take("B", PROBE_MS);
+                self.acquire_long("B", PROBE_MS);
             }
         }
     }
 
-    fn strike_waiter(&mut self, strike: &Strike, links: &Links) {
+    fn strike_waiter(&mut self, strike: &PlannedStrike, links: &Links) {
         match (strike.fault, strike.moment) {
-            (Fault::Kill, _) => {
+            (ScriptedFault::Kill, _) => {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
                 self.free_link(strike, links);
                 self.release("B");
                 return self.check_expiry();
             }
-            (Fault::CancelAfter, _) => {
+            (ScriptedFault::CancelAfter, _) => {
                 self.cancel(strike, links);
                 self.release("B");
             }
-            (Fault::LostReply, _) => {
+            (ScriptedFault::LostReply, _) => {
                 self.reset(links);
                 self.free_link(strike, links);
-                self.sleep(2 * MOMENT_MS);
+                self.sleep(2 * SHORT_WAIT_MS);
                 self.release("B");
-                self.answer("A");
+                self.await_answer("A");
             }
-            (Fault::SlowReply, _) => {
+            (ScriptedFault::SlowReply, _) => {
                 self.release("B");
                 // A notice of the release overtakes the reply.
-                self.sleep(MOMENT_MS);
+                self.sleep(SHORT_WAIT_MS);
                 self.resume(strike, links);
                 self.release("A");
-                return self.take("B", PROBE_MS);
+                return self.acquire_long("B", PROBE_MS);
             }
-            (_, Moment::Waiting) => {
-                self.outlast_lease();
+            (_, StrikeMoment::Waiting) => {
+                self.sleep_past_lease();
                 self.free_link(strike, links);
                 self.release("B");
-                self.answer("A");
-                self.take("C", 0);
+                self.await_answer("A");
+                self.acquire_long("C", 0);
                 self.renew();
-                self.await_own_renewal();
+                self.await_background_renewal();
                 self.release("C");
             }
             (_, moment) => {
-                if moment == Moment::GiveUp {
-                    self.sleep(GIVE_UP_MS + MOMENT_MS);
+                if moment == StrikeMoment::GiveUp {
+                    self.sleep(GIVE_UP_MS + SHORT_WAIT_MS);
                 }
                 self.release("B");
                 self.resume(strike, links);
             }
         }
         self.release("A");
-        if strike.fault != Fault::LateRequest || strike.moment == Moment::GiveUp {
+        if strike.fault != ScriptedFault::LateRequest || strike.moment == StrikeMoment::GiveUp {
             return self.check_expiry();
         }
-        self.take("B", PROBE_MS);
+        self.acquire_long("B", PROBE_MS);
     }
 
     /// Lets A carry on as a holder, and tries after each of its calls whether B's lock has gone.
-    fn check_rivals_lock(&mut self, moment: Moment) {
-        if moment != Moment::Release {
-            self.visit("C", 0);
+    fn check_rivals_lock(&mut self, moment: StrikeMoment) {
+        if moment != StrikeMoment::Release {
+            self.acquire_and_release("C", 0);
             self.renew();
-            if self.renews_by_itself() || !matches!(moment, Moment::FirstAcquire | Moment::Acquire) {
+            if self.renews_by_itself() || !matches!(moment, StrikeMoment::FirstAcquire | StrikeMoment::Acquire) {
                 // A renewal may have cut B's lease down to A's.
-                self.outlast_lease();
+                self.sleep_past_lease();
             }
-            self.visit("C", 0);
+            self.acquire_and_release("C", 0);
             self.release("A");
         }
-        self.take("C", 0);
+        self.acquire_long("C", 0);
     }
 
     /// Checks that the lock becomes free, and that A's process can use it again. The first try of each call may still
@@ -379,34 +391,34 @@ impl Script<'_> {
     fn check_recovery(&mut self) {
         self.release("A");
         self.release("A");
-        self.outlast_lease();
+        self.sleep_past_lease();
         self.acquire(PROBE_MS);
-        self.acquire(self.watch_ms());
+        self.acquire(self.takeover_wait_ms());
         self.release("A");
         self.take_over();
     }
 
     /// Checks that whatever A has left in the store ends with its lease.
     fn check_expiry(&mut self) {
-        self.outlast_lease();
+        self.sleep_past_lease();
         self.take_over();
     }
 
     /// B asks with A's lease, because some libraries measure the holder's lease by their own.
     fn take_over(&mut self) {
-        self.call("B", Request::Acquire { lease_ms: LEASE_MS, wait_ms: self.watch_ms(), renew: false });
+        self.call("B", Request::Acquire { lease_ms: LEASE_MS, wait_ms: self.takeover_wait_ms(), renew: false });
     }
 
     /// A wait that is long enough for a library which takes over only after it has watched the lock for a lease.
-    fn watch_ms(&self) -> u64 {
+    fn takeover_wait_ms(&self) -> u64 {
         2 * self.lease_ms() + 1500
     }
 
-    fn cancel(&mut self, strike: &Strike, links: &Links) {
-        self.start("A", Request::Cancel);
+    fn cancel(&mut self, strike: &PlannedStrike, links: &Links) {
+        self.start_call("A", Request::Cancel);
         // Do not wait for the answer yet: a library may finish its request before it gives in.
-        self.sleep(2 * MOMENT_MS);
-        if strike.fault == Fault::CancelBefore {
+        self.sleep(2 * SHORT_WAIT_MS);
+        if strike.fault == ScriptedFault::CancelBefore {
             self.reset(links);
         }
         self.resume(strike, links);
@@ -416,10 +428,10 @@ impl Script<'_> {
         self.steps.extend([Action::Cut(links.clone()), Action::Heal { links: links.clone(), drop: true }]);
     }
 
-    fn free_link(&mut self, strike: &Strike, links: &Links) {
-        match (&strike.place, strike.fault) {
+    fn free_link(&mut self, strike: &PlannedStrike, links: &Links) {
+        match (&strike.target, strike.fault) {
             (Some(_), _) => self.steps.push(Action::LetGo { links: links.clone(), what: None }),
-            (None, Fault::LateRequest | Fault::PasserBy) => {
+            (None, ScriptedFault::LateRequest | ScriptedFault::LateRequestAfterRelease) => {
                 self.steps.push(Action::Heal { links: links.clone(), drop: false })
             }
             (None, _) => {}
@@ -427,9 +439,9 @@ impl Script<'_> {
     }
 
     /// Ends the fault, and waits for the call that it has struck.
-    fn resume(&mut self, strike: &Strike, links: &Links) {
+    fn resume(&mut self, strike: &PlannedStrike, links: &Links) {
         self.free_link(strike, links);
-        self.answer("A");
+        self.await_answer("A");
     }
 
     /// One use of the lock, after which A's library has connected and loaded its scripts.
@@ -440,37 +452,37 @@ impl Script<'_> {
 
     fn renewals(&mut self, count: usize) {
         let interval_ms = self.lease_ms() / 3;
-        match self.trial.habits.renewal {
-            Renewal::ByItself if count > 0 => self.sleep(count as u64 * interval_ms),
-            Renewal::OnRequest => (0..count).for_each(|_| {
+        match self.scripted_run.behaviour.renewal {
+            RenewalMode::ByItself if count > 0 => self.sleep(count as u64 * interval_ms),
+            RenewalMode::OnRequest => (0..count).for_each(|_| {
                 self.sleep(interval_ms);
                 self.renew();
             }),
-            Renewal::ByItself | Renewal::None => {}
+            RenewalMode::ByItself | RenewalMode::None => {}
         }
     }
 
     /// Gives a library that renews by itself the time to notice a loss.
-    fn await_own_renewal(&mut self) {
+    fn await_background_renewal(&mut self) {
         if self.renews_by_itself() {
-            self.outlast_lease();
+            self.sleep_past_lease();
         }
     }
 
     fn renews_by_itself(&self) -> bool {
-        self.trial.habits.renewal == Renewal::ByItself
+        self.scripted_run.behaviour.renewal == RenewalMode::ByItself
     }
 
     fn lease_ms(&self) -> u64 {
-        self.trial.habits.lease_ms
+        self.scripted_run.behaviour.lease_ms
     }
 
-    fn patience_ms(&self) -> u64 {
-        self.lease_ms() + PATIENCE_MS
+    fn long_wait_ms(&self) -> u64 {
+        self.lease_ms() + EXTRA_WAIT_MS
     }
 
-    fn outlast_lease(&mut self) {
-        self.sleep(self.lease_ms() + BEYOND_MS);
+    fn sleep_past_lease(&mut self) {
+        self.sleep(self.lease_ms() + PAST_LEASE_MS);
     }
 
     fn sleep(&mut self, ms: u64) {
@@ -478,7 +490,7 @@ impl Script<'_> {
     }
 
     fn request(&self, wait_ms: u64) -> Request {
-        Request::Acquire { lease_ms: LEASE_MS, wait_ms, renew: self.trial.renew }
+        Request::Acquire { lease_ms: LEASE_MS, wait_ms, renew: self.scripted_run.renew }
     }
 
     fn acquire(&mut self, wait_ms: u64) {
@@ -494,12 +506,12 @@ impl Script<'_> {
     }
 
     /// Acquires with the long lease.
-    fn take(&mut self, replica: &str, wait_ms: u64) {
+    fn acquire_long(&mut self, replica: &str, wait_ms: u64) {
         self.call(replica, Request::Acquire { lease_ms: LONG_LEASE_MS, wait_ms, renew: false });
     }
 
-    fn visit(&mut self, replica: &str, wait_ms: u64) {
-        self.take(replica, wait_ms);
+    fn acquire_and_release(&mut self, replica: &str, wait_ms: u64) {
+        self.acquire_long(replica, wait_ms);
         self.release(replica);
     }
 
@@ -507,28 +519,30 @@ impl Script<'_> {
         self.steps.push(Action::Call(Call { replica: replica.to_owned(), request, background: false, lock: None }));
     }
 
-    fn start(&mut self, replica: &str, request: Request) {
+    fn start_call(&mut self, replica: &str, request: Request) {
         self.steps.push(Action::Call(Call { replica: replica.to_owned(), request, background: true, lock: None }));
     }
 
-    fn answer(&mut self, replica: &str) {
+    fn await_answer(&mut self, replica: &str) {
         self.steps.push(Action::Wait(Wait::Answer { replica: replica.to_owned() }));
     }
 }
 
-impl Fault {
+impl ScriptedFault {
     /// What the link holds back at the struck request.
     pub(crate) fn holds(self) -> Direction {
         match self {
-            Fault::Kill | Fault::SlowReply | Fault::LostReply | Fault::LostReplyAndRetry | Fault::CancelAfter => {
-                Direction::Reply
-            }
-            Fault::LateRequest
-            | Fault::PasserBy
-            | Fault::LostRequest
-            | Fault::ScriptsForgotten
-            | Fault::ErrorReply
-            | Fault::CancelBefore => Direction::Request,
+            ScriptedFault::Kill
+            | ScriptedFault::SlowReply
+            | ScriptedFault::LostReply
+            | ScriptedFault::LostReplyAndRetry
+            | ScriptedFault::CancelAfter => Direction::Reply,
+            ScriptedFault::LateRequest
+            | ScriptedFault::LateRequestAfterRelease
+            | ScriptedFault::LostRequest
+            | ScriptedFault::ScriptsForgotten
+            | ScriptedFault::ErrorReply
+            | ScriptedFault::CancelBefore => Direction::Request,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use domain::ids::Endpoint;
 use domain::lock_request::{LockReader, LockRequest};
 
-use crate::transcript::{Call, Message, Transcript};
+use crate::transcript::{LockCall, StoreMessage, Transcript};
 
 /// The commands and options with which Redis ends a key by itself.
 const EXPIRIES: &[&str] = &[
@@ -31,7 +31,7 @@ pub(crate) const COMPARISONS: &[&str] = &["IFEQ", "IFDEQ", "DELIFEQ"];
 /// The commands and options with which Redis writes a key or a field only if it is missing.
 pub(crate) const IF_MISSING: &[&str] = &["NX", "FNX", "SETNX", "MSETNX", "HSETNX"];
 /// Commands that neither read nor change a lock.
-const CHORES: &[&str] = &[
+const HOUSEKEEPING_COMMANDS: &[&str] = &[
     "AUTH",
     "CLIENT",
     "HELLO",
@@ -58,8 +58,8 @@ const BLOCKING: &[&str] =
     &["BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "XREAD", "Watch", "Lock"];
 
 /// The replies with which a store says that it has made a change, and that it has not.
-const YES: &[&str] = &["OK", "1", "UPDATE 1", "DELETE 1", "INSERT 0 1", "succeeded", "deleted 1"];
-const NO: &[&str] =
+const SUCCESS_REPLIES: &[&str] = &["OK", "1", "UPDATE 1", "DELETE 1", "INSERT 0 1", "succeeded", "deleted 1"];
+const REJECTION_REPLIES: &[&str] =
     &["(nil)", "0", "UPDATE 0", "DELETE 0", "INSERT 0 0", "failed", "deleted 0", "TTL 0", "no node", "session expired"];
 /// Commands that replace the value of a key.
 const OVERWRITES: &[&str] = &["SET", "SETEX", "PSETEX", "GETSET", "MSET", "MSETEX", "Put"];
@@ -68,7 +68,7 @@ fn is_among(word: &str, words: &[&str]) -> bool {
     words.iter().any(|other| other.eq_ignore_ascii_case(word))
 }
 
-impl Message {
+impl StoreMessage {
     pub fn is_one_of(&self, commands: &[&str]) -> bool {
         is_among(self.command(), commands)
     }
@@ -103,13 +103,13 @@ impl Message {
             || self.has_word(&[
                 "SET", "SETNX", "MSETNX", "HSETNX", "MSETEX", "HSETEX", "EVAL", "EVALSHA", "INSERT", "DELETE", "Txn",
             ]);
-        can_write && self.reply.as_ref().is_some_and(|(_, text)| is_among(text, YES))
+        can_write && self.reply.as_ref().is_some_and(|(_, text)| is_among(text, SUCCESS_REPLIES))
     }
 
     /// Whether the store has confirmed a plain deletion. The reply to a script can mean anything.
     pub fn has_deleted(&self) -> bool {
         (self.is_one_of(DELETIONS) || self.is_one_of(&["DELETE", "DeleteRange"]))
-            && self.reply.as_ref().is_some_and(|(_, text)| is_among(text, YES))
+            && self.reply.as_ref().is_some_and(|(_, text)| is_among(text, SUCCESS_REPLIES))
     }
 
     /// What the request does to a key or an advisory lock and whether it has succeeded, if its whole shape is known.
@@ -119,15 +119,15 @@ impl Message {
         Some((lock, has_succeeded))
     }
 
-    pub fn was_turned_down(&self) -> bool {
-        self.reply.as_ref().is_some_and(|(_, text)| is_among(text, NO))
+    pub fn was_rejected(&self) -> bool {
+        self.reply.as_ref().is_some_and(|(_, text)| is_among(text, REJECTION_REPLIES))
     }
 
     /// Whether the store has turned down this request of a release. A script for several keys may answer anything.
     pub fn is_refused_release(&self) -> bool {
         let has_one_key = self.is_one_of(&["EVALSHA"]) && self.text.split(' ').nth(2) == Some("1");
         let may_release = self.to == Endpoint::Postgres || has_one_key || self.has_word(DELETIONS);
-        self.outcome().map_or(may_release && self.was_turned_down(), |(_, has_succeeded)| !has_succeeded)
+        self.outcome().map_or(may_release && self.was_rejected(), |(_, has_succeeded)| !has_succeeded)
     }
 
     /// Whether the request changes a lock whoever holds it. A script may compare anything, so it never counts.
@@ -149,12 +149,12 @@ impl Message {
             && !self.has_word(COMPARISONS)
     }
 
-    pub fn is_chore(&self) -> bool {
-        (self.is_one_of(CHORES) && !self.text.contains("; ")) || self.misses_script()
+    pub fn is_housekeeping(&self) -> bool {
+        (self.is_one_of(HOUSEKEEPING_COMMANDS) && !self.text.contains("; ")) || self.misses_script()
     }
 
     /// The words that stay when the request is repeated with another token or time. The second names a key or a script.
-    pub fn shape(&self) -> Vec<&str> {
+    pub fn without_values(&self) -> Vec<&str> {
         let stays = |(index, word): &(usize, &str)| *index < 2 || !word.bytes().any(|byte| byte.is_ascii_digit());
         self.text.split(' ').enumerate().filter(stays).map(|(_, word)| word).collect()
     }
@@ -162,25 +162,28 @@ impl Message {
 
 impl Transcript {
     /// The last request for the lock that an acquire sent again after it had the reply. So that try had failed.
-    pub(crate) fn last_failed_try<'a>(&'a self, call: &'a Call) -> Option<&'a Message> {
+    pub(crate) fn last_failed_try<'a>(&'a self, call: &'a LockCall) -> Option<&'a StoreMessage> {
         let mut later = BTreeMap::new();
-        let mut tries = self.messages_of(call).filter(|one| self.names(one, &call.lock) && !one.is_chore());
-        tries.rfind(|one| later.insert((one.to, one.shape()), one.at_us).is_some_and(|at_us| one.replied_us() <= at_us))
+        let mut tries =
+            self.messages_of(call).filter(|one| self.mentions_lock(one, &call.lock) && !one.is_housekeeping());
+        tries.rfind(|one| {
+            later.insert((one.to, one.without_values()), one.at_us).is_some_and(|at_us| one.replied_us() <= at_us)
+        })
     }
 
     /// From when a call was at work on its lock. The first call of a process may have to load its library and connect.
-    pub(crate) fn began_us(&self, call: &Call) -> u64 {
+    pub(crate) fn began_us(&self, call: &LockCall) -> u64 {
         let is_first = self.process_of(call).calls.first().is_some_and(|index| self.calls[*index].seq == call.seq);
-        let request = self.messages_of(call).find(|one| is_first && self.names(one, &call.lock));
+        let request = self.messages_of(call).find(|one| is_first && self.mentions_lock(one, &call.lock));
         request.map_or(call.sent_us, |one| one.at_us)
     }
 
     /// Whether the request names `lock`, or keeps alive the lease of etcd in which it may live.
-    pub(crate) fn concerns(&self, message: &Message, lock: &str) -> bool {
-        self.names(message, lock) || message.is_one_of(&["LeaseKeepAlive"])
+    pub(crate) fn concerns(&self, message: &StoreMessage, lock: &str) -> bool {
+        self.mentions_lock(message, lock) || message.is_one_of(&["LeaseKeepAlive"])
     }
 
-    pub(crate) fn has_reached_store(&self, call: &Call) -> bool {
+    pub(crate) fn has_reached_store(&self, call: &LockCall) -> bool {
         self.messages_of(call).any(|message| message.reply.is_some())
     }
 }
@@ -188,10 +191,10 @@ impl Transcript {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::log::{Log, NODE};
+    use crate::tests::log::{LogBuilder, NODE};
 
-    fn answered(request: &str, reply: &str) -> Message {
-        Log::default().exchange("A", NODE, request, reply).transcript().messages.remove(0)
+    fn answered(request: &str, reply: &str) -> StoreMessage {
+        LogBuilder::default().exchange("A", NODE, request, reply).transcript().messages.remove(0)
     }
 
     #[test]

@@ -11,7 +11,7 @@ use domain::ids::Endpoint;
 use domain::strategy::own::protocol::AdapterReply;
 use strum::VariantArray;
 
-pub(crate) use self::spans::Spans;
+pub(crate) use self::spans::TimeSpans;
 
 /// The end of something that did not end. It leaves room for adding leases and margins.
 pub(crate) const NEVER: u64 = 1 << 62;
@@ -23,48 +23,48 @@ const START_US: u64 = 2_000_000;
 #[derive(Debug, Default)]
 pub struct Transcript {
     /// Every call but `cancel`, in the order in which they were sent.
-    pub(crate) calls: Vec<Call>,
-    pub(crate) messages: Vec<Message>,
+    pub(crate) calls: Vec<LockCall>,
+    pub(crate) messages: Vec<StoreMessage>,
     /// A replica has a new process after each start.
-    pub(crate) processes: Vec<Process>,
+    pub(crate) processes: Vec<AdapterProcess>,
     /// For each replica, when one of its links was cut or slow, held a message back, or answered with an error.
-    troubles: BTreeMap<String, Spans>,
+    fault_times: BTreeMap<String, TimeSpans>,
     /// Those faults link by link, in the order in which they ended.
     pub(crate) link_faults: Vec<LinkFault>,
     /// What the adapters wrote outside the protocol.
-    pub(crate) output: Vec<Output>,
-    pub(crate) hits: Vec<Hit>,
-    pub(crate) losses: Vec<Loss>,
+    pub(crate) output: Vec<OutputLine>,
+    pub(crate) injected_faults: Vec<InjectedFault>,
+    pub(crate) losses: Vec<LossReport>,
     /// When Redis was made to forget its scripts.
-    pub(crate) flushes: Spans,
+    pub(crate) script_flushes: TimeSpans,
     locks: BTreeSet<String>,
     pub(crate) stores: BTreeSet<Endpoint>,
     /// Without this promise, an adapter may use one lock for all names.
-    pub(crate) tells_names_apart: bool,
+    pub(crate) supports_several_locks: bool,
     /// Whether the log lacks some store requests, because there were too many.
     pub(crate) omits_messages: bool,
     pub(crate) end_us: u64,
     /// Whether the transcript ends early, at a fault under which a correct lock may fail too.
     pub is_cut_short: bool,
     /// When a step was more than [`MAX_LAG_US`] late.
-    pub(crate) lags: Spans,
+    pub(crate) lags: TimeSpans,
 }
 
 #[derive(Debug)]
-pub(crate) struct Call {
+pub(crate) struct LockCall {
     pub replica: String,
     pub process: usize,
     pub lock: String,
     pub request: Request,
     pub seq: u64,
     pub sent_us: u64,
-    pub answer: Option<Answer>,
+    pub answer: Option<CallAnswer>,
     pub was_cancelled: bool,
     messages: Vec<usize>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct CallAnswer {
     pub seq: u64,
     pub at_us: u64,
     pub line: String,
@@ -74,7 +74,7 @@ pub(crate) struct Answer {
 
 /// A request from an adapter to a store.
 #[derive(Debug)]
-pub(crate) struct Message {
+pub(crate) struct StoreMessage {
     pub replica: String,
     pub to: Endpoint,
     pub connection: u64,
@@ -90,10 +90,10 @@ pub(crate) struct Message {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Process {
+pub(crate) struct AdapterProcess {
     pub calls: Vec<usize>,
-    pub resets: Spans,
-    pub error_replies: Spans,
+    pub resets: TimeSpans,
+    pub error_replies: TimeSpans,
     pub death: Option<Death>,
 }
 
@@ -107,7 +107,7 @@ pub(crate) struct Death {
 
 /// An adapter's report that it has lost a lock.
 #[derive(Debug)]
-pub(crate) struct Loss {
+pub(crate) struct LossReport {
     /// The index of the call that had asked for the lock.
     pub acquire: usize,
     pub seq: u64,
@@ -115,7 +115,7 @@ pub(crate) struct Loss {
 }
 
 #[derive(Debug)]
-pub(crate) struct Output {
+pub(crate) struct OutputLine {
     pub replica: String,
     pub seq: u64,
     pub at_us: u64,
@@ -143,9 +143,9 @@ pub(crate) enum LinkState {
     Failing,
 }
 
-/// A fault that has landed.
+/// A fault that was injected.
 #[derive(Debug)]
-pub(crate) struct Hit {
+pub(crate) struct InjectedFault {
     pub kind: FaultKind,
     /// Empty if it concerns all replicas.
     pub replica: String,
@@ -192,17 +192,17 @@ impl Transcript {
     }
 
     pub fn was_too_slow(&self) -> bool {
-        self.lags.touches(0, NEVER)
+        self.lags.overlaps(0, NEVER)
     }
 
     /// The first calls of processes that were slow to reach the store. A JVM that loads classes on a busy machine is late
     /// by seconds, although the lab's own steps, which need little CPU, are punctual.
-    pub(crate) fn slow_starts(&self) -> impl Iterator<Item = &Call> {
+    pub(crate) fn slow_starts(&self) -> impl Iterator<Item = &LockCall> {
         let first_calls = self.processes.iter().filter_map(|process| Some(&self.calls[*process.calls.first()?]));
         first_calls.filter(|call| {
             let first_us = self.messages_of(call).next().map_or(0, |message| message.at_us);
             first_us > call.sent_us + START_US
-                && !self.troubles_of(&call.replica).touches(call.sent_us, call.sent_us + START_US)
+                && !self.fault_times_of(&call.replica).overlaps(call.sent_us, call.sent_us + START_US)
         })
     }
 
@@ -211,13 +211,13 @@ impl Transcript {
         self.messages.iter().any(|message| message.held.is_some())
     }
 
-    /// One entry for each fault that has landed.
-    pub fn landed(&self) -> Vec<FaultKind> {
-        self.hits.iter().map(|hit| hit.kind).collect()
+    /// One entry for each fault that was injected.
+    pub fn injected_fault_kinds(&self) -> Vec<FaultKind> {
+        self.injected_faults.iter().map(|injected| injected.kind).collect()
     }
 
-    pub(crate) fn troubles_of(&self, replica: &str) -> &Spans {
-        self.troubles.get(replica).unwrap_or(Spans::NONE)
+    pub(crate) fn fault_times_of(&self, replica: &str) -> &TimeSpans {
+        self.fault_times.get(replica).unwrap_or(TimeSpans::NONE)
     }
 
     /// The faults of a replica's links that overlap the given time.
@@ -228,40 +228,41 @@ impl Transcript {
     }
 
     /// Whether all faults that struck a replica up to `until_us` were of this kind.
-    pub(crate) fn has_suffered_only(&self, replica: &str, kind: FaultKind, until_us: u64) -> bool {
-        let mut hits = self.hits.iter().filter(|hit| hit.replica == replica || hit.replica.is_empty());
-        hits.all(|hit| hit.kind == kind || hit.at_us > until_us)
+    pub(crate) fn had_only_fault(&self, replica: &str, kind: FaultKind, until_us: u64) -> bool {
+        let mut injected_faults =
+            self.injected_faults.iter().filter(|injected| injected.replica == replica || injected.replica.is_empty());
+        injected_faults.all(|injected| injected.kind == kind || injected.at_us > until_us)
     }
 
-    pub(crate) fn all_troubles(&self) -> impl Iterator<Item = (&String, &Spans)> {
-        self.troubles.iter()
+    pub(crate) fn all_fault_times(&self) -> impl Iterator<Item = (&String, &TimeSpans)> {
+        self.fault_times.iter()
     }
 
-    pub(crate) fn process_of(&self, call: &Call) -> &Process {
+    pub(crate) fn process_of(&self, call: &LockCall) -> &AdapterProcess {
         &self.processes[call.process]
     }
 
     /// When the call was answered, or could no longer be.
-    pub(crate) fn over_us(&self, call: &Call) -> u64 {
+    pub(crate) fn finished_us(&self, call: &LockCall) -> u64 {
         call.end_us().min(self.process_of(call).died_us())
     }
 
     /// Whether a fault or a cancellation touched the call.
-    pub(crate) fn is_disturbed(&self, call: &Call) -> bool {
-        call.was_cancelled || self.troubles_of(&call.replica).touches(call.sent_us, self.over_us(call))
+    pub(crate) fn is_disturbed(&self, call: &LockCall) -> bool {
+        call.was_cancelled || self.fault_times_of(&call.replica).overlaps(call.sent_us, self.finished_us(call))
     }
 
     /// The store requests of one of the transcript's calls.
-    pub(crate) fn messages_of(&self, call: &Call) -> impl DoubleEndedIterator<Item = &Message> {
+    pub(crate) fn messages_of(&self, call: &LockCall) -> impl DoubleEndedIterator<Item = &StoreMessage> {
         call.messages.iter().map(|index| &self.messages[*index])
     }
 
-    pub(crate) fn messages_between(&self, from_us: u64, until_us: u64) -> &[Message] {
+    pub(crate) fn messages_between(&self, from_us: u64, until_us: u64) -> &[StoreMessage] {
         let later = &self.messages[self.messages.partition_point(|message| message.at_us < from_us)..];
         &later[..later.partition_point(|message| message.at_us <= until_us)]
     }
 
-    pub(crate) fn call_of(&self, message: &Message) -> Option<&Call> {
+    pub(crate) fn call_of(&self, message: &StoreMessage) -> Option<&LockCall> {
         message.call.map(|index| &self.calls[index])
     }
 
@@ -270,14 +271,14 @@ impl Transcript {
     }
 
     /// Whether the request mentions `lock`, and not just a longer name that contains it.
-    pub(crate) fn names(&self, message: &Message, lock: &str) -> bool {
+    pub(crate) fn mentions_lock(&self, message: &StoreMessage, lock: &str) -> bool {
         let mut longer = self.locks.iter().filter(|other| other.len() > lock.len() && other.contains(lock));
         message.text.contains(lock) && !longer.any(|other| message.text.contains(other))
     }
 
     /// Whether the request clearly belongs to another lock than `lock`.
-    pub(crate) fn is_elsewhere(&self, message: &Message, lock: &str) -> bool {
-        !self.names(message, lock)
+    pub(crate) fn is_for_other_lock(&self, message: &StoreMessage, lock: &str) -> bool {
+        !self.mentions_lock(message, lock)
             && (self.call_of(message).is_some_and(|call| call.lock != lock)
                 || self.locks.iter().any(|other| message.text.contains(other)))
     }
@@ -288,13 +289,13 @@ impl Transcript {
     }
 }
 
-impl Process {
+impl AdapterProcess {
     pub fn died_us(&self) -> u64 {
         self.death.map_or(NEVER, |death| death.at_us)
     }
 }
 
-impl Call {
+impl LockCall {
     pub fn end_us(&self) -> u64 {
         self.answer.as_ref().map_or(NEVER, |answer| answer.at_us)
     }
@@ -316,7 +317,7 @@ impl Call {
     }
 }
 
-impl Message {
+impl StoreMessage {
     /// The request's first word, such as `SET`.
     pub fn command(&self) -> &str {
         self.text.split(' ').next().unwrap_or_default()

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use domain::ids::Endpoint;
 
-use crate::claim::{self, Claim};
-use crate::transcript::{FaultKind, Output, Transcript};
+use crate::acquisition::{self, LockAcquisition};
+use crate::transcript::{FaultKind, OutputLine, Transcript};
 
 /// How many lines of a traceback are shown.
 const MAX_LINES: usize = 8;
@@ -17,7 +17,7 @@ const JAVA_CAUSE: &str = "Caused by: ";
 
 /// Warnings with the same topic are reported once.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Topic {
+pub enum WarningTopic {
     /// A free lock was not granted while most nodes were healthy.
     SilentMinority,
     Traceback {
@@ -26,34 +26,35 @@ pub enum Topic {
 }
 
 #[derive(Clone, Debug)]
-pub struct Warning {
-    pub topic: Topic,
+pub struct LockWarning {
+    pub topic: WarningTopic,
     pub sentence: String,
     pub lines: Vec<String>,
     /// The event that shows it.
     pub seq: u64,
 }
 
-impl Topic {
+impl WarningTopic {
     /// The name in reports.
     pub fn name(&self) -> &'static str {
         match self {
-            Topic::SilentMinority => "silent-minority",
-            Topic::Traceback { .. } => "traceback",
+            WarningTopic::SilentMinority => "silent-minority",
+            WarningTopic::Traceback { .. } => "traceback",
         }
     }
 }
 
-pub fn all(transcript: &Transcript) -> Vec<Warning> {
+pub fn all(transcript: &Transcript) -> Vec<LockWarning> {
     let mut warnings = Vec::from_iter(silent_minority(transcript));
     let replicas: BTreeSet<&String> = transcript.output.iter().map(|line| &line.replica).collect();
     for replica in replicas {
         // After the last step, the stores may stop before the adapters do.
         let is_ours =
-            |line: &&Output| line.replica == *replica && line.at_us <= transcript.end_us && !line.text.is_empty();
-        let lines: Vec<&Output> = transcript.output.iter().filter(is_ours).collect();
+            |line: &&OutputLine| line.replica == *replica && line.at_us <= transcript.end_us && !line.text.is_empty();
+        let lines: Vec<&OutputLine> = transcript.output.iter().filter(is_ours).collect();
         // Every language indents the frames of a traceback.
-        let blocks: Vec<&[&Output]> = lines.chunk_by(|_, next| next.text.starts_with(char::is_whitespace)).collect();
+        let blocks: Vec<&[&OutputLine]> =
+            lines.chunk_by(|_, next| next.text.starts_with(char::is_whitespace)).collect();
         for (index, block) in blocks.iter().enumerate() {
             if !is_cause_of_another(&blocks[index..]) {
                 warnings.extend(traceback(block, blocks.get(index + 1).map(|next| next[0])));
@@ -64,13 +65,13 @@ pub fn all(transcript: &Transcript) -> Vec<Warning> {
 }
 
 /// Whether the first block belongs to a chain of errors, of which only the outermost gets a warning.
-fn is_cause_of_another(blocks: &[&[&Output]]) -> bool {
+fn is_cause_of_another(blocks: &[&[&OutputLine]]) -> bool {
     let begins = |index: usize, text: &str| blocks.get(index).is_some_and(|block| block[0].text.starts_with(text));
     begins(0, JAVA_CAUSE) || PYTHON_LINKS.iter().any(|link| begins(2, link))
 }
 
 /// `block` is a line with the indented ones below it. Python names the error only in the `next` line.
-fn traceback(block: &[&Output], next: Option<&Output>) -> Option<Warning> {
+fn traceback(block: &[&OutputLine], next: Option<&OutputLine>) -> Option<LockWarning> {
     let first = block[0];
     let mut lines: Vec<String> = block.iter().map(|line| line.text.clone()).collect();
     let error = if lines.iter().any(|line| line.contains(PYTHON_HEADER)) {
@@ -85,8 +86,8 @@ fn traceback(block: &[&Output], next: Option<&Output>) -> Option<Warning> {
     };
     // Details, times and addresses differ from run to run.
     let text = error.text.replace(|letter: char| letter.is_ascii_digit(), "");
-    Some(Warning {
-        topic: Topic::Traceback { error: text.split(": ").next().unwrap_or_default().to_owned() },
+    Some(LockWarning {
+        topic: WarningTopic::Traceback { error: text.split(": ").next().unwrap_or_default().to_owned() },
         sentence: format!(
             "{}'s adapter wrote a traceback. Check whether a thread or task has ended with it.",
             first.replica
@@ -109,31 +110,35 @@ fn is_part_of_stack(line: &str) -> bool {
 }
 
 /// One refusal may be bad luck. An acquire that is stuck for two leases leaves no room for a second one, and counts alone.
-fn silent_minority(transcript: &Transcript) -> Option<Warning> {
+fn silent_minority(transcript: &Transcript) -> Option<LockWarning> {
     if !transcript.stores.contains(&Endpoint::Redis(2)) {
         return None;
     }
-    let claims = claim::all(transcript);
-    let took_us =
-        |claim: &Claim| transcript.over_us(claim.acquire).min(transcript.end_us).saturating_sub(claim.acquire.sent_us);
-    let is_stuck = |claim: &Claim| took_us(claim) >= 2 * claim.lease_us;
+    let acquisitions = acquisition::all(transcript);
+    let took_us = |acquisition: &LockAcquisition| {
+        transcript.finished_us(acquisition.acquire).min(transcript.end_us).saturating_sub(acquisition.acquire.sent_us)
+    };
+    let is_stuck = |acquisition: &LockAcquisition| took_us(acquisition) >= 2 * acquisition.lease_us;
     let mut failed = Vec::new();
-    for claim in &claims {
-        let is_refused = claim.acquire.answer.is_some() && claim.grant().is_none();
-        if (is_refused || is_stuck(claim)) && has_healthy_majority(claim) && is_free_for(claim, &claims) {
-            failed.push(claim);
+    for acquisition in &acquisitions {
+        let is_refused = acquisition.acquire.answer.is_some() && acquisition.grant().is_none();
+        if (is_refused || is_stuck(acquisition))
+            && has_healthy_majority(acquisition)
+            && is_free_for(acquisition, &acquisitions)
+        {
+            failed.push(acquisition);
         }
     }
     let first = failed.first()?;
     if failed.len() == 1 && !is_stuck(first) {
         return None;
     }
-    let line = |claim: &&Claim| {
-        let answer = claim.acquire.answer.as_ref().map_or("no answer", |answer| &answer.line);
-        format!("{} acquire: {answer}  (after {} ms)", claim.replica(), took_us(claim) / 1000)
+    let line = |acquisition: &&LockAcquisition| {
+        let answer = acquisition.acquire.answer.as_ref().map_or("no answer", |answer| &answer.line);
+        format!("{} acquire: {answer}  (after {} ms)", acquisition.replica(), took_us(acquisition) / 1000)
     };
-    Some(Warning {
-        topic: Topic::SilentMinority,
+    Some(LockWarning {
+        topic: WarningTopic::SilentMinority,
         sentence: format!(
             "{} did not get the free lock while a minority of the nodes was silent, although the others were healthy. \
              A request timeout that is too long for the lease of {} ms also causes this.",
@@ -146,17 +151,17 @@ fn silent_minority(transcript: &Transcript) -> Option<Warning> {
 }
 
 /// Whether the acquire met a cut of fewer than half of the nodes, and nothing else.
-fn has_healthy_majority(claim: &Claim) -> bool {
-    let transcript = claim.transcript;
-    let over_us = transcript.over_us(claim.acquire);
-    let faults = transcript.link_faults_of(claim.replica(), claim.acquire.sent_us, over_us);
+fn has_healthy_majority(acquisition: &LockAcquisition) -> bool {
+    let transcript = acquisition.transcript;
+    let finished_us = transcript.finished_us(acquisition.acquire);
+    let faults = transcript.link_faults_of(acquisition.replica(), acquisition.acquire.sent_us, finished_us);
     let silent: BTreeSet<Endpoint> = faults.iter().map(|fault| fault.endpoint).collect();
     (1..=usize::from(Endpoint::REDIS_NODES) / 2).contains(&silent.len())
-        && transcript.has_suffered_only(claim.replica(), FaultKind::Cut, over_us)
+        && transcript.had_only_fault(acquisition.replica(), FaultKind::Cut, finished_us)
 }
 
-fn is_free_for(claim: &Claim, claims: &[Claim]) -> bool {
-    let call = claim.acquire;
-    let mut rivals = claims.iter().filter(|other| other.acquire.process != call.process);
-    rivals.all(|rival| rival.end.due_us() <= call.sent_us || rival.acquire.sent_us > call.end_us())
+fn is_free_for(acquisition: &LockAcquisition, acquisitions: &[LockAcquisition]) -> bool {
+    let call = acquisition.acquire;
+    let mut rivals = acquisitions.iter().filter(|other| other.acquire.process != call.process);
+    rivals.all(|rival| rival.end.must_be_free_us() <= call.sent_us || rival.acquire.sent_us > call.end_us())
 }

@@ -14,102 +14,111 @@ use domain::action::{Direction, Request};
 use domain::ids::Endpoint;
 use domain::lock_request::{LockKind, Operation};
 
-use super::Advice;
-use crate::judge::{Breach, Part, SETTLE_US, Symptom};
+use super::LockAdvice;
+use crate::judge::{Breach, LockOperation, LockSymptom, SETTLE_US};
 use crate::traffic::{COMPARISONS, IF_MISSING};
-use crate::transcript::{Call, FaultKind, LinkState, MAX_LAG_US, Message, Transcript, micros};
+use crate::transcript::{FaultKind, LinkState, LockCall, MAX_LAG_US, StoreMessage, Transcript, micros};
 
 const SUBSCRIPTIONS: &[&str] = &["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "LISTEN", "Watch"];
 
-pub(super) struct Case<'a> {
+pub(super) struct BreachContext<'a> {
     pub breach: &'a Breach,
     transcript: &'a Transcript,
     /// The call that is to blame. `None` if it is the library's own renewals.
-    call: Option<&'a Call>,
-    /// What the part that is to blame sent to one node.
-    pub requests: Vec<&'a Message>,
+    call: Option<&'a LockCall>,
+    /// What the operation that is to blame sent to one node.
+    pub requests: Vec<&'a StoreMessage>,
 }
 
-impl<'a> Case<'a> {
-    pub fn of(breach: &'a Breach, transcript: &'a Transcript) -> Case<'a> {
-        let call = transcript.calls.iter().find(|call| call.seq == breach.culprit && Part::of(call) == breach.part);
-        let mut requests: Vec<&Message> = match call {
+impl<'a> BreachContext<'a> {
+    pub fn of(breach: &'a Breach, transcript: &'a Transcript) -> BreachContext<'a> {
+        let call = transcript
+            .calls
+            .iter()
+            .find(|call| call.seq == breach.blamed_seq && LockOperation::of(call) == breach.operation);
+        let mut requests: Vec<&StoreMessage> = match call {
             Some(call) => transcript.messages_of(call).collect(),
             None => {
                 let messages = transcript.messages_between(breach.from_us, breach.at_us).iter();
                 messages
-                    .filter(|one| one.replica == breach.replica && (one.call.is_none() || one.seq == breach.culprit))
+                    .filter(|one| one.replica == breach.replica && (one.call.is_none() || one.seq == breach.blamed_seq))
                     .collect()
             }
         };
         let node = requests.last().map(|message| message.to);
-        requests.retain(|one| Some(one.to) == node && !one.is_chore() && !transcript.is_elsewhere(one, &breach.lock));
-        Case { breach, transcript, call, requests }
+        requests.retain(|one| {
+            Some(one.to) == node && !one.is_housekeeping() && !transcript.is_for_other_lock(one, &breach.lock)
+        });
+        BreachContext { breach, transcript, call, requests }
     }
 
     pub fn requests_of_call(&self) -> usize {
         if self.call.is_some() { self.requests.len() } else { 0 }
     }
 
-    pub fn advice(&self) -> Option<Advice> {
-        use Symptom::*;
+    pub fn advice(&self) -> Option<LockAdvice> {
+        use LockSymptom::*;
         let advice = match self.breach.symptom {
-            TwoHolders | RenewsLostLock | RenewalDoesNotLast if self.relies_on_minority() => Advice::CountMajority,
-            RenewsLostLock | RenewalDoesNotLast | SilentLoss if self.has_lost_session() => Advice::AskAfterReconnect,
-            TwoHolders if self.repeats_lost_request() && self.has_lease() => Advice::RenewInheritedLease,
-            TwoHolders if self.writes_blindly() && !self.has_condition() => Advice::TakeAtomically,
-            FreesOthersLock | OverwritesOthersLock if self.writes_blindly() => Advice::CompareToken(self.breach.part),
+            TwoHolders | RenewsLostLock | RenewalDoesNotLast if self.relies_on_minority() => LockAdvice::CountMajority,
+            RenewsLostLock | RenewalDoesNotLast | SilentLoss if self.has_lost_session() => {
+                LockAdvice::AskAfterReconnect
+            }
+            TwoHolders if self.repeats_lost_request() && self.has_lease() => LockAdvice::RenewInheritedLease,
+            TwoHolders if self.writes_blindly() && !self.has_condition() => LockAdvice::TakeAtomically,
+            FreesOthersLock | OverwritesOthersLock if self.writes_blindly() => {
+                LockAdvice::CompareToken(self.breach.operation)
+            }
             RenewsLostLock | SilentLoss | SilentDuringFault => self.for_hidden_loss()?,
             // The judge has seen the failed request, and the one that gave the lock away.
-            RenewalLetsGo => Advice::KeepLockOnFailure,
-            LateDeadline if self.deadline_counts_from(self.call?.end_us()) => Advice::CountFromRequest,
+            FailedRenewalFreesLock => LockAdvice::KeepLockOnFailure,
+            LateDeadline if self.deadline_counts_from(self.call?.end_us()) => LockAdvice::CountFromRequest,
             ExpiredOnArrival if self.requests.len() > 1 && self.deadline_counts_from(self.call?.sent_us) => {
-                Advice::CountFromLastTry
+                LockAdvice::CountFromLastTry
             }
-            ReleasesLostLock if self.on_lock().last()?.was_turned_down() => Advice::PassOnRefusedRelease,
+            ReleasesLostLock if self.on_lock().last()?.was_rejected() => LockAdvice::PassOnRefusedRelease,
             // The judge has seen both requests.
-            DeniesOwnRelease => Advice::DistrustRepeatedRelease,
-            DoesNotExpire if self.leaves_key_without_expiry() => Advice::SetExpiryAtOnce,
-            DoesNotExpire if self.passes_lease_as_seconds() => Advice::UseMilliseconds,
-            DoesNotExpire | FallsBehind if self.renewal_reads_expiry() => Advice::ReplaceExpiry,
-            DoesNotExpire if self.outlives_session() => Advice::TieToSession,
-            NotReleased if self.suffered(FaultKind::Cancel) && self.sent_nothing() => Advice::KeepTokenForRetry,
-            NotReleased if self.ends_with_error_reply() => Advice::PassOnReleaseError,
-            NotReleased | DoesNotExpire | DeniesHeldLock if self.stray_unlock().is_some() => {
-                Advice::UnlockOnSameConnection
+            ReportsOwnReleaseAsLoss => LockAdvice::DistrustRepeatedRelease,
+            DoesNotExpire if self.leaves_key_without_expiry() => LockAdvice::SetExpiryAtOnce,
+            DoesNotExpire if self.passes_lease_as_seconds() => LockAdvice::UseMilliseconds,
+            DoesNotExpire | RenewalsFallBehind if self.renewal_reads_expiry() => LockAdvice::ReplaceExpiry,
+            DoesNotExpire if self.outlives_session() => LockAdvice::TieToSession,
+            NotReleased if self.had_fault(FaultKind::Cancel) && self.sent_nothing() => LockAdvice::KeepTokenForRetry,
+            NotReleased if self.ends_with_error_reply() => LockAdvice::PassOnReleaseError,
+            NotReleased | DoesNotExpire | ReportsHeldLockAsLost if self.stray_unlock().is_some() => {
+                LockAdvice::UnlockOnSameConnection
             }
-            NotReleased | DeniesHeldLock if self.refused_release().is_some() && self.outlasts_release() => {
-                Advice::ReleaseWithOwnToken
+            NotReleased | ReportsHeldLockAsLost if self.refused_release().is_some() && self.outlasts_release() => {
+                LockAdvice::ReleaseWithOwnToken
             }
-            NotReleased if self.is_faultless() && self.sent_nothing() && self.has_lease() => Advice::SendRelease,
-            KeptAfterFailure if self.call?.is_error() && self.renews_after_call() => Advice::StopRenewalsOnError,
-            KeptAfterFailure if self.ran_out_of_time() && self.renews_after_call() => Advice::ReleaseLateGrant,
-            StillSends if self.renews_after_call() => Advice::StopRenewalsFirst,
-            FalseLoss if self.renewal_crossed_call() => Advice::IgnoreCrossingRenewal,
-            Oversleeps => self.for_missed_notice()?,
-            Overwaits if self.tries_after_limit() => Advice::CheckLimit,
-            GivesUpEarly if !self.call?.is_error() && !self.requests.is_empty() => Advice::KeepTrying,
+            NotReleased if self.is_faultless() && self.sent_nothing() && self.has_lease() => LockAdvice::SendRelease,
+            KeptAfterFailure if self.call?.is_error() && self.renews_after_call() => LockAdvice::StopRenewalsOnError,
+            KeptAfterFailure if self.ran_out_of_time() && self.renews_after_call() => LockAdvice::ReleaseLateGrant,
+            SendsAfterRelease if self.renews_after_call() => LockAdvice::StopRenewalsFirst,
+            ReportsLossAfterRelease if self.renewal_crossed_call() => LockAdvice::IgnoreCrossingRenewal,
+            MissesWakeUp => self.for_missed_notice()?,
+            ExceedsWaitLimit if self.tries_after_limit() => LockAdvice::CheckLimit,
+            GivesUpEarly if !self.call?.is_error() && !self.requests.is_empty() => LockAdvice::KeepTrying,
             // Without a lease, the open transaction may be the lock itself.
-            WaitsInStore if self.has_open_transaction() && self.has_lease() => Advice::AvoidOpenTransaction,
-            MissesScripts if !self.sends_script() => Advice::SendScriptAgain,
-            RefusedForGood if self.sent_nothing() && self.has_failed_before() => Advice::ResetClient,
+            WaitsInStore if self.has_open_transaction() && self.has_lease() => LockAdvice::AvoidOpenTransaction,
+            MissesScripts if !self.sends_script() => LockAdvice::SendScriptAgain,
+            RefusedWhileFree if self.sent_nothing() && self.has_failed_before() => LockAdvice::ResetClient,
             _ => return None,
         };
         Some(advice)
     }
 
     /// Those of the requests that are for the lock itself, and not for some other key of the library.
-    pub fn on_lock(&self) -> impl Iterator<Item = &'a Message> {
+    pub fn on_lock(&self) -> impl Iterator<Item = &'a StoreMessage> {
         self.requests.iter().copied().filter(|one| self.transcript.concerns(one, &self.breach.lock))
     }
 
     /// All that the replica sent up to the breach.
-    fn traffic(&self) -> impl DoubleEndedIterator<Item = &'a Message> {
+    fn traffic(&self) -> impl DoubleEndedIterator<Item = &'a StoreMessage> {
         self.transcript.messages_between(0, self.breach.at_us).iter().filter(|one| one.replica == self.breach.replica)
     }
 
     /// The calls for this lock that were answered in the breach's time.
-    fn calls(&self) -> impl Iterator<Item = &'a Call> {
+    fn calls(&self) -> impl Iterator<Item = &'a LockCall> {
         let Breach { lock, from_us, at_us, .. } = self.breach;
         self.transcript
             .calls
@@ -117,12 +126,14 @@ impl<'a> Case<'a> {
             .filter(move |call| call.lock == *lock && (*from_us..=*at_us).contains(&call.end_us()))
     }
 
-    fn grant_of_other(&self) -> Option<&'a Call> {
+    fn grant_of_other(&self) -> Option<&'a LockCall> {
         self.calls().find(|call| call.is_acquire() && call.replica == self.breach.other && call.success() == Some(true))
     }
 
-    fn suffered(&self, kind: FaultKind) -> bool {
-        self.breach.faults(self.transcript).any(|hit| hit.kind == kind && hit.replica == self.breach.replica)
+    fn had_fault(&self, kind: FaultKind) -> bool {
+        self.breach
+            .faults(self.transcript)
+            .any(|injected| injected.kind == kind && injected.replica == self.breach.replica)
     }
 
     fn sent_nothing(&self) -> bool {
@@ -138,8 +149,9 @@ impl<'a> Case<'a> {
     }
 
     fn writes_blindly(&self) -> bool {
-        let is_guard = |one: &&Message| one.is_one_of(&["WATCH"]) || one.text.to_lowercase().contains("for update");
-        self.on_lock().any(|one| one.is_blind_write() && !one.was_turned_down()) && !self.requests.iter().any(is_guard)
+        let is_guard =
+            |one: &&StoreMessage| one.is_one_of(&["WATCH"]) || one.text.to_lowercase().contains("for update");
+        self.on_lock().any(|one| one.is_blind_write() && !one.was_rejected()) && !self.requests.iter().any(is_guard)
     }
 
     fn has_condition(&self) -> bool {
@@ -151,11 +163,13 @@ impl<'a> Case<'a> {
     /// Whether a call said yes with the support of some nodes, but not of most.
     fn relies_on_minority(&self) -> bool {
         let nodes = &self.transcript.stores;
-        let agrees = |call: &Call, node: Endpoint| {
-            let last = self.transcript.messages_of(call).rfind(|one| one.to == node && !one.is_chore());
+        let agrees = |call: &LockCall, node: Endpoint| {
+            let last = self.transcript.messages_of(call).rfind(|one| one.to == node && !one.is_housekeeping());
             last.is_some_and(|one| one.was_accepted() && one.replied_us() <= call.end_us())
         };
-        let mut granted = self.calls().filter(|call| call.success() == Some(true) && Part::of(call) != Part::Release);
+        let mut granted = self
+            .calls()
+            .filter(|call| call.success() == Some(true) && LockOperation::of(call) != LockOperation::Release);
         granted.any(|call| (1..=nodes.len() / 2).contains(&nodes.iter().filter(|node| agrees(call, **node)).count()))
     }
 
@@ -165,7 +179,7 @@ impl<'a> Case<'a> {
     }
 
     fn is_faultless(&self) -> bool {
-        self.transcript.hits.iter().all(|hit| hit.at_us > self.breach.at_us)
+        self.transcript.injected_faults.iter().all(|injected| injected.at_us > self.breach.at_us)
     }
 
     /// Whether, without any fault, the next acquire found the lock still taken.
@@ -174,18 +188,18 @@ impl<'a> Case<'a> {
         let mut later =
             self.transcript.calls.iter().filter(|call| call.end_us() > release.end_us() && call.lock == release.lock);
         let is_refused = later.find(|call| call.is_acquire()).is_some_and(|call| call.success() == Some(false));
-        self.is_faultless() && (self.breach.symptom == Symptom::NotReleased || is_refused)
+        self.is_faultless() && (self.breach.symptom == LockSymptom::NotReleased || is_refused)
     }
 
     /// The last request of the release, if the store turned it down and accepted no other.
-    pub fn refused_release(&self) -> Option<&'a Message> {
+    pub fn refused_release(&self) -> Option<&'a StoreMessage> {
         let last = *self.requests.last()?;
         (last.is_refused_release() && !self.requests.iter().any(|one| one.was_accepted())).then_some(last)
     }
 
     /// The replica's refused unlock of an advisory lock that it was granted on another connection, which is still open.
-    pub fn stray_unlock(&self) -> Option<&'a Message> {
-        let advisory = |message: &Message, operation, has_succeeded| {
+    pub fn stray_unlock(&self) -> Option<&'a StoreMessage> {
+        let advisory = |message: &StoreMessage, operation, has_succeeded| {
             let (lock, outcome) = message.outcome()?;
             (lock.kind == LockKind::Advisory && lock.operation == operation && outcome == has_succeeded)
                 .then_some(lock.name)
@@ -193,7 +207,7 @@ impl<'a> Case<'a> {
         let mut earlier = self.traffic().rev();
         let (unlock, name) = earlier.find_map(|one| Some((one, advisory(one, Operation::Release, false)?)))?;
         let grant = earlier.find(|one| advisory(one, Operation::Take, true).as_ref() == Some(&name))?;
-        let is_of_breach = unlock.at_us >= self.breach.from_us && !self.suffered(FaultKind::Reset);
+        let is_of_breach = unlock.at_us >= self.breach.from_us && !self.had_fault(FaultKind::Reset);
         (is_of_breach && grant.connection != unlock.connection).then_some(unlock)
     }
 
@@ -201,40 +215,41 @@ impl<'a> Case<'a> {
     fn has_lost_session(&self) -> bool {
         !self.has_lease()
             && self.requests.iter().any(|one| one.to == Endpoint::Postgres)
-            && self.suffered(FaultKind::Reset)
+            && self.had_fault(FaultKind::Reset)
     }
 
     /// Whether the first holder's grant repeats, word for word, a request whose reply was lost.
     fn repeats_lost_request(&self) -> bool {
         let transcript = self.transcript;
         let Some(grant) = self.grant_of_other() else { return false };
-        let struck = self.breach.faults(transcript).filter_map(|hit| Some(&transcript.messages[hit.message?]));
+        let struck =
+            self.breach.faults(transcript).filter_map(|injected| Some(&transcript.messages[injected.message?]));
         let mut lost =
             struck.filter(|one| one.replica == grant.replica && one.at_us < grant.sent_us && one.reply.is_none());
         lost.any(|lost| transcript.messages_of(grant).any(|one| one.text == lost.text))
     }
 
     /// Goes by what the store told the renewals after the other replica had got the lock.
-    fn for_hidden_loss(&self) -> Option<Advice> {
+    fn for_hidden_loss(&self) -> Option<LockAdvice> {
         let Breach { replica, at_us, .. } = self.breach;
         let lost_us = self.grant_of_other()?.end_us();
-        let answered: Vec<&Message> =
+        let answered: Vec<&StoreMessage> =
             self.on_lock().filter(|one| (lost_us..=*at_us).contains(&one.replied_us())).collect();
         // One node of several does not speak for the lock.
         let has_one_node = self.transcript.stores.len() == 1;
-        match answered.iter().rfind(|one| one.was_accepted() || one.was_turned_down()) {
+        match answered.iter().rfind(|one| one.was_accepted() || one.was_rejected()) {
             Some(last) if last.was_accepted() && last.is_blind_write() && self.writes_blindly() => {
-                Some(Advice::CompareToken(Part::Renew))
+                Some(LockAdvice::CompareToken(LockOperation::Renew))
             }
-            Some(last) if has_one_node && last.was_turned_down() => Some(Advice::ReportRefusal),
-            Some(last) if has_one_node && last.held != Some(Direction::Reply) => Some(Advice::NeverRetake),
+            Some(last) if has_one_node && last.was_rejected() => Some(LockAdvice::ReportRefusal),
+            Some(last) if has_one_node && last.held != Some(Direction::Reply) => Some(LockAdvice::NeverRetake),
             Some(_) => None,
             None => {
                 let faults = self.transcript.link_faults_of(replica, lost_us, lost_us);
                 let is_blocked = faults
                     .iter()
                     .any(|fault| fault.until_us >= *at_us && !matches!(fault.state, LinkState::Slow { .. }));
-                if is_blocked { Some(Advice::WatchOwnClock) } else { None }
+                if is_blocked { Some(LockAdvice::WatchOwnClock) } else { None }
             }
         }
     }
@@ -248,7 +263,7 @@ impl<'a> Case<'a> {
     }
 
     fn leaves_key_without_expiry(&self) -> bool {
-        let is_bare = |one: &Message| one.is_to_redis() && one.is_one_of(&["SET", "SETNX"]) && !one.sets_expiry();
+        let is_bare = |one: &StoreMessage| one.is_to_redis() && one.is_one_of(&["SET", "SETNX"]) && !one.sets_expiry();
         self.on_lock().any(is_bare) && !self.on_lock().any(|one| one.sets_expiry() && one.was_accepted())
     }
 
@@ -259,25 +274,26 @@ impl<'a> Case<'a> {
     }
 
     fn renewal_reads_expiry(&self) -> bool {
-        self.breach.part == Part::Renew && self.on_lock().any(|one| self.source_of(one).has_word(&["PTTL", "TTL"]))
+        self.breach.operation == LockOperation::Renew
+            && self.on_lock().any(|one| self.source_of(one).has_word(&["PTTL", "TTL"]))
     }
 
     /// The request that has loaded the script which `request` runs by its hash, or else `request` itself.
-    fn source_of(&self, request: &'a Message) -> &'a Message {
+    fn source_of(&self, request: &'a StoreMessage) -> &'a StoreMessage {
         let mut loads = self.transcript.messages.iter().filter(|one| one.is_one_of(&["SCRIPT"]));
         let hash = request.text.split(' ').nth(1);
         loads.find(|load| load.reply.as_ref().is_some_and(|(_, reply)| Some(reply.as_str()) == hash)).unwrap_or(request)
     }
 
     fn outlives_session(&self) -> bool {
-        self.suffered(FaultKind::Kill)
+        self.had_fault(FaultKind::Kill)
             && self.transcript.has_sessions()
             && self.requests.iter().any(|one| one.is_one_of(&["create", "Put", "Txn"]))
     }
 
     fn ends_with_error_reply(&self) -> bool {
         let (Some(call), Some(last)) = (self.call, self.requests.last()) else { return false };
-        self.transcript.process_of(call).error_replies.touches(last.at_us, last.replied_us())
+        self.transcript.process_of(call).error_replies.overlaps(last.at_us, last.replied_us())
     }
 
     /// Whether the library, well after the call, set an expiry or repeated what it had sent by itself before.
@@ -291,7 +307,7 @@ impl<'a> Case<'a> {
         }
         self.source_of(last).sets_expiry()
             || last.is_one_of(&["LeaseKeepAlive"])
-            || own().any(|one| one.at_us < call.sent_us && one.shape() == last.shape())
+            || own().any(|one| one.at_us < call.sent_us && one.without_values() == last.without_values())
     }
 
     fn renewal_crossed_call(&self) -> bool {
@@ -300,19 +316,19 @@ impl<'a> Case<'a> {
         own.any(|one| (call.sent_us..=self.breach.at_us).contains(&one.replied_us()))
     }
 
-    fn for_missed_notice(&self) -> Option<Advice> {
+    fn for_missed_notice(&self) -> Option<LockAdvice> {
         let wait = self.call?;
         let subscription = self.traffic().rfind(|one| one.is_one_of(SUBSCRIPTIONS))?;
-        if self.transcript.process_of(wait).resets.touches(subscription.at_us, wait.end_us()) {
-            return Some(Advice::SubscribeAgain);
+        if self.transcript.process_of(wait).resets.overlaps(subscription.at_us, wait.end_us()) {
+            return Some(LockAdvice::SubscribeAgain);
         }
         let Some(release) = self.calls().filter(|call| call.request == Request::Release).last() else {
             // etcd announces an expiry as it does a release.
-            return if self.transcript.has_sessions() { None } else { Some(Advice::LookAfterExpiry) };
+            return if self.transcript.has_sessions() { None } else { Some(LockAdvice::LookAfterExpiry) };
         };
         let mut held = self.transcript.messages_of(wait).filter(|one| one.held.is_some() && one.reply.is_some());
         if held.any(|one| one.at_us < release.end_us() && one.replied_us() > release.sent_us) {
-            return Some(Advice::ListenBeforeLooking);
+            return Some(LockAdvice::ListenBeforeLooking);
         }
         None
     }
@@ -330,13 +346,14 @@ impl<'a> Case<'a> {
         let too_late = call.sent_us + call.wait_us() + SETTLE_US..self.breach.at_us;
         self.transcript
             .messages_of(call)
-            .filter(|one| too_late.contains(&one.at_us) && self.transcript.names(one, &call.lock))
+            .filter(|one| too_late.contains(&one.at_us) && self.transcript.mentions_lock(one, &call.lock))
             .count()
             > 2 * self.transcript.stores.len()
     }
 
     fn has_open_transaction(&self) -> bool {
-        let has_ended = |one: &Message| one.has_word(&["COMMIT", "ROLLBACK"]) && one.replied_us() <= self.breach.at_us;
+        let has_ended =
+            |one: &StoreMessage| one.has_word(&["COMMIT", "ROLLBACK"]) && one.replied_us() <= self.breach.at_us;
         self.traffic()
             .rev()
             .take_while(|one| !has_ended(one))
@@ -348,6 +365,6 @@ impl<'a> Case<'a> {
     }
 
     fn has_failed_before(&self) -> bool {
-        [FaultKind::Reset, FaultKind::ErrorReply, FaultKind::Cancel].into_iter().any(|kind| self.suffered(kind))
+        [FaultKind::Reset, FaultKind::ErrorReply, FaultKind::Cancel].into_iter().any(|kind| self.had_fault(kind))
     }
 }

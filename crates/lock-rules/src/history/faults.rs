@@ -5,12 +5,12 @@ use domain::action::{Action, Direction, Links, NodeAction, Request, StoreError};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
-use super::walk::{User, Walk};
-use crate::plan::Renewal;
-use crate::script::{MOMENT_MS, PROBE_MS};
+use super::walk::{LockUser, RandomWalk};
+use crate::plan::RenewalMode;
+use crate::script::{PROBE_MS, SHORT_WAIT_MS};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Fault {
+pub(super) enum RandomFault {
     /// A request or its reply is held back.
     Delay,
     Cut,
@@ -21,22 +21,22 @@ pub(super) enum Fault {
     Kill,
 }
 
-impl Fault {
+impl RandomFault {
     /// A kill is rare, because it costs the start of a process, and wipes the state that earlier histories have left.
-    pub const WEIGHTS: [(Fault, u32); 7] = [
-        (Fault::Delay, 10),
-        (Fault::Cut, 3),
-        (Fault::Reset, 5),
-        (Fault::ErrorReply, 6),
-        (Fault::ScriptsForgotten, 2),
-        (Fault::Cancel, 5),
-        (Fault::Kill, 2),
+    pub const WEIGHTS: [(RandomFault, u32); 7] = [
+        (RandomFault::Delay, 10),
+        (RandomFault::Cut, 3),
+        (RandomFault::Reset, 5),
+        (RandomFault::ErrorReply, 6),
+        (RandomFault::ScriptsForgotten, 2),
+        (RandomFault::Cancel, 5),
+        (RandomFault::Kill, 2),
     ];
 }
 
 /// What the victim does when the fault strikes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Target {
+enum VictimActivity {
     /// Acquires a free lock.
     Take,
     /// Begins to wait for a busy lock.
@@ -51,101 +51,108 @@ enum Target {
     Release,
 }
 
-impl Walk<'_> {
+impl RandomWalk<'_> {
     pub fn strike_somebody(&mut self) {
         // Without a holder, only an acquire could be struck.
         if self.holders.is_empty()
             && self.random.random_ratio(2, 3)
-            && let Some(user) = self.outsider(0)
+            && let Some(user) = self.random_non_holder(0)
         {
             self.take(user, PROBE_MS);
         }
-        let waiters = self.waiters.iter().copied().filter(|user| !self.absent.contains(user.replica));
+        let waiters = self.waiters.iter().copied().filter(|user| !self.unavailable.contains(user.replica));
         let users = self.ready().into_iter().chain(waiters).collect();
         self.strike_one_of(users);
     }
 
-    fn strike_one_of(&mut self, users: Vec<User>) {
+    fn strike_one_of(&mut self, users: Vec<LockUser>) {
         self.faults_left -= 1;
-        let style = self.style;
-        let Some(fault) = self.weighted(&style.faults) else { return };
-        let options = |user| self.targets(user, fault).into_iter().map(move |(aim, weight)| ((user, aim), weight));
+        let settings = self.settings;
+        let Some(fault) = self.weighted(&settings.faults) else { return };
+        let options =
+            |user| self.activities(user, fault).into_iter().map(move |(activity, weight)| ((user, activity), weight));
         let options: Vec<_> = users.into_iter().flat_map(options).collect();
-        if let Some((user, target)) = self.weighted(&options) {
-            self.strike(user, target, fault);
+        if let Some((user, activity)) = self.weighted(&options) {
+            self.strike(user, activity, fault);
         }
     }
 
-    /// The targets with their weights. A call of several requests has more places at which it can go wrong.
-    fn targets(&self, user: User, fault: Fault) -> Vec<(Target, u32)> {
-        let requests = self.style.requests;
-        let places = |requests: usize| requests.clamp(1, 2) as u32;
-        let renewal = self.style.habits.renewal;
+    /// The possible activities of the victim, with their weights. A call of several requests has more places at which
+    /// it can go wrong.
+    fn activities(&self, user: LockUser, fault: RandomFault) -> Vec<(VictimActivity, u32)> {
+        let requests = self.settings.requests;
+        let request_weight = |requests: usize| requests.clamp(1, 2) as u32;
+        let renewal = self.settings.behaviour.renewal;
         if self.waiters.contains(&user) {
-            vec![(Target::Wait, 6)]
-        } else if self.claims.contains(&user) {
-            let mut targets = vec![(Target::Release, 8 * places(requests.release))];
+            vec![(VictimActivity::Wait, 6)]
+        } else if self.unreleased.contains(&user) {
+            let mut activities = vec![(VictimActivity::Release, 8 * request_weight(requests.release))];
             match (fault, renewal) {
-                (Fault::Cancel, _) => {}
-                (_, Renewal::ByItself) => targets.push((Target::Hold, 12)),
-                (_, Renewal::OnRequest) => targets.push((Target::Renew, 8 * places(requests.renew))),
-                (_, Renewal::None) => {}
+                (RandomFault::Cancel, _) => {}
+                (_, RenewalMode::ByItself) => activities.push((VictimActivity::Hold, 12)),
+                (_, RenewalMode::OnRequest) => {
+                    activities.push((VictimActivity::Renew, 8 * request_weight(requests.renew)))
+                }
+                (_, RenewalMode::None) => {}
             }
-            targets.push((Target::Hold, 4 * u32::from(matches!(fault, Fault::Cut | Fault::Reset | Fault::Kill))));
-            targets
+            activities.push((
+                VictimActivity::Hold,
+                4 * u32::from(matches!(fault, RandomFault::Cut | RandomFault::Reset | RandomFault::Kill)),
+            ));
+            activities
         } else if self.holders.contains_key(&user.lock) {
-            vec![(Target::Queue, 4 * u32::from(!self.holds_any(user.replica))), (Target::GiveUp, 2)]
+            vec![(VictimActivity::Queue, 4 * u32::from(!self.holds_any(user.replica))), (VictimActivity::GiveUp, 2)]
         } else {
-            vec![(Target::Take, places(requests.acquire))]
+            vec![(VictimActivity::Take, request_weight(requests.acquire))]
         }
     }
 
-    fn strike(&mut self, user: User, target: Target, fault: Fault) {
+    fn strike(&mut self, user: LockUser, activity: VictimActivity, fault: RandomFault) {
         let links = self.links(user);
         self.struck.insert(user);
-        self.absent.insert(user.replica);
-        self.arm(&links, target, fault);
-        self.run_into(user, target, fault);
-        let is_waiter = matches!(target, Target::Queue | Target::Wait);
+        self.unavailable.insert(user.replica);
+        self.arm(&links, activity, fault);
+        self.trigger_fault(user, activity, fault);
+        let is_waiter = matches!(activity, VictimActivity::Queue | VictimActivity::Wait);
         let lasts = match fault {
-            Fault::Delay | Fault::Cut => true,
-            Fault::ErrorReply => is_waiter,
+            RandomFault::Delay | RandomFault::Cut => true,
+            RandomFault::ErrorReply => is_waiter,
             _ => self.random.random_ratio(1, 4),
         };
         if lasts {
-            self.go_on_without(user);
+            self.run_others_without(user);
         }
-        if target == Target::Hold && fault != Fault::Kill && self.random.random_ratio(1, 3) {
+        if activity == VictimActivity::Hold && fault != RandomFault::Kill && self.random.random_ratio(1, 3) {
             // The release meets a renewal that is under way.
-            self.start(user, Request::Release);
-            self.sleep(MOMENT_MS);
+            self.start_call(user, Request::Release);
+            self.sleep(SHORT_WAIT_MS);
         }
         self.end(user, &links, fault);
-        if fault == Fault::Kill {
-            self.claims.retain(|other| other.replica != user.replica);
+        if fault == RandomFault::Kill {
+            self.unreleased.retain(|other| other.replica != user.replica);
             self.waiters.remove(&user);
             return;
         }
-        self.absent.remove(user.replica);
-        if is_waiter && fault != Fault::Cancel {
+        self.unavailable.remove(user.replica);
+        if is_waiter && fault != RandomFault::Cancel {
             if self.holders.contains_key(&user.lock) {
                 // The holder stays for a moment, in which the waiter must not get in.
-                self.sleep(2 * MOMENT_MS);
+                self.sleep(2 * SHORT_WAIT_MS);
             } else {
                 self.hand_over(user.lock);
             }
             return self.probe_all();
         }
-        self.answer(user);
+        self.await_answer(user);
         self.waiters.remove(&user);
-        self.claims.insert(user);
+        self.unreleased.insert(user);
         self.holders.entry(user.lock).or_insert(user);
-        self.carry_on(user);
+        self.resume_victim(user);
     }
 
     /// The victim's links: of several nodes, often only some.
-    fn links(&mut self, user: User) -> Links {
-        let mut endpoint = self.style.stores.to_vec();
+    fn links(&mut self, user: LockUser) -> Links {
+        let mut endpoint = self.settings.stores.to_vec();
         endpoint.shuffle(self.random);
         endpoint.truncate(self.one_of([1, 2, 3, 3, 5, 5]));
         endpoint.sort();
@@ -153,28 +160,28 @@ impl Walk<'_> {
     }
 
     /// Chooses a request of the call. Now and then it aims beyond the usual ones, at those of a first use or a retry.
-    fn nth(&mut self, target: Target) -> u64 {
-        let requests = self.style.requests;
-        let usual = match target {
-            Target::Take => requests.acquire,
-            Target::Queue | Target::GiveUp => self.one_of([requests.acquire, requests.wait]),
-            Target::Wait => requests.acquire,
-            Target::Renew | Target::Hold => requests.renew,
-            Target::Release => requests.release,
+    fn choose_request(&mut self, activity: VictimActivity) -> u64 {
+        let requests = self.settings.requests;
+        let usual = match activity {
+            VictimActivity::Take => requests.acquire,
+            VictimActivity::Queue | VictimActivity::GiveUp => self.one_of([requests.acquire, requests.wait]),
+            VictimActivity::Wait => requests.acquire,
+            VictimActivity::Renew | VictimActivity::Hold => requests.renew,
+            VictimActivity::Release => requests.release,
         };
         let most = if self.random.random_ratio(1, 6) { requests.first_acquire.max(usual + 1) } else { usual };
         self.random.random_range(1..=most.clamp(1, 100) as u64)
     }
 
-    fn arm(&mut self, links: &Links, target: Target, fault: Fault) {
-        let nth = self.nth(target);
+    fn arm(&mut self, links: &Links, activity: VictimActivity, fault: RandomFault) {
+        let nth = self.choose_request(activity);
         let what = self.one_of([Direction::Request, Direction::Reply]);
-        let has_errors = self.style.faults.iter().any(|(fault, _)| *fault == Fault::ErrorReply);
+        let has_errors = self.settings.faults.iter().any(|(fault, _)| *fault == RandomFault::ErrorReply);
         match fault {
-            Fault::Cut => self.steps.push(Action::Cut(links.clone())),
-            Fault::ErrorReply => self.arm_error(links, nth),
+            RandomFault::Cut => self.steps.push(Action::Cut(links.clone())),
+            RandomFault::ErrorReply => self.arm_error(links, nth),
             // Two faults in one call: the second meets the retry or the clean-up after an error.
-            _ if has_errors && self.spends_second_fault(8) => {
+            _ if has_errors && self.adds_second_fault(8) => {
                 self.arm_error(links, nth);
                 self.steps.push(Action::Hold { links: links.clone(), what, nth: Some(nth + 1) });
             }
@@ -192,98 +199,98 @@ impl Walk<'_> {
         }));
     }
 
-    fn spends_second_fault(&mut self, one_in: u32) -> bool {
+    fn adds_second_fault(&mut self, one_in: u32) -> bool {
         let spends = self.faults_left > 0 && self.random.random_ratio(1, one_in);
         self.faults_left -= u32::from(spends);
         spends
     }
 
-    fn run_into(&mut self, user: User, target: Target, fault: Fault) {
-        let request = match target {
-            Target::Take => {
+    fn trigger_fault(&mut self, user: LockUser, activity: VictimActivity, fault: RandomFault) {
+        let request = match activity {
+            VictimActivity::Take => {
                 let wait_ms = self.one_of([0, PROBE_MS, self.expiry_ms()]);
                 self.acquire(wait_ms)
             }
-            Target::GiveUp => {
-                let wait_ms = self.one_of([0, MOMENT_MS, PROBE_MS]);
+            VictimActivity::GiveUp => {
+                let wait_ms = self.one_of([0, SHORT_WAIT_MS, PROBE_MS]);
                 self.acquire(wait_ms)
             }
-            Target::Renew => Request::Renew { lease_ms: self.style.lease.asked_ms() },
-            Target::Release => Request::Release,
-            Target::Queue => return self.queue(user, self.patience_ms()),
-            Target::Hold if self.style.habits.renewal == Renewal::ByItself => {
+            VictimActivity::Renew => Request::Renew { lease_ms: self.settings.lease.asked_ms() },
+            VictimActivity::Release => Request::Release,
+            VictimActivity::Queue => return self.queue(user, self.long_wait_ms()),
+            VictimActivity::Hold if self.settings.behaviour.renewal == RenewalMode::ByItself => {
                 let fifths = self.one_of([2, 3, 4]);
-                return self.pass(fifths * self.lease_ms() / 5);
+                return self.pass_time(fifths * self.lease_ms() / 5);
             }
-            Target::Hold | Target::Wait => return self.sleep(MOMENT_MS),
+            VictimActivity::Hold | VictimActivity::Wait => return self.sleep(SHORT_WAIT_MS),
         };
-        if fault == Fault::Cut {
+        if fault == RandomFault::Cut {
             // Nothing in the log shows that a request has met a cut.
-            self.start(user, request);
+            self.start_call(user, request);
         } else {
             self.call(user, request);
         }
-        if fault == Fault::Cut || self.style.stores.len() > 1 {
-            self.sleep(MOMENT_MS);
+        if fault == RandomFault::Cut || self.settings.stores.len() > 1 {
+            self.sleep(SHORT_WAIT_MS);
         }
     }
 
-    /// What the others do while `victim` is absent. Mostly, its lock changes hands a few times.
-    pub fn go_on_without(&mut self, victim: User) {
+    /// What the others do while `victim` is unavailable. Mostly, its lock changes hands a few times.
+    pub fn run_others_without(&mut self, victim: LockUser) {
         let changes = self.one_of([0, 1, 1, 1, 1, 2, 2, 3]);
         if self.waiters.contains(&victim) && self.random.random_ratio(1, 2) {
             // Nobody has to wait for a waiter's lease, but its place in a queue may end with one.
-            self.pass(self.expiry_ms());
+            self.pass_time(self.expiry_ms());
         } else if changes == 0 || self.random.random_ratio(1, 8) {
             let ms = self.one_of([PROBE_MS, self.expiry_ms() / 2, self.expiry_ms()]);
-            self.pass(ms);
+            self.pass_time(ms);
         }
         for _ in 0..changes {
-            self.change_hands(victim.lock);
+            self.pass_lock_on(victim.lock);
         }
         if self.faults_left > 0 && self.random.random_ratio(1, 3) {
             self.strike_somebody();
         } else if self.random.random_ratio(1, 4) {
-            self.wander(2);
+            self.make_random_moves(2);
         }
         // Notices of all this may overtake what is held back.
-        self.sleep(MOMENT_MS / 3);
+        self.sleep(SHORT_WAIT_MS / 3);
     }
 
-    fn change_hands(&mut self, lock: usize) {
+    fn pass_lock_on(&mut self, lock: usize) {
         let waiters = self.waiting_for(lock).len();
         if let Some(holder) = self.holders.get(&lock).copied().filter(|holder| self.is_ready(holder.replica)) {
             self.release(holder);
         } else if waiters > 0 {
             if waiters > 1 {
-                self.pass(self.expiry_ms());
+                self.pass_time(self.expiry_ms());
             }
             self.hand_over(lock);
-        } else if let Some(rival) = self.outsider(lock) {
+        } else if let Some(rival) = self.random_non_holder(lock) {
             self.take(rival, self.expiry_ms());
         }
     }
 
-    fn end(&mut self, user: User, links: &Links, fault: Fault) {
+    fn end(&mut self, user: LockUser, links: &Links, fault: RandomFault) {
         let reset = [Action::Cut(links.clone()), Action::Heal { links: links.clone(), drop: true }];
         match fault {
-            Fault::Cut => return self.steps.push(Action::Heal { links: links.clone(), drop: false }),
-            Fault::Delay | Fault::ErrorReply => {}
-            Fault::Kill => self.steps.push(Action::Kill(links.replica.clone())),
-            Fault::ScriptsForgotten => {
+            RandomFault::Cut => return self.steps.push(Action::Heal { links: links.clone(), drop: false }),
+            RandomFault::Delay | RandomFault::ErrorReply => {}
+            RandomFault::Kill => self.steps.push(Action::Kill(links.replica.clone())),
+            RandomFault::ScriptsForgotten => {
                 self.steps.extend(links.endpoint.iter().map(|node| Action::Node(NodeAction::ScriptFlush(*node))));
             }
-            Fault::Reset => {
+            RandomFault::Reset => {
                 self.steps.extend(reset);
-                if self.spends_second_fault(4) {
+                if self.adds_second_fault(4) {
                     // The link still holds messages back, and so delays the library's retry.
-                    self.go_on_without(user);
+                    self.run_others_without(user);
                 }
             }
-            Fault::Cancel => {
-                self.start(user, Request::Cancel);
-                self.sleep(MOMENT_MS);
-                if self.spends_second_fault(2) {
+            RandomFault::Cancel => {
+                self.start_call(user, Request::Cancel);
+                self.sleep(SHORT_WAIT_MS);
+                if self.adds_second_fault(2) {
                     self.steps.extend(reset);
                 }
             }
@@ -292,15 +299,15 @@ impl Walk<'_> {
     }
 
     /// Lets a user go on that may have lost its lock, and looks after each of its calls whether a lock has come free.
-    pub fn carry_on(&mut self, user: User) {
+    pub fn resume_victim(&mut self, user: LockUser) {
         self.probe_all();
-        let renews_by_itself = self.style.habits.renewal == Renewal::ByItself;
+        let renews_by_itself = self.settings.behaviour.renewal == RenewalMode::ByItself;
         if !renews_by_itself && self.random.random_ratio(1, 2) {
             self.renew(user);
             self.probe_all();
         }
         if self.random.random_ratio(1, if renews_by_itself { 2 } else { 8 }) {
-            self.pass(self.expiry_ms());
+            self.pass_time(self.expiry_ms());
             self.probe_all();
         }
         if self.random.random_ratio(1, 4) {
@@ -315,12 +322,12 @@ impl Walk<'_> {
         if self.faults_left > 0 && self.random.random_ratio(1, 3) {
             self.strike_one_of(vec![user]);
         } else if self.holders.contains_key(&user.lock) {
-            self.visit(user, 0);
+            self.acquire_and_release(user, 0);
         } else if self.random.random_ratio(1, 2) {
             // The new hold must be as good as a first one, whatever the old one has left in the process.
             self.take(user, PROBE_MS);
             let ms = self.one_of([0, 0, self.expiry_ms()]);
-            self.pass(ms);
+            self.pass_time(ms);
             self.probe_all();
         }
     }

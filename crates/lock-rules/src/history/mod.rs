@@ -5,15 +5,15 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | `style` | what all histories of a session have in common |
+//! | `settings` | what all histories of a session have in common |
 //! | `walk` | one history: a random walk over the calls that programs make |
 //! | `faults` | the faults of a walk, and what happens while they last |
 //! | [`shrink`] | leaves out the steps that a breach does not need |
 //! | `tidy` | makes a valid scenario of the steps that are left |
 
 mod faults;
+mod settings;
 pub mod shrink;
-mod style;
 #[cfg(test)]
 mod tests;
 mod tidy;
@@ -27,35 +27,35 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 use scenario::Scenario;
 
-use self::style::Style;
-use self::walk::Walk;
-use crate::plan::Survey;
+use self::settings::SessionSettings;
+use self::walk::RandomWalk;
+use crate::plan::LockBaseline;
 use crate::script::{self, REPLICAS};
 use crate::transcript::Transcript;
 
 /// A session must fit into a scenario file, which has at most 1000 steps. The rest is room for restarts.
 const MAX_STEPS: usize = 990;
 
-/// Makes the histories of one session. They depend only on the survey, the seed and the session's number.
-pub struct Session {
+/// Makes the histories of one session. They depend only on the lock's baseline, the seed and the session's number.
+pub struct HistorySession {
     random: StdRng,
-    style: Style,
+    settings: SessionSettings,
     /// The steps so far, by history.
     histories: Vec<Vec<Action>>,
 }
 
-impl Session {
-    pub fn new(survey: &Survey, seed: u64, number: u64) -> Session {
+impl HistorySession {
+    pub fn new(baseline: &LockBaseline, seed: u64, number: u64) -> HistorySession {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());
         key[8..16].copy_from_slice(&number.to_le_bytes());
         let mut random = StdRng::from_seed(key);
-        Session { style: Style::draw(survey, number, &mut random), random, histories: Vec::new() }
+        HistorySession { settings: SessionSettings::draw(baseline, number, &mut random), random, histories: Vec::new() }
     }
 
     /// The steps of the next history, or `None` if the session is full.
     pub fn next_history(&mut self) -> Option<Vec<Action>> {
-        let steps = Walk::new(&self.style, &mut self.random, self.histories.len()).history();
+        let steps = RandomWalk::new(&self.settings, &mut self.random, self.histories.len()).history();
         if self.histories.iter().map(Vec::len).sum::<usize>() + steps.len() > MAX_STEPS {
             return None;
         }

@@ -1,5 +1,5 @@
 //! Leaves out the steps that a breach does not need. A try takes seconds of real time but little CPU, so the shrinker
-//! proposes several at once: first cuts on their own, and then those that worked, together.
+//! proposes several at once: first removals on their own, and then those that worked, together.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -9,35 +9,36 @@ use domain::event::{Event, Kind};
 
 use super::tidy::tidy;
 use crate::judge::{self, Breach};
-use crate::script::{MOMENT_MS, replica_of};
+use crate::script::{SHORT_WAIT_MS, replica_of};
 use crate::transcript::Transcript;
 
 /// The indices of steps that are left out together.
-type Cut = BTreeSet<usize>;
+type Removal = BTreeSet<usize>;
 
-const SHORTEST_STRETCH: usize = 6;
+const SHORTEST_SLICE: usize = 6;
 
 /// How many steps of a run had to be played before its log showed `breach`.
 pub fn steps_until(events: &[&Event], breach: &Breach) -> Option<usize> {
     events.iter().enumerate().find_map(|(index, event)| {
         let Kind::StepEnded { step, .. } = event.kind else { return None };
-        let is_same = |other: Breach| other.cause() == breach.cause() && other.evidence == breach.evidence;
+        let is_same = |other: Breach| other.cause() == breach.cause() && other.certainty == breach.certainty;
         let shows = || judge::first_breach(&Transcript::of(events[..=index].iter().copied())).is_some_and(is_same);
         (event.seq >= breach.seq && shows()).then_some(step as usize)
     })
 }
 
 /// The parts of a session from which shrinking may start, the quickest first. All end with its last history.
-pub fn openings(histories: &[Vec<Action>]) -> Vec<Vec<Vec<Action>>> {
+pub fn starting_points(histories: &[Vec<Action>]) -> Vec<Vec<Vec<Action>>> {
     let Some((last, earlier)) = histories.split_last() else { return Vec::new() };
     let latest = |count: usize| histories[histories.len().saturating_sub(count)..].to_vec();
-    let mut openings = Vec::new();
-    for opening in [latest(1), vec![first_uses(earlier), last.clone()], latest(2), latest(4), histories.to_vec()] {
-        if !opening[0].is_empty() && !openings.contains(&opening) {
-            openings.push(opening);
+    let mut starting_points = Vec::new();
+    for starting_point in [latest(1), vec![first_uses(earlier), last.clone()], latest(2), latest(4), histories.to_vec()]
+    {
+        if !starting_point[0].is_empty() && !starting_points.contains(&starting_point) {
+            starting_points.push(starting_point);
         }
     }
-    openings
+    starting_points
 }
 
 /// One use of each lock by each process that has asked for it. Often, a breach needs no more of the earlier histories
@@ -59,54 +60,60 @@ fn first_uses(histories: &[Vec<Action>]) -> Vec<Action> {
 
 pub struct Shrinker {
     steps: Vec<Action>,
-    removed: Cut,
+    removed: Removal,
     /// The largest first.
-    untried: VecDeque<Cut>,
-    /// Cuts that have worked on their own, but not yet together with `removed`.
-    promising: Vec<Cut>,
-    /// The cuts of the latest proposals.
-    proposed: Vec<Cut>,
+    untried: VecDeque<Removal>,
+    /// Removals that have worked on their own, but not yet together with `removed`.
+    promising: Vec<Removal>,
+    /// The removals of the latest proposals.
+    proposed: Vec<Removal>,
 }
 
 impl Shrinker {
     /// Starts from histories that show the breach.
     pub fn new(histories: &[Vec<Action>]) -> Shrinker {
         let steps = histories.concat();
-        let mut cuts = earlier_histories(histories);
-        cuts.extend(groups(&steps, replica_of));
-        cuts.extend(groups(&steps, |step| if let Action::Call(call) = step { Some(&call.lock) } else { None }));
-        cuts.extend(stretches(&steps));
-        cuts.extend((0..steps.len()).filter_map(|index| unit(&steps, index)));
-        cuts.sort_by_key(|cut| Reverse(cut.len()));
-        Shrinker { steps, removed: Cut::new(), untried: cuts.into(), promising: Vec::new(), proposed: Vec::new() }
+        let mut removals = earlier_histories(histories);
+        removals.extend(groups(&steps, replica_of));
+        removals.extend(groups(&steps, |step| if let Action::Call(call) = step { Some(&call.lock) } else { None }));
+        removals.extend(slices(&steps));
+        removals.extend((0..steps.len()).filter_map(|index| step_with_dependents(&steps, index)));
+        removals.sort_by_key(|removal| Reverse(removal.len()));
+        Shrinker {
+            steps,
+            removed: Removal::new(),
+            untried: removals.into(),
+            promising: Vec::new(),
+            proposed: Vec::new(),
+        }
     }
 
     /// Up to `most` shorter scripts to play. There are none when shrinking is over.
     pub fn propose(&mut self, most: usize) -> Vec<Vec<Action>> {
         self.proposed.clear();
-        let mut together = Cut::new();
-        for cut in self.promising.iter().take(most) {
-            together.extend(cut);
+        let mut together = Removal::new();
+        for removal in self.promising.iter().take(most) {
+            together.extend(removal);
             self.proposed.push(together.clone());
         }
-        let mut scripts: Vec<_> = self.proposed.iter().map(|cut| self.without(cut)).collect();
-        let best = self.without(&Cut::new());
+        let mut scripts: Vec<_> = self.proposed.iter().map(|removal| self.without(removal)).collect();
+        let best = self.without(&Removal::new());
         while self.promising.is_empty()
             && scripts.len() < most
-            && let Some(cut) = self.untried.pop_front()
+            && let Some(removal) = self.untried.pop_front()
         {
-            let script = self.without(&cut);
+            let script = self.without(&removal);
             if script != best && !scripts.contains(&script) && script.iter().any(|step| matches!(step, Action::Call(_)))
             {
                 scripts.push(script);
-                self.proposed.push(cut);
+                self.proposed.push(removal);
             }
         }
         scripts
     }
 
     /// Takes note of which proposals showed the breach, and returns the index of the one that is now the best.
-    pub fn learn(&mut self, showed: &[bool]) -> Option<usize> {
+    pub fn record_results(&mut self, showed: &[bool]) -> Option<usize> {
         let mut worked = (0..showed.len()).filter(|index| showed[*index]);
         let best = if self.promising.is_empty() {
             let best = worked.next();
@@ -114,23 +121,23 @@ impl Shrinker {
             best
         } else {
             let best = worked.next_back();
-            // The cut after the best does not go with those before it.
+            // The removal after the best does not go with those before it.
             self.promising.drain(..best.map_or(1, |index| index + 2).min(showed.len()));
             best
         };
         self.removed.extend(&self.proposed[best?]);
-        self.promising.retain(|cut| !cut.is_subset(&self.removed));
+        self.promising.retain(|removal| !removal.is_subset(&self.removed));
         best
     }
 
-    fn without(&self, cut: &Cut) -> Vec<Action> {
-        let kept = (0..self.steps.len()).filter(|index| !cut.contains(index) && !self.removed.contains(index));
+    fn without(&self, removal: &Removal) -> Vec<Action> {
+        let kept = (0..self.steps.len()).filter(|index| !removal.contains(index) && !self.removed.contains(index));
         tidy(kept.map(|index| &self.steps[index]))
     }
 }
 
 /// The histories before the last: each alone, and in blocks of two, four, and so on.
-fn earlier_histories(histories: &[Vec<Action>]) -> Vec<Cut> {
+fn earlier_histories(histories: &[Vec<Action>]) -> Vec<Removal> {
     let count = histories.len().saturating_sub(1);
     let start = |history: usize| histories[..history.min(count)].iter().map(Vec::len).sum::<usize>();
     let sizes = (0..).map(|power| 1 << power).take_while(|size| *size <= count);
@@ -139,23 +146,23 @@ fn earlier_histories(histories: &[Vec<Action>]) -> Vec<Cut> {
 }
 
 /// Each half, quarter and eighth of a long script. Step by step, it would not get short in the time that shrinking has.
-fn stretches(steps: &[Action]) -> Vec<Cut> {
-    let mut cuts = Vec::new();
+fn slices(steps: &[Action]) -> Vec<Removal> {
+    let mut removals = Vec::new();
     for parts in [2, 4, 8] {
         let length = steps.len().div_ceil(parts);
-        if length < SHORTEST_STRETCH {
+        if length < SHORTEST_SLICE {
             break;
         }
         for first in (0..steps.len()).step_by(length) {
-            let stretch = first..steps.len().min(first + length);
-            cuts.push(stretch.filter_map(|index| unit(steps, index)).flatten().collect());
+            let slice = first..steps.len().min(first + length);
+            removals.push(slice.filter_map(|index| step_with_dependents(steps, index)).flatten().collect());
         }
     }
-    cuts
+    removals
 }
 
-fn groups<'a, K: Ord>(steps: &'a [Action], key: impl Fn(&'a Action) -> Option<K>) -> Vec<Cut> {
-    let mut groups: BTreeMap<K, Cut> = BTreeMap::new();
+fn groups<'a, K: Ord>(steps: &'a [Action], key: impl Fn(&'a Action) -> Option<K>) -> Vec<Removal> {
+    let mut groups: BTreeMap<K, Removal> = BTreeMap::new();
     for (index, step) in steps.iter().enumerate() {
         if let Some(key) = key(step) {
             groups.entry(key).or_default().insert(index);
@@ -166,21 +173,21 @@ fn groups<'a, K: Ord>(steps: &'a [Action], key: impl Fn(&'a Action) -> Option<K>
 
 /// The step at `index` with those that belong to it, or `None` if it must not go alone. Short waits stay, because
 /// without them a script would show its breach only by luck.
-fn unit(steps: &[Action], index: usize) -> Option<Cut> {
+fn step_with_dependents(steps: &[Action], index: usize) -> Option<Removal> {
     let later = (index + 1..steps.len()).filter(|other| replica_of(&steps[*other]) == replica_of(&steps[index]));
-    let mut cut = Cut::from([index]);
+    let mut removal = Removal::from([index]);
     match &steps[index] {
         Action::Call(call) if matches!(call.request, Request::Acquire { .. }) => {
             let calls = later.filter_map(|other| match &steps[other] {
                 Action::Call(next) if next.lock == call.lock => Some((other, next.request)),
                 _ => None,
             });
-            let claim = calls.take_while(|(_, request)| !matches!(request, Request::Acquire { .. }));
-            cut.extend(claim.map(|(other, _)| other));
+            let until_next_acquire = calls.take_while(|(_, request)| !matches!(request, Request::Acquire { .. }));
+            removal.extend(until_next_acquire.map(|(other, _)| other));
         }
-        Action::Wait(Wait::Ms(ms)) if *ms > 2 * MOMENT_MS => {}
+        Action::Wait(Wait::Ms(ms)) if *ms > 2 * SHORT_WAIT_MS => {}
         Action::Wait(_) | Action::LetGo { .. } | Action::Heal { .. } | Action::Start(_) => return None,
         _ => {}
     }
-    Some(cut)
+    Some(removal)
 }

@@ -5,31 +5,31 @@ use domain::ids::Endpoint;
 use domain::strategy::own::Profile;
 use scenario::Scenario;
 
-use super::Session;
-use super::shrink::{Shrinker, openings};
-use crate::plan::{Habits, LEASE_MS, Renewal, Requests, Survey};
+use super::HistorySession;
+use super::shrink::{Shrinker, starting_points};
+use crate::plan::{LEASE_MS, LeaseBehaviour, LockBaseline, RenewalMode, RequestCounts};
 
-fn survey(profile: Profile) -> Survey {
-    Survey {
+fn baseline(profile: Profile) -> LockBaseline {
+    LockBaseline {
         uses_cached_scripts: profile.uses.contains(&Endpoint::Redis(1)),
         profile,
-        plain: Habits { lease_ms: LEASE_MS, renewal: Renewal::OnRequest },
-        renewing: Habits { lease_ms: LEASE_MS, renewal: Renewal::ByItself },
-        requests: Requests { first_acquire: 4, acquire: 2, wait: 5, renew: 1, release: 2 },
+        plain: LeaseBehaviour { lease_ms: LEASE_MS, renewal: RenewalMode::OnRequest },
+        renewing: LeaseBehaviour { lease_ms: LEASE_MS, renewal: RenewalMode::ByItself },
+        requests: RequestCounts { first_acquire: 4, acquire: 2, wait: 5, renew: 1, release: 2 },
     }
 }
 
-fn capable(nodes: u8) -> Survey {
+fn capable(nodes: u8) -> LockBaseline {
     let uses = (1..=nodes).map(Endpoint::Redis).collect();
-    survey(Profile { uses, can_cancel: true, several_locks: true, ..Profile::default() })
+    baseline(Profile { uses, can_cancel: true, several_locks: true, ..Profile::default() })
 }
 
-fn plain() -> Survey {
-    survey(Profile { uses: vec![Endpoint::Etcd], ..Profile::default() })
+fn plain() -> LockBaseline {
+    baseline(Profile { uses: vec![Endpoint::Etcd], ..Profile::default() })
 }
 
-fn histories(survey: &Survey, seed: u64, number: u64) -> Vec<Vec<Action>> {
-    let mut session = Session::new(survey, seed, number);
+fn histories(baseline: &LockBaseline, seed: u64, number: u64) -> Vec<Vec<Action>> {
+    let mut session = HistorySession::new(baseline, seed, number);
     std::iter::from_fn(|| session.next_history()).collect()
 }
 
@@ -52,7 +52,7 @@ fn shrunk(histories: &[Vec<Action>], width: usize, shows: impl Fn(&[Action]) -> 
             return best;
         }
         let showed: Vec<bool> = scripts.iter().map(|script| shows(script)).collect();
-        if let Some(index) = shrinker.learn(&showed) {
+        if let Some(index) = shrinker.record_results(&showed) {
             best = scripts.swap_remove(index);
         }
     }
@@ -68,8 +68,8 @@ fn seed_and_number_decide_a_session() {
 
 #[test]
 fn a_full_session_is_a_valid_scenario_file() {
-    for survey in [capable(1), capable(5), plain()] {
-        (0..4).for_each(|number| assert_valid(&histories(&survey, 1, number).concat()));
+    for baseline in [capable(1), capable(5), plain()] {
+        (0..4).for_each(|number| assert_valid(&histories(&baseline, 1, number).concat()));
     }
 }
 
@@ -98,21 +98,21 @@ fn a_history_has_up_to_two_faults_and_releases_what_it_has_asked_for() {
             matches!(step, Action::Hold { .. } | Action::ErrorReply { .. } | Action::Heal { drop: false, .. })
         };
         fault_counts.insert(history.iter().filter(is_fault).count());
-        let mut claims = BTreeSet::new();
+        let mut unreleased = BTreeSet::new();
         for step in &history {
             match step {
                 Action::Call(Call { replica, lock, request: Request::Acquire { .. }, .. }) => {
-                    holds_two |= claims.iter().any(|(holder, other)| *holder == replica && *other != lock);
-                    claims.insert((replica, lock));
+                    holds_two |= unreleased.iter().any(|(holder, other)| *holder == replica && *other != lock);
+                    unreleased.insert((replica, lock));
                 }
                 Action::Call(Call { replica, lock, request: Request::Release, .. }) => {
-                    _ = claims.remove(&(replica, lock))
+                    _ = unreleased.remove(&(replica, lock))
                 }
-                Action::Kill(names) => claims.retain(|(replica, _)| !names.contains(replica)),
+                Action::Kill(names) => unreleased.retain(|(replica, _)| !names.contains(replica)),
                 _ => {}
             }
         }
-        assert!(claims.is_empty(), "{claims:?} in {history:?}");
+        assert!(unreleased.is_empty(), "{unreleased:?} in {history:?}");
     }
     assert_eq!(fault_counts, BTreeSet::from([0, 1, 2]));
     assert!(holds_two);
@@ -142,8 +142,8 @@ fn shrinking_keeps_just_the_earlier_call_that_a_breach_needs() {
 #[test]
 fn whatever_the_shrinker_proposes_is_a_valid_scenario_file() {
     for number in 0..3 {
-        for opening in openings(&histories(&capable(5), 2, number)[..2]) {
-            shrunk(&opening, 4, |steps| {
+        for starting_point in starting_points(&histories(&capable(5), 2, number)[..2]) {
+            shrunk(&starting_point, 4, |steps| {
                 if calls(steps).next().is_some() {
                     assert_valid(steps);
                 }
@@ -158,16 +158,17 @@ fn a_few_rounds_shorten_a_long_history_that_needs_all_its_processes() {
     let call = |replica: &str, request| {
         Action::Call(Call { replica: replica.to_owned(), request, background: false, lock: None })
     };
-    let visit = |replica, wait_ms| {
+    let acquire_and_release = |replica, wait_ms| {
         [call(replica, Request::Acquire { lease_ms: LEASE_MS, wait_ms, renew: false }), call(replica, Request::Release)]
     };
-    let steps: Vec<Action> = (0..48).flat_map(|nth| visit(["A", "B", "C"][nth % 3], nth as u64)).collect();
+    let steps: Vec<Action> =
+        (0..48).flat_map(|nth| acquire_and_release(["A", "B", "C"][nth % 3], nth as u64)).collect();
     let mut shrinker = Shrinker::new(std::slice::from_ref(&steps));
     let mut length = steps.len();
     for _ in 0..4 {
         let scripts = shrinker.propose(10);
         let showed: Vec<bool> = scripts.iter().map(|script| script.ends_with(&steps[90..])).collect();
-        if let Some(best) = shrinker.learn(&showed) {
+        if let Some(best) = shrinker.record_results(&showed) {
             length = scripts[best].len();
         }
     }

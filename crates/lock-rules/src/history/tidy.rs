@@ -8,7 +8,7 @@ use domain::action::{Action, Links, Request, Wait};
 use crate::script::replica_of;
 
 #[derive(Default)]
-struct Process<'a> {
+struct ScriptedProcess<'a> {
     is_dead: bool,
     /// Whether a call may be unanswered.
     is_busy: bool,
@@ -17,9 +17,9 @@ struct Process<'a> {
     armed: Option<&'a Links>,
 }
 
-impl<'a> Process<'a> {
+impl<'a> ScriptedProcess<'a> {
     /// Returns whether the step means anything.
-    fn takes(&mut self, step: &'a Action) -> bool {
+    fn accepts(&mut self, step: &'a Action) -> bool {
         match step {
             Action::Call(_) | Action::Kill(_) if self.is_dead => return false,
             Action::Call(call) => {
@@ -33,7 +33,8 @@ impl<'a> Process<'a> {
             }
             Action::Wait(_) => return std::mem::take(&mut self.is_busy),
             Action::Kill(_) => {
-                *self = Process { is_dead: true, cut: self.cut, armed: self.armed, ..Process::default() }
+                *self =
+                    ScriptedProcess { is_dead: true, cut: self.cut, armed: self.armed, ..ScriptedProcess::default() }
             }
             Action::Start(_) => return std::mem::take(&mut self.is_dead),
             Action::Cut(links) => self.cut = Some(links),
@@ -47,10 +48,10 @@ impl<'a> Process<'a> {
 }
 
 pub(super) fn tidy<'a>(steps: impl IntoIterator<Item = &'a Action>) -> Vec<Action> {
-    let mut processes: BTreeMap<&str, Process> = BTreeMap::new();
+    let mut processes: BTreeMap<&str, ScriptedProcess> = BTreeMap::new();
     let mut kept: Vec<Action> = Vec::new();
     for step in steps {
-        if replica_of(step).is_some_and(|replica| !processes.entry(replica).or_default().takes(step)) {
+        if replica_of(step).is_some_and(|replica| !processes.entry(replica).or_default().accepts(step)) {
             continue;
         }
         match (kept.last_mut(), step) {

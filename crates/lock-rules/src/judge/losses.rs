@@ -16,9 +16,9 @@ use std::collections::BTreeSet;
 
 use domain::action::Direction;
 
-use super::{Breach, GRACE_US, Part, Symptom, blame};
-use crate::claim::{Askers, Claim, Tenure};
-use crate::transcript::{Call, FaultKind, LinkState, Message, NEVER, Transcript};
+use super::{Breach, GRACE_US, LockOperation, LockSymptom, blame};
+use crate::acquisition::{CompetingAcquires, HeldInterval, LockAcquisition};
+use crate::transcript::{FaultKind, LinkState, LockCall, NEVER, StoreMessage, Transcript};
 
 /// No client's timeout is this short.
 const PROMPT_US: u64 = 40_000;
@@ -26,29 +26,29 @@ const PROMPT_US: u64 = 40_000;
 const ROUND_TRIPS_PER_LEASE: u64 = 20;
 
 /// Finds a replica that has lost its lock to the first of `successors`, and either denies it or does not tell.
-pub(super) fn hidden_loss(grant: Tenure, successors: &[Tenure]) -> Option<Breach> {
+pub(super) fn hidden_loss(grant: HeldInterval, successors: &[HeldInterval]) -> Option<Breach> {
     let successor = *successors.first()?;
     // A slow reply leaves open who was first. An acquire that began after the grant does not.
-    let is_proved = successor.provably_reaches(grant);
-    let is_false_yes = |call: &Call| call.sent_us > lost_us(grant, successor) && call.success() == Some(true);
-    if let Some(renewal) = grant.claim.renewals().find(|call| is_false_yes(call)) {
-        return Some(about_loss(Symptom::RenewsLostLock, renewal, grant, successor).proved_if(is_proved));
+    let is_proved = successor.provably_lasts_beyond(grant);
+    let is_false_yes = |call: &LockCall| call.sent_us > lost_us(grant, successor) && call.success() == Some(true);
+    if let Some(renewal) = grant.acquisition.renewals().find(|call| is_false_yes(call)) {
+        return Some(about_loss(LockSymptom::RenewsLostLock, renewal, grant, successor).proved_if(is_proved));
     }
     if let Some(breach) = missing_report(grant, successors) {
         return Some(breach);
     }
-    let release = grant.claim.releases().next()?;
+    let release = grant.acquisition.releases().next()?;
     if is_false_yes(release) {
-        return Some(about_loss(Symptom::ReleasesLostLock, release, grant, successor).proved_if(is_proved));
+        return Some(about_loss(LockSymptom::ReleasesLostLock, release, grant, successor).proved_if(is_proved));
     }
     None
 }
 
-fn lost_us(grant: Tenure, successor: Tenure) -> u64 {
+fn lost_us(grant: HeldInterval, successor: HeldInterval) -> u64 {
     successor.answer.at_us.max(grant.answer.at_us)
 }
 
-fn about_loss(symptom: Symptom, call: &Call, grant: Tenure, successor: Tenure) -> Breach {
+fn about_loss(symptom: LockSymptom, call: &LockCall, grant: HeldInterval, successor: HeldInterval) -> Breach {
     Breach {
         other: successor.call.replica.clone(),
         from_us: successor.call.sent_us.min(grant.call.sent_us),
@@ -57,32 +57,32 @@ fn about_loss(symptom: Symptom, call: &Call, grant: Tenure, successor: Tenure) -
 }
 
 /// A program whose library renews by itself never asks, so the library must speak first.
-fn missing_report(grant: Tenure, successors: &[Tenure]) -> Option<Breach> {
-    let claim = grant.claim;
-    if !claim.renews_by_itself() {
+fn missing_report(grant: HeldInterval, successors: &[HeldInterval]) -> Option<Breach> {
+    let acquisition = grant.acquisition;
+    if !acquisition.renews_by_itself() {
         return None;
     }
-    let silence = |symptom, successor: Tenure, at_us| Breach {
-        part: Part::Renew,
+    let silence = |symptom, successor: HeldInterval, at_us| Breach {
+        operation: LockOperation::Renew,
         at_us,
         seq: successor.answer.seq,
         ..about_loss(symptom, grant.call, grant, successor)
     };
-    let relied_us = claim.left_us().min(claim.transcript.end_us);
-    let limit_us = claim.lease_us + GRACE_US;
+    let relied_us = acquisition.relied_until_us().min(acquisition.transcript.end_us);
+    let limit_us = acquisition.lease_us + GRACE_US;
     let first = *successors.first()?;
-    let due_us = claim.troubles().gap_us(lost_us(grant, first), limit_us) + limit_us;
+    let due_us = acquisition.fault_times().next_gap_us(lost_us(grant, first), limit_us) + limit_us;
     if due_us < relied_us {
-        return Some(silence(Symptom::SilentLoss, first, due_us));
+        return Some(silence(LockSymptom::SilentLoss, first, due_us));
     }
     if grant.answer.valid_until_us.is_some() {
         return None;
     }
     for &successor in successors {
         let lost_us = lost_us(grant, successor);
-        let has_stayed = successor.claim.left_us() >= lost_us + claim.lease_us;
+        let has_stayed = successor.acquisition.relied_until_us() >= lost_us + acquisition.lease_us;
         if has_stayed && lost_us + limit_us < relied_us {
-            return Some(silence(Symptom::SilentDuringFault, successor, lost_us + limit_us));
+            return Some(silence(LockSymptom::SilentDuringFault, successor, lost_us + limit_us));
         }
     }
     None
@@ -90,35 +90,42 @@ fn missing_report(grant: Tenure, successors: &[Tenure]) -> Option<Breach> {
 
 /// Finds a library whose own renewal came after the end of the lease, although its link was only a little slow. A
 /// library that gives up out of caution is not turned down by the store.
-pub(super) fn lagging_renewal(grant: Tenure, successors: &[Tenure], askers: &Askers) -> Option<Breach> {
-    let claim = grant.claim;
-    let was_replaced = successors.first().is_some_and(|successor| successor.answer.at_us < claim.left_us());
-    if !claim.renews_by_itself() || (claim.losses.is_empty() && !was_replaced) {
+pub(super) fn lagging_renewal(
+    grant: HeldInterval,
+    successors: &[HeldInterval],
+    competitors: &CompetingAcquires,
+) -> Option<Breach> {
+    let acquisition = grant.acquisition;
+    let was_replaced =
+        successors.first().is_some_and(|successor| successor.answer.at_us < acquisition.relied_until_us());
+    if !acquisition.renews_by_itself() || (acquisition.losses.is_empty() && !was_replaced) {
         return None;
     }
     let refused = first_refused_renewal(grant)?;
     let at_us = refused.replied_us();
-    if !was_only_a_little_slow(claim, at_us) || askers.ousts_us(claim, grant.start_us) <= at_us {
+    if !was_only_a_little_slow(acquisition, at_us)
+        || competitors.earliest_takeover_us(acquisition, grant.start_us) <= at_us
+    {
         return None;
     }
     Some(Breach {
-        part: Part::Renew,
+        operation: LockOperation::Renew,
         at_us,
         seq: refused.seq,
-        ..Breach::new(Symptom::FallsBehind, grant.call, grant.call)
+        ..Breach::new(LockSymptom::RenewalsFallBehind, grant.call, grant.call)
     })
 }
 
 /// A reply counts as a refusal only if the same request got another one before, because some scripts always return nil.
-fn first_refused_renewal(grant: Tenure<'_>) -> Option<&Message> {
-    let claim = grant.claim;
+fn first_refused_renewal(grant: HeldInterval<'_>) -> Option<&StoreMessage> {
+    let acquisition = grant.acquisition;
     let mut confirmed = BTreeSet::new();
-    for message in claim.own_messages(grant.answer.at_us, claim.left_us()) {
-        if message.reply.is_none() || !claim.transcript.concerns(message, &grant.call.lock) {
+    for message in acquisition.background_messages(grant.answer.at_us, acquisition.relied_until_us()) {
+        if message.reply.is_none() || !acquisition.transcript.concerns(message, &grant.call.lock) {
             continue;
         }
-        let request = (message.to, message.shape());
-        if !message.was_turned_down() {
+        let request = (message.to, message.without_values());
+        if !message.was_rejected() {
             confirmed.insert(request);
         } else if confirmed.contains(&request) {
             return Some(message);
@@ -127,104 +134,116 @@ fn first_refused_renewal(grant: Tenure<'_>) -> Option<&Message> {
     None
 }
 
-fn was_only_a_little_slow(claim: &Claim, until_us: u64) -> bool {
-    let faults = claim.transcript.link_faults_of(claim.replica(), claim.acquire.sent_us, until_us);
-    if faults.is_empty() || !claim.transcript.has_suffered_only(claim.replica(), FaultKind::SlowLink, until_us) {
+fn was_only_a_little_slow(acquisition: &LockAcquisition, until_us: u64) -> bool {
+    let faults = acquisition.transcript.link_faults_of(acquisition.replica(), acquisition.acquire.sent_us, until_us);
+    if faults.is_empty() || !acquisition.transcript.had_only_fault(acquisition.replica(), FaultKind::SlowLink, until_us)
+    {
         return false;
     }
     faults.iter().all(|fault| match fault.state {
-        LinkState::Slow { round_trip_us } => round_trip_us <= claim.lease_us / ROUND_TRIPS_PER_LEASE,
+        LinkState::Slow { round_trip_us } => round_trip_us <= acquisition.lease_us / ROUND_TRIPS_PER_LEASE,
         _ => false,
     })
 }
 
 /// Finds a holder that was told within its lease that the lock is gone, although no fault had come near it.
-pub(super) fn false_loss(grant: Tenure, askers: &Askers) -> Option<Breach> {
-    let claim = grant.claim;
-    let no = claim.checks().find(|call| call.success() == Some(false));
-    let told = match claim.losses.first() {
-        Some(loss) if loss.at_us > grant.answer.at_us && loss.at_us <= claim.left_us() => Breach {
-            part: Part::Renew,
+pub(super) fn false_loss(grant: HeldInterval, competitors: &CompetingAcquires) -> Option<Breach> {
+    let acquisition = grant.acquisition;
+    let denial = acquisition.ownership_checks().find(|call| call.success() == Some(false));
+    let reported = match acquisition.losses.first() {
+        Some(loss) if loss.at_us > grant.answer.at_us && loss.at_us <= acquisition.relied_until_us() => Breach {
+            operation: LockOperation::Renew,
             at_us: loss.at_us,
             seq: loss.seq,
-            ..Breach::new(Symptom::DeniesHeldLock, grant.call, grant.call)
+            ..Breach::new(LockSymptom::ReportsHeldLockAsLost, grant.call, grant.call)
         },
-        _ => Breach::new(Symptom::DeniesHeldLock, no?, no?),
+        _ => Breach::new(LockSymptom::ReportsHeldLockAsLost, denial?, denial?),
     };
-    let at_us = told.at_us;
-    let tenure = claim.tenures(askers).take_while(|tenure| tenure.answer.at_us < at_us).last()?;
-    if may_have_ended(tenure, askers, at_us) || has_reason_for_caution(tenure, at_us) {
+    let at_us = reported.at_us;
+    let interval =
+        acquisition.held_intervals(competitors).take_while(|interval| interval.answer.at_us < at_us).last()?;
+    if may_have_ended(interval, competitors, at_us) || may_report_loss_early(interval, at_us) {
         return None;
     }
-    let told = Breach { from_us: tenure.call.sent_us, ..told };
-    let Some(no) = no else { return Some(told) };
-    let is_proved = no.end_us() == at_us && is_word_of_store(no, tenure, askers);
-    Some(blame::intrusion(tenure, no).unwrap_or(told).proved_if(is_proved))
+    let reported = Breach { from_us: interval.call.sent_us, ..reported };
+    let Some(denial) = denial else { return Some(reported) };
+    let is_proved = denial.end_us() == at_us && is_rejection_by_store(denial, interval, competitors);
+    Some(blame::interference(interval, denial).unwrap_or(reported).proved_if(is_proved))
 }
 
 /// Finds a release that took its own work for a loss: it missed a reply, asked again, and found the lock gone. A session
 /// can end with its connection, and on several nodes `false` may only mean that too few have confirmed the release.
-pub(super) fn denied_release(grant: Tenure, askers: &Askers) -> Option<Breach> {
-    let claim = grant.claim;
-    let release = claim.releases().next()?;
-    if release.success() != Some(false) || claim.lives_in_session() || claim.transcript.stores.len() > 1 {
+pub(super) fn release_reported_as_loss(grant: HeldInterval, competitors: &CompetingAcquires) -> Option<Breach> {
+    let acquisition = grant.acquisition;
+    let release = acquisition.releases().next()?;
+    if release.success() != Some(false) || acquisition.lives_in_session() || acquisition.transcript.stores.len() > 1 {
         return None;
     }
     let end_us = release.end_us();
     let has_failed = release.was_cancelled
-        || claim.process().error_replies.touches(release.sent_us, end_us)
-        || claim.has_missed_script(end_us);
-    if has_failed || !repeats_after_missed_reply(claim.transcript, release) {
+        || acquisition.process().error_replies.overlaps(release.sent_us, end_us)
+        || acquisition.has_missed_script(end_us);
+    if has_failed || !repeats_after_missed_reply(acquisition.transcript, release) {
         return None;
     }
-    let tenure = claim.tenures(askers).last()?;
-    let was_held =
-        tenure.until_us >= release.sent_us && !claim.has_leftover && claim.has_healthy_links(release.sent_us);
-    let is_early = end_us < tenure.call.sent_us + claim.leases_us().min()? / 2;
-    if !was_held || !is_early || may_have_ended(tenure, askers, end_us) || blame::intrusion(tenure, release).is_some() {
+    let interval = acquisition.held_intervals(competitors).last()?;
+    let was_held = interval.until_us >= release.sent_us
+        && !acquisition.previous_may_remain
+        && acquisition.has_healthy_links(release.sent_us);
+    let is_early = end_us < interval.call.sent_us + acquisition.leases_us().min()? / 2;
+    if !was_held
+        || !is_early
+        || may_have_ended(interval, competitors, end_us)
+        || blame::interference(interval, release).is_some()
+    {
         return None;
     }
-    let breach = Breach::new(Symptom::DeniesOwnRelease, release, release);
-    Some(Breach { from_us: tenure.call.sent_us, ..breach }.proved_if(true))
+    let breach = Breach::new(LockSymptom::ReportsOwnReleaseAsLoss, release, release);
+    Some(Breach { from_us: interval.call.sent_us, ..breach }.proved_if(true))
 }
 
 /// Whether the store ran a request whose reply was held back, and then answered the same request again.
-fn repeats_after_missed_reply(transcript: &Transcript, call: &Call) -> bool {
+fn repeats_after_missed_reply(transcript: &Transcript, call: &LockCall) -> bool {
     let mut sent = transcript.messages_of(call);
     let Some(first) = sent.find(|one| one.held == Some(Direction::Reply)) else { return false };
-    let mut later = sent.skip_while(|one| one.shape() != first.shape()).peekable();
+    let mut later = sent.skip_while(|one| one.without_values() != first.without_values()).peekable();
     later.peek().is_some() && later.all(|one| one.replied_us() <= call.end_us())
 }
 
 /// Whether the lease may rightly have been over at `at_us`.
-fn may_have_ended(tenure: Tenure, askers: &Askers, at_us: u64) -> bool {
-    let claim = tenure.claim;
-    if tenure.until_us < claim.left_us() || askers.ousts_us(claim, tenure.start_us) <= at_us {
+fn may_have_ended(interval: HeldInterval, competitors: &CompetingAcquires, at_us: u64) -> bool {
+    let acquisition = interval.acquisition;
+    if interval.until_us < acquisition.relied_until_us()
+        || competitors.earliest_takeover_us(acquisition, interval.start_us) <= at_us
+    {
         return true;
     }
-    let leased_us = tenure.lease_end_us().min(tenure.answer.valid_until_us.unwrap_or(NEVER));
-    !claim.lasts() && at_us >= leased_us
+    let leased_us = interval.lease_end_us().min(interval.answer.valid_until_us.unwrap_or(NEVER));
+    !acquisition.lasts_without_calls() && at_us >= leased_us
 }
 
-fn has_reason_for_caution(tenure: Tenure, at_us: u64) -> bool {
-    let claim = tenure.claim;
-    if claim.has_leftover || !claim.is_calm(at_us) {
+fn may_report_loss_early(interval: HeldInterval, at_us: u64) -> bool {
+    let acquisition = interval.acquisition;
+    if acquisition.previous_may_remain || !acquisition.is_fault_free_until(at_us) {
         return true;
     }
     // A session that an earlier fault has ended may be reported late.
-    if claim.lasts() && claim.troubles().touches(at_us.saturating_sub(claim.lease_us + GRACE_US), at_us) {
+    if acquisition.lasts_without_calls()
+        && acquisition.fault_times().overlaps(at_us.saturating_sub(acquisition.lease_us + GRACE_US), at_us)
+    {
         return true;
     }
     // A replica that is held up inside a transaction can make the holder's requests time out.
-    let mut messages = claim.transcript.messages_between(tenure.answer.at_us, at_us).iter();
-    messages.any(|one| one.replica == claim.replica() && one.replied_us() > at_us.min(one.at_us + GRACE_US))
+    let mut messages = acquisition.transcript.messages_between(interval.answer.at_us, at_us).iter();
+    messages.any(|one| one.replica == acquisition.replica() && one.replied_us() > at_us.min(one.at_us + GRACE_US))
 }
 
-/// A no that follows a prompt reply of the only store, early in the lease, cannot stem from a timeout or an expiry.
-fn is_word_of_store(no: &Call, tenure: Tenure, askers: &Askers) -> bool {
-    let claim = tenure.claim;
-    let leased_us = tenure.call.sent_us;
-    let is_prompt = claim.transcript.has_reached_store(no) && no.end_us() < no.sent_us + PROMPT_US;
-    let is_early = no.end_us() < (leased_us + claim.lease_us / 2).min(askers.ousts_us(claim, leased_us));
-    is_prompt && is_early && claim.transcript.stores.len() == 1
+/// A denial that follows a prompt reply of the only store, early in the lease, cannot stem from a timeout or an expiry.
+fn is_rejection_by_store(denial: &LockCall, interval: HeldInterval, competitors: &CompetingAcquires) -> bool {
+    let acquisition = interval.acquisition;
+    let leased_us = interval.call.sent_us;
+    let is_prompt = acquisition.transcript.has_reached_store(denial) && denial.end_us() < denial.sent_us + PROMPT_US;
+    let is_early = denial.end_us()
+        < (leased_us + acquisition.lease_us / 2).min(competitors.earliest_takeover_us(acquisition, leased_us));
+    is_prompt && is_early && acquisition.transcript.stores.len() == 1
 }

@@ -1,152 +1,164 @@
 //! When a lock may have been taken. Only such a time justifies a refusal or a wait.
 
-use super::{GRACE_US, SLEEP_US};
-use crate::claim::{Claim, End};
+use super::{GRACE_US, MAX_SLEEP_US};
+use crate::acquisition::{AcquisitionEnd, LockAcquisition};
 
 pub(super) struct Occupancy<'a> {
-    /// In the order of their acquires, each with the past before it.
-    asked: Vec<(&'a Claim<'a>, Past<'a>)>,
-    /// Those that may have had the lock, in the order of [`taken_us`], each with the past that includes it.
-    taken: Vec<(&'a Claim<'a>, Past<'a>)>,
+    /// In the order of their acquires, each with the state before it.
+    by_acquire_time: Vec<(&'a LockAcquisition<'a>, PriorState<'a>)>,
+    /// Those that may have had the lock, in the order of [`taken_us`], each with the state after it.
+    by_taken_time: Vec<(&'a LockAcquisition<'a>, PriorState<'a>)>,
 }
 
-/// What a series of claims leaves to the next one.
+/// What the earlier acquisitions of a lock mean for the next one.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Past<'a> {
+pub(super) struct PriorState<'a> {
     /// From when none of them justifies a refusal.
-    pub due_us: u64,
-    /// The same without the acquires that failed with an error although no fault touched them.
-    pub due_without_errors_us: u64,
+    pub must_be_free_us: u64,
+    /// Like `must_be_free_us`, but ignores the acquires that failed with an error although no fault touched them.
+    pub must_be_free_ignoring_errors_us: u64,
     /// Of those that may have had the lock, the one that ends last.
-    pub suspect: Option<&'a Claim<'a>>,
+    pub last_holder: Option<&'a LockAcquisition<'a>>,
     /// One that was left to expire, and that nobody has replaced since.
-    pub remains: Option<&'a Claim<'a>>,
+    pub left_to_expire: Option<&'a LockAcquisition<'a>>,
 }
 
 /// A time in which an acquire waited although the lock was free.
 #[derive(Clone, Copy)]
-pub(super) struct Vacancy<'a> {
+pub(super) struct FreePeriod<'a> {
     pub from_us: u64,
     pub until_us: u64,
-    pub past: Past<'a>,
+    pub prior: PriorState<'a>,
 }
 
-/// From when the claim may keep a waiter out for more than a moment.
-fn taken_us(claim: &Claim) -> Option<u64> {
-    let call = claim.acquire;
-    match (claim.grant(), claim.end) {
-        (Some(grant), _) if claim.is_calm(grant.at_us) && !claim.has_leftover => Some(grant.at_us),
-        (None, End::AtOnce(_)) => None,
+/// From when the acquisition may keep a waiter out for more than a moment.
+fn taken_us(acquisition: &LockAcquisition) -> Option<u64> {
+    let call = acquisition.acquire;
+    match (acquisition.grant(), acquisition.end) {
+        (Some(grant), _) if acquisition.is_fault_free_until(grant.at_us) && !acquisition.previous_may_remain => {
+            Some(grant.at_us)
+        }
+        (None, AcquisitionEnd::Immediate(_)) => None,
         _ => Some(call.sent_us),
     }
 }
 
-impl<'a> Past<'a> {
-    fn with(mut self, claim: &'a Claim<'a>) -> Past<'a> {
-        self.due_us = self.due_us.max(claim.end.due_us());
-        if !claim.acquire.is_error() || claim.transcript.is_disturbed(claim.acquire) {
-            self.due_without_errors_us = self.due_without_errors_us.max(claim.end.due_us());
+impl<'a> PriorState<'a> {
+    fn with(mut self, acquisition: &'a LockAcquisition<'a>) -> PriorState<'a> {
+        self.must_be_free_us = self.must_be_free_us.max(acquisition.end.must_be_free_us());
+        if !acquisition.acquire.is_error() || acquisition.transcript.is_disturbed(acquisition.acquire) {
+            self.must_be_free_ignoring_errors_us =
+                self.must_be_free_ignoring_errors_us.max(acquisition.end.must_be_free_us());
         }
-        let Some(taken_us) = taken_us(claim) else { return self };
-        let ends_later = |other: Option<&Claim>| other.is_none_or(|other| other.end.at_us() <= claim.end.at_us());
-        if ends_later(self.suspect) {
-            self.suspect = Some(claim);
+        let Some(taken_us) = taken_us(acquisition) else { return self };
+        let ends_later =
+            |other: Option<&LockAcquisition>| other.is_none_or(|other| other.end.at_us() <= acquisition.end.at_us());
+        if ends_later(self.last_holder) {
+            self.last_holder = Some(acquisition);
         }
-        self.remains.take_if(|old| {
+        self.left_to_expire.take_if(|old| {
             // A grant replaces a holder, but not a place in a queue or a key on some of the nodes.
             let was_holder = old.grant().is_some() && old.transcript.stores.len() == 1;
-            claim.grant().is_some() && taken_us + if was_holder { old.lease_us } else { 0 } >= old.end.at_us()
+            acquisition.grant().is_some() && taken_us + if was_holder { old.lease_us } else { 0 } >= old.end.at_us()
         });
-        if matches!(claim.end, End::Expiry(_)) && ends_later(self.remains) {
-            self.remains = Some(claim);
+        if matches!(acquisition.end, AcquisitionEnd::Expiry(_)) && ends_later(self.left_to_expire) {
+            self.left_to_expire = Some(acquisition);
         }
         self
     }
 }
 
 impl<'a> Occupancy<'a> {
-    pub fn of(claims: impl IntoIterator<Item = &'a Claim<'a>>) -> Occupancy<'a> {
-        let mut past = Past::default();
-        let mut asked = Vec::new();
-        for claim in claims {
-            asked.push((claim, past));
-            past = past.with(claim);
+    pub fn of(acquisitions: impl IntoIterator<Item = &'a LockAcquisition<'a>>) -> Occupancy<'a> {
+        let mut prior = PriorState::default();
+        let mut by_acquire_time = Vec::new();
+        for acquisition in acquisitions {
+            by_acquire_time.push((acquisition, prior));
+            prior = prior.with(acquisition);
         }
-        let mut taken: Vec<_> = asked.iter().copied().filter(|(claim, _)| taken_us(claim).is_some()).collect();
-        taken.sort_by_cached_key(|(claim, _)| taken_us(claim));
-        let mut past = Past::default();
-        for (claim, after) in &mut taken {
-            past = past.with(claim);
-            *after = past;
+        let mut by_taken_time: Vec<_> =
+            by_acquire_time.iter().copied().filter(|(acquisition, _)| taken_us(acquisition).is_some()).collect();
+        by_taken_time.sort_by_cached_key(|(acquisition, _)| taken_us(acquisition));
+        let mut prior = PriorState::default();
+        for (acquisition, after) in &mut by_taken_time {
+            prior = prior.with(acquisition);
+            *after = prior;
         }
-        Occupancy { asked, taken }
+        Occupancy { by_acquire_time, by_taken_time }
     }
 
-    /// The claims from `claim` on.
-    fn since(&self, claim: &Claim) -> &[(&'a Claim<'a>, Past<'a>)] {
-        &self.asked[self.asked.partition_point(|(other, _)| other.acquire.sent_us < claim.acquire.sent_us)..]
+    /// The acquisitions from `acquisition` on.
+    fn since(&self, acquisition: &LockAcquisition) -> &[(&'a LockAcquisition<'a>, PriorState<'a>)] {
+        &self.by_acquire_time
+            [self.by_acquire_time.partition_point(|(other, _)| other.acquire.sent_us < acquisition.acquire.sent_us)..]
     }
 
-    pub fn next_rival(&self, claim: &Claim) -> Option<&'a Claim<'a>> {
-        self.since(claim).iter().map(|(other, _)| *other).find(|other| other.acquire.process != claim.acquire.process)
+    pub fn next_rival(&self, acquisition: &LockAcquisition) -> Option<&'a LockAcquisition<'a>> {
+        self.since(acquisition)
+            .iter()
+            .map(|(other, _)| *other)
+            .find(|other| other.acquire.process != acquisition.acquire.process)
     }
 
-    /// The past of an acquire during which nobody else began to ask. Even two that are both refused may have been in
-    /// each other's way, in a queue or in a split vote.
-    pub fn alone(&self, claim: &Claim) -> Option<Past<'a>> {
-        let ((_, past), later) = self.since(claim).split_first()?;
-        later.first().is_none_or(|(next, _)| next.acquire.sent_us > claim.acquire.end_us()).then_some(*past)
+    /// The state before an acquire, or `None` if somebody else began to ask during it. Even two that are both refused
+    /// may have been in each other's way, in a queue or in a split vote.
+    pub fn prior_if_uncontested(&self, acquisition: &LockAcquisition) -> Option<PriorState<'a>> {
+        let ((_, prior), later) = self.since(acquisition).split_first()?;
+        later.first().is_none_or(|(next, _)| next.acquire.sent_us > acquisition.acquire.end_us()).then_some(*prior)
     }
 
     /// The first time in which the lock was free for so long that the waiter had to get it.
-    pub fn missed_vacancy(&self, waiter: &Claim) -> Option<Vacancy<'a>> {
+    pub fn missed_free_period(&self, waiter: &LockAcquisition) -> Option<FreePeriod<'a>> {
         let call = waiter.acquire;
-        let over_us = waiter.transcript.over_us(call).min(waiter.transcript.end_us);
+        let finished_us = waiter.transcript.finished_us(call).min(waiter.transcript.end_us);
         // A call that a fault has struck may have left its own token in the store.
-        let trouble = waiter.troubles().within(call.sent_us, over_us).last();
-        let ready_us =
-            trouble.map_or(waiter.transcript.began_us(call), |trouble| trouble.until_us + waiter.own_token_us());
-        if ready_us + SLEEP_US >= over_us {
+        let fault_time = waiter.fault_times().overlapping(call.sent_us, finished_us).last();
+        let ready_us = fault_time.map_or(waiter.transcript.began_us(call), |fault_time| {
+            fault_time.until_us + waiter.blocked_by_own_token_us()
+        });
+        if ready_us + MAX_SLEEP_US >= finished_us {
             return None;
         }
-        let first = self.taken.partition_point(|(claim, _)| taken_us(claim) < Some(call.sent_us));
-        let mut past = self.taken[..first].last().map(|(_, past)| *past).unwrap_or_default();
-        let mut rivals =
-            self.taken[first..].iter().map(|(claim, _)| *claim).filter(|claim| claim.acquire.seq != call.seq);
+        let first = self.by_taken_time.partition_point(|(acquisition, _)| taken_us(acquisition) < Some(call.sent_us));
+        let mut prior = self.by_taken_time[..first].last().map(|(_, prior)| *prior).unwrap_or_default();
+        let mut rivals = self.by_taken_time[first..]
+            .iter()
+            .map(|(acquisition, _)| *acquisition)
+            .filter(|acquisition| acquisition.acquire.seq != call.seq);
         loop {
-            let rival = rivals.next().filter(|rival| taken_us(rival) < Some(over_us));
-            let from_us = past.suspect.map_or(0, |claim| claim.end.at_us()).max(ready_us);
-            let until_us = rival.and_then(taken_us).unwrap_or(over_us);
-            // Some locks take over what has expired only after the asker has watched it for a lease of its own. A fair
-            // one may first offer the lock to a waiter that has gone.
-            let watch_us = past.remains.map_or(0, |old| waiter.lease_us.max(old.lease_us) + GRACE_US);
-            if from_us + SLEEP_US.max(watch_us) < until_us {
-                return Some(Vacancy { from_us, until_us, past });
+            let rival = rivals.next().filter(|rival| taken_us(rival) < Some(finished_us));
+            let from_us = prior.last_holder.map_or(0, |acquisition| acquisition.end.at_us()).max(ready_us);
+            let until_us = rival.and_then(taken_us).unwrap_or(finished_us);
+            // Some locks take over what has expired only after the requester has watched it for a lease of its own. A
+            // fair one may first offer the lock to a waiter that has gone.
+            let watch_us = prior.left_to_expire.map_or(0, |old| waiter.lease_us.max(old.lease_us) + GRACE_US);
+            if from_us + MAX_SLEEP_US.max(watch_us) < until_us {
+                return Some(FreePeriod { from_us, until_us, prior });
             }
-            past = past.with(rival?);
+            prior = prior.with(rival?);
         }
     }
 }
 
-impl Claim<'_> {
+impl LockAcquisition<'_> {
     /// How long a try of this disturbed acquire may block its later tries. None does if the client sat out each delay.
-    fn own_token_us(&self) -> u64 {
+    fn blocked_by_own_token_us(&self) -> u64 {
         let transcript = self.transcript;
         let call = self.acquire;
-        let end_us = transcript.over_us(call);
+        let end_us = transcript.finished_us(call);
         let held = || transcript.messages_of(call).filter(|message| message.held.is_some());
-        let sat_out = held().all(|message| {
+        let waited_for_replies = held().all(|message| {
             let mut meanwhile = transcript.messages_between(message.at_us + 1, message.replied_us()).iter();
             message.reply.is_some() && !meanwhile.any(|other| other.replica == call.replica)
         });
-        let is_only_delayed = held().count() == self.troubles().within(call.sent_us, end_us).len()
+        let is_only_delayed = held().count() == self.fault_times().overlapping(call.sent_us, end_us).len()
             && transcript.stores.len() == 1
             && !call.was_cancelled
             && !self.was_ever_reset(end_us);
         // A library that gave up on the reply would go on trying, and so show up in the traffic.
         let replied_us = held().map(|message| message.replied_us()).max().unwrap_or_default();
         let is_asleep = !transcript.omits_messages
-            && !transcript.messages_of(call).any(|one| (replied_us..replied_us + SLEEP_US).contains(&one.at_us));
-        if sat_out && is_only_delayed && is_asleep { 0 } else { self.lease_us }
+            && !transcript.messages_of(call).any(|one| (replied_us..replied_us + MAX_SLEEP_US).contains(&one.at_us));
+        if waited_for_replies && is_only_delayed && is_asleep { 0 } else { self.lease_us }
     }
 }

@@ -4,9 +4,9 @@
 use domain::action::{Action, Links, Request, StoreError};
 use domain::ids::Endpoint;
 
-use super::{GIVE_UP_MS, LONG_LEASE_MS, PROBE_MS, Script};
-use crate::lasting::Condition;
-use crate::plan::{LEASE_MS, Renewal};
+use super::{GIVE_UP_MS, LONG_LEASE_MS, PROBE_MS, ScriptBuilder};
+use crate::lasting::LastingCondition;
+use crate::plan::{LEASE_MS, RenewalMode};
 
 const LEASES: u64 = 10;
 
@@ -18,40 +18,42 @@ fn lasting_errors(links: &Links) -> Action {
     Action::ErrorReply { links: links.clone(), error: StoreError::of(links.endpoint[0])[0], nth: None, lasts: true }
 }
 
-impl Script<'_> {
-    pub(super) fn lasting(&mut self, condition: Condition, stores: &[Endpoint]) {
+impl ScriptBuilder<'_> {
+    pub(super) fn lasting(&mut self, condition: LastingCondition, stores: &[Endpoint]) {
         let links = links_of_a(stores);
         self.warm_up();
         match condition {
-            Condition::LongHold => {
+            LastingCondition::LongHold => {
                 self.acquire(0);
                 self.hold_against_b();
                 self.steps.push(Action::Kill(links.replica));
                 self.check_expiry();
             }
-            Condition::SlowLink => {
+            LastingCondition::SlowLink => {
                 self.acquire(0);
                 // A round trip takes a twentieth of the lease.
                 self.steps.push(Action::Delay { links, ms: self.lease_ms() / 40, jitter_ms: 0 });
                 self.hold_against_b();
                 self.release("A");
             }
-            Condition::LongCut => self.lose_lock(Action::Cut(links.clone()), Action::Heal { links, drop: false }),
-            Condition::ErrorsWhileHolding => {
+            LastingCondition::LongCut => {
+                self.lose_lock(Action::Cut(links.clone()), Action::Heal { links, drop: false })
+            }
+            LastingCondition::ErrorsWhileHolding => {
                 self.lose_lock(lasting_errors(&links), Action::LetGo { links, what: None })
             }
-            Condition::ErrorsWhileWaiting => {
-                self.take("B", PROBE_MS);
+            LastingCondition::ErrorsWhileWaiting => {
+                self.acquire_long("B", PROBE_MS);
                 self.steps.push(lasting_errors(&links));
-                self.keep_asking(GIVE_UP_MS);
+                self.keep_acquiring(GIVE_UP_MS);
                 self.steps.push(Action::LetGo { links, what: None });
                 self.release("B");
-                self.answer("A");
+                self.await_answer("A");
                 self.check_recovery();
             }
             // A library that asks one node after the other meets the silence first in one run, and last in the other.
-            Condition::OneSilentNode => self.ask_without(&stores[..1]),
-            Condition::TwoSilentNodes => self.ask_without(&stores[stores.len() - 2..]),
+            LastingCondition::OneSilentNode => self.acquire_with_silent_nodes(&stores[..1]),
+            LastingCondition::TwoSilentNodes => self.acquire_with_silent_nodes(&stores[stores.len() - 2..]),
         }
     }
 
@@ -59,10 +61,10 @@ impl Script<'_> {
     fn hold_against_b(&mut self) {
         for _ in 0..LEASES {
             self.renew_for_a_lease();
-            self.start("B", Request::Acquire { lease_ms: LONG_LEASE_MS, wait_ms: 0, renew: false });
+            self.start_call("B", Request::Acquire { lease_ms: LONG_LEASE_MS, wait_ms: 0, renew: false });
         }
-        self.answer("A");
-        self.answer("B");
+        self.await_answer("A");
+        self.await_answer("B");
     }
 
     /// B takes over while a fault keeps A from renewing. A client may back off for long after such an outage, so the
@@ -72,7 +74,7 @@ impl Script<'_> {
         // Until its first renewal, a client may go by a fixed timeout that only a lease as short as ours makes wrong.
         self.renew_for_a_lease();
         self.steps.push(fault);
-        self.start("B", self.request(self.watch_ms()));
+        self.start_call("B", self.request(self.takeover_wait_ms()));
         for _ in 0..LEASES {
             self.renew_for_a_lease();
         }
@@ -80,31 +82,31 @@ impl Script<'_> {
         self.sleep(self.lease_ms());
     }
 
-    fn ask_without(&mut self, nodes: &[Endpoint]) {
+    fn acquire_with_silent_nodes(&mut self, nodes: &[Endpoint]) {
         self.steps.push(Action::Cut(links_of_a(nodes)));
-        self.keep_asking(PROBE_MS);
+        self.keep_acquiring(PROBE_MS);
         self.steps.push(Action::Heal { links: links_of_a(nodes), drop: false });
-        self.answer("A");
+        self.await_answer("A");
     }
 
     /// A asks once in two leases, so that nothing of one try is left in the way of the next.
-    fn keep_asking(&mut self, wait_ms: u64) {
+    fn keep_acquiring(&mut self, wait_ms: u64) {
         // The rules' limits for an answer do not shrink with the lease.
         let lease_ms = self.lease_ms().max(LEASE_MS);
         for _ in 0..LEASES / 2 {
-            self.start("A", self.request(wait_ms));
+            self.start_call("A", self.request(wait_ms));
             self.sleep(lease_ms * 3 / 4);
-            self.start("A", Request::Release);
+            self.start_call("A", Request::Release);
             self.sleep(lease_ms * 5 / 4);
         }
     }
 
     fn renew_for_a_lease(&mut self) {
-        if self.trial.habits.renewal != Renewal::OnRequest {
+        if self.scripted_run.behaviour.renewal != RenewalMode::OnRequest {
             return self.sleep(self.lease_ms());
         }
         for _ in 0..3 {
-            self.start("A", Request::Renew { lease_ms: LEASE_MS });
+            self.start_call("A", Request::Renew { lease_ms: LEASE_MS });
             self.sleep(self.lease_ms() / 3);
         }
     }

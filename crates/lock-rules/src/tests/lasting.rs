@@ -6,40 +6,40 @@ use domain::ids::{At, Endpoint};
 use domain::strategy::own::Profile;
 
 use super::log::*;
-use crate::judge::{Part, Symptom};
-use crate::lasting::Condition;
+use crate::judge::{LockOperation, LockSymptom};
+use crate::lasting::LastingCondition;
 use crate::plan;
-use crate::warning::{self, Topic};
+use crate::warning::{self, WarningTopic};
 
 fn links() -> Links {
     Links { replica: vec!["A".into()], endpoint: vec![NODE] }
 }
 
-fn failing(log: Log) -> Log {
+fn failing(log: LogBuilder) -> LogBuilder {
     log.step(Action::ErrorReply { links: links(), error: StoreError::Busy, nth: None, lasts: true }).error_reply("A")
 }
 
-fn topics(log: Log) -> Vec<Topic> {
+fn topics(log: LogBuilder) -> Vec<WarningTopic> {
     warning::all(&log.transcript()).into_iter().map(|warning| warning.topic).collect()
 }
 
 #[test]
 fn a_holder_without_a_deadline_must_hear_of_its_loss_during_the_fault() {
-    for fault in [Log::cut, failing] {
-        let ousted = |holder: Log| fault(holder).sleep(2100).call("B", LONG, GRANTED);
+    for fault in [LogBuilder::cut, failing] {
+        let taken_over = |holder: LogBuilder| fault(holder).sleep(2100).call("B", LONG, GRANTED);
         assert_eq!(
-            ousted(holding(RENEWS)).sleep(2900).lost().verdict(),
-            Some((Symptom::SilentDuringFault, Part::Renew))
+            taken_over(holding(RENEWS)).sleep(2900).lost().verdict(),
+            Some((LockSymptom::SilentDuringFault, LockOperation::Renew))
         );
-        assert_eq!(ousted(holding(RENEWS)).sleep(1900).lost().sleep(9000).verdict(), None);
-        assert_eq!(ousted(holding(GRANTED)).sleep(9000).verdict(), None);
-        let with_deadline = Log::default().send("A", SHORT).answer_until("A", SHORT, RENEWS, Some(At(1900)));
-        assert_eq!(ousted(with_deadline).sleep(9000).verdict(), None);
-        let passed_by = ousted(holding(RENEWS)).call("B", Request::Release, RELEASED).sleep(9000);
+        assert_eq!(taken_over(holding(RENEWS)).sleep(1900).lost().sleep(9000).verdict(), None);
+        assert_eq!(taken_over(holding(GRANTED)).sleep(9000).verdict(), None);
+        let with_deadline = LogBuilder::default().send("A", SHORT).answer_until("A", SHORT, RENEWS, Some(At(1900)));
+        assert_eq!(taken_over(with_deadline).sleep(9000).verdict(), None);
+        let passed_by = taken_over(holding(RENEWS)).call("B", Request::Release, RELEASED).sleep(9000);
         assert_eq!(passed_by.clone().verdict(), None);
         assert_eq!(
             passed_by.call("C", LONG, GRANTED).sleep(2900).verdict(),
-            Some((Symptom::SilentDuringFault, Part::Renew))
+            Some((LockSymptom::SilentDuringFault, LockOperation::Renew))
         );
     }
 }
@@ -48,10 +48,10 @@ fn a_holder_without_a_deadline_must_hear_of_its_loss_during_the_fault() {
 fn renewals_must_keep_up_with_a_link_that_is_a_little_slow() {
     let verdict = |ms, reply| {
         let slow = holding(RENEWS).fault(Fault::Delay { replica: "A".into(), endpoint: NODE, ms, jitter_ms: 0 });
-        let renewed = slow.repeat(9, |log| log.sleep(1000).says("A", "EVAL job"));
+        let renewed = slow.repeat(9, |log| log.sleep(1000).sends_to_store("A", "EVAL job"));
         renewed.exchange("A", NODE, "EVAL job", reply).lost().verdict()
     };
-    assert_eq!(verdict(50, "0"), Some((Symptom::FallsBehind, Part::Renew)));
+    assert_eq!(verdict(50, "0"), Some((LockSymptom::RenewalsFallBehind, LockOperation::Renew)));
     assert_eq!(verdict(50, "1"), None);
     assert_eq!(verdict(500, "0"), None);
 }
@@ -59,21 +59,24 @@ fn renewals_must_keep_up_with_a_link_that_is_a_little_slow() {
 #[test]
 fn errors_do_not_excuse_an_endless_wait() {
     let brief = Request::Acquire { lease_ms: 2000, wait_ms: 1000, renew: false };
-    let verdict = |log: Log, ms| log.polls("A", brief, ms, ERROR).verdict();
-    assert_eq!(verdict(failing(Log::default()), 19_000), Some((Symptom::Overwaits, Part::Acquire)));
-    assert_eq!(verdict(failing(Log::default()), 9000), None);
-    assert_eq!(verdict(failing(Log::default()).cut(), 19_000), None);
-    let let_go = failing(Log::default()).step(Action::LetGo { links: links(), what: None });
+    let verdict = |log: LogBuilder, ms| log.polls("A", brief, ms, ERROR).verdict();
+    assert_eq!(
+        verdict(failing(LogBuilder::default()), 19_000),
+        Some((LockSymptom::ExceedsWaitLimit, LockOperation::Acquire))
+    );
+    assert_eq!(verdict(failing(LogBuilder::default()), 9000), None);
+    assert_eq!(verdict(failing(LogBuilder::default()).cut(), 19_000), None);
+    let let_go = failing(LogBuilder::default()).step(Action::LetGo { links: links(), what: None });
     let healthy = let_go.add(Source::Runner, Kind::StepEnded { step: 1, problem: None }).sleep(2000);
-    assert_eq!(verdict(healthy, 9000), Some((Symptom::Overwaits, Part::Acquire)));
+    assert_eq!(verdict(healthy, 9000), Some((LockSymptom::ExceedsWaitLimit, LockOperation::Acquire)));
 }
 
 #[test]
 fn a_flood_is_fast_and_sustained_and_on_a_healthy_link() {
-    let verdict = |log: Log, count, pause_ms| {
-        log.repeat(count, |log| log.says("A", "EVAL job").sleep(pause_ms)).sleep(3000).verdict()
+    let verdict = |log: LogBuilder, count, pause_ms| {
+        log.repeat(count, |log| log.sends_to_store("A", "EVAL job").sleep(pause_ms)).sleep(3000).verdict()
     };
-    assert_eq!(verdict(holding(RENEWS).error_reply("A"), 200, 13), Some((Symptom::Floods, Part::Renew)));
+    assert_eq!(verdict(holding(RENEWS).error_reply("A"), 200, 13), Some((LockSymptom::Floods, LockOperation::Renew)));
     assert_eq!(verdict(holding(RENEWS), 200, 23), None);
     assert_eq!(verdict(holding(RENEWS), 600, 0), None);
     assert_eq!(verdict(failing(holding(RENEWS)), 200, 13), None);
@@ -82,14 +85,14 @@ fn a_flood_is_fast_and_sustained_and_on_a_healthy_link() {
 #[test]
 fn refusals_by_a_healthy_majority_are_a_warning() {
     let without = |nodes: u8| {
-        let connected = Log::default().exchange("A", Endpoint::Redis(2), "PING", "PONG");
+        let connected = LogBuilder::default().exchange("A", Endpoint::Redis(2), "PING", "PONG");
         (1..=nodes)
             .fold(connected, |log, node| log.fault(Fault::Cut { replica: "A".into(), endpoint: Endpoint::Redis(node) }))
     };
-    let refused = |log: Log| log.call("A", SHORT, REFUSED).sleep(4000);
-    assert_eq!(topics(without(2).repeat(2, refused)), [Topic::SilentMinority]);
+    let refused = |log: LogBuilder| log.call("A", SHORT, REFUSED).sleep(4000);
+    assert_eq!(topics(without(2).repeat(2, refused)), [WarningTopic::SilentMinority]);
     assert_eq!(without(2).repeat(2, refused).verdict(), None);
-    assert_eq!(topics(without(1).send("A", SHORT).sleep(6000)), [Topic::SilentMinority]);
+    assert_eq!(topics(without(1).send("A", SHORT).sleep(6000)), [WarningTopic::SilentMinority]);
     assert_eq!(topics(refused(without(2))), []);
     assert_eq!(topics(without(3).repeat(2, refused)), []);
     assert_eq!(topics(without(2).call("B", LONG, GRANTED).repeat(2, refused)), []);
@@ -113,20 +116,20 @@ fn a_traceback_is_a_warning_and_other_output_is_none() {
         ("TypeError: no function\n    at /srv/a.js:3:9", "TypeError"),
         ("goroutine 7 [running]:\nmain.renew()\n /srv/a.go:3", "goroutine  [running]:"),
     ] {
-        assert_eq!(written(text), [Topic::Traceback { error: error.into() }]);
+        assert_eq!(written(text), [WarningTopic::Traceback { error: error.into() }]);
     }
     assert_eq!(written("Error: connection closed\n  at 12:00, retrying\nat most 3 tries (default)"), []);
 }
 
 #[test]
 fn a_condition_counts_as_tried_only_if_it_met_a_holder() {
-    let rehearsed = holding(RENEWS).transcript();
-    let trials = plan::strikes(&Profile { uses: vec![NODE], ..Profile::default() }, [&rehearsed; 4]).unwrap();
-    let tried = |log: Log| {
+    let baseline = holding(RENEWS).transcript();
+    let scripted_runs = plan::strikes(&Profile { uses: vec![NODE], ..Profile::default() }, [&baseline; 4]).unwrap();
+    let tried = |log: LogBuilder| {
         let transcript = log.transcript();
-        Vec::from_iter(trials.iter().filter_map(|trial| trial.condition_in(&transcript)))
+        Vec::from_iter(scripted_runs.iter().filter_map(|scripted_run| scripted_run.condition_in(&transcript)))
     };
-    assert_eq!(tried(holding(RENEWS).cut()), [Condition::LongCut]);
-    assert_eq!(tried(holding(RENEWS).kill()), [Condition::LongHold]);
+    assert_eq!(tried(holding(RENEWS).cut()), [LastingCondition::LongCut]);
+    assert_eq!(tried(holding(RENEWS).kill()), [LastingCondition::LongHold]);
     assert_eq!(tried(holding(RENEWS).lost().kill()), []);
 }

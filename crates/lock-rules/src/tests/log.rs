@@ -6,7 +6,7 @@ use domain::ids::{At, CommandId, Endpoint};
 use domain::strategy::own::protocol::LOST;
 use domain::test_log;
 
-use crate::judge::{Evidence, Part, Symptom, first_breach};
+use crate::judge::{Certainty, LockOperation, LockSymptom, first_breach};
 use crate::transcript::Transcript;
 
 pub const NODE: Endpoint = Endpoint::Redis(1);
@@ -24,29 +24,29 @@ pub const ERROR: &str = r#"{"error":"closed"}"#;
 
 /// A log whose clock advances by a millisecond with each event.
 #[derive(Clone, Default)]
-pub struct Log {
+pub struct LogBuilder {
     events: Vec<Event>,
     pub now_ms: u64,
     /// The name in the next calls, if it is not `job`.
     lock: Option<&'static str>,
 }
 
-impl Log {
-    pub fn add(mut self, source: Source, kind: Kind) -> Log {
+impl LogBuilder {
+    pub fn add(mut self, source: Source, kind: Kind) -> LogBuilder {
         self.now_ms += 1;
         test_log::push(&mut self.events, self.now_ms * 1000, source, kind);
         self
     }
 
-    pub fn by(self, name: &str, kind: Kind) -> Log {
+    pub fn by(self, name: &str, kind: Kind) -> LogBuilder {
         self.add(Source::Replica { name: name.to_owned(), incarnation: 1 }, kind)
     }
 
-    pub fn step(self, action: Action) -> Log {
+    pub fn step(self, action: Action) -> LogBuilder {
         self.add(Source::Runner, Kind::StepBegan { step: 1, action })
     }
 
-    pub fn send(self, name: &str, request: Request) -> Log {
+    pub fn send(self, name: &str, request: Request) -> LogBuilder {
         let lock = self.lock.unwrap_or("job");
         let command = StoreCommand {
             command: CommandId(1),
@@ -62,7 +62,7 @@ impl Log {
         self.step(step).by(name, Kind::Sent { attempt: None, lock: lock.to_owned(), command })
     }
 
-    pub fn answer_until(self, name: &str, request: Request, line: &str, valid_until: Option<At>) -> Log {
+    pub fn answer_until(self, name: &str, request: Request, line: &str, valid_until: Option<At>) -> LogBuilder {
         let reply = Reply::Adapter { line: line.to_owned(), valid_until };
         let op = request.name().to_owned();
         self.by(
@@ -78,16 +78,16 @@ impl Log {
         )
     }
 
-    pub fn answer(self, name: &str, request: Request, line: &str) -> Log {
+    pub fn answer(self, name: &str, request: Request, line: &str) -> LogBuilder {
         self.answer_until(name, request, line, None)
     }
 
     /// A store request and its reply.
-    pub fn says(self, name: &str, text: &str) -> Log {
+    pub fn sends_to_store(self, name: &str, text: &str) -> LogBuilder {
         self.exchange(name, NODE, text, "1")
     }
 
-    pub fn exchange(self, name: &str, endpoint: Endpoint, text: &str, reply: &str) -> Log {
+    pub fn exchange(self, name: &str, endpoint: Endpoint, text: &str, reply: &str) -> LogBuilder {
         let nth = self.now_ms;
         let source = Source::Link { replica: name.to_owned(), endpoint };
         let kind = |direction, text: &str| Kind::AdapterTraffic {
@@ -100,30 +100,30 @@ impl Log {
         self.add(source.clone(), kind(Direction::Request, text)).add(source, kind(Direction::Reply, reply))
     }
 
-    pub fn call(self, name: &str, request: Request, line: &str) -> Log {
-        self.send(name, request).says(name, "EVAL job").answer(name, request, line)
+    pub fn call(self, name: &str, request: Request, line: &str) -> LogBuilder {
+        self.send(name, request).sends_to_store(name, "EVAL job").answer(name, request, line)
     }
 
-    pub fn sleep(mut self, ms: u64) -> Log {
+    pub fn sleep(mut self, ms: u64) -> LogBuilder {
         self.now_ms += ms;
         self
     }
 
-    pub fn cut(self) -> Log {
+    pub fn cut(self) -> LogBuilder {
         self.add(
             Source::Runner,
             Kind::FaultBegan { fault: 1, what: Fault::Cut { replica: "A".into(), endpoint: NODE } },
         )
     }
 
-    pub fn heal(self, drop: bool) -> Log {
+    pub fn heal(self, drop: bool) -> LogBuilder {
         let links = Links { replica: vec!["A".into()], endpoint: vec![NODE] };
         let what = Fault::Cut { replica: "A".into(), endpoint: NODE };
         self.step(Action::Heal { links, drop }).add(Source::Runner, Kind::FaultEnded { fault: 1, what })
     }
 
     /// A's renewal reaches the store, and the link holds back the reply.
-    pub fn renew_without_reply(self) -> Log {
+    pub fn renew_without_reply(self) -> LogBuilder {
         let what = Fault::Hold { replica: "A".into(), endpoint: NODE, direction: Direction::Reply };
         let source = Source::Link { replica: "A".to_owned(), endpoint: NODE };
         let text = "EVAL extend".to_owned();
@@ -132,7 +132,7 @@ impl Log {
     }
 
     /// A call with these requests to Redis, each with its reply.
-    pub fn talks(self, name: &str, request: Request, traffic: &[(&str, &str)], line: &str) -> Log {
+    pub fn call_with_traffic(self, name: &str, request: Request, traffic: &[(&str, &str)], line: &str) -> LogBuilder {
         let sent = self.send(name, request);
         traffic
             .iter()
@@ -141,45 +141,45 @@ impl Log {
     }
 
     /// One half of an exchange on a second connection. A hold that has begun catches it.
-    pub fn half(self, name: &str, endpoint: Endpoint, direction: Direction, text: &str) -> Log {
+    pub fn half_exchange(self, name: &str, endpoint: Endpoint, direction: Direction, text: &str) -> LogBuilder {
         let kind = Kind::AdapterTraffic { connection: 2, nth: 1, direction, text: text.into(), is_held: true };
         self.add(Source::Link { replica: name.to_owned(), endpoint }, kind)
     }
 
     /// `heal` ends it.
-    pub fn fault(self, what: Fault) -> Log {
+    pub fn fault(self, what: Fault) -> LogBuilder {
         self.add(Source::Runner, Kind::FaultBegan { fault: 1, what })
     }
 
-    pub fn repeat(self, count: usize, add: impl Fn(Log) -> Log) -> Log {
+    pub fn repeat(self, count: usize, add: impl Fn(LogBuilder) -> LogBuilder) -> LogBuilder {
         (0..count).fold(self, |log, _| add(log))
     }
 
-    pub fn kill(self) -> Log {
+    pub fn kill(self) -> LogBuilder {
         let what = Fault::Kill { process: ProcessName::Replica("A".into()) };
         self.add(Source::Runner, Kind::FaultBegan { fault: 2, what })
     }
 
-    pub fn on(self, lock: &'static str) -> Log {
-        Log { lock: Some(lock), ..self }
+    pub fn on(self, lock: &'static str) -> LogBuilder {
+        LogBuilder { lock: Some(lock), ..self }
     }
 
-    pub fn error_reply(self, name: &str) -> Log {
+    pub fn error_reply(self, name: &str) -> LogBuilder {
         let what = Fault::ErrorReply { replica: name.into(), endpoint: NODE, error: StoreError::Busy };
         self.add(Source::Runner, Kind::FaultBegan { fault: 0, what })
     }
 
     /// An acquire that tries every half second until `ms` have passed.
-    pub fn polls(self, name: &str, request: Request, ms: u64, line: &str) -> Log {
-        let first = self.send(name, request).says(name, "EVAL job");
-        (0..ms / 500).fold(first, |log, _| log.sleep(500).says(name, "EVAL job")).answer(name, request, line)
+    pub fn polls(self, name: &str, request: Request, ms: u64, line: &str) -> LogBuilder {
+        let first = self.send(name, request).sends_to_store(name, "EVAL job");
+        (0..ms / 500).fold(first, |log, _| log.sleep(500).sends_to_store(name, "EVAL job")).answer(name, request, line)
     }
 
-    pub fn evidence(self) -> Option<(Symptom, Evidence)> {
-        first_breach(&self.transcript()).map(|breach| (breach.symptom, breach.evidence))
+    pub fn certainty(self) -> Option<(LockSymptom, Certainty)> {
+        first_breach(&self.transcript()).map(|breach| (breach.symptom, breach.certainty))
     }
 
-    pub fn lost(self) -> Log {
+    pub fn lost(self) -> LogBuilder {
         self.by("A", Kind::AdapterOutput { text: LOST.to_owned() })
     }
 
@@ -187,11 +187,11 @@ impl Log {
         Transcript::of(&self.add(Source::Runner, Kind::StepEnded { step: 1, problem: None }).events)
     }
 
-    pub fn verdict(self) -> Option<(Symptom, Part)> {
-        first_breach(&self.transcript()).map(|breach| (breach.symptom, breach.part))
+    pub fn verdict(self) -> Option<(LockSymptom, LockOperation)> {
+        first_breach(&self.transcript()).map(|breach| (breach.symptom, breach.operation))
     }
 }
 
-pub fn holding(grant: &str) -> Log {
-    Log::default().call("A", SHORT, grant)
+pub fn holding(grant: &str) -> LogBuilder {
+    LogBuilder::default().call("A", SHORT, grant)
 }

@@ -8,7 +8,9 @@ use crate::judge::first_breach;
 #[test]
 fn an_excerpt_folds_a_loop_and_keeps_row_counts_and_the_end_of_a_path() {
     let path = "exists /locks/job/_c_0b5c1e52-7d55-4c6e-lock-0000000007";
-    let poll = |log: Log, nth| log.exchange("B", NODE, &format!("UPDATE job {nth}"), "UPDATE 0").says("B", path);
+    let poll = |log: LogBuilder, nth| {
+        log.exchange("B", NODE, &format!("UPDATE job {nth}"), "UPDATE 0").sends_to_store("B", path)
+    };
     let polled = (0..30).fold(holding(GRANTED).send("B", SHORT), poll);
     let transcript = polled.exchange("B", NODE, "UPDATE job 31", "UPDATE 1").answer("B", SHORT, GRANTED).transcript();
     assert_eq!(
@@ -23,7 +25,7 @@ fn an_excerpt_folds_a_loop_and_keeps_row_counts_and_the_end_of_a_path() {
 }
 
 #[test]
-fn a_sentence_names_the_faults_that_landed() {
+fn a_sentence_names_the_faults_that_were_injected() {
     let struck = holding(GRANTED).renew_without_reply().kill().heal(false);
     let transcript = struck.polls("B", WAITS, 8000, REFUSED).transcript();
     assert_eq!(
@@ -36,8 +38,8 @@ fn a_sentence_names_the_faults_that_landed() {
 #[test]
 fn an_excerpt_shows_what_a_script_calls_and_how_long_nothing_happened() {
     let script = "EVAL if redis.call('getex', KEYS[1], 'PX', ARGV[2]) == ARGV[1] then return 1 end 1 job 9c1d 2000";
-    let late = holding(GRANTED).sleep(2100).call("B", LONG, GRANTED).send("A", RENEW).says("A", script);
-    let greeted = late.answer("A", RENEW, r#"{"held":false}"#).says("C", "HELLO 3");
+    let late = holding(GRANTED).sleep(2100).call("B", LONG, GRANTED).send("A", RENEW).sends_to_store("A", script);
+    let greeted = late.answer("A", RENEW, r#"{"held":false}"#).sends_to_store("C", "HELLO 3");
     let transcript = greeted.sleep(2900).call("C", LONG, GRANTED).transcript();
     let breach = first_breach(&transcript).unwrap();
     assert_eq!(breach.consequence(), "A's renew cut B's lease short");
@@ -48,7 +50,7 @@ fn an_excerpt_shows_what_a_script_calls_and_how_long_nothing_happened() {
 
 #[test]
 fn a_long_excerpt_keeps_its_fault_and_drops_pings() {
-    let busy = |log: Log| log.says("C", "PING").call("C", LONG, REFUSED);
+    let busy = |log: LogBuilder| log.sends_to_store("C", "PING").call("C", LONG, REFUSED);
     let struck = holding(RENEWS).repeat(9, busy).cut().repeat(9, busy);
     let transcript = struck.sleep(2100).call("B", LONG, GRANTED).sleep(3000).transcript();
     let text = first_breach(&transcript).unwrap().excerpt(&transcript).join("\n");

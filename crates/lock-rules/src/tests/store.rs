@@ -1,7 +1,7 @@
 //! One lock on one node of a simulated store, in several correct designs and with planted bugs.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Design {
+pub enum LockDesign {
     Lease,
     Watchdog,
     /// Never expires, and ends with its connection.
@@ -10,8 +10,8 @@ pub enum Design {
     Fair,
     /// A majority of three nodes.
     Quorum,
-    /// The row has no lease. Each asker applies its own.
-    AskersLease,
+    /// The row has no lease. Each requester applies its own.
+    RequestersLease,
     /// A waiter takes over a row that it has seen unchanged for a lease.
     Watched,
 }
@@ -34,14 +34,14 @@ pub enum Bug {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Op {
+pub enum StoreOp {
     Take,
     Extend,
     Remove,
 }
 
 #[derive(Clone, Copy)]
-pub struct Token {
+pub struct SimulatedToken {
     pub client: usize,
     /// When its acquire began, which makes it unique.
     pub id: u64,
@@ -49,33 +49,40 @@ pub struct Token {
 }
 
 #[derive(Default)]
-pub struct Row {
+pub struct SimulatedRow {
     /// The holder, and from when its lease counts.
-    holder: Option<(Token, u64)>,
+    holder: Option<(SimulatedToken, u64)>,
     /// The waiters' ids, and when their places expire.
     queue: Vec<(u64, u64)>,
 }
 
-impl Row {
-    pub fn run(&mut self, op: Op, token: Token, now_ms: u64, design: Design, bug: Option<Bug>) -> bool {
+impl SimulatedRow {
+    pub fn run(
+        &mut self,
+        op: StoreOp,
+        token: SimulatedToken,
+        now_ms: u64,
+        design: LockDesign,
+        bug: Option<Bug>,
+    ) -> bool {
         self.holder.take_if(|(holder, since_ms)| match (design, bug) {
-            (Design::Session, _) | (_, Some(Bug::NoExpiry)) => false,
+            (LockDesign::Session, _) | (_, Some(Bug::NoExpiry)) => false,
             (_, Some(Bug::ShortLease)) => now_ms > *since_ms + holder.lease_ms / 2,
-            (Design::AskersLease, _) => op == Op::Take && now_ms > *since_ms + token.lease_ms,
-            (Design::Watched, _) => op == Op::Take && now_ms > token.id.max(*since_ms) + token.lease_ms,
+            (LockDesign::RequestersLease, _) => op == StoreOp::Take && now_ms > *since_ms + token.lease_ms,
+            (LockDesign::Watched, _) => op == StoreOp::Take && now_ms > token.id.max(*since_ms) + token.lease_ms,
             _ => now_ms > *since_ms + holder.lease_ms,
         });
-        self.queue.retain(|(id, until_ms)| *until_ms > now_ms && (op, *id) != (Op::Remove, token.id));
+        self.queue.retain(|(id, until_ms)| *until_ms > now_ms && (op, *id) != (StoreOp::Remove, token.id));
         let own_ms = self.holder.filter(|(holder, _)| holder.id == token.id).map(|(_, since_ms)| since_ms);
-        let is_next = op == Op::Take && (design != Design::Fair || self.line_up(token, now_ms));
+        let is_next = op == StoreOp::Take && (design != LockDesign::Fair || self.line_up(token, now_ms));
         self.holder = match (op, bug, own_ms) {
-            (Op::Take, ..) if is_next && self.holder.is_none() => Some((token, now_ms)),
-            (Op::Extend, Some(Bug::RenewalRevives), _) if self.holder.is_none() => Some((token, now_ms)),
-            (Op::Extend, Some(Bug::RenewalAdds), Some(since_ms)) => Some((token, since_ms + token.lease_ms)),
-            (Op::Extend, _, Some(_)) => Some((token, now_ms)),
-            (Op::Remove, Some(Bug::ReleaseKeepsLock), Some(_)) => self.holder,
-            (Op::Remove, _, Some(_)) | (Op::Remove, Some(Bug::BlindRelease), _) => None,
-            (Op::Remove, Some(Bug::ReleaseAlwaysTrue), _) => self.holder,
+            (StoreOp::Take, ..) if is_next && self.holder.is_none() => Some((token, now_ms)),
+            (StoreOp::Extend, Some(Bug::RenewalRevives), _) if self.holder.is_none() => Some((token, now_ms)),
+            (StoreOp::Extend, Some(Bug::RenewalAdds), Some(since_ms)) => Some((token, since_ms + token.lease_ms)),
+            (StoreOp::Extend, _, Some(_)) => Some((token, now_ms)),
+            (StoreOp::Remove, Some(Bug::ReleaseKeepsLock), Some(_)) => self.holder,
+            (StoreOp::Remove, _, Some(_)) | (StoreOp::Remove, Some(Bug::BlindRelease), _) => None,
+            (StoreOp::Remove, Some(Bug::ReleaseAlwaysTrue), _) => self.holder,
             _ => return false,
         };
         self.queue.retain(|(id, _)| *id != token.id);
@@ -83,7 +90,7 @@ impl Row {
     }
 
     /// Returns whether the token is first in the queue.
-    fn line_up(&mut self, token: Token, now_ms: u64) -> bool {
+    fn line_up(&mut self, token: SimulatedToken, now_ms: u64) -> bool {
         let place = (token.id, now_ms + token.lease_ms);
         match self.queue.iter_mut().find(|(id, _)| *id == token.id) {
             Some(old) => *old = place,

@@ -9,39 +9,39 @@ use domain::strategy::own;
 use domain::strategy::own::protocol::{self, AdapterReply};
 
 use super::{
-    Answer, Call, Death, FaultKind, Hit, LinkFault, LinkState, Loss, MAX_LAG_US, Message, NEVER, Output, Process,
-    Transcript, micros,
+    AdapterProcess, CallAnswer, Death, FaultKind, InjectedFault, LinkFault, LinkState, LockCall, LossReport,
+    MAX_LAG_US, NEVER, OutputLine, StoreMessage, Transcript, micros,
 };
 
 impl Transcript {
     pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Transcript {
         let mut events: Vec<&Event> = events.into_iter().filter(|event| event.at_us < NEVER).collect();
         events.sort_by(|one, other| one.order().cmp(&other.order()));
-        let mut reader = Reader::default();
+        let mut reader = TranscriptReader::default();
         for event in events {
             if reader.transcript.is_cut_short {
                 break;
             }
             reader.read(event);
         }
-        reader.end_blocks(NEVER, |_| true);
+        reader.end_open_faults(NEVER, |_| true);
         reader.transcript
     }
 }
 
 #[derive(Default)]
-struct Reader<'a> {
+struct TranscriptReader<'a> {
     transcript: Transcript,
-    callers: BTreeMap<&'a str, Caller<'a>>,
+    current_processes: BTreeMap<&'a str, CurrentProcess<'a>>,
     /// The faults of links that have not ended.
-    blocks: Vec<Block<'a>>,
+    open_faults: Vec<OpenLinkFault<'a>>,
     /// The step that is under way, and when it began.
     step: Option<(&'a Action, u64)>,
 }
 
 /// The current process of a replica.
 #[derive(Default)]
-struct Caller<'a> {
+struct CurrentProcess<'a> {
     process: usize,
     /// The index of the unanswered call.
     open: Option<usize>,
@@ -51,7 +51,7 @@ struct Caller<'a> {
     requests: BTreeMap<(u64, u64), usize>,
 }
 
-struct Block<'a> {
+struct OpenLinkFault<'a> {
     /// `None` for errors that last, because the log has only their steps.
     fault: Option<u32>,
     replica: &'a str,
@@ -59,22 +59,24 @@ struct Block<'a> {
     state: LinkState,
     /// `None` as long as the fault cannot have caught anything.
     from_us: Option<u64>,
-    has_caught: bool,
+    has_held_message: bool,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> TranscriptReader<'a> {
     fn read(&mut self, event: &'a Event) {
         let at_us = event.at_us;
         let replica = event.replica().unwrap_or_default();
         match &event.kind {
             Kind::Began { setup, .. } => {
                 let profile = setup.profile(&setup.strategy);
-                self.transcript.tells_names_apart = profile.is_some_and(|profile| profile.several_locks);
+                self.transcript.supports_several_locks = profile.is_some_and(|profile| profile.several_locks);
             }
             Kind::StepBegan { action, .. } => self.begin_step(action, at_us),
             Kind::StepEnded { .. } => self.end_step(at_us),
             Kind::FaultBegan { fault, what } => self.begin_fault(*fault, what, event),
-            Kind::FaultEnded { fault, .. } => self.end_blocks(at_us, |block| block.fault == Some(*fault)),
+            Kind::FaultEnded { fault, .. } => {
+                self.end_open_faults(at_us, |open_fault| open_fault.fault == Some(*fault))
+            }
             Kind::Sent { attempt: None, lock, command } if own::is_session(&command.session) => {
                 self.note_lag(self.step.map_or(at_us, |(_, began_us)| began_us), at_us);
                 match serde_json::from_str(&command.text) {
@@ -86,7 +88,7 @@ impl<'a> Reader<'a> {
             Kind::Answered { attempt: None, name, reply: Reply::Adapter { line, valid_until }, .. } => {
                 let reply = AdapterReply::parse(name.as_str(), line).unwrap_or_default();
                 let valid_until_us = valid_until.map(|at| micros(at.0));
-                self.end_call(replica, Answer { seq: event.seq, at_us, line: line.clone(), reply, valid_until_us });
+                self.end_call(replica, CallAnswer { seq: event.seq, at_us, line: line.clone(), reply, valid_until_us });
             }
             Kind::AdapterOutput { .. } if event.source == Source::Runner => self.transcript.omits_messages = true,
             Kind::AdapterOutput { text } => self.read_output(replica, text, event),
@@ -98,16 +100,16 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn caller(&mut self, replica: &'a str) -> &mut Caller<'a> {
+    fn current_process(&mut self, replica: &'a str) -> &mut CurrentProcess<'a> {
         let processes = &mut self.transcript.processes;
-        self.callers.entry(replica).or_insert_with(|| {
-            processes.push(Process::default());
-            Caller { process: processes.len() - 1, ..Caller::default() }
+        self.current_processes.entry(replica).or_insert_with(|| {
+            processes.push(AdapterProcess::default());
+            CurrentProcess { process: processes.len() - 1, ..CurrentProcess::default() }
         })
     }
 
-    fn process(&mut self, replica: &'a str) -> &mut Process {
-        let index = self.caller(replica).process;
+    fn process(&mut self, replica: &'a str) -> &mut AdapterProcess {
+        let index = self.current_process(replica).process;
         &mut self.transcript.processes[index]
     }
 
@@ -117,33 +119,33 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn note_trouble(&mut self, replica: &str, from_us: u64, until_us: u64) {
-        self.transcript.troubles.entry(replica.to_owned()).or_default().add(from_us, until_us);
+    fn note_fault_time(&mut self, replica: &str, from_us: u64, until_us: u64) {
+        self.transcript.fault_times.entry(replica.to_owned()).or_default().add(from_us, until_us);
     }
 
-    fn note_hit(&mut self, kind: FaultKind, replica: &str, at_us: u64, message: Option<usize>) {
-        self.transcript.hits.push(Hit { kind, replica: replica.to_owned(), at_us, message });
+    fn note_injected_fault(&mut self, kind: FaultKind, replica: &str, at_us: u64, message: Option<usize>) {
+        self.transcript.injected_faults.push(InjectedFault { kind, replica: replica.to_owned(), at_us, message });
     }
 
     fn begin_step(&mut self, action: &'a Action, at_us: u64) {
         self.step = Some((action, at_us));
         match action {
             Action::Node(NodeAction::ScriptFlush(_)) => {
-                self.transcript.flushes.add(at_us, at_us);
-                self.note_hit(FaultKind::ScriptsForgotten, "", at_us, None);
+                self.transcript.script_flushes.add(at_us, at_us);
+                self.note_injected_fault(FaultKind::ScriptsForgotten, "", at_us, None);
             }
             Action::Heal { links, drop: true } => links.replica.iter().for_each(|name| self.reset(name, at_us)),
             Action::ErrorReply { links, lasts: true, .. } => {
                 for replica in &links.replica {
                     for &endpoint in &links.endpoint {
                         let state = LinkState::Failing;
-                        self.blocks.push(Block {
+                        self.open_faults.push(OpenLinkFault {
                             fault: None,
                             replica,
                             endpoint,
                             state,
                             from_us: None,
-                            has_caught: false,
+                            has_held_message: false,
                         });
                     }
                 }
@@ -151,7 +153,7 @@ impl<'a> Reader<'a> {
             Action::Start(names) => {
                 for name in names {
                     if self.process(name).death.is_some() {
-                        self.callers.remove(name.as_str());
+                        self.current_processes.remove(name.as_str());
                     }
                 }
             }
@@ -175,8 +177,9 @@ impl<'a> Reader<'a> {
             Some((Action::Wait(Wait::Ms(ms)), began_us)) => self.note_lag(began_us + micros(*ms), at_us),
             Some((Action::LetGo { links, what: None }, _)) => {
                 let links = links.each();
-                self.end_blocks(at_us, |block| {
-                    block.state == LinkState::Failing && links.contains(&(block.replica.to_owned(), block.endpoint))
+                self.end_open_faults(at_us, |open_fault| {
+                    open_fault.state == LinkState::Failing
+                        && links.contains(&(open_fault.replica.to_owned(), open_fault.endpoint))
                 });
             }
             _ => {}
@@ -185,75 +188,89 @@ impl<'a> Reader<'a> {
 
     fn reset(&mut self, replica: &'a str, at_us: u64) {
         self.process(replica).resets.add(at_us, at_us);
-        self.note_trouble(replica, at_us, at_us);
+        self.note_fault_time(replica, at_us, at_us);
         // A script cuts a link for a moment in order to reset it.
-        let hits = &mut self.transcript.hits;
-        hits.pop_if(|hit| hit.kind == FaultKind::Cut && hit.replica == replica && at_us < hit.at_us + MAX_LAG_US);
-        self.note_hit(FaultKind::Reset, replica, at_us, None);
+        let injected_faults = &mut self.transcript.injected_faults;
+        injected_faults.pop_if(|injected| {
+            injected.kind == FaultKind::Cut && injected.replica == replica && at_us < injected.at_us + MAX_LAG_US
+        });
+        self.note_injected_fault(FaultKind::Reset, replica, at_us, None);
     }
 
     fn begin_fault(&mut self, fault: u32, what: &'a Fault, event: &Event) {
         let at_us = event.at_us;
         // A fault may act before it is logged.
-        let ordered_us = match self.step {
+        let requested_us = match self.step {
             Some((Action::Kill(_) | Action::Cut(_) | Action::Hold { .. } | Action::Delay { .. }, began_us)) => began_us,
             _ => at_us,
         };
-        let block = |replica, endpoint, state, from_us| Block {
+        let open_fault = |replica, endpoint, state, from_us| OpenLinkFault {
             fault: Some(fault),
             replica,
             endpoint,
             state,
             from_us,
-            has_caught: false,
+            has_held_message: false,
         };
         match what {
             Fault::Cut { replica, endpoint } => {
-                if !self.blocks.iter().any(|block| block.replica == replica && block.state == LinkState::Cut) {
-                    self.note_hit(FaultKind::Cut, replica, at_us, None);
+                if !self
+                    .open_faults
+                    .iter()
+                    .any(|open_fault| open_fault.replica == replica && open_fault.state == LinkState::Cut)
+                {
+                    self.note_injected_fault(FaultKind::Cut, replica, at_us, None);
                 }
-                self.blocks.push(block(replica.as_str(), *endpoint, LinkState::Cut, Some(ordered_us)));
+                self.open_faults.push(open_fault(replica.as_str(), *endpoint, LinkState::Cut, Some(requested_us)));
             }
             Fault::Hold { replica, endpoint, direction } => {
                 // A hold also catches a request that is already under way, and the log does not mark that one.
-                let is_busy = self.transcript.omits_messages || !self.caller(replica).requests.is_empty();
-                self.blocks.push(block(
+                let is_busy = self.transcript.omits_messages || !self.current_process(replica).requests.is_empty();
+                self.open_faults.push(open_fault(
                     replica.as_str(),
                     *endpoint,
                     LinkState::Holding(*direction),
-                    is_busy.then_some(ordered_us),
+                    is_busy.then_some(requested_us),
                 ));
             }
             Fault::Delay { replica, endpoint, ms, jitter_ms } => {
                 let state = LinkState::Slow { round_trip_us: 2 * (micros(*ms) + micros(*jitter_ms)) };
-                if !self.blocks.iter().any(|block| block.replica == replica && block.state == state) {
-                    self.note_hit(FaultKind::SlowLink, replica, at_us, None);
+                if !self.open_faults.iter().any(|open_fault| open_fault.replica == replica && open_fault.state == state)
+                {
+                    self.note_injected_fault(FaultKind::SlowLink, replica, at_us, None);
                 }
-                self.blocks.push(block(replica.as_str(), *endpoint, state, Some(ordered_us)));
+                self.open_faults.push(open_fault(replica.as_str(), *endpoint, state, Some(requested_us)));
             }
             Fault::ErrorReply { replica, endpoint, .. } => {
-                for block in &mut self.blocks {
-                    if block.state == LinkState::Failing && block.replica == replica && block.endpoint == *endpoint {
-                        block.from_us.get_or_insert(at_us);
+                for open_fault in &mut self.open_faults {
+                    if open_fault.state == LinkState::Failing
+                        && open_fault.replica == replica
+                        && open_fault.endpoint == *endpoint
+                    {
+                        open_fault.from_us.get_or_insert(at_us);
                     }
                 }
                 self.process(replica).error_replies.add(at_us, at_us);
-                self.note_trouble(replica, at_us, at_us);
+                self.note_fault_time(replica, at_us, at_us);
                 let mut messages = self.transcript.messages.iter();
                 let struck = messages.rposition(|message| message.replica == *replica && message.to == *endpoint);
-                self.note_hit(FaultKind::ErrorReply, replica, at_us, struck);
+                self.note_injected_fault(FaultKind::ErrorReply, replica, at_us, struck);
             }
             Fault::Kill { process: ProcessName::Replica(replica) } => {
-                self.process(replica).death.get_or_insert(Death { seq: event.seq, at_us: ordered_us, is_crash: false });
-                self.note_hit(FaultKind::Kill, replica, at_us, None);
+                self.process(replica).death.get_or_insert(Death {
+                    seq: event.seq,
+                    at_us: requested_us,
+                    is_crash: false,
+                });
+                self.note_injected_fault(FaultKind::Kill, replica, at_us, None);
             }
             _ => {}
         }
     }
 
-    fn end_blocks(&mut self, at_us: u64, ends: impl Fn(&Block) -> bool) {
-        let ended: Vec<Block> = self.blocks.extract_if(.., |block| ends(block)).collect();
-        for Block { replica, endpoint, state, from_us, .. } in ended {
+    fn end_open_faults(&mut self, at_us: u64, ends: impl Fn(&OpenLinkFault) -> bool) {
+        let ended: Vec<OpenLinkFault> = self.open_faults.extract_if(.., |open_fault| ends(open_fault)).collect();
+        for OpenLinkFault { replica, endpoint, state, from_us, .. } in ended {
             let Some(from_us) = from_us else { continue };
             let until_us = match state {
                 // What is under way keeps its delay.
@@ -263,7 +280,7 @@ impl<'a> Reader<'a> {
             if state == LinkState::Failing {
                 self.process(replica).error_replies.add(from_us, until_us);
             }
-            self.note_trouble(replica, from_us, until_us);
+            self.note_fault_time(replica, from_us, until_us);
             self.transcript.link_faults.push(LinkFault {
                 replica: replica.to_owned(),
                 endpoint,
@@ -275,26 +292,26 @@ impl<'a> Reader<'a> {
     }
 
     fn cancel(&mut self, replica: &'a str, at_us: u64) {
-        let Some(index) = self.caller(replica).open else { return };
+        let Some(index) = self.current_process(replica).open else { return };
         self.transcript.calls[index].was_cancelled = true;
         // A client may close its connection to cancel, which concerns its other locks too.
-        self.note_trouble(replica, at_us, at_us);
-        self.note_hit(FaultKind::Cancel, replica, at_us, None);
+        self.note_fault_time(replica, at_us, at_us);
+        self.note_injected_fault(FaultKind::Cancel, replica, at_us, None);
     }
 
     fn begin_call(&mut self, replica: &'a str, lock: &'a str, request: Request, event: &Event) {
         let index = self.transcript.calls.len();
-        let caller = self.caller(replica);
-        caller.open = Some(index);
+        let current = self.current_process(replica);
+        current.open = Some(index);
         match request {
-            Request::Acquire { .. } => _ = caller.acquires.insert(lock, (index, false)),
-            Request::Release => _ = caller.acquires.entry(lock).and_modify(|(_, holds)| *holds = false),
+            Request::Acquire { .. } => _ = current.acquires.insert(lock, (index, false)),
+            Request::Release => _ = current.acquires.entry(lock).and_modify(|(_, holds)| *holds = false),
             Request::Renew { .. } | Request::Cancel => {}
         }
-        let process = caller.process;
+        let process = current.process;
         self.transcript.processes[process].calls.push(index);
         self.transcript.locks.insert(lock.to_owned());
-        self.transcript.calls.push(Call {
+        self.transcript.calls.push(LockCall {
             replica: replica.to_owned(),
             process,
             lock: lock.to_owned(),
@@ -307,11 +324,11 @@ impl<'a> Reader<'a> {
         });
     }
 
-    fn end_call(&mut self, replica: &str, answer: Answer) {
-        let Some(caller) = self.callers.get_mut(replica) else { return };
-        let Some(index) = caller.open.take() else { return };
+    fn end_call(&mut self, replica: &str, answer: CallAnswer) {
+        let Some(current) = self.current_processes.get_mut(replica) else { return };
+        let Some(index) = current.open.take() else { return };
         let call = &mut self.transcript.calls[index];
-        if let Some((_, holds)) = caller.acquires.get_mut(call.lock.as_str()).filter(|_| call.is_acquire()) {
+        if let Some((_, holds)) = current.acquires.get_mut(call.lock.as_str()).filter(|_| call.is_acquire()) {
             *holds = answer.reply.success == Some(true);
         }
         call.answer = Some(answer);
@@ -321,10 +338,10 @@ impl<'a> Reader<'a> {
     fn read_output(&mut self, replica: &'a str, text: &str, event: &Event) {
         let Some(loss) = protocol::Loss::parse(text) else {
             let line =
-                Output { replica: replica.to_owned(), seq: event.seq, at_us: event.at_us, text: text.to_owned() };
+                OutputLine { replica: replica.to_owned(), seq: event.seq, at_us: event.at_us, text: text.to_owned() };
             return self.transcript.output.push(line);
         };
-        let Caller { acquires, open, .. } = self.caller(replica);
+        let CurrentProcess { acquires, open, .. } = self.current_process(replica);
         let mut lost: Vec<&(usize, bool)> = match &loss.lock {
             Some(lock) => acquires.get(lock.as_str()).into_iter().collect(),
             None => acquires.values().filter(|(index, holds)| *holds || *open == Some(*index)).collect(),
@@ -332,8 +349,10 @@ impl<'a> Reader<'a> {
         if lost.is_empty() && loss.lock.is_none() {
             lost.extend(acquires.values().max());
         }
-        let losses: Vec<Loss> =
-            lost.iter().map(|(acquire, _)| Loss { acquire: *acquire, seq: event.seq, at_us: event.at_us }).collect();
+        let losses: Vec<LossReport> = lost
+            .iter()
+            .map(|(acquire, _)| LossReport { acquire: *acquire, seq: event.seq, at_us: event.at_us })
+            .collect();
         self.transcript.losses.extend(losses);
     }
 
@@ -344,21 +363,21 @@ impl<'a> Reader<'a> {
             return;
         };
         let index = self.transcript.messages.len();
-        let caller = self.caller(replica);
+        let current = self.current_process(replica);
         if *direction == Direction::Reply {
-            if let Some(index) = caller.requests.remove(&(*connection, *nth)) {
+            if let Some(index) = current.requests.remove(&(*connection, *nth)) {
                 self.transcript.messages[index].reply = Some((event.at_us, text.clone()));
             }
             return;
         }
-        caller.requests.insert((*connection, *nth), index);
-        let call = caller.open;
+        current.requests.insert((*connection, *nth), index);
+        let call = current.open;
         if let Some(call) = call {
             self.transcript.calls[call].messages.push(index);
         }
-        let held = if *is_held { self.catch(replica, *endpoint, event.at_us) } else { None };
+        let held = if *is_held { self.note_held_message(replica, *endpoint, event.at_us) } else { None };
         self.transcript.stores.insert(*endpoint);
-        self.transcript.messages.push(Message {
+        self.transcript.messages.push(StoreMessage {
             replica: replica.clone(),
             to: *endpoint,
             connection: *connection,
@@ -372,16 +391,18 @@ impl<'a> Reader<'a> {
     }
 
     /// Notes that a hold has caught the next message, and returns what it holds back.
-    fn catch(&mut self, replica: &str, endpoint: Endpoint, at_us: u64) -> Option<Direction> {
-        let is_first = !self.blocks.iter().any(|block| block.replica == replica && block.has_caught);
-        let mut holds = self.blocks.iter_mut().filter(|block| matches!(block.state, LinkState::Holding(_)));
-        let hold = holds.rfind(|block| block.replica == replica && block.endpoint == endpoint)?;
+    fn note_held_message(&mut self, replica: &str, endpoint: Endpoint, at_us: u64) -> Option<Direction> {
+        let is_first =
+            !self.open_faults.iter().any(|open_fault| open_fault.replica == replica && open_fault.has_held_message);
+        let mut holds =
+            self.open_faults.iter_mut().filter(|open_fault| matches!(open_fault.state, LinkState::Holding(_)));
+        let hold = holds.rfind(|open_fault| open_fault.replica == replica && open_fault.endpoint == endpoint)?;
         hold.from_us.get_or_insert(at_us);
-        hold.has_caught = true;
+        hold.has_held_message = true;
         let LinkState::Holding(direction) = hold.state else { return None };
         if is_first {
             let kind = if direction == Direction::Request { FaultKind::LateRequest } else { FaultKind::SlowReply };
-            self.note_hit(kind, replica, at_us, Some(self.transcript.messages.len()));
+            self.note_injected_fault(kind, replica, at_us, Some(self.transcript.messages.len()));
         }
         Some(direction)
     }

@@ -4,17 +4,17 @@ use super::NEVER;
 
 /// Both ends belong to it, so a moment is a span too.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Span {
+pub(crate) struct TimeSpan {
     pub from_us: u64,
     pub until_us: u64,
 }
 
 /// Sorted and disjoint.
 #[derive(Debug, Default)]
-pub(crate) struct Spans(Vec<Span>);
+pub(crate) struct TimeSpans(Vec<TimeSpan>);
 
-impl Spans {
-    pub const NONE: &'static Spans = &Spans(Vec::new());
+impl TimeSpans {
+    pub const NONE: &'static TimeSpans = &TimeSpans(Vec::new());
 
     /// A span must not end before an earlier one begins.
     pub fn add(&mut self, mut from_us: u64, mut until_us: u64) {
@@ -22,22 +22,22 @@ impl Spans {
             from_us = from_us.min(last.from_us);
             until_us = until_us.max(last.until_us);
         }
-        self.0.push(Span { from_us, until_us });
+        self.0.push(TimeSpan { from_us, until_us });
     }
 
     /// The spans that are not over before `from_us`.
-    pub fn since(&self, from_us: u64) -> &[Span] {
+    pub fn since(&self, from_us: u64) -> &[TimeSpan] {
         &self.0[self.0.partition_point(|span| span.until_us < from_us)..]
     }
 
     /// The spans that overlap the given time.
-    pub fn within(&self, from_us: u64, until_us: u64) -> &[Span] {
+    pub fn overlapping(&self, from_us: u64, until_us: u64) -> &[TimeSpan] {
         let later = self.since(from_us);
         &later[..later.partition_point(|span| span.from_us <= until_us)]
     }
 
-    pub fn touches(&self, from_us: u64, until_us: u64) -> bool {
-        !self.within(from_us, until_us).is_empty()
+    pub fn overlaps(&self, from_us: u64, until_us: u64) -> bool {
+        !self.overlapping(from_us, until_us).is_empty()
     }
 
     /// The first moment of the set at or after `from_us`.
@@ -46,7 +46,7 @@ impl Spans {
     }
 
     /// The start of the first gap at or after `from_us` that is longer than `length_us`.
-    pub fn gap_us(&self, mut from_us: u64, length_us: u64) -> u64 {
+    pub fn next_gap_us(&self, mut from_us: u64, length_us: u64) -> u64 {
         for span in self.since(from_us) {
             if span.from_us > from_us + length_us {
                 break;

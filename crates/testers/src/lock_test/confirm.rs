@@ -146,10 +146,14 @@ impl Case<'_> {
     /// Repeats the last history of a session on new processes, with as few of the earlier ones as it needs.
     async fn reopen(&self, histories: &[Vec<Action>], seen: &Sighting) -> Replayed {
         let mut replays = Replays::default();
-        // Most breaches need only one of the two quickest openings. The last is the whole session.
-        for openings in shrink::openings(histories).chunks(2) {
-            let tried =
-                join_all(openings.iter().map(|opening| self.replay(Origin::Histories(opening.clone()), seen))).await;
+        // Most breaches need only one of the two quickest starting points. The last is the whole session.
+        for starting_points in shrink::starting_points(histories).chunks(2) {
+            let tried = join_all(
+                starting_points
+                    .iter()
+                    .map(|starting_point| self.replay(Origin::Histories(starting_point.clone()), seen)),
+            )
+            .await;
             replays = tried.last().map_or(replays, |last| last.replays);
             if let Some(best) = strongest(tried)
                 && best.has_repeated()
@@ -177,7 +181,7 @@ impl Case<'_> {
                 join_all(scripts.into_iter().map(|steps| self.tester.play(Origin::Histories(vec![steps])))).await;
             let mut shown: Vec<_> = played.into_iter().map(|played| self.shown_by(played)).collect();
             let showed: Vec<bool> = shown.iter().map(Option::is_some).collect();
-            stages.extend(shrinker.learn(&showed).and_then(|best| shown.swap_remove(best)));
+            stages.extend(shrinker.record_results(&showed).and_then(|best| shown.swap_remove(best)));
         }
         // A cut may have worked only by luck, so go back to the shortest script that is about as reliable as the whole.
         while let Some(stage) = stages.pop() {
@@ -205,7 +209,7 @@ impl Case<'_> {
     }
 
     fn shown_by(&self, played: Played) -> Option<Sighting> {
-        played.sighting.filter(|sighting| sighting.breach.cause() == self.cause && sighting.breach.counts())
+        played.sighting.filter(|sighting| sighting.breach.cause() == self.cause && sighting.breach.is_conclusive())
     }
 }
 

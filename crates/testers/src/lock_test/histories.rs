@@ -11,9 +11,9 @@ use engine::run::environment::Environment;
 use engine::run::runner::{self, Outcome};
 use engine::run::{ActError, actions};
 use futures_util::future::join_all;
-use lock_rules::history::{self, Session};
+use lock_rules::history::{self, HistorySession};
 use lock_rules::judge;
-use lock_rules::plan::Survey;
+use lock_rules::plan::LockBaseline;
 use lock_rules::transcript::Transcript;
 use tokio::task::spawn_blocking;
 
@@ -31,17 +31,17 @@ const TRIES: u32 = 3;
 
 struct Search<'a> {
     tester: &'a Tester<'a>,
-    survey: &'a Survey,
+    baseline: &'a LockBaseline,
     began: Instant,
     sessions: AtomicU64,
 }
 
-pub(super) async fn play(tester: &Tester<'_>, survey: &Survey) {
+pub(super) async fn play(tester: &Tester<'_>, baseline: &LockBaseline) {
     if tester.cancel.is_cancelled() {
         return;
     }
     tester.report(Phase::Histories { played: 0 });
-    let search = Search { tester, survey, began: Instant::now(), sessions: AtomicU64::new(0) };
+    let search = Search { tester, baseline, began: Instant::now(), sessions: AtomicU64::new(0) };
     let lanes = join_all((0..tester.jobs).map(|_| search.lane())).await;
     if let Some(why) = lanes.into_iter().find_map(Result::err) {
         tester.tested.lock().inconclusive.push(format!("Some generated histories could not be played: {why}"));
@@ -60,7 +60,7 @@ impl Search<'_> {
                 return Ok(());
             }
             let number = self.sessions.fetch_add(1, Ordering::Relaxed);
-            let mut session = Session::new(self.survey, tester.options.seed, number);
+            let mut session = HistorySession::new(self.baseline, tester.options.seed, number);
             let Some(first) = session.next_history() else { continue };
             let scenario = history::scenario(tester.lock.strategy(), first.clone());
             let asked = Instant::now();
@@ -82,7 +82,7 @@ impl Search<'_> {
         }
     }
 
-    async fn session(&self, env: Environment, mut session: Session, first: Vec<Action>) -> Result<(), ActError> {
+    async fn session(&self, env: Environment, mut session: HistorySession, first: Vec<Action>) -> Result<(), ActError> {
         let played = self.tester.cancel.run_until_cancelled(self.histories(&env, &mut session, first)).await;
         let why = match played {
             Some(Ok(())) => EndReason::Done,
@@ -102,7 +102,12 @@ impl Search<'_> {
         played.filter(|_| sighting.is_none()).unwrap_or(Ok(()))
     }
 
-    async fn histories(&self, env: &Environment, session: &mut Session, first: Vec<Action>) -> Result<(), ActError> {
+    async fn histories(
+        &self,
+        env: &Environment,
+        session: &mut HistorySession,
+        first: Vec<Action>,
+    ) -> Result<(), ActError> {
         let mut step_count = 0;
         let mut next = Some(first);
         while let Some(steps) = next {

@@ -23,11 +23,11 @@ use domain::event::Event;
 use domain::promise::Promise;
 use engine::lab::Lab;
 use engine::own::OwnLock;
-use lock_rules::judge::Harm;
-use lock_rules::lasting::Condition;
-use lock_rules::plan::{self, LEASE_MS, LongLease, MAX_LEASE_MS, Survey};
+use lock_rules::judge::BreachHarm;
+use lock_rules::lasting::LastingCondition;
+use lock_rules::plan::{self, LEASE_MS, LeaseTooLong, LockBaseline, MAX_LEASE_MS};
 use lock_rules::transcript::FaultKind;
-use lock_rules::warning::Warning;
+use lock_rules::warning::LockWarning;
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
@@ -69,7 +69,7 @@ pub enum TestError {
          lease_ms on to the library; the test can wait for leases of up to {MAX_LEASE_MS} ms",
         .0.lease_ms
     )]
-    LongLease(LongLease),
+    LeaseTooLong(LeaseTooLong),
     #[error("the lock cannot be tested, because a run without faults did not work: {0}")]
     Rehearsal(String),
     #[error("No fault was tried, because the release does not free the lock. Fix that, and test again.")]
@@ -83,7 +83,7 @@ pub struct Tested {
     pub unconfirmed: Vec<Finding>,
     pub warnings: Vec<Warned>,
     /// The lasting conditions that a log has shown.
-    pub conditions: BTreeSet<Condition>,
+    pub conditions: BTreeSet<LastingCondition>,
     /// What else could not be decided, and why.
     pub inconclusive: Vec<String>,
     /// How many different scripted runs were played.
@@ -116,7 +116,7 @@ pub struct Finding {
     pub promise: Promise,
     /// The other promises that its run breaks, which usually follows from the same bug.
     pub also_broken: Vec<Promise>,
-    pub harm: Harm,
+    pub harm: BreachHarm,
     pub sentence: String,
     pub remedy: Option<String>,
     /// The requests and answers around the bug.
@@ -140,7 +140,7 @@ pub struct Replays {
 /// A warning, with the first run that gave it.
 #[derive(Debug)]
 pub struct Warned {
-    pub warning: Warning,
+    pub warning: LockWarning,
     pub scenario: Scenario,
     pub events: Vec<Arc<Event>>,
 }
@@ -201,14 +201,14 @@ async fn search(tester: &Tester<'_>, confirmer: &mut Confirmer) -> Result<(), Te
     let rehearsed = rehearsed?;
     let rehearsed = std::array::from_fn(|index| &rehearsed[index]);
     if tester.options.only != Some(Source::History) {
-        strikes::play(tester, &plan::strikes(profile, rehearsed).map_err(TestError::LongLease)?).await;
+        strikes::play(tester, &plan::strikes(profile, rehearsed).map_err(TestError::LeaseTooLong)?).await;
         confirmer.catch_up(tester).await;
     }
     if tester.options.only != Some(Source::Strike) && !tester.options.budget.is_zero() {
-        let survey = Survey::of(profile, rehearsed).map_err(TestError::LongLease)?;
+        let baseline = LockBaseline::of(profile, rehearsed).map_err(TestError::LeaseTooLong)?;
         let is_over = CancellationToken::new();
         let play = async {
-            histories::play(tester, &survey).await;
+            histories::play(tester, &baseline).await;
             is_over.cancel();
         };
         tokio::join!(play, confirmer.accompany(tester, &is_over));

@@ -7,8 +7,8 @@ use domain::event::{Event, Kind};
 use domain::promise::Promise;
 use engine::run::runner::script_hash;
 use engine::text::shortened;
-use lock_rules::judge::{self, Breach, Part};
-use lock_rules::plan::Trial;
+use lock_rules::judge::{self, Breach, LockOperation};
+use lock_rules::plan::ScriptedRun;
 use lock_rules::transcript::Transcript;
 use scenario::Scenario;
 
@@ -18,12 +18,12 @@ use super::{Finding, Replays, Source};
 const MAX_TITLE: usize = 199;
 
 /// Breaches with the same cause are reported once.
-pub(super) type Cause = (Promise, Option<Part>);
+pub(super) type Cause = (Promise, Option<LockOperation>);
 
 /// What a run plays.
 #[derive(Clone)]
 pub(super) enum Origin {
-    Strike(Trial),
+    Strike(ScriptedRun),
     /// The steps of each history.
     Histories(Vec<Vec<Action>>),
 }
@@ -38,7 +38,7 @@ pub(super) struct Sighting {
 impl Origin {
     pub fn sentence(&self, breach: &Breach, transcript: &Transcript) -> String {
         match self {
-            Origin::Strike(trial) => trial.sentence(breach, transcript),
+            Origin::Strike(scripted_run) => scripted_run.sentence(breach, transcript),
             Origin::Histories(_) => breach.sentence(transcript),
         }
     }
@@ -54,9 +54,9 @@ impl Sighting {
 
     /// Orders the sightings of one cause from one source. The first is likely to explain it best.
     pub fn rank(&self) -> impl Ord + use<> {
-        let is_late = !self.breach.counts();
+        let is_late = !self.breach.is_conclusive();
         match &self.origin {
-            Origin::Strike(trial) => (is_late, Some(trial.rank(&self.breach)), 0),
+            Origin::Strike(scripted_run) => (is_late, Some(scripted_run.rank(&self.breach)), 0),
             Origin::Histories(histories) => (is_late, None, histories.iter().map(Vec::len).sum::<usize>()),
         }
     }
@@ -68,12 +68,13 @@ impl Sighting {
         let transcript = Transcript::of(events.iter().map(Arc::as_ref));
         let promise = breach.symptom.promise();
         let sentence = origin.sentence(&breach, &transcript);
-        scenario.name = format!("{}-{}", promise.name(), breach.part.name());
+        scenario.name = format!("{}-{}", promise.name(), breach.operation.name());
         scenario.title = shortened(sentence.replace('`', "").trim_end_matches('.'), MAX_TITLE);
         scenario.expect.promises = vec![promise];
         let events = labelled(events, &scenario);
         let breaches = judge::breaches(&transcript);
-        let is_broken = |other| breaches.iter().any(|breach| breach.counts() && breach.symptom.promise() == other);
+        let is_broken =
+            |other| breaches.iter().any(|breach| breach.is_conclusive() && breach.symptom.promise() == other);
         Finding {
             promise,
             also_broken: Promise::ALL.into_iter().filter(|other| *other != promise && is_broken(*other)).collect(),

@@ -88,7 +88,7 @@ impl<'a> Tester<'a> {
 
     pub fn scenario(&self, origin: &Origin) -> Scenario {
         match origin {
-            Origin::Strike(trial) => trial.scenario(self.lock.strategy(), &[]),
+            Origin::Strike(scripted_run) => scripted_run.scenario(self.lock.strategy(), &[]),
             Origin::Histories(histories) => history::scenario(self.lock.strategy(), histories.concat()),
         }
     }
@@ -149,7 +149,7 @@ impl<'a> Tester<'a> {
         let mut tested = self.tested.lock();
         tested.calls += transcript.call_count();
         tested.names = tested.names.max(history::name_count(transcript));
-        for fault in transcript.landed() {
+        for fault in transcript.injected_fault_kinds() {
             *tested.faults.entry(fault).or_default() += 1;
         }
     }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use domain::promise::Promise;
 use domain::setup::StrategyName;
 use domain::strategy::own::Profile;
-use lock_rules::judge::Harm;
-use lock_rules::warning::Warning;
+use lock_rules::judge::BreachHarm;
+use lock_rules::warning::LockWarning;
 use serde::Serialize;
 use serde_json::{Value, json};
 use testers::lock_test::{Finding, Options, Replays, Source, Tested};
@@ -170,7 +170,7 @@ impl Report<'_> {
         lines
     }
 
-    fn warnings(&self) -> impl Iterator<Item = (&Warning, &Option<String>)> {
+    fn warnings(&self) -> impl Iterator<Item = (&LockWarning, &Option<String>)> {
         self.tested.warnings.iter().map(|warned| &warned.warning).zip(&self.warning_runs)
     }
 
@@ -241,7 +241,7 @@ impl Report<'_> {
     fn most_important(&self) -> Vec<String> {
         if self.never_freed.is_some() && self.tested.findings.is_empty() {
             let seen = "Most important: The lock stayed held after its release, without any fault.";
-            return vec![seen.to_owned(), Harm::DoesNotRun.without_remedy(&self.lab_url)];
+            return vec![seen.to_owned(), BreachHarm::DoesNotRun.without_remedy(&self.lab_url)];
         }
         // A release that fails is a mistake in the check too, but its finding says more.
         if let Some(mistake) = self.mistakes.first().filter(|_| self.never_freed.is_none()) {
@@ -343,7 +343,7 @@ pub(super) fn reliability(Replays { tries, reproduced }: Replays) -> String {
     }
 }
 
-fn warning_json((warning, run): (&Warning, &Option<String>)) -> Value {
+fn warning_json((warning, run): (&LockWarning, &Option<String>)) -> Value {
     json!({ "kind": warning.topic.name(), "sentence": warning.sentence, "lines": warning.lines, "run": run })
 }
 

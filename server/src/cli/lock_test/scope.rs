@@ -3,7 +3,7 @@
 use domain::action::StoreError;
 use domain::ids::Endpoint;
 use domain::strategy::own::Profile;
-use lock_rules::lasting::Condition;
+use lock_rules::lasting::LastingCondition;
 use lock_rules::transcript::FaultKind;
 use testers::lock_test::{Options, Source, Tested};
 
@@ -54,8 +54,9 @@ pub(super) fn not_tried(profile: &Profile, options: &Options, tested: &Tested) -
     if !left.is_empty() {
         lines.push(format!("faults that never struck: {}", left.join(", ")));
     }
-    let is_missing = |one: &Condition| one.is_possible_on(profile.info().uses) && !tested.conditions.contains(one);
-    let missing: Vec<_> = Condition::ALL.into_iter().filter(is_missing).map(Condition::name).collect();
+    let is_missing =
+        |one: &LastingCondition| one.is_possible_on(profile.info().uses) && !tested.conditions.contains(one);
+    let missing: Vec<_> = LastingCondition::ALL.into_iter().filter(is_missing).map(LastingCondition::name).collect();
     if !missing.is_empty() {
         lines.push(format!("conditions of ten leases: {}", missing.join(", ")));
     }

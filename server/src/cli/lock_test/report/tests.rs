@@ -1,5 +1,5 @@
 use engine::run::script;
-use lock_rules::warning::Topic;
+use lock_rules::warning::WarningTopic;
 use testers::lock_test::Warned;
 
 use super::*;
@@ -9,7 +9,7 @@ fn seen_once(promise: Promise) -> Vec<Finding> {
     vec![Finding {
         promise,
         also_broken: Vec::new(),
-        harm: Harm::RunsTwice,
+        harm: BreachHarm::RunsTwice,
         sentence: "B got the lock.".to_owned(),
         remedy: None,
         excerpt: Vec::new(),
@@ -113,9 +113,9 @@ fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
         ..seen_once(promise).remove(0)
     };
     let findings = vec![
-        finding(Promise::OneHolder, Harm::RunsTwice),
-        finding(Promise::Quiet, Harm::Noise),
-        finding(Promise::Recovers, Harm::DoesNotRun),
+        finding(Promise::OneHolder, BreachHarm::RunsTwice),
+        finding(Promise::Quiet, BreachHarm::Noise),
+        finding(Promise::Recovers, BreachHarm::DoesNotRun),
     ];
     let tested = Tested { findings, ..Tested::default() };
     let profile = Profile { title: "Mine".to_owned(), ..Profile::default() };
@@ -155,8 +155,12 @@ fn a_lock_that_only_the_check_saw_kept_breaks_its_promise() {
 
 #[test]
 fn a_warning_changes_no_result() {
-    let warning =
-        Warning { topic: Topic::SilentMinority, sentence: "A was refused.".to_owned(), lines: Vec::new(), seq: 0 };
+    let warning = LockWarning {
+        topic: WarningTopic::SilentMinority,
+        sentence: "A was refused.".to_owned(),
+        lines: Vec::new(),
+        seq: 0,
+    };
     let warnings = vec![Warned { warning, scenario: script::of_log(&[]), events: Vec::new() }];
     assert_eq!(result(&Tested { warnings, ..Tested::default() }, &[]), (0, 0, 0));
 }
