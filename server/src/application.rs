@@ -17,10 +17,10 @@ use engine::lab::Lab;
 use engine::run::export::Export;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use scheduler_rules::advice::{self, Advice};
+use scheduler_rules::advice::{self, AppAdvice};
 use scheduler_rules::check;
 use scheduler_rules::history::History;
-use scheduler_rules::verdict::Verdict;
+use scheduler_rules::verdict::AppVerdict;
 use testers::application::{Application, Prepared};
 use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
@@ -41,7 +41,7 @@ pub struct Table {
 
 #[derive(Default)]
 struct State {
-    verdicts: BTreeMap<Trial, Verdict>,
+    verdicts: BTreeMap<Trial, AppVerdict>,
     runs: BTreeMap<Trial, String>,
     recorded: BTreeMap<Trial, Recorded>,
     /// When the run behind each result ended.
@@ -54,7 +54,7 @@ struct State {
 }
 
 impl State {
-    fn add(&mut self, trial: Trial, verdict: Verdict) {
+    fn add(&mut self, trial: Trial, verdict: AppVerdict) {
         self.verdicts.insert(trial, verdict);
         advice::compare_with_healthy(&mut self.verdicts);
     }
@@ -116,7 +116,7 @@ fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
 }
 
 /// Reads the recorded run of a fault, unless the application had other settings then.
-fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(Verdict, Recorded)> {
+fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(AppVerdict, Recorded)> {
     let stem = stem(application, trial);
     let json = fs::read(file).ok()?;
     let events = Export::read(&json).ok()?.events;
@@ -125,11 +125,11 @@ fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option
     let time = chrono::DateTime::from_timestamp_millis(*wall_ms)?.format("%F %R UTC").to_string();
     let is_same = history.profile == application.profile && setup.replicas.len() == application.replicas;
     (is_same && history.trial == trial)
-        .then(|| (with_caveats(Verdict::of(&history), &history), Recorded { stem, time }))
+        .then(|| (with_caveats(AppVerdict::of(&history), &history), Recorded { stem, time }))
 }
 
 /// Adds the warnings about the set-up.
-fn with_caveats(mut verdict: Verdict, history: &History) -> Verdict {
+fn with_caveats(mut verdict: AppVerdict, history: &History) -> AppVerdict {
     if history.trial == Trial::Healthy {
         verdict.remarks.extend(check::warnings(history));
     }
@@ -262,13 +262,13 @@ impl Table {
                 || state.runs.contains_key(trial)
                 || state.recorded.contains_key(trial)
         };
-        let advice = Advice::of(&state.verdicts, &self.application.profile, self.application.replicas, "");
+        let advice = AppAdvice::of(&state.verdicts, &self.application.profile, self.application.replicas, "");
         let caution = state.caution();
         ApplicationPage {
             name: self.application.name.clone(),
             settings: describe(&self.application),
             rows: Trial::every().filter(is_shown).map(row).collect(),
-            answer: caution.iter().chain(&advice.answer).cloned().collect(),
+            answer: caution.iter().chain(&advice.opening).cloned().collect(),
             advice: caution.into_iter().chain(advice.sentences()).collect(),
             problem: state.problem.clone(),
         }

@@ -1,5 +1,5 @@
 //! Sums up the verdicts of an application: what held, what to change first, and whether an idempotency key
-//! would have helped. A change is advised only for a [`Cause`] that a log has shown.
+//! would have helped. A change is advised only for a [`FailureCause`] that a log has shown.
 
 mod changes;
 
@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use domain::application::{Profile, Section, Trial};
 use domain::outcome::TickOutcome;
 
-use crate::verdict::{Cause, Early, RunResult, Verdict, Word};
-use crate::words::{capitalised, listed};
+use crate::verdict::{AppRunResult, AppVerdict, EarlyJobs, FailureCause, FindingKind};
+use crate::wording::{capitalised, listed};
 
-const MISSING: [Word; 3] = [Word::Lost, Word::Skipped, Word::Gap];
+const MISSING: [FindingKind; 3] = [FindingKind::Lost, FindingKind::Skipped, FindingKind::Gap];
 
 pub(crate) const ONE_REPLICA: &str = "With one replica, the old and the new process never ran side by side, as with \
      Kubernetes' `Recreate`. An ordinary rollout starts the new pod before it stops the old one, so it needs the test \
@@ -35,35 +35,35 @@ const THOROUGH: &str = "No single request to the store was made to fail or stall
 
 /// What all runs come to. It is empty if nothing was measured.
 #[derive(Debug, Default)]
-pub struct Advice {
+pub struct AppAdvice {
     /// What a report begins with: what held, the most important finding, and what to change.
-    pub answer: Vec<String>,
+    pub opening: Vec<String>,
     /// What the results guarantee, and what they leave open.
     pub notes: Vec<String>,
 }
 
-impl Advice {
+impl AppAdvice {
     /// Links begin with `lab_url`, which is empty on the lab's own pages.
-    pub fn of(verdicts: &BTreeMap<Trial, Verdict>, profile: &Profile, replicas: usize, lab_url: &str) -> Advice {
-        let measured = Measured(verdicts.iter().filter(|(_, verdict)| verdict.is_measured()).collect());
+    pub fn of(verdicts: &BTreeMap<Trial, AppVerdict>, profile: &Profile, replicas: usize, lab_url: &str) -> AppAdvice {
+        let measured = MeasuredVerdicts(verdicts.iter().filter(|(_, verdict)| verdict.is_measured()).collect());
         if measured.0.is_empty() {
-            return Advice::default();
+            return AppAdvice::default();
         }
-        let mut answer = vec![measured.held()];
+        let mut opening = vec![measured.runs_passed()];
         if replicas == 1 {
-            answer.push(ONE_REPLICA.to_owned());
+            opening.push(ONE_REPLICA.to_owned());
         }
-        answer.extend(measured.findings(lab_url));
-        if !measured.0.values().any(|verdict| verdict.first_cause.is_some_and(Cause::is_wrong_release)) {
-            answer.extend(verdicts.values().find_map(|verdict| verdict.wrong_release.clone()));
+        opening.extend(measured.findings(lab_url));
+        if !measured.0.values().any(|verdict| verdict.first_cause.is_some_and(FailureCause::is_wrong_release)) {
+            opening.extend(verdicts.values().find_map(|verdict| verdict.wrong_release.clone()));
         }
-        answer.extend(measured.lasting_harm());
-        let early = verdicts.values().filter_map(|verdict| verdict.early).reduce(Early::plus);
-        answer.extend(early.map(|early| early.to_string()));
-        if verdicts.get(&Trial::Healthy).is_some_and(|healthy| healthy.has(Word::Inconclusive)) {
-            answer.push(UNCHECKED.to_owned());
-        } else if verdicts.values().any(|verdict| verdict.has(Word::Inconclusive)) {
-            answer
+        opening.extend(measured.lasting_harm());
+        let early = verdicts.values().filter_map(|verdict| verdict.early).reduce(EarlyJobs::plus);
+        opening.extend(early.map(|early| early.to_string()));
+        if verdicts.get(&Trial::Healthy).is_some_and(|healthy| healthy.has(FindingKind::Inconclusive)) {
+            opening.push(UNCHECKED.to_owned());
+        } else if verdicts.values().any(|verdict| verdict.has(FindingKind::Inconclusive)) {
+            opening
                 .push(format!("Some faults have no result. They are listed under \"{}\".", Section::NotTried.title()));
         }
         let mut notes = notes(verdicts, &measured);
@@ -71,34 +71,35 @@ impl Advice {
             notes.push(THOROUGH.to_owned());
         }
         notes.extend((replicas > 1).then(|| ONE_HOST.to_owned()));
-        Advice { answer, notes }
+        AppAdvice { opening, notes }
     }
 
     pub fn sentences(self) -> Vec<String> {
-        [self.answer, self.notes].concat()
+        [self.opening, self.notes].concat()
     }
 }
 
-fn notes(verdicts: &BTreeMap<Trial, Verdict>, measured: &Measured) -> Vec<String> {
-    if measured.0.values().any(|verdict| verdict.causes.contains(&Cause::NeverGranted)) {
+fn notes(verdicts: &BTreeMap<Trial, AppVerdict>, measured: &MeasuredVerdicts) -> Vec<String> {
+    if measured.0.values().any(|verdict| verdict.causes.contains(&FailureCause::NeverGranted)) {
         return Vec::new();
     }
     let mut sentences = Vec::from_iter(measured.guarantee());
-    sentences.extend(measured.price());
-    if verdicts.get(&Trial::LongJob).is_some_and(|long| long.causes.contains(&Cause::NotMadeUp)) {
+    sentences.extend(measured.trade_off());
+    if verdicts.get(&Trial::LongJob).is_some_and(|long| long.causes.contains(&FailureCause::NotMadeUp)) {
         sentences.push(LONG_JOB.to_owned());
     }
-    let never_back = measured.names(|verdict| !verdict.never_back.is_empty());
+    let never_back = measured.faults_where(|verdict| !verdict.never_back.is_empty());
     sentences.extend(never_back.map(|names| format!("A replica never came back under {names}.")));
     sentences.extend(measured.idempotency());
-    let may_be_retry = |verdict: &Verdict| verdict.has(Word::Twice) && MISSING.iter().any(|word| verdict.has(*word));
+    let may_be_retry =
+        |verdict: &AppVerdict| verdict.has(FindingKind::Twice) && MISSING.iter().any(|kind| verdict.has(*kind));
     if measured.0.values().any(|verdict| verdict.is_by_arrival && may_be_retry(verdict)) {
         sentences.push(BY_ARRIVAL.to_owned());
     }
-    let in_part = measured.names(|verdict| verdict.untried > 0);
+    let in_part = measured.faults_where(|verdict| verdict.untried > 0);
     sentences.extend(in_part.map(|names| format!("Some strikes of {names} were left out.")));
     let is_open = |trial: &Trial| match verdicts.get(trial) {
-        Some(verdict) => verdict.has(Word::Inconclusive),
+        Some(verdict) => verdict.has(FindingKind::Inconclusive),
         // The healthy run always takes place, and is left out only if it went well.
         None => *trial != Trial::Healthy && Trial::ALL.contains(trial),
     };
@@ -110,27 +111,27 @@ fn notes(verdicts: &BTreeMap<Trial, Verdict>, measured: &Measured) -> Vec<String
 }
 
 /// Repeats did not begin with a fault if the run without one has them too. A single run cannot show that.
-pub fn compare_with_healthy(verdicts: &mut BTreeMap<Trial, Verdict>) {
-    if verdicts.get(&Trial::Healthy).is_some_and(|healthy| healthy.has(Word::Twice)) {
-        verdicts.values_mut().for_each(|verdict| _ = verdict.causes.remove(&Cause::EndlessRepeats));
+pub fn compare_with_healthy(verdicts: &mut BTreeMap<Trial, AppVerdict>) {
+    if verdicts.get(&Trial::Healthy).is_some_and(|healthy| healthy.has(FindingKind::Twice)) {
+        verdicts.values_mut().for_each(|verdict| _ = verdict.causes.remove(&FailureCause::EndlessRepeats));
     }
 }
 
 /// What to change because of one run, or else where to look for the cause. `None` unless the run has failed.
-pub fn remedy(verdict: &Verdict, lab_url: &str) -> Option<String> {
+pub fn remedy(verdict: &AppVerdict, lab_url: &str) -> Option<String> {
     if let Some(cause) = verdict.first_cause {
-        return Some(capitalised(changes::against(cause, verdict)));
+        return Some(capitalised(changes::fix_for(cause, verdict)));
     }
     let repeated = verdict.ticks.iter().find(|tick| tick.payments.len() > 1);
     let answers = match (verdict.result(), repeated.map(|tick| &tick.payments[..])) {
-        (RunResult::Failed(TickOutcome::Twice), Some([one, .., other]))
+        (AppRunResult::Failed(TickOutcome::Twice), Some([one, .., other]))
             if one.attempt.replica != other.attempt.replica =>
         {
             "twice&process=other"
         }
-        (RunResult::Failed(TickOutcome::Twice | TickOutcome::Overlap), _) => "twice",
-        (RunResult::Failed(TickOutcome::Stopped), _) => "never&missing=all",
-        (RunResult::Failed(_), _) => "never&missing=one",
+        (AppRunResult::Failed(TickOutcome::Twice | TickOutcome::Overlap), _) => "twice",
+        (AppRunResult::Failed(TickOutcome::Stopped), _) => "never&missing=all",
+        (AppRunResult::Failed(_), _) => "never&missing=one",
         _ => return None,
     };
     Some(format!(
@@ -138,9 +139,9 @@ pub fn remedy(verdict: &Verdict, lab_url: &str) -> Option<String> {
     ))
 }
 
-/// The order in which harm is best mended. What happens on an ordinary day goes before what needs an accident.
+/// The order in which harm is best mended. What happens on an ordinary day goes before what needs a rare failure.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Urgency {
+enum FixPriority {
     WithoutFault,
     Everyday,
     Lasting,
@@ -149,40 +150,40 @@ enum Urgency {
     Rare,
 }
 
-impl Urgency {
-    fn of(trial: Trial, verdict: &Verdict) -> Urgency {
+impl FixPriority {
+    fn of(trial: Trial, verdict: &AppVerdict) -> FixPriority {
         match (trial.section(), verdict.section(trial)) {
-            _ if trial == Trial::Healthy => Urgency::WithoutFault,
+            _ if trial == Trial::Healthy => FixPriority::WithoutFault,
             // A fault only brings out what such a release does in every tick.
-            _ if verdict.first_cause.is_some_and(Cause::is_wrong_release) => Urgency::Everyday,
-            (Section::Everyday, _) => Urgency::Everyday,
-            (_, Section::Lasting) if trial.loses_data() => Urgency::RareButLasting,
-            (_, Section::Lasting) => Urgency::Lasting,
-            (Section::Design, _) => Urgency::Design,
-            _ => Urgency::Rare,
+            _ if verdict.first_cause.is_some_and(FailureCause::is_wrong_release) => FixPriority::Everyday,
+            (Section::Everyday, _) => FixPriority::Everyday,
+            (_, Section::Lasting) if trial.loses_data() => FixPriority::RareButLasting,
+            (_, Section::Lasting) => FixPriority::Lasting,
+            (Section::Design, _) => FixPriority::Design,
+            _ => FixPriority::Rare,
         }
     }
 }
 
-struct Measured<'a>(BTreeMap<&'a Trial, &'a Verdict>);
+struct MeasuredVerdicts<'a>(BTreeMap<&'a Trial, &'a AppVerdict>);
 
-impl Measured<'_> {
-    /// The names of the faults whose verdict has one of the words. `None` if there is no such fault.
-    fn under(&self, words: &[Word]) -> Option<String> {
-        self.names(|verdict| words.iter().any(|word| verdict.has(*word)))
+impl MeasuredVerdicts<'_> {
+    /// The names of the faults whose verdict has one of these kinds of findings. `None` if there is no such fault.
+    fn faults_with(&self, kinds: &[FindingKind]) -> Option<String> {
+        self.faults_where(|verdict| kinds.iter().any(|kind| verdict.has(*kind)))
     }
 
-    fn names(&self, holds: impl Fn(&Verdict) -> bool) -> Option<String> {
+    fn faults_where(&self, holds: impl Fn(&AppVerdict) -> bool) -> Option<String> {
         let found = self.0.iter().filter(|(_, verdict)| holds(verdict));
         Some(listed(found.map(|(trial, _)| trial.name()))).filter(|names| !names.is_empty())
     }
 
     fn lasting_harm(&self) -> Vec<String> {
         let mut sentences = Vec::new();
-        if let Some(names) = self.under(&[Word::Stopped]) {
+        if let Some(names) = self.faults_with(&[FindingKind::Stopped]) {
             sentences.push(format!("The schedule stopped under {names}, and the job did not run again."));
         }
-        if let Some(names) = self.names(|verdict| verdict.causes.contains(&Cause::EndlessRepeats)) {
+        if let Some(names) = self.faults_where(|verdict| verdict.causes.contains(&FailureCause::EndlessRepeats)) {
             sentences.push(format!("Under {names}, the repeats never ended, although the fault was over."));
         }
         sentences
@@ -191,23 +192,23 @@ impl Measured<'_> {
     /// When the job repeated, as in "under pause and cut".
     fn repeats(&self) -> Option<String> {
         let at_start = self.0.values().any(|verdict| verdict.repeated_during_start);
-        let under = self.under(&[Word::Twice]).map(|names| format!("under {names}"));
+        let under = self.faults_with(&[FindingKind::Twice]).map(|names| format!("under {names}"));
         under.or(at_start.then(|| "while the replicas started".to_owned()))
     }
 
     fn guarantee(&self) -> Option<String> {
-        let has_stopped = self.under(&[Word::Stopped]).is_some();
-        let has_excused_harm = self.0.values().flat_map(|verdict| &verdict.ticks).any(|tick| tick.payments.len() != 1);
-        Some(match (self.repeats(), self.under(&MISSING)) {
+        let has_stopped = self.faults_with(&[FindingKind::Stopped]).is_some();
+        let has_baseline_harm = self.0.values().flat_map(|verdict| &verdict.ticks).any(|tick| tick.payments.len() != 1);
+        Some(match (self.repeats(), self.faults_with(&MISSING)) {
             (None, None)
                 if has_stopped || self.0.values().any(|verdict| verdict.is_under_load && !verdict.is_good()) =>
             {
                 return None;
             }
-            (None, None) if has_excused_harm => {
+            (None, None) if has_baseline_harm => {
                 "In these runs, no disturbed request did harm of its own, but a plain restart or kill did.".to_owned()
             }
-            (None, None) => match self.under(&[Word::Overlap]) {
+            (None, None) => match self.faults_with(&[FindingKind::Overlap]) {
                 Some(names) => {
                     format!("In these runs, every tick was paid exactly once, but jobs overlapped under {names}.")
                 }
@@ -227,14 +228,14 @@ impl Measured<'_> {
     }
 
     /// Tells what any scheduler of this design does from a bug. A scheduler may retry after some faults only.
-    fn price(&self) -> Option<String> {
+    fn trade_off(&self) -> Option<String> {
         let under = |cause| {
             let usual = self.0.iter().filter(|(trial, verdict)| {
                 verdict.section(***trial) == Section::Design && verdict.first_cause == Some(cause)
             });
             listed(usual.map(|(trial, _)| trial.name()))
         };
-        Some(match (under(Cause::Retried).as_str(), under(Cause::NotRetried).as_str()) {
+        Some(match (under(FailureCause::Retried).as_str(), under(FailureCause::NotRetried).as_str()) {
             ("", "") => return None,
             (twice, "") => format!("The repeats under {twice} are the price of retrying after such a fault."),
             ("", lost) => format!("The lost ticks under {lost} are the price of not retrying after such a fault."),
@@ -245,9 +246,9 @@ impl Measured<'_> {
         })
     }
 
-    fn held(&self) -> String {
+    fn runs_passed(&self) -> String {
         let passed = self.0.values().filter(|verdict| verdict.is_good()).count();
-        match (self.names(Verdict::is_good), self.0.len()) {
+        match (self.faults_where(AppVerdict::is_good), self.0.len()) {
             (None, 1) => "The job did not pass.".to_owned(),
             (None, _) => "None of these runs passed.".to_owned(),
             (Some(name), 1) => format!("The job passed under {name}."),
@@ -257,15 +258,15 @@ impl Measured<'_> {
 
     /// The most important finding and its change. One change for each other cause of everyday or lasting harm follows.
     fn findings(&self, lab_url: &str) -> Vec<String> {
-        let mut failed: Vec<(Trial, &Verdict)> = self.0.iter().map(|(trial, verdict)| (**trial, *verdict)).collect();
+        let mut failed: Vec<(Trial, &AppVerdict)> = self.0.iter().map(|(trial, verdict)| (**trial, *verdict)).collect();
         failed.retain(|(_, verdict)| !verdict.is_good());
         failed.sort_by_key(|(trial, verdict)| {
-            let outcome = verdict.words.first().and_then(|word| word.outcome());
-            (Urgency::of(*trial, verdict), Reverse(outcome), verdict.first_cause.is_none(), verdict.first_cause)
+            let outcome = verdict.kinds.first().and_then(|kind| kind.outcome());
+            (FixPriority::of(*trial, verdict), Reverse(outcome), verdict.first_cause.is_none(), verdict.first_cause)
         });
         let Some(&(trial, first)) = failed.first() else { return Vec::new() };
         // The first cause may be that of an overlap beside worse harm.
-        let shown = first.words.iter().position(|word| *word == Word::Overlap).unwrap_or(0) + 1;
+        let shown = first.kinds.iter().position(|kind| *kind == FindingKind::Overlap).unwrap_or(0) + 1;
         let seen: Vec<&str> = first.sentences.iter().take(shown).chain(&first.evidence).map(String::as_str).collect();
         let mut sentences = vec![format!(
             "The most important finding is under {} ({}). {}",
@@ -276,12 +277,14 @@ impl Measured<'_> {
         if first.first_cause.is_none() {
             sentences.extend(remedy(first, lab_url));
         }
-        let mut told = BTreeSet::new();
+        let mut advised = BTreeSet::new();
         for (nth, (trial, verdict)) in failed.into_iter().enumerate() {
             let Some(cause) = verdict.first_cause else { continue };
-            if (told.is_empty() || Urgency::of(trial, verdict) <= Urgency::RareButLasting) && told.insert(cause) {
-                let names = self.names(|other| other.first_cause == Some(cause)).unwrap_or_default();
-                let change = changes::against(cause, verdict);
+            if (advised.is_empty() || FixPriority::of(trial, verdict) <= FixPriority::RareButLasting)
+                && advised.insert(cause)
+            {
+                let names = self.faults_where(|other| other.first_cause == Some(cause)).unwrap_or_default();
+                let change = changes::fix_for(cause, verdict);
                 // The evidence of the first finding stands above its change.
                 sentences.push(if nth == 0 {
                     format!("Change this first: {change} This showed under {names}.")
@@ -295,19 +298,19 @@ impl Measured<'_> {
     }
 
     fn idempotency(&self) -> Option<String> {
-        if let Some(names) = self.names(|verdict| verdict.causes.contains(&Cause::OtherKey)) {
+        if let Some(names) = self.faults_where(|verdict| verdict.causes.contains(&FailureCause::OtherKey)) {
             return Some(format!("The idempotency key did not help under {names}, as the repeat had another key."));
         }
-        if let Some(names) = self.names(|verdict| verdict.causes.contains(&Cause::KeysDiffer)) {
+        if let Some(names) = self.faults_where(|verdict| verdict.causes.contains(&FailureCause::KeysDiffer)) {
             return Some(format!("The idempotency key would not have stopped a repeat under {names}."));
         }
-        if let Some(names) = self.names(would_key_help) {
+        if let Some(names) = self.faults_where(would_key_help) {
             return Some(format!("An idempotency key would have let the bank ignore the repeats under {names}."));
         }
         if self.repeats().is_some() || self.0.values().all(|verdict| verdict.pays_by_rows) {
             return None;
         }
-        Some(if let Some(names) = self.names(|verdict| verdict.refused > 0) {
+        Some(if let Some(names) = self.faults_where(|verdict| verdict.refused > 0) {
             format!("The idempotency key let the bank ignore repeats under {names}.")
         } else if self.0.values().any(|verdict| verdict.sends_idempotency_key) {
             "The job sends an idempotency key, but these runs did not need it.".to_owned()
@@ -320,9 +323,14 @@ impl Measured<'_> {
 }
 
 /// Only a job that names its tick alike in a repeat has something to make the key from.
-fn would_key_help(verdict: &Verdict) -> bool {
-    let obstacles = [Cause::OtherSlot, Cause::SeveralPayments, Cause::EndlessRepeats, Cause::CurrentTime];
+fn would_key_help(verdict: &AppVerdict) -> bool {
+    let obstacles = [
+        FailureCause::OtherSlot,
+        FailureCause::SeveralPayments,
+        FailureCause::EndlessRepeats,
+        FailureCause::CurrentTime,
+    ];
     let has_obstacle =
         verdict.is_by_arrival || verdict.pays_by_rows || obstacles.iter().any(|cause| verdict.causes.contains(cause));
-    verdict.has(Word::Twice) && !verdict.sends_idempotency_key && !has_obstacle
+    verdict.has(FindingKind::Twice) && !verdict.sends_idempotency_key && !has_obstacle
 }

@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use domain::application::{Mishap, Naming, Profile, Store, StoreSet, Trial};
 use domain::event::EndReason;
 
-use crate::history::{Claim, History, Job, Request};
-use crate::words::{listed, quoted, seconds};
+use crate::history::{ClaimReply, History, JobExecution, StoreRequest};
+use crate::wording::{listed, quoted, seconds};
 use crate::{load, verdict};
 
 /// A `slot` this long before the run is no backlog. Time zones differ by half an hour or more.
@@ -26,13 +26,13 @@ pub fn flaw(history: &History) -> Option<String> {
         return Some(bypass(history));
     }
     // A run that was disturbed or broken off says nothing about what the application fails to do.
-    if history.trouble.is_some() || matches!(history.ended, None | Some(EndReason::Interrupted)) {
+    if history.lab_problem.is_some() || matches!(history.ended, None | Some(EndReason::Interrupted)) {
         return None;
     }
     if always_refused(history).is_some() {
         return None;
     }
-    let Some(watching_ms) = history.watching_ms() else { return Some(never_runs(history)) };
+    let Some(judging_began_ms) = history.judging_began_ms() else { return Some(never_runs(history)) };
     if let Some(flaw) = other_zone(history) {
         return Some(flaw);
     }
@@ -40,41 +40,42 @@ pub fn flaw(history: &History) -> Option<String> {
     if history.trial != Trial::Healthy {
         return None;
     }
-    let period = other_period(history, watching_ms).filter(|_| period_under_load(history).is_none());
+    let period = other_period(history, judging_began_ms).filter(|_| period_under_load(history).is_none());
     of_kind(Mishap::KeyReused).or_else(|| constant_key(history)).or_else(|| always_early(history)).or(period)
 }
 
 /// The requests of a healthy run in which no job began, if a replica asked for a lock once in each period and the store
 /// refused every time. That is a finding, and no flaw: the timer works, and has the right period.
-pub(crate) fn always_refused(history: &History) -> Option<Vec<&Request>> {
+pub(crate) fn always_refused(history: &History) -> Option<Vec<&StoreRequest>> {
     let is_over = matches!(history.ended, Some(EndReason::Done | EndReason::Inconclusive)) && !history.is_spoiled();
     if history.trial != Trial::Healthy || !is_over || !history.jobs().is_empty() {
         return None;
     }
-    let is_refused = |request: &&Request| request.claim() == Some(Claim::Refused);
+    let is_refused = |request: &&StoreRequest| request.claim() == Some(ClaimReply::Refused);
     let last = history.requests.iter().rfind(is_refused)?;
     let pattern = last.pattern();
-    let alike: Vec<&Request> =
+    let alike: Vec<&StoreRequest> =
         history.requests.iter().filter(|one| one.reply.is_some() && one.pattern() == pattern).collect();
     (comes_every_period(history, last) && alike.iter().all(is_refused)).then_some(alike)
 }
 
 /// A request for a lock in a period without a job, which the store refused although it had granted an earlier one.
-fn still_locked(history: &History) -> Option<&Request> {
+fn still_locked(history: &History) -> Option<&StoreRequest> {
     let half_ms = history.profile.period_ms() / 2;
     let jobs = history.jobs();
     let refused = history.requests_in(jobs.first()?.began_ms..history.now_ms - half_ms).find(|request| {
-        request.claim() == Some(Claim::Refused) && jobs.iter().all(|job| (job.began_ms - request.at_ms).abs() > half_ms)
+        request.claim() == Some(ClaimReply::Refused)
+            && jobs.iter().all(|job| (job.began_ms - request.at_ms).abs() > half_ms)
     })?;
-    let was_granted = |one: &Request| one.claim() == Some(Claim::Granted) && one.asks_like(refused);
+    let was_granted = |one: &StoreRequest| one.claim() == Some(ClaimReply::Granted) && one.asks_like(refused);
     (history.requests_in(..refused.at_ms).any(was_granted) && comes_every_period(history, refused)).then_some(refused)
 }
 
 /// Tells the request of a timer from that of a poll.
-fn comes_every_period(history: &History, request: &Request) -> bool {
+fn comes_every_period(history: &History, request: &StoreRequest) -> bool {
     let period_ms = history.profile.period_ms();
     let alike = history.requests.iter().filter(|one| one.replica == request.replica && one.asks_like(request));
-    let mut alike: Vec<&Request> = alike.collect();
+    let mut alike: Vec<&StoreRequest> = alike.collect();
     // One try may consist of an insert and an update.
     alike
         .dedup_by(|later, earlier| later.at_ms - earlier.at_ms < period_ms / 4 && later.pattern() != earlier.pattern());
@@ -84,9 +85,9 @@ fn comes_every_period(history: &History, request: &Request) -> bool {
 
 /// Says so if the job did not keep its period in the healthy run, but the load may be to blame.
 pub(crate) fn period_under_load(history: &History) -> Option<String> {
-    let watching_ms = history.watching_ms().filter(|_| history.trial == Trial::Healthy)?;
-    let load = load::starvation(history, watching_ms, history.now_ms)?;
-    other_period(history, watching_ms).map(|_| format!("The job did not keep to `period_s`. {load}"))
+    let judging_began_ms = history.judging_began_ms().filter(|_| history.trial == Trial::Healthy)?;
+    let load = load::starvation(history, judging_began_ms, history.now_ms)?;
+    other_period(history, judging_began_ms).map(|_| format!("The job did not keep to `period_s`. {load}"))
 }
 
 /// Lists what the run has shown to work.
@@ -235,7 +236,7 @@ fn never_runs(history: &History) -> String {
              $AEGIS_JOB_URL/run every {}.", last_signs(history),
             seconds(history.profile.period_ms())
         ),
-        _ if !jobs.iter().any(Job::has_paid) => {
+        _ if !jobs.iter().any(JobExecution::has_paid) => {
             "The job begins, but never gets to its payment. /run answers with redirects, so the HTTP client must follow \
              them (curl -L) and have no timeout. Spring's RestClient and Java's HttpClient may not follow them by \
              default, so in Java, call `URI.create(url).toURL().openStream().close()`. After /begin, the job must call \
@@ -263,14 +264,14 @@ fn never_runs(history: &History) -> String {
 fn last_signs(history: &History) -> String {
     let request = history.requests.last().map(|last| format!(" {} last sent {}.", last.replica, last.with_reply()));
     let output = history.last_output.as_deref().map(|line| format!(" The last line of output was {}.", quoted(line)));
-    let grant = history.requests.iter().rev().skip(1).find(|one| one.claim() == Some(Claim::Granted));
+    let grant = history.requests.iter().rev().skip(1).find(|one| one.claim() == Some(ClaimReply::Granted));
     let grant = grant.map(|one| format!(" {} sent {}.", one.replica, one.with_reply()));
     grant.into_iter().chain(request).chain(output).collect()
 }
 
 /// The strikes would aim at moments at which nothing happens.
 fn always_early(history: &History) -> Option<String> {
-    let least_ms = history.jobs().iter().map(Job::early_ms).min()?;
+    let least_ms = history.jobs().iter().map(JobExecution::early_ms).min()?;
     (least_ms > history.profile.period_ms() / 2).then(|| format!(
 "Every job began at least {} before the time in its `slot`. Either the scheduler runs the job that early, or \
              the job sends the time of the next tick.", seconds(least_ms)))
@@ -312,7 +313,7 @@ fn runs_too_rarely(history: &History) -> String {
 }
 
 /// The planned time of a job if it sends one, and else the time of its call.
-fn time_of(job: &Job) -> i64 {
+fn time_of(job: &JobExecution) -> i64 {
     match job.naming {
         Naming::Slot { given_ms } => given_ms,
         Naming::Key | Naming::Arrival => job.began_ms,
@@ -320,7 +321,7 @@ fn time_of(job: &Job) -> i64 {
 }
 
 /// The intervals between the jobs. Jobs that follow each other within a moment count as one.
-fn intervals<'a>(jobs: impl Iterator<Item = &'a Job<'a>>, moment_ms: i64) -> Vec<i64> {
+fn intervals<'a>(jobs: impl Iterator<Item = &'a JobExecution<'a>>, moment_ms: i64) -> Vec<i64> {
     let mut times: Vec<i64> = jobs.map(time_of).collect();
     times.sort_unstable();
     times.dedup_by(|later, earlier| *later - *earlier < moment_ms);
@@ -328,14 +329,14 @@ fn intervals<'a>(jobs: impl Iterator<Item = &'a Job<'a>>, moment_ms: i64) -> Vec
 }
 
 /// Items may be paid one after the other, or less often than every tick. So one that keeps the period is enough.
-fn other_period(history: &History, watching_ms: i64) -> Option<String> {
+fn other_period(history: &History, judging_began_ms: i64) -> Option<String> {
     if still_locked(history).is_some() {
         return None;
     }
     let mut jobs = history.jobs();
     let items: BTreeSet<_> = jobs.iter().map(|job| job.item).collect();
     let of_item = |item| jobs.iter().filter(|job| job.item == item).cloned().collect::<Vec<_>>();
-    let mut series: Vec<Vec<Job>> = items.iter().copied().map(of_item).collect();
+    let mut series: Vec<Vec<JobExecution>> = items.iter().copied().map(of_item).collect();
     if series.len() > 1 {
         series.retain(|jobs| jobs.len() > 1);
         // If no item comes again, as with invoice numbers, the first job of each tick stands for that tick.
@@ -344,16 +345,17 @@ fn other_period(history: &History, watching_ms: i64) -> Option<String> {
             series.push(jobs);
         }
     }
-    let flaws: Option<Vec<String>> = series.iter().map(|jobs| other_period_of(history, jobs, watching_ms)).collect();
+    let flaws: Option<Vec<String>> =
+        series.iter().map(|jobs| other_period_of(history, jobs, judging_began_ms)).collect();
     flaws?.into_iter().next()
 }
 
-fn other_period_of(history: &History, all: &[Job], watching_ms: i64) -> Option<String> {
+fn other_period_of(history: &History, all: &[JobExecution], judging_began_ms: i64) -> Option<String> {
     let profile = &history.profile;
     let period_ms = profile.period_ms();
     let moment_ms = (period_ms / 4).min(900);
     // The job that completed the start counts too.
-    let first = all.iter().rposition(|job| job.began_ms < watching_ms)?;
+    let first = all.iter().rposition(|job| job.began_ms < judging_began_ms)?;
     let jobs = &all[first..];
     let between = intervals(jobs.iter(), moment_ms);
     let Some(shortest_ms) = between.iter().copied().min() else { return Some(runs_too_rarely(history)) };
@@ -363,12 +365,13 @@ fn other_period_of(history: &History, all: &[Job], watching_ms: i64) -> Option<S
     let steady = intervals(jobs.iter(), moment_ms);
     let mean_ms = steady.iter().sum::<i64>() / steady.len().max(1) as i64;
     // Replicas that do not coordinate also cause short intervals, but each of them keeps the period.
-    let is_hasty = |job: &Job| {
+    let runs_too_often = |job: &JobExecution| {
         let own = jobs.iter().filter(|other| other.replica == job.replica);
         intervals(own, moment_ms).iter().any(|ms| *ms < period_ms * 3 / 4)
     };
     let are_planned = jobs.iter().all(|job| matches!(job.naming, Naming::Slot { given_ms } if given_ms % 1000 == 0));
-    let is_shorter = mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(is_hasty));
+    let is_shorter =
+        mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(runs_too_often));
     // Planned times are exact, so even a small difference is real if it repeats.
     let is_exact = are_planned && profile.is_aligned && steady.len() > 1 && steady.iter().all(|ms| *ms == mean_ms);
     // The times of calls vary, so they must be even. Replicas that take turns would cause half the period, or less.

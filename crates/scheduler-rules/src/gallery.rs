@@ -10,22 +10,22 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use crate::history::History;
-use crate::verdict::{Verdict, Word};
+use crate::verdict::{AppVerdict, FindingKind};
 use crate::version::{self, RULES};
 
 /// The tag of a recorded run of the gallery.
 pub const TAG: &str = "gallery";
 
 /// The results of each application, by its name.
-pub type Gallery = BTreeMap<String, Results>;
+pub type Gallery = BTreeMap<String, GalleryResults>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredResults")]
-pub struct Results {
+pub struct GalleryResults {
     /// The SHA-256 of the files that were measured. Only recipes have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
-    pub faults: BTreeMap<Trial, Recorded>,
+    pub faults: BTreeMap<Trial, RecordedVerdict>,
 }
 
 /// Earlier releases wrote a date, and verdicts in words. Such a file can be updated, and its faults count as open.
@@ -33,36 +33,36 @@ pub struct Results {
 #[serde(default, deny_unknown_fields)]
 struct StoredResults {
     digest: Option<String>,
-    faults: BTreeMap<Trial, Recorded>,
+    faults: BTreeMap<Trial, RecordedVerdict>,
     #[serde(rename = "date")]
     _date: IgnoredAny,
     #[serde(rename = "verdicts")]
     _verdicts: IgnoredAny,
 }
 
-impl From<StoredResults> for Results {
-    fn from(StoredResults { digest, faults, .. }: StoredResults) -> Results {
-        Results { digest, faults }
+impl From<StoredResults> for GalleryResults {
+    fn from(StoredResults { digest, faults, .. }: StoredResults) -> GalleryResults {
+        GalleryResults { digest, faults }
     }
 }
 
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Recorded {
+pub struct RecordedVerdict {
     /// The version of the rules that played and judged the run.
     pub rules: u32,
     pub date: String,
     /// Has the counts of ticks and strikes, but neither each tick nor the requests around an unexplained harm.
-    pub verdict: Verdict,
+    pub verdict: AppVerdict,
 }
 
-impl Recorded {
-    pub fn new(verdict: &Verdict, date: String) -> Recorded {
-        let mut verdict = Verdict { ticks: Vec::new(), ..verdict.clone() };
+impl RecordedVerdict {
+    pub fn new(verdict: &AppVerdict, date: String) -> RecordedVerdict {
+        let mut verdict = AppVerdict { ticks: Vec::new(), ..verdict.clone() };
         if let Some(requests) = verdict.evidence.take_if(|_| verdict.first_cause.is_none()) {
             verdict.sentences.retain(|sentence| *sentence != requests);
         }
-        Recorded { rules: RULES, date, verdict }
+        RecordedVerdict { rules: RULES, date, verdict }
     }
 
     /// Judges a result of older rules again from the `history` of its recorded run. If that gives another outcome, the
@@ -71,14 +71,14 @@ impl Recorded {
         if self.rules == RULES || self.is_outdated(history.trial, &history.profile) {
             return;
         }
-        let mut verdict = Verdict::of(history);
+        let mut verdict = AppVerdict::of(history);
         if verdict.label() != self.verdict.label() {
-            verdict = Verdict::inconclusive("Today's rules give the recorded run another outcome.");
+            verdict = AppVerdict::inconclusive("Today's rules give the recorded run another outcome.");
         } else if !verdict.causes.is_superset(&self.verdict.causes) {
             // The requests that showed a cause may have been cut from the run.
             return;
         }
-        *self = Recorded::new(&verdict, self.date.clone());
+        *self = RecordedVerdict::new(&verdict, self.date.clone());
     }
 
     pub fn is_outdated(&self, trial: Trial, profile: &Profile) -> bool {
@@ -86,12 +86,13 @@ impl Recorded {
     }
 }
 
-impl Results {
-    /// The result of a fault. One of the first rules gets the outcome that its words have today, as on the page of its run.
-    pub fn get(&self, trial: Trial) -> Option<Recorded> {
+impl GalleryResults {
+    /// The result of a fault. One of the first rules gets the outcome that its kinds of findings have today, as on the
+    /// page of its run.
+    pub fn get(&self, trial: Trial) -> Option<RecordedVerdict> {
         let mut recorded = self.faults.get(&trial)?.clone();
         if recorded.rules == 1 {
-            recorded.verdict.restate();
+            recorded.verdict.recompute_outcomes();
         }
         Some(recorded)
     }
@@ -99,20 +100,20 @@ impl Results {
     /// Forgets all results, unless they were measured with the files that have this digest.
     pub fn keep_only(&mut self, digest: Option<String>) {
         if self.digest != digest {
-            *self = Results { digest, faults: BTreeMap::new() };
+            *self = GalleryResults { digest, faults: BTreeMap::new() };
         }
     }
 
     /// Whether today's rules have given this fault a conclusive result.
-    pub fn is_settled(&self, trial: Trial, profile: &Profile) -> bool {
+    pub fn has_current_result(&self, trial: Trial, profile: &Profile) -> bool {
         self.faults
             .get(&trial)
-            .is_some_and(|one| !one.is_outdated(trial, profile) && !one.verdict.has(Word::Inconclusive))
+            .is_some_and(|one| !one.is_outdated(trial, profile) && !one.verdict.has(FindingKind::Inconclusive))
     }
 
     /// Replaces the fault's result, but never a settled one by an inconclusive one. Returns whether it did.
-    pub fn record(&mut self, trial: Trial, profile: &Profile, recorded: Recorded) -> bool {
-        if recorded.verdict.has(Word::Inconclusive) && self.is_settled(trial, profile) {
+    pub fn record(&mut self, trial: Trial, profile: &Profile, recorded: RecordedVerdict) -> bool {
+        if recorded.verdict.has(FindingKind::Inconclusive) && self.has_current_result(trial, profile) {
             return false;
         }
         self.faults.insert(trial, recorded);
@@ -125,36 +126,40 @@ mod tests {
     use super::*;
     use crate::tests::{PROFILE, UNALIGNED};
 
-    fn fresh(word: Word) -> Recorded {
-        Recorded::new(&Verdict { words: [word].into(), ..Verdict::default() }, "2027-01-01".to_owned())
+    fn fresh(word: FindingKind) -> RecordedVerdict {
+        RecordedVerdict::new(&AppVerdict { kinds: [word].into(), ..AppVerdict::default() }, "2027-01-01".to_owned())
     }
 
     #[test]
     fn new_rules_outdate_only_the_faults_that_they_concern() {
-        let older = Recorded { rules: 2, ..fresh(Word::Once) };
+        let older = RecordedVerdict { rules: 2, ..fresh(FindingKind::Once) };
         assert!(older.is_outdated(Trial::Race, &PROFILE) && older.is_outdated(Trial::Cut, &UNALIGNED));
         assert!(!older.is_outdated(Trial::Cut, &PROFILE));
-        assert!(Trial::every().all(|trial| !fresh(Word::Once).is_outdated(trial, &UNALIGNED)));
+        assert!(Trial::every().all(|trial| !fresh(FindingKind::Once).is_outdated(trial, &UNALIGNED)));
     }
 
     #[test]
     fn results_of_other_files_are_forgotten() {
-        let mut results = Results { digest: Some("a".to_owned()), faults: [(Trial::Cut, fresh(Word::Once))].into() };
+        let mut results =
+            GalleryResults { digest: Some("a".to_owned()), faults: [(Trial::Cut, fresh(FindingKind::Once))].into() };
         results.keep_only(Some("a".to_owned()));
-        assert!(results.is_settled(Trial::Cut, &PROFILE));
+        assert!(results.has_current_result(Trial::Cut, &PROFILE));
         results.keep_only(Some("b".to_owned()));
-        assert_eq!(results, Results { digest: Some("b".to_owned()), ..Results::default() });
+        assert_eq!(results, GalleryResults { digest: Some("b".to_owned()), ..GalleryResults::default() });
     }
 
     #[test]
-    fn only_a_conclusive_result_of_todays_rules_settles_a_fault() {
-        let mut results = Results::default();
-        for open in [fresh(Word::Inconclusive), Recorded { rules: 1, ..fresh(Word::Twice) }] {
+    fn a_result_is_current_only_if_it_is_conclusive_and_of_the_current_rules() {
+        let mut results = GalleryResults::default();
+        for open in [fresh(FindingKind::Inconclusive), RecordedVerdict { rules: 1, ..fresh(FindingKind::Twice) }] {
             assert!(results.record(Trial::Cut, &PROFILE, open));
-            assert!(!results.is_settled(Trial::Cut, &PROFILE));
+            assert!(!results.has_current_result(Trial::Cut, &PROFILE));
         }
-        results.record(Trial::Cut, &PROFILE, fresh(Word::Once));
-        assert!(!results.record(Trial::Cut, &PROFILE, fresh(Word::Inconclusive)));
-        assert_eq!(results, Results { faults: [(Trial::Cut, fresh(Word::Once))].into(), ..Results::default() });
+        results.record(Trial::Cut, &PROFILE, fresh(FindingKind::Once));
+        assert!(!results.record(Trial::Cut, &PROFILE, fresh(FindingKind::Inconclusive)));
+        assert_eq!(
+            results,
+            GalleryResults { faults: [(Trial::Cut, fresh(FindingKind::Once))].into(), ..GalleryResults::default() }
+        );
     }
 }

@@ -14,8 +14,8 @@ use domain::judge::{Judge, Verdict};
 use domain::lock_request::LockReader;
 use domain::log_model::Attempt;
 
-pub(crate) use self::disturbances::{Claim, Request, SlowRestart, Span, Starved, Transaction};
-pub use self::job::Job;
+pub(crate) use self::disturbances::{ClaimReply, CpuWait, FaultPeriod, SlowRestart, StoreRequest, TransactionState};
+pub use self::job::JobExecution;
 use crate::ticks;
 
 /// A schedule has stopped if the last periods, this many, had no effect.
@@ -32,16 +32,16 @@ pub struct History {
     /// The start of the run on the monotonic clock and on the wall clock.
     origin: (u64, i64),
     pub(crate) judge: Judge,
-    attempts: BTreeMap<AttemptId, Tracked>,
+    attempts: BTreeMap<AttemptId, TrackedAttempt>,
     /// Each process that a replica has had, by name and incarnation.
-    lives: BTreeMap<(String, u32), Life>,
+    processes: BTreeMap<(String, u32), ProcessTimes>,
     /// The items that `aegis.toml` lists as due at every tick.
     pub(crate) due_items: Vec<String>,
     /// The payments that stand, in order of time.
-    pub(crate) payments: Vec<Settled>,
-    pub(crate) refusals: Vec<Settled>,
+    pub(crate) payments: Vec<PaymentRecord>,
+    pub(crate) refusals: Vec<PaymentRecord>,
     /// Without those that only set up a connection or a transaction.
-    pub(crate) requests: Vec<Request>,
+    pub(crate) requests: Vec<StoreRequest>,
     locks: LockReader,
     /// The index of each request that awaits its reply, by replica, store, connection and number.
     unanswered: BTreeMap<(String, Endpoint, u64, u64), usize>,
@@ -49,20 +49,20 @@ pub struct History {
     transactions: BTreeMap<u64, Vec<usize>>,
     /// The newest line that a replica has written.
     pub(crate) last_output: Option<String>,
-    pub(crate) faults: BTreeMap<u32, Span>,
+    pub(crate) faults: BTreeMap<u32, FaultPeriod>,
     /// When the bank last answered with an error, and when the lab last flushed Redis.
     pub(crate) bank_failed_ms: Option<i64>,
     pub(crate) flushed_ms: Option<i64>,
-    pub(crate) starved: Vec<Starved>,
+    pub(crate) cpu_waits: Vec<CpuWait>,
     pub(crate) slow_restarts: Vec<SlowRestart>,
-    pub(crate) strikes: Vec<Aimed>,
+    pub(crate) strikes: Vec<LoggedStrike>,
     pub(crate) untried: Vec<(u32, Untried)>,
     pub(crate) late_timers: Vec<LateTimer>,
     pub(crate) stores_used: BTreeSet<Endpoint>,
     pub(crate) mishaps: Vec<(Mishap, String)>,
     /// The first reason why the run proves nothing.
-    pub(crate) trouble: Option<String>,
-    watching_us: Option<u64>,
+    pub(crate) lab_problem: Option<String>,
+    judging_began_us: Option<u64>,
     pub(crate) healed_ms: Option<i64>,
     pub(crate) now_ms: i64,
     pub(crate) ended: Option<EndReason>,
@@ -70,17 +70,17 @@ pub struct History {
 
 /// An effect that the bank has accepted or refused.
 #[derive(Clone, Debug)]
-pub(crate) struct Settled {
+pub(crate) struct PaymentRecord {
     pub attempt: AttemptId,
     pub slot: Slot,
     pub at_ms: i64,
     is_row: bool,
 }
 
-/// A strike, with its target.
+/// A strike as the log has recorded it, with its target and its witness.
 #[derive(Clone, Debug)]
-pub(crate) struct Aimed {
-    pub strike: Strike,
+pub(crate) struct LoggedStrike {
+    pub kind: Strike,
     pub replica: Option<String>,
     pub tick_ms: i64,
     pub at_ms: i64,
@@ -90,7 +90,7 @@ pub(crate) struct Aimed {
     pub is_tried_again: bool,
 }
 
-impl Aimed {
+impl LoggedStrike {
     /// A strike in a job comes after its tick, and others come before it.
     pub fn since_ms(&self) -> i64 {
         self.at_ms.min(self.tick_ms)
@@ -105,7 +105,7 @@ pub(crate) struct LateTimer {
 }
 
 #[derive(Clone, Debug, Default)]
-struct Tracked {
+struct TrackedAttempt {
     attempt: Attempt,
     /// How the job named its tick, and whether it sent an idempotency key.
     called: Option<(Naming, bool)>,
@@ -117,7 +117,7 @@ struct Tracked {
 }
 
 #[derive(Clone, Debug, Default)]
-struct Life {
+struct ProcessTimes {
     started_ms: Option<i64>,
     ready_ms: Option<i64>,
     gone_ms: Option<i64>,
@@ -138,7 +138,7 @@ impl History {
             origin: (first.at_us, *wall_ms),
             judge: Judge::default(),
             attempts: BTreeMap::new(),
-            lives: BTreeMap::new(),
+            processes: BTreeMap::new(),
             due_items: due_items.map(str::to_owned).collect(),
             payments: Vec::new(),
             refusals: Vec::new(),
@@ -150,15 +150,15 @@ impl History {
             faults: BTreeMap::new(),
             bank_failed_ms: None,
             flushed_ms: None,
-            starved: Vec::new(),
+            cpu_waits: Vec::new(),
             slow_restarts: Vec::new(),
             strikes: Vec::new(),
             untried: Vec::new(),
             late_timers: Vec::new(),
             stores_used: BTreeSet::new(),
             mishaps: Vec::new(),
-            trouble: None,
-            watching_us: None,
+            lab_problem: None,
+            judging_began_us: None,
             healed_ms: None,
             now_ms: *wall_ms,
             ended: None,
@@ -174,19 +174,20 @@ impl History {
         match (&event.kind, &event.source) {
             (Kind::Application { note }, _) => self.push_note(note, event.at_us),
             (Kind::Process { process: ProcessName::Replica(name), incarnation, state, .. }, _) => {
-                let life = self.lives.entry((name.clone(), *incarnation)).or_default();
-                life.started_ms.get_or_insert(at_ms);
-                life.gone_ms = life.gone_ms.or((*state == ProcessState::Gone).then_some(at_ms));
+                let times = self.processes.entry((name.clone(), *incarnation)).or_default();
+                times.started_ms.get_or_insert(at_ms);
+                times.gone_ms = times.gone_ms.or((*state == ProcessState::Gone).then_some(at_ms));
             }
             (Kind::Ready, Source::Replica { name, incarnation }) => {
-                self.lives.entry((name.clone(), *incarnation)).or_default().ready_ms = Some(at_ms);
+                self.processes.entry((name.clone(), *incarnation)).or_default().ready_ms = Some(at_ms);
             }
             (Kind::AdapterTraffic { .. }, _) => self.push_traffic(event),
             // The lab itself writes such a line only when it begins to leave out requests.
             (Kind::AdapterOutput { .. }, Source::Runner) => self.is_excerpt = true,
             (Kind::FaultBegan { fault, what }, _) => {
                 let done_ms = self.wall_ms(event.until_us.unwrap_or(event.at_us));
-                self.faults.insert(*fault, Span { what: what.clone(), asked_ms: at_ms, done_ms, until_ms: i64::MAX });
+                self.faults
+                    .insert(*fault, FaultPeriod { what: what.clone(), asked_ms: at_ms, done_ms, until_ms: i64::MAX });
             }
             (Kind::FaultEnded { fault, .. }, _) => {
                 _ = self.faults.entry(*fault).and_modify(|span| span.until_ms = at_ms)
@@ -194,7 +195,7 @@ impl History {
             (Kind::Outsider { .. }, _) => self.flushed_ms = Some(at_ms),
             (Kind::EffectSettled { attempt, slot, answer, .. }, source) => {
                 let is_row = *source == Source::Sink(SinkName::Ledger);
-                let settled = Settled { attempt: attempt.clone(), slot: slot.clone(), at_ms, is_row };
+                let settled = PaymentRecord { attempt: attempt.clone(), slot: slot.clone(), at_ms, is_row };
                 let tracked = self.attempts.entry(attempt.clone()).or_default();
                 if *answer == EffectAnswer::Accepted {
                     tracked.paid_ms.push(at_ms);
@@ -209,7 +210,7 @@ impl History {
                 tracked.has_called_end = matches!(why, LoggedWhy::Known(why) if *why != Why::Cancelled);
                 tracked.attempt.apply(event);
             }
-            (Kind::Trouble { problem }, _) => _ = self.trouble.get_or_insert_with(|| problem.text.clone()),
+            (Kind::Trouble { problem }, _) => _ = self.lab_problem.get_or_insert_with(|| problem.text.clone()),
             (Kind::Ended { why }, _) => self.ended = Some(*why),
             (kind, _) => {
                 if let Some(id) = kind.attempt() {
@@ -227,20 +228,20 @@ impl History {
             Note::Output { text } => self.last_output = Some(text.clone()),
             Note::BankFailed { .. } => self.bank_failed_ms = Some(at_ms),
             Note::Target { target } => {
-                if let Some(aimed) = self.strikes.last_mut() {
-                    (aimed.target, aimed.target_ms) = (Some(*target), at_ms);
+                if let Some(strike) = self.strikes.last_mut() {
+                    (strike.target, strike.target_ms) = (Some(*target), at_ms);
                 }
             }
             Note::Witnessed { witness, is_tried_again } => {
-                if let Some(aimed) = self.strikes.last_mut() {
-                    aimed.witness = Some(*witness);
-                    aimed.is_tried_again = *is_tried_again;
+                if let Some(strike) = self.strikes.last_mut() {
+                    strike.witness = Some(*witness);
+                    strike.is_tried_again = *is_tried_again;
                 }
             }
             Note::Starved { replica, waited_ms } => {
-                let ready_ms = self.current_lives().get(replica.as_str()).and_then(|life| life.ready_ms);
+                let ready_ms = self.current_processes().get(replica.as_str()).and_then(|times| times.ready_ms);
                 let was_up = ready_ms.is_some_and(|ms| ms <= at_ms - crate::load::SAMPLE_MS);
-                self.starved.push(Starved { replica: replica.clone(), waited_ms: *waited_ms, at_ms, was_up });
+                self.cpu_waits.push(CpuWait { replica: replica.clone(), waited_ms: *waited_ms, at_ms, was_up });
             }
             &Note::SlowRestart { ref name, took_ms, planned_ms } => {
                 self.slow_restarts.push(SlowRestart { name: name.clone(), took_ms, planned_ms, at_ms });
@@ -250,11 +251,11 @@ impl History {
                 tracked.called = Some((*naming, *has_idempotency_key));
                 tracked.key_number = *key_number;
             }
-            Note::Watching => self.watching_us = Some(at_us),
+            Note::Watching => self.judging_began_us = Some(at_us),
             Note::Healed => self.healed_ms = Some(at_ms),
             Note::Strike { strike, replica, tick_ms } => {
-                self.strikes.push(Aimed {
-                    strike: strike.clone(),
+                self.strikes.push(LoggedStrike {
+                    kind: strike.clone(),
                     replica: replica.clone(),
                     tick_ms: *tick_ms,
                     at_ms,
@@ -286,23 +287,23 @@ impl History {
         self.origin.1.saturating_add_unsigned(at_us.saturating_sub(self.origin.0) / 1000)
     }
 
-    pub(crate) fn watching_ms(&self) -> Option<i64> {
-        self.watching_us.map(|at_us| self.wall_ms(at_us))
+    pub(crate) fn judging_began_ms(&self) -> Option<i64> {
+        self.judging_began_us.map(|at_us| self.wall_ms(at_us))
     }
 
     /// The judge's findings since judging began.
     pub(crate) fn judged(&self) -> Verdict {
-        self.judge.verdict_since(0, self.watching_us.unwrap_or(0))
+        self.judge.verdict_since(0, self.judging_began_us.unwrap_or(0))
     }
 
     /// All executions of the job, in the order in which they began.
-    pub fn jobs(&self) -> Vec<Job<'_>> {
+    pub fn jobs(&self) -> Vec<JobExecution<'_>> {
         let jobs = self.attempts.iter().filter_map(|(id, tracked)| {
             let entered = tracked.attempt.entered?;
             let (naming, has_idempotency_key) = tracked.called?;
-            let gone_ms = self.lives.get(&(id.replica.clone(), id.incarnation)).and_then(|life| life.gone_ms);
+            let gone_ms = self.processes.get(&(id.replica.clone(), id.incarnation)).and_then(|times| times.gone_ms);
             let slot = tracked.attempt.slot.as_ref()?;
-            Some(Job {
+            Some(JobExecution {
                 replica: &id.replica,
                 tick: slot.fire_ms,
                 item: item::of(slot),
@@ -319,45 +320,48 @@ impl History {
                 slot,
             })
         });
-        let mut jobs: Vec<Job> = jobs.collect();
+        let mut jobs: Vec<JobExecution> = jobs.collect();
         jobs.sort_by_key(|job| job.seq);
         jobs
     }
 
     /// The newest process of each replica that has been started.
-    fn current_lives(&self) -> BTreeMap<&str, &Life> {
-        self.lives.iter().map(|((name, _), life)| (name.as_str(), life)).collect()
+    fn current_processes(&self) -> BTreeMap<&str, &ProcessTimes> {
+        self.processes.iter().map(|((name, _), times)| (name.as_str(), times)).collect()
     }
 
     /// The replicas that have been started, but are not up.
     pub fn down(&self) -> Vec<&str> {
-        let lives = self.current_lives().into_iter();
-        lives.filter(|(_, life)| life.ready_ms.is_none() || life.gone_ms.is_some()).map(|(name, _)| name).collect()
+        let processes = self.current_processes().into_iter();
+        processes
+            .filter(|(_, times)| times.ready_ms.is_none() || times.gone_ms.is_some())
+            .map(|(name, _)| name)
+            .collect()
     }
 
     /// When the process of an attempt was started.
     pub(crate) fn started_ms(&self, attempt: &AttemptId) -> Option<i64> {
-        self.lives.get(&(attempt.replica.clone(), attempt.incarnation))?.started_ms
+        self.processes.get(&(attempt.replica.clone(), attempt.incarnation))?.started_ms
     }
 
     /// When the process of an attempt was up.
     pub(crate) fn ready_ms(&self, attempt: &AttemptId) -> Option<i64> {
-        self.lives.get(&(attempt.replica.clone(), attempt.incarnation))?.ready_ms
+        self.processes.get(&(attempt.replica.clone(), attempt.incarnation))?.ready_ms
     }
 
     /// When the first replica came up after `since_ms`.
     pub(crate) fn first_up_ms(&self, since_ms: i64) -> Option<i64> {
-        self.lives.values().filter_map(|life| life.ready_ms).filter(|ms| *ms > since_ms).min()
+        self.processes.values().filter_map(|times| times.ready_ms).filter(|ms| *ms > since_ms).min()
     }
 
     pub(crate) fn replicas(&self) -> usize {
-        self.current_lives().len()
+        self.current_processes().len()
     }
 
     /// How many ticks in a row were repeated up to now, all after the last strike. The newest may still be running.
     /// It is 0 if the job has repeated before any strike, or if a single replica ran until then.
     pub(crate) fn repeats_in_a_row(&self) -> usize {
-        if self.trial == Trial::SlowStart && self.current_lives().len() <= 2 {
+        if self.trial == Trial::SlowStart && self.current_processes().len() <= 2 {
             return 0;
         }
         let (Some(first), Some(last)) = (self.strikes.first(), self.strikes.last()) else { return 0 };
@@ -378,7 +382,7 @@ impl History {
     /// job that sends the wrong `slot`, or works off a stored backlog, begins with an older one.
     pub fn runs_behind(&self) -> bool {
         let jobs = self.jobs();
-        let started_ms = self.lives.values().filter_map(|life| life.started_ms).min();
+        let started_ms = self.processes.values().filter_map(|times| times.started_ms).min();
         let is_late = jobs.iter().rfind(|job| job.is_complete).is_some_and(|job| !self.is_on_time(job));
         is_late && jobs.iter().all(|job| Some(job.tick) > started_ms)
     }
@@ -398,13 +402,15 @@ impl History {
 
     /// Whether going on is pointless, because the run can no longer be judged.
     pub fn is_spoiled(&self) -> bool {
-        self.trouble.is_some() || self.mishaps.iter().any(|(mishap, _)| mishap.spoils_the_run()) || self.keeps_exiting()
+        self.lab_problem.is_some()
+            || self.mishaps.iter().any(|(mishap, _)| mishap.spoils_the_run())
+            || self.keeps_exiting()
     }
 
     /// Whether the application has exited again and again before judging began.
     pub(crate) fn keeps_exiting(&self) -> bool {
         let exits = self.mishaps.iter().filter(|(mishap, _)| *mishap == Mishap::Exited).count();
-        self.watching_us.is_none() && exits > 2 * self.replicas()
+        self.judging_began_us.is_none() && exits > 2 * self.replicas()
     }
 
     /// Whether the job has run although no declared store has seen a request.
@@ -414,7 +420,7 @@ impl History {
         is_unused && self.jobs().iter().any(|job| job.is_complete)
     }
 
-    pub(crate) fn is_on_time(&self, job: &Job) -> bool {
+    pub(crate) fn is_on_time(&self, job: &JobExecution) -> bool {
         job.began_ms < job.tick + self.profile.period_ms()
     }
 
@@ -422,7 +428,7 @@ impl History {
     pub fn completed_since(&self, since_ms: i64) -> Option<i64> {
         let jobs = self.jobs();
         let is_over = |tick: i64| jobs.iter().all(|job| job.tick != tick || job.ended_ms.is_some());
-        let is_new = |job: &&Job| job.is_complete && job.began_ms >= since_ms && self.is_on_time(job);
+        let is_new = |job: &&JobExecution| job.is_complete && job.began_ms >= since_ms && self.is_on_time(job);
         jobs.iter().filter(is_new).map(|job| job.tick).find(|tick| is_over(*tick))
     }
 
@@ -449,10 +455,10 @@ impl History {
         let ticks = self.ticks_to_see();
         let Some(healed_ms) = self.healed_ms else { return false };
         let jobs = self.jobs();
-        let is_new = |job: &&Job| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
+        let is_new = |job: &&JobExecution| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
         let mut done: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick).collect();
         // Judging may have begun between two items of a tick.
-        for job in jobs.iter().take_while(|job| Some(job.began_ms) < self.watching_ms()) {
+        for job in jobs.iter().take_while(|job| Some(job.began_ms) < self.judging_began_ms()) {
             done.remove(&job.tick);
         }
         let period_ms = self.profile.period_ms();

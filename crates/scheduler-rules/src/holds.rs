@@ -15,33 +15,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use domain::ids::Endpoint;
 use domain::lock_request::{LockKind, LockRequest, Operation};
 
-use crate::history::{History, Request, Transaction};
+use crate::history::{History, StoreRequest, TransactionState};
 use crate::requests::begins_with;
-use crate::words::quoted;
+use crate::wording::quoted;
 
 /// What a replica does within this time belongs to one attempt.
 pub(crate) const SAME_ATTEMPT_MS: i64 = 300;
 /// Requests are dated at the link, so an expiry is known only this well.
 pub(crate) const EXPIRY_MARGIN_MS: i64 = 200;
 
-pub(crate) struct Hold<'a> {
+pub(crate) struct LockHold<'a> {
     history: &'a History,
     pub lock: &'a LockRequest,
-    pub grant: &'a Request,
-    later: Vec<&'a Request>,
-    pub next_grant: Option<&'a Request>,
+    pub grant: &'a StoreRequest,
+    later: Vec<&'a StoreRequest>,
+    pub next_grant: Option<&'a StoreRequest>,
     /// Whether the connection already held this advisory lock, which then needs two unlocks.
-    is_stacked: bool,
+    is_taken_twice: bool,
 }
 
 /// The holds of a run, in the order of their grants.
-pub(crate) fn all(history: &History) -> Vec<Hold<'_>> {
-    let is_grant = |request: &Request| request.is(Operation::Take) && request.has_succeeded() == Some(true);
-    let mut requests: Vec<(&Request, &LockRequest)> =
+pub(crate) fn all(history: &History) -> Vec<LockHold<'_>> {
+    let is_grant = |request: &StoreRequest| request.is(Operation::Take) && request.has_succeeded() == Some(true);
+    let mut requests: Vec<(&StoreRequest, &LockRequest)> =
         history.requests.iter().filter_map(|request| Some((request, request.lock.as_ref()?))).collect();
     // A request is certain to have met a grant only if it was sent after the grant's reply.
     requests.sort_by_key(|(request, _)| if is_grant(request) { request.reply_seq } else { request.seq });
-    let mut holds: Vec<Hold> = Vec::new();
+    let mut holds: Vec<LockHold> = Vec::new();
     let mut newest: BTreeMap<(LockKind, &str), usize> = BTreeMap::new();
     let mut contested = BTreeSet::new();
     for (request, lock) in requests {
@@ -50,29 +50,31 @@ pub(crate) fn all(history: &History) -> Vec<Hold<'_>> {
             contested.insert(id.1);
         }
         if is_grant(request) {
-            let mut is_stacked = false;
+            let mut is_taken_twice = false;
             if let Some(previous) = newest.insert(id, holds.len()) {
                 let earlier = &holds[previous];
-                is_stacked = lock.kind == LockKind::Advisory
+                is_taken_twice = lock.kind == LockKind::Advisory
                     && earlier.grant.connection == request.connection
                     && !earlier.later.iter().any(|one| is_release(one));
                 holds[previous].next_grant = Some(request);
             }
-            holds.push(Hold { history, lock, grant: request, later: Vec::new(), next_grant: None, is_stacked });
+            holds.push(LockHold { history, lock, grant: request, later: Vec::new(), next_grant: None, is_taken_twice });
         } else if let Some(&index) = newest.get(&id) {
             holds[index].later.push(request);
         }
     }
     // Any insert looks like the taking of a row.
-    holds.retain(|Hold { lock, .. }| lock.kind != LockKind::Row || lock.has_lease || contested.contains(&*lock.name));
+    holds.retain(|LockHold { lock, .. }| {
+        lock.kind != LockKind::Row || lock.has_lease || contested.contains(&*lock.name)
+    });
     holds
 }
 
-fn is_release(request: &Request) -> bool {
+fn is_release(request: &StoreRequest) -> bool {
     request.is(Operation::Release) || request.is(Operation::ReleaseAfterMinimum)
 }
 
-impl<'a> Hold<'a> {
+impl<'a> LockHold<'a> {
     pub fn holder(&self) -> &'a str {
         &self.grant.replica
     }
@@ -86,12 +88,12 @@ impl<'a> Hold<'a> {
         format!("{} took its lock with {}", self.holder(), quoted(&self.grant.text))
     }
 
-    pub fn refusals(&self) -> impl Iterator<Item = &'a Request> {
+    pub fn refusals(&self) -> impl Iterator<Item = &'a StoreRequest> {
         self.later.iter().copied().filter(|request| request.is_refusal())
     }
 
     /// The requests that have given the lock an expiry after its grant.
-    pub fn expiries(&self) -> impl Iterator<Item = &'a Request> {
+    pub fn expiries(&self) -> impl Iterator<Item = &'a StoreRequest> {
         self.later.iter().copied().filter(|one| one.is(Operation::SetExpiry) && one.has_succeeded() != Some(false))
     }
 
@@ -102,12 +104,12 @@ impl<'a> Hold<'a> {
     }
 
     /// The release that has ended the hold, at once or after a minimum hold.
-    pub fn freed_by(&self) -> Option<&'a Request> {
+    pub fn freed_by(&self) -> Option<&'a StoreRequest> {
         self.later.iter().copied().find(|one| is_release(one) && one.has_succeeded() == Some(true))
     }
 
     /// Whether the sender of a release had just been refused. Two jobs of one replica can compete too.
-    pub fn follows_refusal(&self, release: &Request) -> bool {
+    pub fn follows_refusal(&self, release: &StoreRequest) -> bool {
         let recent = self.history.requests_in(release.at_ms - SAME_ATTEMPT_MS..=release.at_ms);
         let mut own = recent.filter(|one| one.replica == release.replica && one.seq < release.seq);
         own.any(|one| {
@@ -117,13 +119,13 @@ impl<'a> Hold<'a> {
     }
 
     /// Whether the sender of a release has taken the lock itself right afterwards.
-    pub fn is_takeover(&self, release: &Request) -> bool {
+    pub fn is_takeover(&self, release: &StoreRequest) -> bool {
         self.next_grant
             .is_some_and(|next| next.replica == release.replica && next.at_ms - release.at_ms < SAME_ATTEMPT_MS)
     }
 
     /// Whether a request names the lock or its table, or runs code in the database that could.
-    pub fn may_concern(&self, request: &Request) -> bool {
+    pub fn may_concern(&self, request: &StoreRequest) -> bool {
         // The name of a row ends with its table.
         let name = self.lock.name.rsplit(' ').next().unwrap_or_default().to_lowercase();
         let is_table_work = begins_with(request.text.trim_start_matches("BEGIN;"), "insert update delete");
@@ -136,10 +138,10 @@ impl<'a> Hold<'a> {
     /// Whether the log proves that nothing but lookups and further tries has happened to the lock since `since_ms`.
     pub fn is_untouched(&self, since_ms: i64) -> bool {
         if self.lock.kind == LockKind::Transaction {
-            return !self.history.is_excerpt && self.grant.transaction == Transaction::Open;
+            return !self.history.is_excerpt && self.grant.transaction == TransactionState::Open;
         }
         let between = self.grant.seq + 1..self.next_grant.map_or(u64::MAX, |next| next.seq);
-        let touches = |one: &Request| match (&one.lock, one.has_succeeded()) {
+        let touches = |one: &StoreRequest| match (&one.lock, one.has_succeeded()) {
             (None, _) => !one.only_reads() && self.may_concern(one),
             _ if one.is(Operation::Take) => false,
             (_, Some(false)) if one.replica != self.holder() || self.follows_refusal(one) => false,

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | [`manifest`] | reads `aegis.toml` |
 //! | [`ticks`] | which tick a call of the job belongs to |
-//! | [`start`], [`pace`] | when a replica is up, and how many runs fit on the machine |
+//! | [`start`], [`concurrency`] | when a replica is up, and how many runs fit on the machine |
 //! | [`strikes`], [`requests`] | the strikes of each fault with their witnesses, and the store requests that `--thorough` disturbs |
 //! | [`history`] | what the log says so far, and whether the run may go on to its next phase |
 //! | `holds` | who held which lock, and what became of it |
@@ -21,12 +21,12 @@
 
 pub mod advice;
 pub mod check;
+pub mod concurrency;
 pub mod gallery;
 pub mod history;
 mod holds;
 pub mod load;
 pub mod manifest;
-pub mod pace;
 pub mod requests;
 pub mod start;
 pub mod strikes;
@@ -36,4 +36,4 @@ pub mod ticks;
 pub mod verdict;
 pub mod version;
 pub mod waiting;
-mod words;
+mod wording;

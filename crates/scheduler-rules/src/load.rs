@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use domain::application::Trial;
 
 use crate::history::History;
-use crate::start::{Sign, Start, UP_AFTER_MS};
-use crate::words::seconds;
+use crate::start::{MeasuredStart, UP_AFTER_MS, UpSignal};
+use crate::wording::seconds;
 
 /// How often the tester looks at the replicas, and the shortest wait in that time that it logs.
 pub const SAMPLE_MS: i64 = 1000;
@@ -18,11 +18,11 @@ const STARVED_MS: i64 = 1000;
 /// Tells of a replica that was up, but starved of CPU within this time.
 pub(crate) fn starvation(history: &History, from_ms: i64, until_ms: i64) -> Option<String> {
     let mut waits: BTreeMap<&str, i64> = BTreeMap::new();
-    for starved in &history.starved {
-        let began_ms = starved.at_ms.saturating_sub(starved.waited_ms.max(SAMPLE_MS));
-        if starved.was_up && began_ms <= until_ms && from_ms <= starved.at_ms {
-            let sum_ms = waits.entry(&starved.replica).or_default();
-            *sum_ms = sum_ms.saturating_add(starved.waited_ms);
+    for wait in &history.cpu_waits {
+        let began_ms = wait.at_ms.saturating_sub(wait.waited_ms.max(SAMPLE_MS));
+        if wait.was_up && began_ms <= until_ms && from_ms <= wait.at_ms {
+            let sum_ms = waits.entry(&wait.replica).or_default();
+            *sum_ms = sum_ms.saturating_add(wait.waited_ms);
         }
     }
     let (replica, waited_ms) = waits.into_iter().max_by_key(|(_, waited_ms)| *waited_ms)?;
@@ -62,7 +62,7 @@ pub struct Restart {
 
 impl Restart {
     /// Returns the planned time, if the start has overrun it and so changed the fault. `usual` is the healthy run's.
-    pub fn overrun(self, usual: Start, history: &History) -> Option<i64> {
+    pub fn overrun(self, usual: MeasuredStart, history: &History) -> Option<i64> {
         let planned_ms = usual.took_ms * 5 / 4 + SAMPLE_MS;
         let is_overrun = if !self.is_up {
             is_start_starved(self.took_ms, self.waited_ms)
@@ -70,7 +70,7 @@ impl Restart {
             true
         } else if history.trial == Trial::AllDown {
             // Without `ready`, a replica may have been up for a period before it shows that.
-            let unseen_ms = if usual.sign == Sign::Ready { 0 } else { history.profile.period_ms() + UP_AFTER_MS };
+            let unseen_ms = if usual.signal == UpSignal::Ready { 0 } else { history.profile.period_ms() + UP_AFTER_MS };
             self.took_ms > planned_ms + unseen_ms
         } else {
             // It may be waiting for a lock of its former self, and the others should stand in for it.

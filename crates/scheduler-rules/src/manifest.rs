@@ -41,16 +41,16 @@ const KUBERNETES: &str = "this is a Kubernetes manifest, which Aegis does not re
     without a cluster: write an aegis.toml with `aegis app example FOLDER`, and put the container's command into `run`";
 
 /// A program and its arguments.
-pub type Command = Vec<String>;
+pub type CommandLine = Vec<String>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Manifest {
     pub profile: Profile,
     /// Runs once, before all runs.
-    pub setup: Option<Command>,
+    pub setup: Option<CommandLine>,
     /// A replica is one process of each of these.
-    pub run: Vec<Command>,
-    pub other_store: Option<StoreCommands<Command>>,
+    pub run: Vec<CommandLine>,
+    pub other_store: Option<StoreCommands<CommandLine>>,
     /// How long a replica may take to start.
     pub start_s: Option<u16>,
     /// The items that are due at every tick.
@@ -154,7 +154,7 @@ fn stores(node: &Node, problems: &mut Problems) -> Option<StoreSet> {
     Some(stores.into_iter().collect())
 }
 
-fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<Command>> {
+fn store_commands(node: &Node, problems: &mut Problems) -> Option<StoreCommands<CommandLine>> {
     let mut table = Table::of(node, "[other_store]", problems)?;
     let mut single = |node: &Node, key| match elements(node) {
         [only] => command(only, key, problems),
@@ -210,7 +210,7 @@ fn need<'n>(file: &mut Table<'n>, key: &'static str, example: &str, problems: &m
     node
 }
 
-fn commands(node: &Node, problems: &mut Problems) -> Option<Vec<Command>> {
+fn commands(node: &Node, problems: &mut Problems) -> Option<Vec<CommandLine>> {
     let Value::List(items) = &node.value else { return Some(vec![command(node, "run", problems)?]) };
     let texts: Vec<String> = items.iter().map(|item| values::text(item, "run", problems)).collect::<Option<_>>()?;
     if texts.windows(2).any(|pair| LAUNCHERS.contains(&pair[0].as_str()) || is_an_argument(&pair[1])) {
@@ -235,7 +235,7 @@ fn is_operator(word: &str) -> bool {
 }
 
 /// Splits a command into words as a shell would, but expands nothing.
-fn command(node: &Node, key: &str, problems: &mut Problems) -> Option<Command> {
+fn command(node: &Node, key: &str, problems: &mut Problems) -> Option<CommandLine> {
     let text = values::text(node, key, problems)?;
     let Some(words) = shlex::split(&text).filter(|words| !words.is_empty()) else {
         problems.add(&node.span, format!("the command of `{key}` is empty, or has an unclosed quote"), "");

@@ -6,29 +6,29 @@ use std::collections::BTreeSet;
 use domain::ids::Endpoint;
 
 /// The most distinct requests that are struck in each of a start, a tick and a takeover.
-pub const CAP: usize = 8;
+pub const MAX_REQUESTS_PER_PHASE: usize = 8;
 
 /// A request without its times, ids and values.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Pattern {
+pub struct RequestPattern {
     pub store: Endpoint,
     pub text: String,
     /// Equal writes before and after the job are two requests, such as one that claims a tick and one that finishes it.
     pub is_after_job: bool,
 }
 
-impl Pattern {
+impl RequestPattern {
     /// `text` is the request as the link of `replica` has decoded it.
-    pub fn of(store: Endpoint, replica: &str, text: &str) -> Pattern {
+    pub fn of(store: Endpoint, replica: &str, text: &str) -> RequestPattern {
         let text = if store == Endpoint::Postgres { of_statements(text, replica) } else { of_command(text, replica) };
-        Pattern { store, text, is_after_job: false }
+        RequestPattern { store, text, is_after_job: false }
     }
 
     /// A script is the same request whether it is sent as its text or as its hash. `hash` tells long scripts apart that
     /// begin alike, and is left out for a short one, which may have its values built in.
-    pub fn of_script(store: Endpoint, replica: &str, hash: &str, source: &str) -> Pattern {
+    pub fn of_script(store: Endpoint, replica: &str, hash: &str, source: &str) -> RequestPattern {
         let hash = if source.ends_with('…') { hash } else { "" };
-        Pattern { store, text: format!("EVAL {}{hash}", without_ids(source, replica)), is_after_job: false }
+        RequestPattern { store, text: format!("EVAL {}{hash}", without_ids(source, replica)), is_after_job: false }
     }
 
     /// Whether this runs a script that the links have never seen, so that Redis only answers NOSCRIPT.
@@ -38,7 +38,7 @@ impl Pattern {
 }
 
 /// Whether a request only sets up or tests a connection, or frames a transaction.
-pub fn is_plumbing(store: Endpoint, text: &str) -> bool {
+pub fn is_housekeeping(store: Endpoint, text: &str) -> bool {
     match store {
         Endpoint::Postgres => text.split(';').all(|statement| {
             let is_ping = ["-- ping", "select 1"].iter().any(|ping| ping.eq_ignore_ascii_case(statement.trim()));
@@ -96,15 +96,15 @@ fn without_ids(text: &str, replica: &str) -> String {
     pieces.collect()
 }
 
-/// A distinct request of a rehearsal.
+/// A distinct request that a phase sends when no request is disturbed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Seen {
-    pub pattern: Pattern,
+pub struct ObservedRequest {
+    pub pattern: RequestPattern,
     pub may_write: bool,
     senders: BTreeSet<String>,
 }
 
-impl Seen {
+impl ObservedRequest {
     /// Whose request to strike, in turn. `None` means whoever sends it, because the next tick may have another winner.
     pub fn targets(&self) -> Vec<Option<&str>> {
         match self.senders.len() {
@@ -116,27 +116,27 @@ impl Seen {
 
 /// The distinct requests of one phase, in the order of their first appearance.
 #[derive(Debug, Default)]
-pub struct Rehearsal(Vec<Seen>);
+pub struct BaselineRequests(Vec<ObservedRequest>);
 
-impl Rehearsal {
-    pub fn add(&mut self, pattern: Pattern, replica: &str, may_write: bool) {
+impl BaselineRequests {
+    pub fn add(&mut self, pattern: RequestPattern, replica: &str, may_write: bool) {
         match self.0.iter_mut().find(|seen| seen.pattern == pattern) {
             Some(seen) => _ = seen.senders.insert(replica.to_owned()),
-            None => self.0.push(Seen { pattern, may_write, senders: [replica.to_owned()].into() }),
+            None => self.0.push(ObservedRequest { pattern, may_write, senders: [replica.to_owned()].into() }),
         }
     }
 
-    pub fn into_patterns(self) -> impl Iterator<Item = Pattern> {
+    pub fn into_patterns(self) -> impl Iterator<Item = RequestPattern> {
         self.0.into_iter().map(|seen| seen.pattern)
     }
 
     /// Returns the requests to strike, and how many are over the cap. Writes go first.
-    pub fn choose(&self, except: &BTreeSet<Pattern>) -> (Vec<Seen>, usize) {
+    pub fn choose(&self, except: &BTreeSet<RequestPattern>) -> (Vec<ObservedRequest>, usize) {
         let mut chosen = self.0.clone();
         chosen.retain(|seen| !except.contains(&seen.pattern));
         chosen.sort_by_key(|seen| !seen.may_write);
-        let over_cap = chosen.len().saturating_sub(CAP);
-        chosen.truncate(CAP);
+        let over_cap = chosen.len().saturating_sub(MAX_REQUESTS_PER_PHASE);
+        chosen.truncate(MAX_REQUESTS_PER_PHASE);
         (chosen, over_cap)
     }
 }
@@ -158,21 +158,21 @@ mod tests {
             (Endpoint::Postgres, "SELECT defer_job_v2($1); -- pod", "SELECT defer_job_v2($?)"),
             (Endpoint::Postgres, "insert into t values (17, 'pod')", "insert into t values (?, ?)"),
         ] {
-            assert_eq!(Pattern::of(store, "A", text).text, pattern);
+            assert_eq!(RequestPattern::of(store, "A", text).text, pattern);
         }
     }
 
     #[test]
-    fn the_cap_leaves_out_reads_and_each_sender_is_struck() {
-        let pattern = |text: &str| Pattern::of(REDIS, "A", text);
-        let mut rehearsal = Rehearsal::default();
-        for key in ('a'..='z').take(CAP + 1) {
-            rehearsal.add(pattern(&format!("GET {key}")), "A", false);
+    fn writes_are_chosen_before_reads_and_each_sender_gets_a_strike() {
+        let pattern = |text: &str| RequestPattern::of(REDIS, "A", text);
+        let mut baseline = BaselineRequests::default();
+        for key in ('a'..='z').take(MAX_REQUESTS_PER_PHASE + 1) {
+            baseline.add(pattern(&format!("GET {key}")), "A", false);
         }
-        rehearsal.add(pattern("SET lock:1"), "A", true);
-        rehearsal.add(pattern("SET lock:2"), "B", true);
-        let (chosen, over_cap) = rehearsal.choose(&[pattern("GET a")].into());
-        assert_eq!((chosen.len(), over_cap), (CAP, 1));
+        baseline.add(pattern("SET lock:1"), "A", true);
+        baseline.add(pattern("SET lock:2"), "B", true);
+        let (chosen, over_cap) = baseline.choose(&[pattern("GET a")].into());
+        assert_eq!((chosen.len(), over_cap), (MAX_REQUESTS_PER_PHASE, 1));
         assert_eq!(chosen[0].targets(), [Some("A"), Some("B")]);
         assert_eq!((chosen[1].pattern.text.as_str(), chosen[1].targets()), ("GET b", vec![None]));
     }

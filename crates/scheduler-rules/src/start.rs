@@ -9,28 +9,28 @@ use std::collections::BTreeMap;
 use domain::application::{Note, Profile};
 use domain::event::{Event, Kind, ProcessName, ProcessState, Source};
 
-use crate::words::seconds;
+use crate::wording::seconds;
 
 /// How long a start may take without `start_s`, and how long if the replica keeps the CPU busy.
 const DEFAULT_LIMIT_MS: i64 = 60_000;
 const BUSY_LIMIT_MS: i64 = 300_000;
 /// How long after its first request to a store a replica is up at the earliest.
 pub(crate) const UP_AFTER_MS: i64 = 3000;
-/// A replica is at rest once it has not been seen busy for this long.
+/// A replica is idle once it has not been seen busy for this long.
 const REST_MS: i64 = 2000;
 /// A job also makes its replica count as ready. The two events then lie this close together.
 const SAME_CALL_MS: i64 = 250;
 
 /// The start of a replica, as the healthy run has measured it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Start {
+pub struct MeasuredStart {
     pub took_ms: i64,
-    pub sign: Sign,
+    pub signal: UpSignal,
 }
 
 /// What shows that a replica is up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sign {
+pub enum UpSignal {
     Ready,
     /// Its job or its traffic. The measured time may then be up to a period too long.
     Activity,
@@ -44,37 +44,37 @@ pub fn stagger_ms(profile: &Profile, replicas: usize) -> i64 {
 
 /// The newest process of each replica in one run.
 #[derive(Clone, Debug)]
-pub struct Starts {
+pub struct StartTracker {
     profile: Profile,
     start_s: Option<u16>,
     /// `None` in the run that measures it.
-    known: Option<Start>,
-    lives: BTreeMap<String, Life>,
+    known: Option<MeasuredStart>,
+    processes: BTreeMap<String, StartingProcess>,
     first_job_ms: Option<i64>,
     /// When the newest message passed a link to a store.
     pub traffic_ms: Option<i64>,
-    pub watching_ms: Option<i64>,
+    pub judging_began_ms: Option<i64>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Life {
+struct StartingProcess {
     began_ms: i64,
     busy_ms: i64,
     first_request_ms: Option<i64>,
-    up: Option<(i64, Sign)>,
+    up: Option<(i64, UpSignal)>,
     is_gone: bool,
 }
 
-impl Starts {
-    pub fn new(profile: Profile, start_s: Option<u16>, known: Option<Start>) -> Starts {
-        Starts {
+impl StartTracker {
+    pub fn new(profile: Profile, start_s: Option<u16>, known: Option<MeasuredStart>) -> StartTracker {
+        StartTracker {
             profile,
             start_s,
             known,
-            lives: BTreeMap::new(),
+            processes: BTreeMap::new(),
             first_job_ms: None,
             traffic_ms: None,
-            watching_ms: None,
+            judging_began_ms: None,
         }
     }
 
@@ -84,98 +84,103 @@ impl Starts {
             (Kind::Process { process: ProcessName::Replica(name), state, .. }, _) => match state {
                 ProcessState::Started => {
                     // A quick process may have called before its start was logged.
-                    let old = self.life(name);
+                    let old = self.process_mut(name);
                     let up = old.up.filter(|(up_ms, _)| *up_ms >= at_ms);
                     let first_request_ms = old.first_request_ms.filter(|ms| *ms >= at_ms);
-                    *old = Life { began_ms: at_ms, busy_ms: at_ms, first_request_ms, up, is_gone: false };
+                    *old = StartingProcess { began_ms: at_ms, busy_ms: at_ms, first_request_ms, up, is_gone: false };
                 }
-                ProcessState::Gone => *self.life(name) = Life { is_gone: true, ..Life::default() },
+                ProcessState::Gone => {
+                    *self.process_mut(name) = StartingProcess { is_gone: true, ..StartingProcess::default() }
+                }
                 _ => {}
             },
-            (Kind::Ready, Source::Replica { name, .. }) => _ = self.life(name).up.get_or_insert((at_ms, Sign::Ready)),
+            (Kind::Ready, Source::Replica { name, .. }) => {
+                _ = self.process_mut(name).up.get_or_insert((at_ms, UpSignal::Ready))
+            }
             (Kind::Entered { attempt, .. }, _) => {
                 self.first_job_ms.get_or_insert(at_ms);
-                if let Some((up_ms, sign)) = &mut self.life(&attempt.replica).up
+                if let Some((up_ms, signal)) = &mut self.process_mut(&attempt.replica).up
                     && at_ms - *up_ms < SAME_CALL_MS
                 {
-                    *sign = Sign::Activity;
+                    *signal = UpSignal::Activity;
                 }
             }
             (Kind::AdapterTraffic { .. }, Source::Link { replica, .. }) => {
                 self.traffic_ms = Some(at_ms);
-                self.life(replica).first_request_ms.get_or_insert(at_ms);
+                self.process_mut(replica).first_request_ms.get_or_insert(at_ms);
             }
-            (Kind::Application { note: Note::Watching }, _) => self.watching_ms = Some(at_ms),
+            (Kind::Application { note: Note::Watching }, _) => self.judging_began_ms = Some(at_ms),
             _ => {}
         }
     }
 
-    fn life(&mut self, name: &str) -> &mut Life {
-        self.lives.entry(name.to_owned()).or_default()
+    fn process_mut(&mut self, name: &str) -> &mut StartingProcess {
+        self.processes.entry(name.to_owned()).or_default()
     }
 
     /// Notes that a starting replica keeps the CPU busy.
     pub fn saw_busy(&mut self, name: &str, now_ms: i64) {
-        self.life(name).busy_ms = now_ms;
+        self.process_mut(name).busy_ms = now_ms;
     }
 
-    fn lives_down(&self) -> impl Iterator<Item = (&String, &Life)> {
-        self.lives.iter().filter(|(_, life)| life.up.is_none() || life.is_gone)
+    fn processes_down(&self) -> impl Iterator<Item = (&String, &StartingProcess)> {
+        self.processes.iter().filter(|(_, process)| process.up.is_none() || process.is_gone)
     }
 
     /// The replicas that have been started, but are not up.
     pub fn down(&self) -> Vec<String> {
-        self.lives_down().map(|(name, _)| name.clone()).collect()
+        self.processes_down().map(|(name, _)| name.clone()).collect()
     }
 
     /// Whether the replicas that are not up only wait, and leave the CPU to others.
-    pub fn are_at_rest(&self, now_ms: i64) -> bool {
-        self.lives_down().all(|(_, life)| now_ms >= life.busy_ms + REST_MS)
+    pub fn are_idle(&self, now_ms: i64) -> bool {
+        self.processes_down().all(|(_, process)| now_ms >= process.busy_ms + REST_MS)
     }
 
     /// Marks the replicas whose traffic now counts as up, and returns them.
-    pub fn admit_by_traffic(&mut self, now_ms: i64) -> Vec<String> {
-        let due = self.lives_down().filter(|(_, life)| self.traffic_counts_ms(life).is_some_and(|ms| ms <= now_ms));
+    pub fn mark_up_by_traffic(&mut self, now_ms: i64) -> Vec<String> {
+        let due =
+            self.processes_down().filter(|(_, process)| self.traffic_counts_ms(process).is_some_and(|ms| ms <= now_ms));
         let names: Vec<String> = due.map(|(name, _)| name.clone()).collect();
-        names.iter().for_each(|name| self.life(name).up = Some((now_ms, Sign::Activity)));
+        names.iter().for_each(|name| self.process_mut(name).up = Some((now_ms, UpSignal::Activity)));
         names
     }
 
     fn first_began_ms(&self) -> Option<i64> {
-        self.lives.values().filter(|life| !life.is_gone).map(|life| life.began_ms).min()
+        self.processes.values().filter(|process| !process.is_gone).map(|process| process.began_ms).min()
     }
 
     /// How many replicas have been started.
     pub fn count(&self) -> usize {
-        self.lives.len()
+        self.processes.len()
     }
 
-    fn traffic_counts_ms(&self, life: &Life) -> Option<i64> {
-        let request_ms = life.first_request_ms.filter(|_| !life.is_gone)?;
+    fn traffic_counts_ms(&self, process: &StartingProcess) -> Option<i64> {
+        let request_ms = process.first_request_ms.filter(|_| !process.is_gone)?;
         let took_ms = match self.known {
-            Some(Start { sign: Sign::Ready, .. }) => return None,
+            Some(MeasuredStart { signal: UpSignal::Ready, .. }) => return None,
             Some(start) => start.took_ms,
             // The margin lets a replica that is only a little slower than the first one call `ready`.
             None => self.first_job_ms? - self.first_began_ms()? + UP_AFTER_MS.min(self.profile.period_ms() / 2),
         };
         // Beside other runs, a start can take longer than it did alone. But some applications never rest.
-        let rested_ms = (life.busy_ms + REST_MS).min(life.began_ms + 2 * took_ms);
-        Some((request_ms + UP_AFTER_MS).max(life.began_ms + took_ms).max(rested_ms))
+        let rested_ms = (process.busy_ms + REST_MS).min(process.began_ms + 2 * took_ms);
+        Some((request_ms + UP_AFTER_MS).max(process.began_ms + took_ms).max(rested_ms))
     }
 
     /// The start of the healthy run. In that run itself, `None` until all replicas are up.
-    pub fn measured(&self) -> Option<Start> {
+    pub fn measured(&self) -> Option<MeasuredStart> {
         self.known.or_else(|| {
-            let mut start = Start { took_ms: 0, sign: Sign::Ready };
-            for life in self.lives.values() {
-                let (mut up_ms, sign) = life.up?;
-                if sign == Sign::Activity {
-                    start.sign = sign;
-                    up_ms = self.first_job_ms?.max(life.busy_ms).min(up_ms);
+            let mut start = MeasuredStart { took_ms: 0, signal: UpSignal::Ready };
+            for process in self.processes.values() {
+                let (mut up_ms, signal) = process.up?;
+                if signal == UpSignal::Activity {
+                    start.signal = signal;
+                    up_ms = self.first_job_ms?.max(process.busy_ms).min(up_ms);
                 }
-                start.took_ms = start.took_ms.max(up_ms - life.began_ms);
+                start.took_ms = start.took_ms.max(up_ms - process.began_ms);
             }
-            (!self.lives.is_empty()).then_some(start)
+            (!self.processes.is_empty()).then_some(start)
         })
     }
 
@@ -188,12 +193,12 @@ impl Starts {
 
     /// A replica that has used up the time for its first start, which began at `since_ms`, and what to tell the user.
     pub fn overdue(&self, since_ms: i64, now_ms: i64) -> Option<(String, String)> {
-        self.lives_down().find_map(|(name, life)| {
-            let by_default_ms = (life.busy_ms - since_ms).clamp(DEFAULT_LIMIT_MS, BUSY_LIMIT_MS);
+        self.processes_down().find_map(|(name, process)| {
+            let by_default_ms = (process.busy_ms - since_ms).clamp(DEFAULT_LIMIT_MS, BUSY_LIMIT_MS);
             let limit_ms = self.start_s.map_or(by_default_ms, |start_s| i64::from(start_s) * 1000);
             let limit_ms = limit_ms.max(self.known.map_or(0, |start| 3 * start.took_ms));
             // A replica may show no life before its first tick, and a scheduler may need a few to elect its leader.
-            let (periods, seen) = match life.first_request_ms {
+            let (periods, seen) = match process.first_request_ms {
                 Some(_) => (3, "It talked to a store, but never called $AEGIS_JOB_URL. The store begins empty, so the application \
                      or `setup` in aegis.toml must create what the job needs there"),
                 None => (1, "It neither talked to a store of the lab nor called $AEGIS_JOB_URL"),
@@ -221,19 +226,19 @@ mod tests {
 
     use super::*;
 
-    fn push(starts: &mut Starts, at_s: u64, source: Source, kind: Kind) {
+    fn push(starts: &mut StartTracker, at_s: u64, source: Source, kind: Kind) {
         starts.push(&Event { seq: 0, at_us: at_s * 1_000_000, until_us: None, source, kind });
     }
 
-    fn ready(starts: &mut Starts, at_s: u64, name: &str) {
+    fn ready(starts: &mut StartTracker, at_s: u64, name: &str) {
         push(starts, at_s, Source::Replica { name: name.to_owned(), incarnation: 1 }, Kind::Ready);
     }
 
     /// A and B were started at 0 s, and have sent a query at 1 s.
-    fn migrating(start_s: Option<u16>, known: Option<Start>) -> Starts {
+    fn migrating(start_s: Option<u16>, known: Option<MeasuredStart>) -> StartTracker {
         let period_s = NonZeroU16::new(10).unwrap();
         let profile = Profile { store: StoreSet::of(Store::Postgres), period_s, is_aligned: true, recover_s: 30 };
-        let mut starts = Starts::new(profile, start_s, known);
+        let mut starts = StartTracker::new(profile, start_s, known);
         for name in ["A", "B"] {
             let process = ProcessName::Replica(name.to_owned());
             let started = Kind::Process { process, pid: 1, incarnation: 1, state: ProcessState::Started };
@@ -248,23 +253,23 @@ mod tests {
     #[test]
     fn without_ready_the_start_lasts_until_the_first_job() {
         let mut starts = migrating(None, None);
-        assert!(starts.admit_by_traffic(49_000).is_empty());
+        assert!(starts.mark_up_by_traffic(49_000).is_empty());
         ready(&mut starts, 50, "A");
         let attempt = AttemptId { replica: "A".to_owned(), incarnation: 1, n: 1 };
         push(&mut starts, 50, Source::Runner, Kind::Entered { attempt, lock: String::new(), epoch: None });
         assert_eq!(starts.measured(), None);
-        assert_eq!(starts.admit_by_traffic(53_000), ["B"]);
-        assert_eq!(starts.measured(), Some(Start { took_ms: 50_000, sign: Sign::Activity }));
+        assert_eq!(starts.mark_up_by_traffic(53_000), ["B"]);
+        assert_eq!(starts.measured(), Some(MeasuredStart { took_ms: 50_000, signal: UpSignal::Activity }));
     }
 
     #[test]
     fn traffic_counts_after_the_measured_start_and_later_for_a_busy_replica() {
-        let mut starts = migrating(None, Some(Start { took_ms: 20_000, sign: Sign::Activity }));
-        assert!(starts.admit_by_traffic(19_900).is_empty());
+        let mut starts = migrating(None, Some(MeasuredStart { took_ms: 20_000, signal: UpSignal::Activity }));
+        assert!(starts.mark_up_by_traffic(19_900).is_empty());
         starts.saw_busy("B", 20_000);
-        assert_eq!(starts.admit_by_traffic(20_000), ["A"]);
+        assert_eq!(starts.mark_up_by_traffic(20_000), ["A"]);
         starts.saw_busy("B", 40_000);
-        assert_eq!(starts.admit_by_traffic(40_000), ["B"]);
+        assert_eq!(starts.mark_up_by_traffic(40_000), ["B"]);
     }
 
     #[test]
@@ -272,8 +277,8 @@ mod tests {
         let mut healthy = migrating(None, None);
         ready(&mut healthy, 7, "A");
         ready(&mut healthy, 9, "B");
-        assert_eq!(healthy.measured(), Some(Start { took_ms: 9000, sign: Sign::Ready }));
-        assert!(migrating(None, healthy.measured()).admit_by_traffic(900_000).is_empty());
+        assert_eq!(healthy.measured(), Some(MeasuredStart { took_ms: 9000, signal: UpSignal::Ready }));
+        assert!(migrating(None, healthy.measured()).mark_up_by_traffic(900_000).is_empty());
     }
 
     #[test]

@@ -15,21 +15,21 @@ pub const EARLY_MS: i64 = 20;
 
 /// A strike that has missed is played again, and disturbs the application more each time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Try {
+pub enum StrikeTry {
     #[default]
-    Plain,
-    Adapted,
+    First,
+    Second,
     Last,
 }
 
-impl Try {
+impl StrikeTry {
     /// The try that follows if this one has missed.
-    pub fn next(self, missed: Situation) -> Option<Try> {
+    pub fn next(self, missed: Situation) -> Option<StrikeTry> {
         match (self, missed) {
             // The lab can change nothing about the first, and a run has only one first start.
             (_, Situation::NamedRetry | Situation::TickDuringStart) => None,
-            (Try::Plain, _) => Some(Try::Adapted),
-            (Try::Adapted, Situation::BothRead | Situation::LockReleased) => Some(Try::Last),
+            (StrikeTry::First, _) => Some(StrikeTry::Second),
+            (StrikeTry::Second, Situation::BothRead | Situation::LockReleased) => Some(StrikeTry::Last),
             _ => None,
         }
     }
@@ -37,17 +37,17 @@ impl Try {
 
 /// One strike of a plan. Replicas are numbered from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Planned {
-    Accident(Accident),
-    /// Played only if the job names its tick, and an earlier accident was retried within its period.
-    LateAccident(Accident),
-    AbsentInJob(Absence),
-    AbsentAcrossTick(Absence, usize),
+pub enum StrikePlan {
+    JobFailure(JobFailure),
+    /// Played only if the job names its tick, and an earlier job failure was retried within its period.
+    LateJobFailure(JobFailure),
+    OutageInJob(ReplicaOutage),
+    OutageAcrossTick(ReplicaOutage, usize),
     KillAcrossTick(usize),
     AllDown,
-    Roll,
+    RollingRestart,
     /// A deployment late in the interval of a job that does not follow the clock.
-    RollLate,
+    LateRollingRestart,
     RestartAtTick(usize, BeforeTick),
     SlowStart,
     LongJob,
@@ -66,7 +66,7 @@ pub enum Planned {
 
 /// What breaks off a job, so that it may be retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Accident {
+pub enum JobFailure {
     KillBeforePaying,
     KillAfterPaying,
     ErrorBeforePaying,
@@ -75,7 +75,7 @@ pub enum Accident {
 
 /// How a replica is away for longer than its locks last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Absence {
+pub enum ReplicaOutage {
     Paused,
     CutOff,
 }
@@ -87,47 +87,47 @@ pub enum BeforeTick {
     IsLaunched,
 }
 
-pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<Planned> {
+pub fn plan(trial: Trial, profile: &Profile, replicas: usize) -> Vec<StrikePlan> {
     // To take away the only replica across a tick is the fault `all-down`.
     let in_turn = || (0..replicas).filter(move |_| replicas > 1);
-    let accidents = |accident, count| {
-        let late = profile.is_aligned.then_some(Planned::LateAccident(accident));
-        std::iter::repeat_n(Planned::Accident(accident), count).chain(late)
+    let failures = |failure, count| {
+        let late = profile.is_aligned.then_some(StrikePlan::LateJobFailure(failure));
+        std::iter::repeat_n(StrikePlan::JobFailure(failure), count).chain(late)
     };
-    let absences = |absence| {
-        let across_ticks = in_turn().map(move |replica| Planned::AbsentAcrossTick(absence, replica));
-        [Planned::AbsentInJob(absence)].into_iter().chain(across_ticks).collect()
+    let outages = |outage| {
+        let across_ticks = in_turn().map(move |replica| StrikePlan::OutageAcrossTick(outage, replica));
+        [StrikePlan::OutageInJob(outage)].into_iter().chain(across_ticks).collect()
     };
-    let restarts = |moment| in_turn().map(move |replica| Planned::RestartAtTick(replica, moment));
+    let restarts = |moment| in_turn().map(move |replica| StrikePlan::RestartAtTick(replica, moment));
     match trial {
         Trial::Healthy => Vec::new(),
         Trial::KillInJob => {
-            accidents(Accident::KillBeforePaying, 1).chain(in_turn().map(Planned::KillAcrossTick)).collect()
+            failures(JobFailure::KillBeforePaying, 1).chain(in_turn().map(StrikePlan::KillAcrossTick)).collect()
         }
-        Trial::KillAfterEffect => accidents(Accident::KillAfterPaying, 1).collect(),
+        Trial::KillAfterEffect => failures(JobFailure::KillAfterPaying, 1).collect(),
         // If an error ends a replica's timer, the others hide that until each has had one.
-        Trial::BankError => accidents(Accident::ErrorBeforePaying, replicas).collect(),
-        Trial::BankErrorAfterPaying => accidents(Accident::ErrorAfterPaying, replicas).collect(),
-        Trial::Pause => absences(Absence::Paused),
-        Trial::Cut => absences(Absence::CutOff),
+        Trial::BankError => failures(JobFailure::ErrorBeforePaying, replicas).collect(),
+        Trial::BankErrorAfterPaying => failures(JobFailure::ErrorAfterPaying, replicas).collect(),
+        Trial::Pause => outages(ReplicaOutage::Paused),
+        Trial::Cut => outages(ReplicaOutage::CutOff),
         Trial::StoreRestart => {
-            let both = |store| [Planned::RestartStore(store), Planned::StoreAcrossTick(store)];
+            let both = |store| [StrikePlan::RestartStore(store), StrikePlan::StoreAcrossTick(store)];
             profile.store.endpoints().flat_map(both).collect()
         }
-        Trial::StoreEmptied => vec![Planned::RestartStore(Endpoint::Redis(1)), Planned::FlushRedis],
-        Trial::Failover => profile.store.of_the_lab().endpoints().map(Planned::FailOver).collect(),
+        Trial::StoreEmptied => vec![StrikePlan::RestartStore(Endpoint::Redis(1)), StrikePlan::FlushRedis],
+        Trial::Failover => profile.store.of_the_lab().endpoints().map(StrikePlan::FailOver).collect(),
         Trial::RollingRestart => {
             let at_ticks = [BeforeTick::ComesUp, BeforeTick::IsLaunched].into_iter().flat_map(restarts);
-            let late = (!profile.is_aligned).then_some(Planned::RollLate);
-            [Planned::Roll].into_iter().chain(late).chain(at_ticks).collect()
+            let late = (!profile.is_aligned).then_some(StrikePlan::LateRollingRestart);
+            [StrikePlan::RollingRestart].into_iter().chain(late).chain(at_ticks).collect()
         }
-        Trial::LongJob => vec![Planned::LongJob],
-        Trial::SlowStart => vec![Planned::SlowStart],
-        Trial::LateTimer => in_turn().map(Planned::LateTimer).collect(),
-        Trial::Race => (0..replicas).cycle().take(RACES).map(|first| Planned::Race { first }).collect(),
-        Trial::AllDown => vec![Planned::AllDown],
-        Trial::ConnectionReset => (0..replicas).map(Planned::ResetConnections).collect(),
-        Trial::RequestFails | Trial::RequestStalls => vec![Planned::SingleRequests],
+        Trial::LongJob => vec![StrikePlan::LongJob],
+        Trial::SlowStart => vec![StrikePlan::SlowStart],
+        Trial::LateTimer => in_turn().map(StrikePlan::LateTimer).collect(),
+        Trial::Race => (0..replicas).cycle().take(RACES).map(|first| StrikePlan::Race { first }).collect(),
+        Trial::AllDown => vec![StrikePlan::AllDown],
+        Trial::ConnectionReset => (0..replicas).map(StrikePlan::ResetConnections).collect(),
+        Trial::RequestFails | Trial::RequestStalls => vec![StrikePlan::SingleRequests],
     }
 }
 
@@ -143,43 +143,45 @@ pub fn in_step(profile: &Profile, moment_ms: i64, earliest_ms: i64) -> i64 {
 
 /// What a run is expected to need once its replicas are up and the job has run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Effort {
+pub struct StrikesEstimate {
     pub ms: i64,
     /// How many times a replica is started.
     pub starts: usize,
 }
 
-pub fn effort(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64) -> Effort {
+pub fn estimate(trial: Trial, profile: &Profile, replicas: usize, start_ms: i64) -> StrikesEstimate {
     let period_ms = profile.period_ms();
     let recover_ms = profile.recover_ms();
     // Each strike waits for its tick, and is followed by an undisturbed one.
     let around_ms = 2 * period_ms;
-    let mut total = Effort { ms: if trial == Trial::Healthy { 3 * period_ms } else { recover_ms }, starts: 0 };
+    let mut total = StrikesEstimate { ms: if trial == Trial::Healthy { 3 * period_ms } else { recover_ms }, starts: 0 };
     for planned in plan(trial, profile, replicas) {
         let (ms, starts) = match planned {
             // Only the run will show whether the job retries and gets this strike, so it always counts.
-            Planned::LateAccident(_) => (period_ms + recover_ms, 0),
-            Planned::Accident(Accident::KillBeforePaying) => (recover_ms - period_ms, 1),
-            Planned::Accident(Accident::ErrorBeforePaying) => (recover_ms - period_ms, 0),
-            Planned::Accident(Accident::KillAfterPaying) | Planned::KillAcrossTick(_) | Planned::SlowStart => (0, 1),
-            Planned::AbsentInJob(_) | Planned::AbsentAcrossTick(..) => (recover_ms, 0),
-            Planned::AllDown | Planned::RollLate => (0, replicas),
-            Planned::Roll => (period_ms * replicas as i64, replicas),
-            Planned::RestartAtTick(..) => (0, 1),
-            Planned::LongJob => (2 * period_ms, 0),
-            Planned::SingleRequests => {
+            StrikePlan::LateJobFailure(_) => (period_ms + recover_ms, 0),
+            StrikePlan::JobFailure(JobFailure::KillBeforePaying) => (recover_ms - period_ms, 1),
+            StrikePlan::JobFailure(JobFailure::ErrorBeforePaying) => (recover_ms - period_ms, 0),
+            StrikePlan::JobFailure(JobFailure::KillAfterPaying)
+            | StrikePlan::KillAcrossTick(_)
+            | StrikePlan::SlowStart => (0, 1),
+            StrikePlan::OutageInJob(_) | StrikePlan::OutageAcrossTick(..) => (recover_ms, 0),
+            StrikePlan::AllDown | StrikePlan::LateRollingRestart => (0, replicas),
+            StrikePlan::RollingRestart => (period_ms * replicas as i64, replicas),
+            StrikePlan::RestartAtTick(..) => (0, 1),
+            StrikePlan::LongJob => (2 * period_ms, 0),
+            StrikePlan::SingleRequests => {
                 // A typical application reaches the cap in a tick, and half of it in the other two phases.
                 let strike_ms = around_ms + if trial == Trial::RequestStalls { recover_ms } else { period_ms };
-                (strike_ms * (2 * requests::CAP + 3) as i64, requests::CAP + 2)
+                (strike_ms * (2 * requests::MAX_REQUESTS_PER_PHASE + 3) as i64, requests::MAX_REQUESTS_PER_PHASE + 2)
             }
-            Planned::Accident(Accident::ErrorAfterPaying)
-            | Planned::LateTimer(_)
-            | Planned::Race { .. }
-            | Planned::ResetConnections(_)
-            | Planned::RestartStore(_)
-            | Planned::StoreAcrossTick(_)
-            | Planned::FlushRedis
-            | Planned::FailOver(_) => (0, 0),
+            StrikePlan::JobFailure(JobFailure::ErrorAfterPaying)
+            | StrikePlan::LateTimer(_)
+            | StrikePlan::Race { .. }
+            | StrikePlan::ResetConnections(_)
+            | StrikePlan::RestartStore(_)
+            | StrikePlan::StoreAcrossTick(_)
+            | StrikePlan::FlushRedis
+            | StrikePlan::FailOver(_) => (0, 0),
         };
         total.ms += around_ms + ms.max(0) + start_ms * starts as i64;
         total.starts += starts;
@@ -203,18 +205,21 @@ mod tests {
     };
 
     #[test]
-    fn each_replica_is_struck_unless_it_is_the_only_one() {
-        let across_ticks = [0, 1, 2].map(|replica| Planned::AbsentAcrossTick(Absence::CutOff, replica));
+    fn each_replica_gets_a_strike_unless_it_is_the_only_one() {
+        let across_ticks = [0, 1, 2].map(|replica| StrikePlan::OutageAcrossTick(ReplicaOutage::CutOff, replica));
         assert_eq!(plan(Trial::Cut, &PROFILE, 3)[1..], across_ticks);
-        assert_eq!(plan(Trial::Cut, &PROFILE, 1), [Planned::AbsentInJob(Absence::CutOff)]);
-        assert_eq!(plan(Trial::RollingRestart, &PROFILE, 1), [Planned::Roll]);
+        assert_eq!(plan(Trial::Cut, &PROFILE, 1), [StrikePlan::OutageInJob(ReplicaOutage::CutOff)]);
+        assert_eq!(plan(Trial::RollingRestart, &PROFILE, 1), [StrikePlan::RollingRestart]);
     }
 
     #[test]
     fn each_store_restarts_but_only_those_of_the_lab_fail_over() {
         let profile = Profile { store: Store::ALL.into_iter().collect(), ..PROFILE };
         assert_eq!(plan(Trial::StoreRestart, &profile, 2).len(), 6);
-        assert_eq!(plan(Trial::Failover, &profile, 2), [Endpoint::Postgres, Endpoint::Redis(1)].map(Planned::FailOver));
+        assert_eq!(
+            plan(Trial::Failover, &profile, 2),
+            [Endpoint::Postgres, Endpoint::Redis(1)].map(StrikePlan::FailOver)
+        );
     }
 
     #[test]
@@ -226,7 +231,7 @@ mod tests {
     #[test]
     fn no_usual_fault_is_planned_to_take_over_four_minutes() {
         for trial in Trial::ALL {
-            assert!(effort(trial, &PROFILE, 2, 1000).ms <= 240_000, "{trial:?}");
+            assert!(estimate(trial, &PROFILE, 2, 1000).ms <= 240_000, "{trial:?}");
         }
     }
 }

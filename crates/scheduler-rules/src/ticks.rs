@@ -12,7 +12,7 @@ const PLAUSIBLE_MS: std::ops::Range<i64> = 1_000_000_000_000..4_102_444_800_000;
 pub enum SlotError {
     #[error("it is not a time. Send seconds or milliseconds since 1970, or ISO 8601, and send an id as `key`")]
     NoTime,
-    #[error("it lies {} in the future. Either the scheduler runs the job that early, or the job sends the wrong time", crate::words::seconds(*.0))]
+    #[error("it lies {} in the future. Either the scheduler runs the job that early, or the job sends the wrong time", crate::wording::seconds(*.0))]
     InFuture(i64),
 }
 
@@ -47,7 +47,7 @@ pub fn latest(profile: &Profile, time_ms: i64) -> i64 {
 
 /// Assigns ticks to the calls of one run.
 #[derive(Debug)]
-pub struct Ticks {
+pub struct TickAssigner {
     profile: Profile,
     /// The tick of each id that has been seen.
     known: BTreeMap<String, i64>,
@@ -57,12 +57,18 @@ pub struct Ticks {
     newest: Option<(i64, i64)>,
     /// Whether the newest tick may have reached the bank late, as the first job of a process often does. The interval
     /// after it then proves nothing, so the next one is due at once.
-    pub is_cold: bool,
+    pub newest_may_be_late: bool,
 }
 
-impl Ticks {
-    pub fn new(profile: Profile) -> Ticks {
-        Ticks { profile, known: BTreeMap::new(), slots: BTreeMap::new(), newest: None, is_cold: false }
+impl TickAssigner {
+    pub fn new(profile: Profile) -> TickAssigner {
+        TickAssigner {
+            profile,
+            known: BTreeMap::new(),
+            slots: BTreeMap::new(),
+            newest: None,
+            newest_may_be_late: false,
+        }
     }
 
     /// Returns the tick of a call that arrives at `now_ms` with these parameters, and how it was found.
@@ -106,7 +112,7 @@ impl Ticks {
 
     fn due_ms(&self, time_ms: i64) -> i64 {
         match self.newest {
-            Some((tick, due_ms)) if !self.is_cold || !(tick..due_ms).contains(&time_ms) => due_ms,
+            Some((tick, due_ms)) if !self.newest_may_be_late || !(tick..due_ms).contains(&time_ms) => due_ms,
             _ => time_ms,
         }
     }

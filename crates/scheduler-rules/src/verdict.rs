@@ -1,22 +1,22 @@
 //! Judges one run of an application. A black box never says that it has given up, so a missing run is reported as "not
 //! run within N s", and only after the engine has waited for the application to recover.
 //!
-//! Each finding has a [`Word`], and the worst word is the run's one [result](Verdict::result). The outcome on pages, the
-//! summary, JUnit and `--require` all follow from it.
+//! Each finding has a [`FindingKind`], and the worst kind is the run's one [result](AppVerdict::result). The outcome on
+//! pages, the summary, JUnit and `--require` all follow from it.
 //!
 //! ```text
 //! 20  A begins, and is killed      30  nobody begins      35  B pays the tick of 20      40  B pays
 //!     late                             skipped                                               (no finding)
-//! words: skipped, late             result: never paid
+//! kinds: skipped, late             result: never paid
 //! ```
 //!
 //! A good result becomes inconclusive if a strike lacks its witness, or if load may have made a tick late or missed.
 
+mod assemble;
 mod blame;
 mod causes;
 mod early;
 mod findings;
-mod tell;
 mod unexplained;
 
 use std::collections::BTreeSet;
@@ -27,23 +27,23 @@ use domain::lock_request::LockKind;
 use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
 use serde::{Deserialize, Serialize};
 
-pub use self::causes::Cause;
-pub(crate) use self::causes::Found;
-pub use self::early::Early;
-use self::findings::Run;
-pub(crate) use self::tell::why_blocked;
+pub(crate) use self::assemble::why_blocked;
+pub(crate) use self::causes::CauseEvidence;
+pub use self::causes::FailureCause;
+pub use self::early::EarlyJobs;
+use self::findings::JudgedRun;
 use crate::history::History;
-use crate::words::{capitalised, counted, seconds};
+use crate::wording::{capitalised, counted, seconds};
 use crate::{check, version};
 
 const OUTDATED: &str = "This result is outdated, because an earlier release made the run with other faults.";
 const IDLE_MACHINE: &str = "Test on a machine that is otherwise idle.";
 
-/// One word of a verdict. The worst come first.
+/// What happened to a tick, or why nothing was measured. The worst come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "kebab-case")]
-pub enum Word {
+pub enum FindingKind {
     Stopped,
     Twice,
     Lost,
@@ -59,27 +59,27 @@ pub enum Word {
     NotApplicable,
 }
 
-impl Word {
+impl FindingKind {
     pub fn is_good(self) -> bool {
         self.outcome().is_some_and(TickOutcome::is_good)
     }
 
-    /// `None` if the word says that nothing was measured.
+    /// `None` if the kind says that nothing was measured.
     pub fn outcome(self) -> Option<TickOutcome> {
         Some(match self {
-            Word::Stopped => TickOutcome::Stopped,
-            Word::Twice => TickOutcome::Twice,
-            Word::Lost | Word::Skipped | Word::Gap => TickOutcome::Never,
-            Word::Gone => TickOutcome::Gone,
-            Word::Overlap => TickOutcome::Overlap,
-            Word::Late => TickOutcome::Late,
-            Word::Once => TickOutcome::Once,
-            Word::Inconclusive | Word::NotApplicable => return None,
+            FindingKind::Stopped => TickOutcome::Stopped,
+            FindingKind::Twice => TickOutcome::Twice,
+            FindingKind::Lost | FindingKind::Skipped | FindingKind::Gap => TickOutcome::Never,
+            FindingKind::Gone => TickOutcome::Gone,
+            FindingKind::Overlap => TickOutcome::Overlap,
+            FindingKind::Late => TickOutcome::Late,
+            FindingKind::Once => TickOutcome::Once,
+            FindingKind::Inconclusive | FindingKind::NotApplicable => return None,
         })
     }
 
-    fn worst(words: &BTreeSet<Word>) -> TickOutcome {
-        words.iter().filter_map(|word| word.outcome()).max().unwrap_or(TickOutcome::Once)
+    fn worst(kinds: &BTreeSet<FindingKind>) -> TickOutcome {
+        kinds.iter().filter_map(|kind| kind.outcome()).max().unwrap_or(TickOutcome::Once)
     }
 
     pub fn name(self) -> &'static str {
@@ -89,7 +89,7 @@ impl Word {
 
 /// What a run comes to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RunResult {
+pub enum AppRunResult {
     Passed(TickOutcome),
     Failed(TickOutcome),
     Inconclusive,
@@ -98,22 +98,23 @@ pub enum RunResult {
 
 /// The result of one strike of a fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Struck {
+pub struct StrikeResult {
     /// `None` if the log names no strike, as in a run without a fault.
     pub strike: Option<Strike>,
     pub replica: Option<String>,
     pub tick_ms: Option<i64>,
     pub outcome: TickOutcome,
     /// What happened to any tick until the next strike.
-    pub words: BTreeSet<Word>,
+    #[serde(rename = "words")]
+    pub kinds: BTreeSet<FindingKind>,
     pub is_good: bool,
     /// The outcome without the ticks that were only held up behind the struck one. A nightly job has no such ticks.
     pub nightly: Option<TickOutcome>,
-    /// `None` in a rehearsal, and in a run of the first rules.
+    /// `None` in a baseline, and in a run of the first rules.
     pub witness: Option<Witness>,
 }
 
-impl Struck {
+impl StrikeResult {
     pub fn nightly_outcome(&self) -> TickOutcome {
         self.nightly.unwrap_or(self.outcome)
     }
@@ -121,10 +122,10 @@ impl Struck {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Verdict {
+pub struct AppVerdict {
     /// The result with its counts and notes. `None` if the run was inconclusive or not applicable.
     pub outcome: Option<Summary>,
-    pub strikes: Vec<Struck>,
+    pub strikes: Vec<StrikeResult>,
     /// How many further strikes were left out.
     pub untried: u32,
     /// The tick that decided the outcome.
@@ -133,8 +134,9 @@ pub struct Verdict {
     pub ticks: Vec<TickResult>,
     /// How many ticks no replica began.
     pub skipped: usize,
-    pub words: BTreeSet<Word>,
-    /// Says what happened, in one sentence for each word.
+    #[serde(rename = "words")]
+    pub kinds: BTreeSet<FindingKind>,
+    /// Says what happened, in one sentence for each kind of finding.
     pub sentences: Vec<String>,
     /// What else the author should know, such as a process that exited.
     pub remarks: Vec<String>,
@@ -156,10 +158,10 @@ pub struct Verdict {
     /// Whether the machine's load may have had a part in the result.
     pub is_under_load: bool,
     pub uses_shedlock: bool,
-    pub causes: BTreeSet<Cause>,
+    pub causes: BTreeSet<FailureCause>,
     /// The cause to remove first. `None` if the log does not explain the worst harm.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub first_cause: Option<Cause>,
+    pub first_cause: Option<FailureCause>,
     /// The kind of lock that the jobs took, if the log shows just one.
     #[serde(skip)]
     pub lock: Option<LockKind>,
@@ -171,16 +173,16 @@ pub struct Verdict {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub evidence: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub early: Option<Early>,
+    pub early: Option<EarlyJobs>,
 }
 
-impl Verdict {
-    pub fn inconclusive(why: impl Into<String>) -> Verdict {
-        Verdict::default().with(Word::Inconclusive, why.into())
+impl AppVerdict {
+    pub fn inconclusive(why: impl Into<String>) -> AppVerdict {
+        AppVerdict::default().with(FindingKind::Inconclusive, why.into())
     }
 
     /// Returns the verdict of a fault that this set-up cannot have.
-    pub fn not_applicable(trial: Trial, profile: &Profile, replicas: usize) -> Option<Verdict> {
+    pub fn not_applicable(trial: Trial, profile: &Profile, replicas: usize) -> Option<AppVerdict> {
         let store = profile.store;
         let needs_lab_store = matches!(trial, Trial::Failover | Trial::RequestFails | Trial::RequestStalls);
         let needs_store = matches!(
@@ -201,91 +203,94 @@ impl Verdict {
             Trial::LateTimer | Trial::Race if !profile.is_aligned => "This fault needs a job that follows the clock.",
             _ => return None,
         };
-        Some(Verdict::default().with(Word::NotApplicable, why.to_owned()))
+        Some(AppVerdict::default().with(FindingKind::NotApplicable, why.to_owned()))
     }
 
-    pub fn of(history: &History) -> Verdict {
+    pub fn of(history: &History) -> AppVerdict {
         let flaw = check::flaw(history);
-        let early = if flaw.is_none() { Early::of(history) } else { None };
+        let early = if flaw.is_none() { EarlyJobs::of(history) } else { None };
         let remarks = remarks(history, flaw.is_some());
         let verdict = match flaw {
-            Some(flaw) => Verdict::inconclusive(flaw),
-            None => Verdict::of_sound_set_up(history),
+            Some(flaw) => AppVerdict::inconclusive(flaw),
+            None => AppVerdict::of_valid_set_up(history),
         };
-        Verdict { remarks, early, ..verdict }
+        AppVerdict { remarks, early, ..verdict }
     }
 
-    fn of_sound_set_up(history: &History) -> Verdict {
+    fn of_valid_set_up(history: &History) -> AppVerdict {
         if let Some(refused) = check::always_refused(history) {
-            return tell::never_granted(history, &refused);
+            return assemble::never_granted(history, &refused);
         }
-        let run = history.watching_ms().map(|watching_ms| Run::new(history, watching_ms));
-        match (run, &history.trouble) {
-            (Some(run), Some(why)) => tell::broken_off(&run, why),
-            (None, Some(why)) => Verdict::inconclusive(why),
+        let run = history.judging_began_ms().map(|judging_began_ms| JudgedRun::new(history, judging_began_ms));
+        match (run, &history.lab_problem) {
+            (Some(run), Some(why)) => assemble::broken_off(&run, why),
+            (None, Some(why)) => AppVerdict::inconclusive(why),
             (Some(run), None) if history.ended == Some(EndReason::Done) => match check::period_under_load(history) {
-                Some(why) => Verdict { is_under_load: true, ..Verdict::inconclusive(format!("{why} {IDLE_MACHINE}")) },
-                None => tell::verdict(&run),
+                Some(why) => {
+                    AppVerdict { is_under_load: true, ..AppVerdict::inconclusive(format!("{why} {IDLE_MACHINE}")) }
+                }
+                None => assemble::verdict(&run),
             },
-            (_, None) => Verdict::inconclusive("The run was broken off."),
+            (_, None) => AppVerdict::inconclusive("The run was broken off."),
         }
     }
 
-    fn with(mut self, word: Word, sentence: String) -> Verdict {
-        self.words.insert(word);
+    fn with(mut self, kind: FindingKind, sentence: String) -> AppVerdict {
+        self.kinds.insert(kind);
         self.sentences.push(sentence);
         self
     }
 
-    pub fn has(&self, word: Word) -> bool {
-        self.words.contains(&word)
+    pub fn has(&self, kind: FindingKind) -> bool {
+        self.kinds.contains(&kind)
     }
 
-    pub fn result(&self) -> RunResult {
-        let worst = Word::worst(&self.words);
-        if self.has(Word::NotApplicable) {
-            RunResult::NotApplicable
-        } else if self.has(Word::Inconclusive) {
-            RunResult::Inconclusive
+    pub fn result(&self) -> AppRunResult {
+        let worst = FindingKind::worst(&self.kinds);
+        if self.has(FindingKind::NotApplicable) {
+            AppRunResult::NotApplicable
+        } else if self.has(FindingKind::Inconclusive) {
+            AppRunResult::Inconclusive
         } else if worst.is_good() {
-            RunResult::Passed(worst)
+            AppRunResult::Passed(worst)
         } else {
-            RunResult::Failed(worst)
+            AppRunResult::Failed(worst)
         }
     }
 
     pub fn is_measured(&self) -> bool {
-        matches!(self.result(), RunResult::Passed(_) | RunResult::Failed(_))
+        matches!(self.result(), AppRunResult::Passed(_) | AppRunResult::Failed(_))
     }
 
     /// Whether each tick had exactly one effect, and nothing else went wrong. This is what `--require` asks for.
     pub fn is_good(&self) -> bool {
-        matches!(self.result(), RunResult::Passed(_))
+        matches!(self.result(), AppRunResult::Passed(_))
     }
 
     /// Where a report lists this result of `trial`.
     pub fn section(&self, trial: Trial) -> Section {
         match self.result() {
-            RunResult::Inconclusive | RunResult::NotApplicable => Section::NotTried,
-            RunResult::Failed(TickOutcome::Stopped) => Section::Lasting,
-            _ if self.causes.contains(&Cause::EndlessRepeats) => Section::Lasting,
+            AppRunResult::Inconclusive | AppRunResult::NotApplicable => Section::NotTried,
+            AppRunResult::Failed(TickOutcome::Stopped) => Section::Lasting,
+            _ if self.causes.contains(&FailureCause::EndlessRepeats) => Section::Lasting,
             _ => trial.section(),
         }
     }
 
-    /// Derives the outcomes from the words again. The first rules recorded only the nightly ones.
-    pub(crate) fn restate(&mut self) {
+    /// Derives the outcomes from the kinds of findings again. The first rules recorded only the nightly ones.
+    pub(crate) fn recompute_outcomes(&mut self) {
         for struck in &mut self.strikes {
             struck.nightly.get_or_insert(struck.outcome);
-            struck.outcome = Word::worst(&struck.words);
+            struck.outcome = FindingKind::worst(&struck.kinds);
         }
         if let Some(summary) = &mut self.outcome {
-            summary.outcome = Word::worst(&self.words);
+            summary.outcome = FindingKind::worst(&self.kinds);
         }
     }
 
-    /// The verdict with the [nightly](Struck::nightly) outcomes, for a page that compares it with a night of the lesson.
-    pub fn nightly(mut self) -> Verdict {
+    /// The verdict with the [nightly](StrikeResult::nightly) outcomes, for a page that compares it with a night of the
+    /// lesson.
+    pub fn nightly(mut self) -> AppVerdict {
         for struck in &mut self.strikes {
             struck.outcome = struck.nightly_outcome();
         }
@@ -340,25 +345,25 @@ impl Verdict {
         }
     }
 
-    /// The words as JSON has them, as in "twice, lost" or "once, a repeat was refused".
+    /// The kinds of findings as JSON has them, as in "twice, lost" or "once, a repeat was refused".
     pub fn summary(&self) -> String {
         let refused = (self.refused > 0).then_some("a repeat was refused");
-        self.words.iter().map(|word| word.name()).chain(refused).collect::<Vec<_>>().join(", ")
+        self.kinds.iter().map(|kind| kind.name()).chain(refused).collect::<Vec<_>>().join(", ")
     }
 }
 
 /// The first mishap of each kind, and the strikes that were left out. Omits what a flaw or a warning already tells.
 fn remarks(history: &History, has_flaw: bool) -> Vec<String> {
-    let is_told = |mishap: Mishap| match mishap {
+    let is_reported_elsewhere = |mishap: Mishap| match mishap {
         Mishap::OutsideConnection | Mishap::SharesSomething => true,
         Mishap::Exited | Mishap::NotStarted => {
-            (has_flaw && history.watching_ms().is_none()) || check::always_refused(history).is_some()
+            (has_flaw && history.judging_began_ms().is_none()) || check::always_refused(history).is_some()
         }
-        Mishap::KeyReused => has_flaw && history.watching_ms().is_some(),
+        Mishap::KeyReused => has_flaw && history.judging_began_ms().is_some(),
         _ => mishap.spoils_the_run(),
     };
     let mut kinds = BTreeSet::new();
-    let mishaps = history.mishaps.iter().filter(|(mishap, _)| !is_told(*mishap) && kinds.insert(*mishap));
+    let mishaps = history.mishaps.iter().filter(|(mishap, _)| !is_reported_elsewhere(*mishap) && kinds.insert(*mishap));
     let untried =
         history.untried.iter().map(|&(strikes, why)| capitalised(&format!("{}.", Note::Untried { strikes, why })));
     let outdated = (history.rules < version::of_fault(history.trial, &history.profile)).then(|| OUTDATED.to_owned());

@@ -1,7 +1,7 @@
 //! Says what a run that is under way is waiting for, so that a long test is never silent.
 
 use crate::history::History;
-use crate::words::listed;
+use crate::wording::listed;
 
 pub const STORES: &str = "the stores to start";
 
@@ -14,7 +14,7 @@ pub fn of(history: &History) -> String {
     if !down.is_empty() {
         return format!("{} to come up", listed(down));
     }
-    if history.watching_ms().is_none() {
+    if history.judging_began_ms().is_none() {
         return "a job after all replicas of the test have started".to_owned();
     }
     let number = history.strikes.len();

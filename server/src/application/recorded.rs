@@ -131,7 +131,7 @@ mod tests {
     use app::run::data::RunPage;
     use app::run::story::{Conclusion, Poster};
     use scheduler_rules::history::History;
-    use scheduler_rules::verdict::{Verdict, Word};
+    use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
     use super::*;
 
@@ -166,8 +166,8 @@ mod tests {
                 total += bytes.len();
                 let text = io::read_to_string(GzDecoder::new(bytes)).unwrap();
                 assert!(!text.contains("/home/") && !text.contains("/root/"), "{name} under {trial:?} names a home");
-                let judged = Verdict::of(&History::of(unpack(bytes).unwrap().iter().map(Arc::as_ref)).unwrap());
-                if results.is_settled(trial, profile) {
+                let judged = AppVerdict::of(&History::of(unpack(bytes).unwrap().iter().map(Arc::as_ref)).unwrap());
+                if results.has_current_result(trial, profile) {
                     let whole = &results.faults[&trial].verdict;
                     assert_eq!(judged.label(), whole.label(), "{name} under {trial:?}");
                     let causes = judged.causes.iter().filter(|cause| !whole.causes.contains(cause));
@@ -206,24 +206,24 @@ mod tests {
     #[test]
     fn each_run_that_illustrates_a_cause_shows_the_harm_that_is_described() {
         let described = [
-            ("spring-scheduled/healthy", Word::Twice),
-            ("spring-shedlock/slow-start", Word::Twice),
-            ("bullmq/slow-start", Word::Twice),
-            ("quartz/pause", Word::Twice),
-            ("bullmq/kill-after-effect", Word::Twice),
-            ("quartz/all-down", Word::Late),
-            ("quartz/failover", Word::Twice),
-            ("bullmq/long-job", Word::Overlap),
-            ("spring-shedlock/all-down", Word::Skipped),
-            ("spring-shedlock/bank-error", Word::Lost),
-            ("db-scheduler/long-job", Word::Skipped),
-            ("shell/kill-in-job", Word::Lost),
-            ("bullmq/store-emptied", Word::Stopped),
-            ("spring-shedlock/kill-in-job", Word::Skipped),
-            ("shell/pause", Word::Late),
-            ("quartz/all-down", Word::Late),
-            ("bullmq/kill-in-job", Word::Late),
-            ("quartz/long-job", Word::Late),
+            ("spring-scheduled/healthy", FindingKind::Twice),
+            ("spring-shedlock/slow-start", FindingKind::Twice),
+            ("bullmq/slow-start", FindingKind::Twice),
+            ("quartz/pause", FindingKind::Twice),
+            ("bullmq/kill-after-effect", FindingKind::Twice),
+            ("quartz/all-down", FindingKind::Late),
+            ("quartz/failover", FindingKind::Twice),
+            ("bullmq/long-job", FindingKind::Overlap),
+            ("spring-shedlock/all-down", FindingKind::Skipped),
+            ("spring-shedlock/bank-error", FindingKind::Lost),
+            ("db-scheduler/long-job", FindingKind::Skipped),
+            ("shell/kill-in-job", FindingKind::Lost),
+            ("bullmq/store-emptied", FindingKind::Stopped),
+            ("spring-shedlock/kill-in-job", FindingKind::Skipped),
+            ("shell/pause", FindingKind::Late),
+            ("quartz/all-down", FindingKind::Late),
+            ("bullmq/kill-in-job", FindingKind::Late),
+            ("quartz/long-job", FindingKind::Late),
         ];
         let causes = include_str!("../../../app/src/diagnose/causes.md");
         let links: Vec<&str> = causes.split("(/systems/").skip(1).filter_map(|rest| rest.split(')').next()).collect();
@@ -243,8 +243,8 @@ mod tests {
             for tested in all {
                 let lacks_run = |trial: Trial| set.share(trial).is_some() && !tested.runs.contains(&trial);
                 let applicable = Trial::ALL.into_iter().filter(|trial| tested.not_applicable(*trial).is_none());
-                let unsettled =
-                    applicable.filter(|trial| !tested.results.is_settled(*trial, &tested.profile) || lacks_run(*trial));
+                let unsettled = applicable
+                    .filter(|trial| !tested.results.has_current_result(*trial, &tested.profile) || lacks_run(*trial));
                 open.extend(unsettled.map(|trial| format!("{}/{}", tested.name, trial.name())));
             }
             let file = set.file().display();

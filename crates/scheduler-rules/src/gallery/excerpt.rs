@@ -7,7 +7,7 @@ use domain::application::Note;
 use domain::event::{Event, Kind};
 
 use crate::history::History;
-use crate::verdict::Verdict;
+use crate::verdict::AppVerdict;
 
 /// Keeps at most about `details` requests, replies and lines of output: those nearest to what the worst tick shows.
 pub fn cut<'a>(log: &[&'a Event], details: usize) -> Vec<&'a Event> {
@@ -43,7 +43,7 @@ fn distances_ms(log: &[&Event], history: &History) -> Vec<Option<i64>> {
 
 /// When the worst tick was due, its jobs began, paid and ended, and faults began and ended meanwhile.
 fn moments_ms(log: &[&Event], history: &History) -> Vec<i64> {
-    let verdict = Verdict::of(history);
+    let verdict = AppVerdict::of(history);
     let tick = verdict.worst_tick.or(verdict.ticks.first().map(|tick| tick.slot.fire_ms)).unwrap_or(history.now_ms);
     let mut moments = vec![tick];
     for job in history.jobs().iter().filter(|job| job.tick == tick) {

@@ -8,15 +8,15 @@ use domain::ids::Endpoint;
 use domain::lock_request::{LockRequest, Operation};
 
 use super::History;
-use crate::requests::{self, Pattern, begins_with};
-use crate::words::quoted;
+use crate::requests::{self, RequestPattern, begins_with};
+use crate::wording::quoted;
 
 const MAX_QUEUED: usize = 100;
 const LOOKUPS: &str = "select get mget hget hgetall exists hexists sismember zscore zrange zrangebyscore ttl pttl";
 
 /// The time in which a fault was in force.
 #[derive(Clone, Debug)]
-pub(crate) struct Span {
+pub(crate) struct FaultPeriod {
     pub what: Fault,
     pub asked_ms: i64,
     /// When it had certainly taken effect.
@@ -25,7 +25,7 @@ pub(crate) struct Span {
     pub until_ms: i64,
 }
 
-impl Span {
+impl FaultPeriod {
     pub fn overlaps(&self, from_ms: i64, until_ms: i64) -> bool {
         self.asked_ms <= until_ms && from_ms <= self.until_ms
     }
@@ -33,7 +33,7 @@ impl Span {
 
 /// A request to a store. Its time is when it reached the link, even if it was held there.
 #[derive(Clone, Debug)]
-pub(crate) struct Request {
+pub(crate) struct StoreRequest {
     pub replica: String,
     pub store: Endpoint,
     pub text: String,
@@ -45,12 +45,12 @@ pub(crate) struct Request {
     pub reply_seq: u64,
     /// What it does to a lock, if its whole shape is known.
     pub lock: Option<LockRequest>,
-    pub transaction: Transaction,
+    pub transaction: TransactionState,
 }
 
 /// What has become of a request's transaction. Outside of one, a request is committed at its own time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Transaction {
+pub(crate) enum TransactionState {
     Open,
     Committed { at_ms: i64 },
     RolledBack,
@@ -58,14 +58,14 @@ pub(crate) enum Transaction {
 
 /// The store's answer to a request that checks and writes in one step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Claim {
+pub(crate) enum ClaimReply {
     Granted,
     Refused,
 }
 
-impl Request {
-    pub fn pattern(&self) -> Pattern {
-        Pattern::of(self.store, &self.replica, &self.text)
+impl StoreRequest {
+    pub fn pattern(&self) -> RequestPattern {
+        RequestPattern::of(self.store, &self.replica, &self.text)
     }
 
     /// Whether it is a `SETNX`, or a `SET` with `NX`.
@@ -75,19 +75,19 @@ impl Request {
     }
 
     /// `None` if the reply does not tell. What a script's reply means is up to its author.
-    pub fn claim(&self) -> Option<Claim> {
+    pub fn claim(&self) -> Option<ClaimReply> {
         let reply = self.reply.as_deref()?;
         if self.claims_key() || self.text.to_ascii_lowercase().contains("pg_try_advisory") {
             return match reply {
-                "OK" | "1" | "t" => Some(Claim::Granted),
-                "(nil)" | "0" | "f" => Some(Claim::Refused),
+                "OK" | "1" | "t" => Some(ClaimReply::Granted),
+                "(nil)" | "0" | "f" => Some(ClaimReply::Refused),
                 _ => None,
             };
         }
         if self.is_refusal() || reply.starts_with("error: duplicate key") {
-            return Some(Claim::Refused);
+            return Some(ClaimReply::Refused);
         }
-        Some(if self.rows_written()? == 0 { Claim::Refused } else { Claim::Granted })
+        Some(if self.rows_written()? == 0 { ClaimReply::Refused } else { ClaimReply::Granted })
     }
 
     pub fn is(&self, operation: Operation) -> bool {
@@ -108,7 +108,7 @@ impl Request {
     }
 
     /// ShedLock takes a lock with an insert at first, and with an update from then on.
-    pub fn asks_like(&self, other: &Request) -> bool {
+    pub fn asks_like(&self, other: &StoreRequest) -> bool {
         let is_for_same = other.is(Operation::Take) && other.lock.as_ref().is_some_and(|lock| self.is_for(&lock.name));
         (self.is(Operation::Take) && is_for_same) || self.pattern() == other.pattern()
     }
@@ -159,7 +159,7 @@ impl Request {
 
 /// A replica had to wait for a core in the second before `at_ms`.
 #[derive(Clone, Debug)]
-pub(crate) struct Starved {
+pub(crate) struct CpuWait {
     pub replica: String,
     pub waited_ms: i64,
     pub at_ms: i64,
@@ -200,7 +200,7 @@ impl History {
         if has_statement("begin start") {
             open.get_or_insert_default();
         }
-        if !requests::is_plumbing(*endpoint, text) {
+        if !requests::is_housekeeping(*endpoint, text) {
             if let Some(open) = &mut open {
                 open.push(self.requests.len());
             }
@@ -208,7 +208,7 @@ impl History {
                 self.requests.iter_mut().for_each(|one| one.lock = self.locks.read(one.store, &one.text));
             }
             self.unanswered.insert(id, self.requests.len());
-            self.requests.push(Request {
+            self.requests.push(StoreRequest {
                 replica: replica.clone(),
                 store: *endpoint,
                 text: text.clone(),
@@ -218,14 +218,18 @@ impl History {
                 seq: event.seq,
                 reply_seq: u64::MAX,
                 lock: self.locks.read(*endpoint, text),
-                transaction: if open.is_some() { Transaction::Open } else { Transaction::Committed { at_ms } },
+                transaction: if open.is_some() {
+                    TransactionState::Open
+                } else {
+                    TransactionState::Committed { at_ms }
+                },
             });
         }
         let Some(open) = open else { return };
         let end = if has_statement("commit end") {
-            Transaction::Committed { at_ms }
+            TransactionState::Committed { at_ms }
         } else if text.trim_end_matches(';').eq_ignore_ascii_case("rollback") {
-            Transaction::RolledBack
+            TransactionState::RolledBack
         } else {
             self.transactions.insert(*connection, open);
             return;
@@ -241,17 +245,17 @@ impl History {
         faults.any(|span| span.what.replica().is_none_or(|name| name == replica))
     }
 
-    pub(crate) fn requests_in(&self, times_ms: impl RangeBounds<i64>) -> impl Iterator<Item = &Request> {
+    pub(crate) fn requests_in(&self, times_ms: impl RangeBounds<i64>) -> impl Iterator<Item = &StoreRequest> {
         self.requests.iter().filter(move |request| times_ms.contains(&request.at_ms))
     }
 
-    pub(crate) fn faults_on<'a>(&'a self, replica: &'a str) -> impl Iterator<Item = &'a Span> {
+    pub(crate) fn faults_on<'a>(&'a self, replica: &'a str) -> impl Iterator<Item = &'a FaultPeriod> {
         self.faults.values().filter(move |span| span.what.replica() == Some(replica))
     }
 
     /// How long a replica has waited for a core since then.
     pub fn waited_ms(&self, replica: &str, since_ms: i64) -> i64 {
-        let own = self.starved.iter().filter(|starved| starved.replica == replica && starved.at_ms >= since_ms);
-        own.fold(0, |sum, starved| sum.saturating_add(starved.waited_ms))
+        let own = self.cpu_waits.iter().filter(|wait| wait.replica == replica && wait.at_ms >= since_ms);
+        own.fold(0, |sum, wait| sum.saturating_add(wait.waited_ms))
     }
 }

@@ -4,7 +4,7 @@ use domain::application::Naming;
 use domain::ids::{AttemptId, Slot};
 
 #[derive(Clone, Debug)]
-pub struct Job<'a> {
+pub struct JobExecution<'a> {
     pub replica: &'a str,
     pub tick: i64,
     /// The item that it named when it began.
@@ -27,8 +27,8 @@ pub struct Job<'a> {
     pub(crate) slot: &'a Slot,
 }
 
-impl Job<'_> {
-    pub(crate) fn shares_key_with(&self, other: &Job) -> bool {
+impl JobExecution<'_> {
+    pub(crate) fn shares_key_with(&self, other: &JobExecution) -> bool {
         self.has_idempotency_key && other.has_idempotency_key && self.key_number == other.key_number
     }
 

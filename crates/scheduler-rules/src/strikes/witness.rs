@@ -13,50 +13,51 @@ mod race;
 use domain::application::{Design, Naming, Situation, Target, Witness};
 use domain::event::{Fault, ProcessName};
 
-use super::{Accident, EARLY_MS, Planned, Try};
-use crate::history::{Aimed, History, Job, Span};
+use super::{EARLY_MS, JobFailure, StrikePlan, StrikeTry};
+use crate::history::{FaultPeriod, History, JobExecution, LoggedStrike};
 use crate::load;
 
 /// The witness of the newest strike. Ask when the application has recovered from it.
-pub fn of(history: &History, planned: Planned, nth: Try) -> Option<Witness> {
-    let scene = Scene { history, aimed: history.strikes.last()?, jobs: history.jobs(), nth };
+pub fn of(history: &History, planned: StrikePlan, strike_try: StrikeTry) -> Option<Witness> {
+    let context = StrikeContext { history, strike: history.strikes.last()?, jobs: history.jobs(), strike_try };
     Some(match planned {
-        Planned::Accident(_) if scene.has_unnamed_retry() => Witness::Missed(Situation::NamedRetry),
-        Planned::Accident(Accident::ErrorBeforePaying | Accident::ErrorAfterPaying) => {
-            seen_if(history.bank_failed_ms >= Some(scene.aimed.at_ms), Situation::BankFailed)
+        StrikePlan::JobFailure(_) if context.has_unnamed_retry() => Witness::Missed(Situation::NamedRetry),
+        StrikePlan::JobFailure(JobFailure::ErrorBeforePaying | JobFailure::ErrorAfterPaying) => {
+            seen_if(history.bank_failed_ms >= Some(context.strike.at_ms), Situation::BankFailed)
         }
-        Planned::Accident(Accident::KillBeforePaying | Accident::KillAfterPaying)
-        | Planned::AbsentInJob(_)
-        | Planned::Roll
-        | Planned::RestartStore(_)
-        | Planned::FailOver(_) => scene.in_job(scene.faults().next().map(|span| span.asked_ms)),
-        Planned::FlushRedis => scene.in_job(history.flushed_ms),
-        Planned::LateAccident(_) => scene.late_retry(),
-        Planned::AbsentAcrossTick(..) | Planned::KillAcrossTick(_) | Planned::AllDown | Planned::StoreAcrossTick(_) => {
-            scene.across_tick()
+        StrikePlan::JobFailure(JobFailure::KillBeforePaying | JobFailure::KillAfterPaying)
+        | StrikePlan::OutageInJob(_)
+        | StrikePlan::RollingRestart
+        | StrikePlan::RestartStore(_)
+        | StrikePlan::FailOver(_) => context.in_job(context.faults().next().map(|span| span.asked_ms)),
+        StrikePlan::FlushRedis => context.in_job(history.flushed_ms),
+        StrikePlan::LateJobFailure(_) => context.late_retry(),
+        StrikePlan::OutageAcrossTick(..)
+        | StrikePlan::KillAcrossTick(_)
+        | StrikePlan::AllDown
+        | StrikePlan::StoreAcrossTick(_) => context.across_tick(),
+        StrikePlan::RestartAtTick(..) => {
+            seen_if(context.faults().any(|span| span.asked_ms <= context.strike.tick_ms), Situation::BeforeTick)
         }
-        Planned::RestartAtTick(..) => {
-            seen_if(scene.faults().any(|span| span.asked_ms <= scene.aimed.tick_ms), Situation::BeforeTick)
-        }
-        Planned::RollLate => scene.late_in_interval(),
-        Planned::SlowStart => scene.tick_during_start(),
-        Planned::LongJob => scene.long_job(),
-        Planned::LateTimer(_) => scene.late_timer(),
-        Planned::Race { .. } => race::witness(&scene),
-        Planned::ResetConnections(_) => match scene.aimed.target {
+        StrikePlan::LateRollingRestart => context.late_in_interval(),
+        StrikePlan::SlowStart => context.tick_during_start(),
+        StrikePlan::LongJob => context.long_job(),
+        StrikePlan::LateTimer(_) => context.late_timer(),
+        StrikePlan::Race { .. } => race::witness(&context),
+        StrikePlan::ResetConnections(_) => match context.strike.target {
             Some(Target::Absent) => Witness::RuledOut(Design::NoConnection),
             target => seen_if(target == Some(Target::Struck), Situation::ConnectionOpen),
         },
-        Planned::SingleRequests => match scene.aimed.target {
-            Some(Target::Absent) if nth != Try::Plain => Witness::RuledOut(Design::OneOffRequest),
+        StrikePlan::SingleRequests => match context.strike.target {
+            Some(Target::Absent) if strike_try != StrikeTry::First => Witness::RuledOut(Design::OneOffRequest),
             target => seen_if(target == Some(Target::Struck), Situation::RequestStruck),
         },
     })
 }
 
 /// What the user can change so that a strike brings this about.
-pub(crate) fn remedy(history: &History, aimed: &Aimed, situation: Situation) -> &'static str {
-    let has_given_up = history.jobs().iter().any(|job| job.tick == aimed.tick_ms && !job.is_complete);
+pub(crate) fn remedy(history: &History, strike: &LoggedStrike, situation: Situation) -> &'static str {
+    let has_given_up = history.jobs().iter().any(|job| job.tick == strike.tick_ms && !job.is_complete);
     match situation {
         Situation::InJob | Situation::BankFailed if has_given_up => {
             "Remove any timeout from the job's request, so that the bank can hold it."
@@ -102,7 +103,7 @@ pub fn released_ms(history: &History, replica: &str, tick_ms: i64, ended_ms: i64
 
 /// How long after its tick the job began while nothing disturbed it.
 pub fn usual_delay_ms(history: &History) -> i64 {
-    let struck_ms = history.strikes.first().map_or(i64::MAX, |aimed| aimed.at_ms);
+    let struck_ms = history.strikes.first().map_or(i64::MAX, |strike| strike.at_ms);
     history.jobs().iter().rfind(|job| job.began_ms < struck_ms).map_or(0, |job| job.began_ms - job.tick)
 }
 
@@ -111,7 +112,7 @@ pub fn retries_ms(history: &History, tick_ms: i64) -> Vec<i64> {
     let mut jobs = history.jobs();
     jobs.retain(|job| job.tick == tick_ms);
     let work_ms = history.profile.work_ms();
-    let follows = |job: &Job, earlier: &Job| {
+    let follows = |job: &JobExecution, earlier: &JobExecution| {
         // Another replica's timer is only a moment behind.
         let is_after =
             earlier.ended_ms.is_some_and(|ms| ms <= job.began_ms) || job.began_ms > earlier.began_ms + work_ms;
@@ -124,43 +125,43 @@ fn seen_if(holds: bool, situation: Situation) -> Witness {
     if holds { Witness::Seen(situation) } else { Witness::Missed(situation) }
 }
 
-struct Scene<'a> {
+struct StrikeContext<'a> {
     history: &'a History,
-    aimed: &'a Aimed,
-    jobs: Vec<Job<'a>>,
-    nth: Try,
+    strike: &'a LoggedStrike,
+    jobs: Vec<JobExecution<'a>>,
+    strike_try: StrikeTry,
 }
 
-impl Scene<'_> {
-    fn faults(&self) -> impl Iterator<Item = &Span> {
-        self.history.faults.values().filter(|span| span.asked_ms >= self.aimed.at_ms)
+impl StrikeContext<'_> {
+    fn faults(&self) -> impl Iterator<Item = &FaultPeriod> {
+        self.history.faults.values().filter(|span| span.asked_ms >= self.strike.at_ms)
     }
 
-    fn jobs_of_tick(&self) -> impl Iterator<Item = &Job<'_>> {
-        self.jobs.iter().filter(|job| job.tick == self.aimed.tick_ms)
+    fn jobs_of_tick(&self) -> impl Iterator<Item = &JobExecution<'_>> {
+        self.jobs.iter().filter(|job| job.tick == self.strike.tick_ms)
     }
 
     fn next_tick_ms(&self) -> i64 {
-        self.aimed.tick_ms + self.history.profile.period_ms()
+        self.strike.tick_ms + self.history.profile.period_ms()
     }
 
     fn is_struck_job_running(&self, at_ms: i64) -> bool {
         self.jobs_of_tick().any(|job| {
-            let is_struck = self.aimed.replica.as_deref().is_none_or(|name| name == job.replica);
-            is_struck && job.began_ms <= self.aimed.at_ms && job.ended_ms.is_none_or(|ended_ms| at_ms <= ended_ms)
+            let is_struck = self.strike.replica.as_deref().is_none_or(|name| name == job.replica);
+            is_struck && job.began_ms <= self.strike.at_ms && job.ended_ms.is_none_or(|ended_ms| at_ms <= ended_ms)
         })
     }
 
     fn in_job(&self, fault_ms: Option<i64>) -> Witness {
-        seen_if(fault_ms.is_some_and(|ms| ms >= self.aimed.at_ms && self.is_struck_job_running(ms)), Situation::InJob)
+        seen_if(fault_ms.is_some_and(|ms| ms >= self.strike.at_ms && self.is_struck_job_running(ms)), Situation::InJob)
     }
 
     fn across_tick(&self) -> Witness {
-        let covers = |span: &Span| {
+        let covers = |span: &FaultPeriod| {
             // A replica is stopped at once, however long it then takes to die.
             let is_instant = matches!(span.what, Fault::Kill { process: ProcessName::Replica(_) });
             let from_ms = if is_instant { span.asked_ms } else { span.done_ms };
-            (from_ms..span.until_ms).contains(&self.aimed.tick_ms)
+            (from_ms..span.until_ms).contains(&self.strike.tick_ms)
         };
         seen_if(self.faults().next().is_some() && self.faults().all(covers), Situation::AcrossTick)
     }
@@ -173,7 +174,7 @@ impl Scene<'_> {
     }
 
     fn tick_during_start(&self) -> Witness {
-        let has_job = |span: &Span| {
+        let has_job = |span: &FaultPeriod| {
             self.jobs.iter().any(|job| job.is_complete && (span.done_ms..span.until_ms).contains(&job.began_ms))
         };
         seen_if(self.faults().any(has_job), Situation::TickDuringStart)
@@ -192,11 +193,11 @@ impl Scene<'_> {
     /// Such a job relies on its idempotency key, but its retry cannot be pushed into the next period.
     fn has_unnamed_retry(&self) -> bool {
         let relies_on_key = self.jobs_of_tick().any(|job| job.naming == Naming::Arrival && job.has_idempotency_key);
-        self.history.profile.is_aligned && relies_on_key && !retries_ms(self.history, self.aimed.tick_ms).is_empty()
+        self.history.profile.is_aligned && relies_on_key && !retries_ms(self.history, self.strike.tick_ms).is_empty()
     }
 
     fn late_retry(&self) -> Witness {
-        match retries_ms(self.history, self.aimed.tick_ms).last() {
+        match retries_ms(self.history, self.strike.tick_ms).last() {
             None => Witness::RuledOut(Design::NoRetry),
             Some(began_ms) => seen_if(*began_ms >= self.next_tick_ms() - EARLY_MS, Situation::LateRetry),
         }
@@ -204,11 +205,11 @@ impl Scene<'_> {
 
     fn late_timer(&self) -> Witness {
         let history = self.history;
-        let tick_ms = self.aimed.tick_ms;
+        let tick_ms = self.strike.tick_ms;
         let Some(timer) = history.late_timers.last() else { return Witness::Missed(Situation::JobFinished) };
         let woke_ms = tick_ms + timer.late_ms;
         let Some(job) = self.jobs_of_tick().filter(|job| job.began_ms < woke_ms).last() else {
-            let had_time = self.nth != Try::Plain && usual_delay_ms(history) < timer.late_ms;
+            let had_time = self.strike_try != StrikeTry::First && usual_delay_ms(history) < timer.late_ms;
             if had_time && load::starvation(history, tick_ms, woke_ms).is_none() {
                 return Witness::RuledOut(Design::NoRival);
             }

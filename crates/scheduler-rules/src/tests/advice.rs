@@ -7,7 +7,7 @@ use crate::advice::remedy;
 
 /// `log` writes the run with the evidence, or without it.
 #[track_caller]
-pub(super) fn assert_advice(words: &str, log: impl Fn(bool) -> Log) {
+pub(super) fn assert_advice(words: &str, log: impl Fn(bool) -> LogBuilder) {
     for has_evidence in [true, false] {
         let verdict = log(has_evidence).verdict();
         assert!(verdict.is_measured(), "{verdict:?}");
@@ -17,21 +17,21 @@ pub(super) fn assert_advice(words: &str, log: impl Fn(bool) -> Log) {
     }
 }
 
-pub(super) fn summed_up(trial: Trial, log: &Log) -> String {
+pub(super) fn advice_text(trial: Trial, log: &LogBuilder) -> String {
     sentences(&[(trial, log.verdict())].into()).join(" ")
 }
 
 /// No tick runs after A's job at 20 s, which has this fate.
-fn stopping(trial: Trial, request: &str, fate: Fate) -> Log {
+fn stopping(trial: Trial, request: &str, job_end: JobEnd) -> LogBuilder {
     let mut log = without(trial, &TICKS);
-    log.request(20.0, "A", request).reply("OK").job("A", 20.0, 20.0..21.0, fate).strike(20.0, Strike::InJob, "A");
+    log.request(20.0, "A", request).reply("OK").job("A", 20.0, 20.0..21.0, job_end).strike(20.0, Strike::InJob, "A");
     log
 }
 
-fn stuck(taken: &str, asked: &str) -> Log {
+fn stuck(taken: &str, asked: &str) -> LogBuilder {
     let [yes, no] = if taken.starts_with("update") { ["UPDATE 1", "UPDATE 0"] } else { ["1", "0"] };
     let mut log = without(Trial::KillInJob, &TICKS);
-    log.request(20.0, "A", taken).reply(yes).job("A", 20.0, 20.0..21.0, Fate::Cancelled);
+    log.request(20.0, "A", taken).reply(yes).job("A", 20.0, 20.0..21.0, JobEnd::Cancelled);
     log.strike(20.0, Strike::InJob, "A").fault(21.0..24.0, kill("A")).request(80.0, "B", asked).reply(no).clone()
 }
 
@@ -51,7 +51,7 @@ fn a_lock_is_blamed_for_a_stop_only_if_it_still_stands() {
 fn a_timer_has_ended_only_if_nobody_asks_for_ticks() {
     let with = |trial, has_ended| {
         let last = if has_ended { "PING" } else { "SET ran:80 B NX" };
-        stopping(trial, "SET ran:20 A NX", Fate::Pays).request(80.0, "B", last).clone()
+        stopping(trial, "SET ran:20 A NX", JobEnd::Pays).request(80.0, "B", last).clone()
     };
     assert_advice("connect again", |has_ended| with(Trial::StoreRestart, has_ended));
     assert_advice("Catch every error", |has_ended| {
@@ -61,8 +61,8 @@ fn a_timer_has_ended_only_if_nobody_asks_for_ticks() {
 }
 
 #[test]
-fn a_rare_stop_is_told_and_mended_after_an_everyday_bug() {
-    let stop = stopping(Trial::StoreEmptied, "GET due", Fate::Pays).request(80.0, "B", "GET due").verdict();
+fn a_rare_stop_is_reported_after_an_everyday_bug() {
+    let stop = stopping(Trial::StoreEmptied, "GET due", JobEnd::Pays).request(80.0, "B", "GET due").verdict();
     let told = sentences(
         &[(Trial::StoreEmptied, stop), (Trial::LateTimer, repeated(Trial::LateTimer, 22.0).verdict())].into(),
     );
@@ -82,12 +82,12 @@ fn a_restart_has_failed_only_if_the_replica_is_not_up() {
 }
 
 /// A has taken a lock and paid the tick of 20 s, and B begins it at this time.
-fn repeated(trial: Trial, at_s: f64) -> Log {
-    named(trial, &[]).request(20.0, "A", "SET lock A NX").job("B", 20.0, at_s..at_s + 1.0, Fate::Pays).clone()
+fn repeated(trial: Trial, at_s: f64) -> LogBuilder {
+    named(trial, &[]).request(20.0, "A", "SET lock A NX").job("B", 20.0, at_s..at_s + 1.0, JobEnd::Pays).clone()
 }
 
 #[test]
-fn a_retry_is_told_from_a_late_timer_by_whom_the_fault_struck() {
+fn the_replica_that_the_fault_hit_distinguishes_a_retry_from_a_late_timer() {
     let stalled = |name| repeated(Trial::RequestStalls, 23.0).fault(21.0..22.9, hold(name)).clone();
     assert_advice("Send an idempotency key", |is| stalled(if is { "A" } else { "B" }));
     assert_advice("while it holds the lock", |is| stalled(if is { "B" } else { "A" }));
@@ -95,7 +95,7 @@ fn a_retry_is_told_from_a_late_timer_by_whom_the_fault_struck() {
     let asking = |table| stalled("B").request(20.0, "A", &take(table)).clone();
     assert_advice("lockAtLeastFor", |is| asking(if is { "shedlock" } else { "queue" }));
     for (name, is_price) in [("A", true), ("B", false)] {
-        let text = summed_up(Trial::Pause, repeated(Trial::Pause, 23.0).fault(20.5..22.9, pause(name)));
+        let text = advice_text(Trial::Pause, repeated(Trial::Pause, 23.0).fault(20.5..22.9, pause(name)));
         assert_eq!(text.contains("price of retrying"), is_price, "{text}");
     }
 }
@@ -122,7 +122,7 @@ fn two_jobs_at_once_are_explained_by_their_requests() {
         for (name, text) in ["A", "B"].into_iter().zip(requests) {
             log.request(20.0, name, text);
         }
-        log.job("B", 20.0, 20.1..21.1, Fate::Pays).clone()
+        log.job("B", 20.0, 20.1..21.1, JobEnd::Pays).clone()
     };
     let reads = ["GET ran", "GET ran"];
     assert_advice("without asking", |is| asking(if is { &[] } else { &reads }));
@@ -132,7 +132,7 @@ fn two_jobs_at_once_are_explained_by_their_requests() {
     assert_advice("in one step", |is| {
         let mut log = asking(&queries);
         log.request(20.05, "A", "select mark(20)");
-        if is { log } else { log.job("B", 80.0, 80.1..81.1, Fate::Pays).clone() }
+        if is { log } else { log.job("B", 80.0, 80.1..81.1, JobEnd::Pays).clone() }
     });
 }
 
@@ -141,7 +141,7 @@ fn a_repeat_is_explained_by_what_came_between_its_jobs() {
     assert_advice("has just started", |is| {
         let mut log = named(Trial::RollingRestart, &[]);
         log.request(20.0, "A", "SET lock A NX").restart("B", if is { 24.0..25.0 } else { 14.0..15.0 });
-        log.job("B", 20.0, 26.0..27.0, Fate::Pays).clone()
+        log.job("B", 20.0, 26.0..27.0, JobEnd::Pays).clone()
     });
     assert_advice("can forget", |is| {
         repeated(Trial::Failover, 25.0).strike(if is { 20.0 } else { 40.0 }, Strike::InJob, "A").clone()
@@ -149,23 +149,23 @@ fn a_repeat_is_explained_by_what_came_between_its_jobs() {
     assert_advice("`item`", |is| {
         let name = if is { "A" } else { "B" };
         named(Trial::Healthy, &[])
-            .job(name, 20.0, 21.0..22.0, Fate::Pays)
-            .job(name, 30.0, 31.0..32.0, Fate::Pays)
+            .job(name, 20.0, 21.0..22.0, JobEnd::Pays)
+            .job(name, 30.0, 31.0..32.0, JobEnd::Pays)
             .clone()
     });
     assert_advice("Send the planned time", |is| {
         let at_s = if is { 30.5 } else { 36.0 };
-        broken_off(Trial::KillInJob).job("A", 30.0, at_s..at_s + 1.0, Fate::Pays).clone()
+        broken_off(Trial::KillInJob).job("A", 30.0, at_s..at_s + 1.0, JobEnd::Pays).clone()
     });
 }
 
 #[test]
-fn a_key_is_promised_only_if_the_repeat_would_have_the_same() {
-    let again = |naming| named(Trial::Pause, &[]).named(naming).job("A", 20.0, 25.0..26.0, Fate::Pays).clone();
+fn an_idempotency_key_is_recommended_only_if_the_repeat_would_have_the_same_key() {
+    let again = |naming| named(Trial::Pause, &[]).named(naming).job("A", 20.0, 25.0..26.0, JobEnd::Pays).clone();
     let shifted: fn(i64) -> Naming = |ms| planned(ms + 100);
     assert_advice("different planned times", |is| again(if is { shifted } else { planned }));
-    assert!(summed_up(Trial::Pause, &again(planned)).contains("would have let the bank ignore"));
-    assert!(!summed_up(Trial::Pause, &again(shifted)).contains("would have let the bank ignore"));
+    assert!(advice_text(Trial::Pause, &again(planned)).contains("would have let the bank ignore"));
+    assert!(!advice_text(Trial::Pause, &again(shifted)).contains("would have let the bank ignore"));
     assert_advice("Make the idempotency key from", |has_key| {
         let mut log = again(planned);
         for (.., kind) in &mut log.events {
@@ -190,7 +190,7 @@ fn a_key_is_promised_only_if_the_repeat_would_have_the_same() {
 fn an_overlap_is_blamed_on_the_key_only_if_the_jobs_had_different_ones() {
     let overlap = |has_keys: bool| {
         let mut log = named(Trial::Pause, &[20.0]);
-        log.job("B", 20.0, 20.0..45.0, Fate::Cancelled).job("A", 20.0, 32.0..33.0, Fate::Pays);
+        log.job("B", 20.0, 20.0..45.0, JobEnd::Cancelled).job("A", 20.0, 32.0..33.0, JobEnd::Pays);
         for (number, (.., kind)) in log.events.iter_mut().enumerate() {
             if let Kind::Application { note: Note::Called { has_idempotency_key, key_number, .. } } = kind {
                 *has_idempotency_key = has_keys;
@@ -200,7 +200,7 @@ fn an_overlap_is_blamed_on_the_key_only_if_the_jobs_had_different_ones() {
         log
     };
     assert_advice("Make the idempotency key from", overlap);
-    let summary = summed_up(Trial::Pause, &overlap(true));
+    let summary = advice_text(Trial::Pause, &overlap(true));
     assert!(summary.contains("jobs overlapped under pause") && !summary.contains("did not need it"), "{summary}");
 }
 
@@ -211,7 +211,7 @@ fn repeats_are_endless_only_if_they_last_to_the_end() {
         named(Trial::KillAfterEffect, &[]).strike(20.0, Strike::InJob, "A").on_time(ticks).clone()
     };
     assert_eq!(
-        [true, false].map(|is| summed_up(Trial::KillAfterEffect, &with(is)).contains("never ended")),
+        [true, false].map(|is| advice_text(Trial::KillAfterEffect, &with(is)).contains("never ended")),
         [true, false]
     );
     assert_eq!(with(true).verdict().first_cause, None);
@@ -236,8 +236,8 @@ fn repeats_that_begin_with_the_second_replica_are_not_blamed_on_its_slow_start()
     }
 }
 
-fn broken_off(trial: Trial) -> Log {
-    named(trial, &[20.0]).job("A", 20.0, 20.0..20.5, Fate::Cancelled).strike(20.0, Strike::InJob, "A").clone()
+fn broken_off(trial: Trial) -> LogBuilder {
+    named(trial, &[20.0]).job("A", 20.0, 20.0..20.5, JobEnd::Cancelled).strike(20.0, Strike::InJob, "A").clone()
 }
 
 #[test]
@@ -251,11 +251,11 @@ fn sigterm_is_blamed_only_for_the_job_of_the_replica_that_got_it() {
 #[test]
 fn a_lost_tick_is_explained_by_its_jobs_and_items() {
     assert_advice("is not run again", |is| {
-        broken_off(Trial::KillInJob).job("B", if is { 30.0 } else { 20.0 }, 35.0..36.0, Fate::Cancelled).clone()
+        broken_off(Trial::KillInJob).job("B", if is { 30.0 } else { 20.0 }, 35.0..36.0, JobEnd::Cancelled).clone()
     });
     assert_advice("had the same idempotency key", |is| {
-        let fate = if is { Fate::Refused } else { Fate::Cancelled };
-        named(Trial::Pause, &[20.0]).job("A", 20.0, 20.0..21.0, fate).mishap(Mishap::KeyReused, "").clone()
+        let job_end = if is { JobEnd::Refused } else { JobEnd::Cancelled };
+        named(Trial::Pause, &[20.0]).job("A", 20.0, 20.0..21.0, job_end).mishap(Mishap::KeyReused, "").clone()
     });
     assert_advice("exactly as the job sends", |is| {
         with_items(if is { &["a", "B"] } else { &["a", "b"] }, &[], &[20.0])
@@ -283,7 +283,7 @@ fn a_skipped_tick_is_explained_only_by_a_fault_at_its_time() {
 #[test]
 fn a_gap_is_blamed_on_the_interval_only_if_that_began_with_the_process() {
     assert_advice("begins anew with each process", |is| {
-        let mut log = Log::watched(UNALIGNED, Trial::RollingRestart);
+        let mut log = LogBuilder::watched(UNALIGNED, Trial::RollingRestart);
         log.restart("A", if is { 19.0..20.0 } else { 19.0..29.0 }).on_time(&TICKS[1..]).clone()
     });
 }
@@ -291,15 +291,15 @@ fn a_gap_is_blamed_on_the_interval_only_if_that_began_with_the_process() {
 #[test]
 fn one_lock_for_the_job_helps_only_against_an_overlap_of_two_ticks() {
     assert_advice("one lock for the whole job", |is| {
-        named(Trial::LongJob, &[]).job("B", 20.0, 20.5..if is { 35.0 } else { 25.0 }, Fate::Cancelled).clone()
+        named(Trial::LongJob, &[]).job("B", 20.0, 20.5..if is { 35.0 } else { 25.0 }, JobEnd::Cancelled).clone()
     });
 }
 
 /// A and B each send a request and get a reply, and both run the tick of 20 s.
-fn both_run(requests: [&str; 2], replies: [&str; 2]) -> Log {
+fn both_run(requests: [&str; 2], replies: [&str; 2]) -> LogBuilder {
     let mut log = named(Trial::Healthy, &[]);
     log.request(20.0, "A", requests[0]).reply(replies[0]).request(20.0, "B", requests[1]).reply(replies[1]);
-    log.job("B", 20.0, 20.1..21.1, Fate::Pays).clone()
+    log.job("B", 20.0, 20.1..21.1, JobEnd::Pays).clone()
 }
 
 #[test]
@@ -315,7 +315,7 @@ fn a_lock_that_is_taken_in_one_step_is_not_called_a_race() {
         (["SET lock 1 NX EX 1"; 2], ["OK"; 2], "B sent `SET lock 1 NX EX 1`, and got `OK`"),
         (["EVALSHA 9f 1 lock"; 2], ["1", "(nil)"], "The log does not show why"),
     ] {
-        let text = summed_up(Trial::Healthy, &both_run(requests, replies));
+        let text = advice_text(Trial::Healthy, &both_run(requests, replies));
         assert!(text.contains(seen) && !text.contains("in one step"), "{text}");
     }
 }
@@ -331,10 +331,10 @@ fn a_refusal_was_not_ignored_if_another_request_took_the_lock() {
 #[test]
 fn replicas_count_their_own_intervals_only_if_each_runs_in_every_period_behind_a_lock_that_works() {
     let taking_turns = |ticks: &[f64], take: &str| {
-        let mut log = Log::watched(UNALIGNED, Trial::Healthy);
+        let mut log = LogBuilder::watched(UNALIGNED, Trial::Healthy);
         for tick_s in ticks {
             log.request(*tick_s, "A", take).reply("OK").request(tick_s + 5.0, "B", take).reply("OK");
-            log.job("B", *tick_s, tick_s + 5.0..tick_s + 6.0, Fate::Pays);
+            log.job("B", *tick_s, tick_s + 5.0..tick_s + 6.0, JobEnd::Pays);
         }
         log.on_time(&TICKS).clone()
     };
@@ -344,8 +344,8 @@ fn replicas_count_their_own_intervals_only_if_each_runs_in_every_period_behind_a
 
 #[test]
 fn a_double_payment_in_a_deployment_goes_first_even_without_a_cause() {
-    let stop = stopping(Trial::StoreRestart, "SET ran:20 A NX", Fate::Pays).verdict();
-    let twice = Verdict { first_cause: None, ..repeated(Trial::RollingRestart, 22.0).verdict() };
+    let stop = stopping(Trial::StoreRestart, "SET ran:20 A NX", JobEnd::Pays).verdict();
+    let twice = AppVerdict { first_cause: None, ..repeated(Trial::RollingRestart, 22.0).verdict() };
     let told = sentences(
         &[(Trial::StoreRestart, stop), (Trial::RollingRestart, twice), (Trial::Cut, named(Trial::Cut, &[]).verdict())]
             .into(),
@@ -367,10 +367,11 @@ fn a_scheduler_may_retry_after_some_faults_only() {
 
 #[test]
 fn a_job_that_sends_a_key_is_not_told_to_send_one() {
-    use crate::verdict::Cause;
-    for cause in [Cause::Retried, Cause::Forgotten] {
+    use crate::verdict::FailureCause;
+    for cause in [FailureCause::Retried, FailureCause::Forgotten] {
         for sends_idempotency_key in [true, false] {
-            let advice = remedy(&Verdict { first_cause: Some(cause), sends_idempotency_key, ..Verdict::default() }, "");
+            let advice =
+                remedy(&AppVerdict { first_cause: Some(cause), sends_idempotency_key, ..AppVerdict::default() }, "");
             assert_ne!(advice.unwrap().contains("end an idempotency key"), sends_idempotency_key, "{cause:?}");
         }
     }
@@ -380,7 +381,7 @@ fn a_job_that_sends_a_key_is_not_told_to_send_one() {
 fn thorough_is_named_only_where_it_would_add_something() {
     let is_named = |store, trial| {
         let profile = Profile { store: StoreSet::of(store), ..PROFILE };
-        Advice::of(&[(trial, named(trial, &[]).verdict())].into(), &profile, 2, "")
+        AppAdvice::of(&[(trial, named(trial, &[]).verdict())].into(), &profile, 2, "")
             .notes
             .concat()
             .contains("--thorough")
@@ -391,7 +392,7 @@ fn thorough_is_named_only_where_it_would_add_something() {
 
 #[test]
 fn a_retry_pays_late_however_soon_it_comes() {
-    let verdict = broken_off(Trial::RollingRestart).job("B", 20.0, 20.6..21.6, Fate::Pays).verdict();
+    let verdict = broken_off(Trial::RollingRestart).job("B", 20.0, 20.6..21.6, JobEnd::Pays).verdict();
     assert_eq!(verdict.summary(), "late");
 }
 
@@ -399,5 +400,5 @@ fn a_retry_pays_late_however_soon_it_comes() {
 fn a_key_that_both_replicas_share_does_not_hide_that_their_locks_differ() {
     let mut log = both_run(["SETNX installed 1"; 2], ["0"; 2]);
     log.request(20.0, "A", "SETNX lock:A 1").reply("1").request(20.0, "B", "SETNX lock:B 1").reply("1");
-    assert_tells(Trial::Healthy, log.verdict(), &["A locked `lock:A`, and B locked `lock:B`"]);
+    assert_report_has(Trial::Healthy, log.verdict(), &["A locked `lock:A`, and B locked `lock:B`"]);
 }

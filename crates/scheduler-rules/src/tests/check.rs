@@ -1,34 +1,34 @@
 use super::*;
 use crate::check::flaw;
-use crate::verdict::Verdict;
+use crate::verdict::AppVerdict;
 
 #[track_caller]
 fn assert_flaw(history: &History, words: &str) {
     let found = flaw(history).unwrap_or_default();
     assert!(found.contains(words), "{found:?}");
-    assert_eq!(Verdict::of(history).summary(), "inconclusive");
+    assert_eq!(AppVerdict::of(history).summary(), "inconclusive");
 }
 
 #[test]
 fn an_application_that_never_completes_a_job_is_told_why() {
-    let started = || Log::started(PROFILE, Trial::Healthy);
-    let up = || Log::up(PROFILE, Trial::Healthy);
+    let started = || LogBuilder::started(PROFILE, Trial::Healthy);
+    let up = || LogBuilder::up(PROFILE, Trial::Healthy);
     assert_flaw(&started().until(70.0), "A and B neither talked to a store");
     assert_flaw(&started().mishap(Mishap::Exited, "A exited.").until(9.0), "does not start");
     assert_flaw(&up().until(40.0), "never calls the job");
     assert_flaw(&up().on_time(&[10.0]).until(10.5), "must follow");
-    assert_flaw(&up().job("A", 0.0, 20.0..21.0, Fate::Pays).until(40.0), "in the past");
+    assert_flaw(&up().job("A", 0.0, 20.0..21.0, JobEnd::Pays).until(40.0), "in the past");
 }
 
 #[test]
 fn a_job_that_ran_without_its_store_bypasses_the_links() {
     let profile = Profile { store: domain::application::StoreSet::of(Store::Postgres), ..PROFILE };
-    assert_flaw(&Log::up(profile, Trial::Cut).on_time(&[10.0]).until(12.0), "JDBC_DATABASE_URL");
+    assert_flaw(&LogBuilder::up(profile, Trial::Cut).on_time(&[10.0]).until(12.0), "JDBC_DATABASE_URL");
 }
 
 #[test]
-fn another_period_is_a_flaw() {
-    let with = |ticks: &[f64]| Log::watched(PROFILE, Trial::Healthy).on_time(ticks).until(45.0);
+fn a_period_that_differs_from_the_manifest_is_a_flaw() {
+    let with = |ticks: &[f64]| LogBuilder::watched(PROFILE, Trial::Healthy).on_time(ticks).until(45.0);
     assert_eq!(flaw(&with(&[20.0, 30.0, 40.0])), None);
     assert_flaw(&with(&[15.0, 20.0, 25.0, 30.0]), "about every 5 s");
     assert_flaw(&with(&[15.0, 20.0, 25.0, 30.0]), "or the scheduler runs each tick twice");
@@ -42,31 +42,31 @@ fn another_period_is_a_flaw() {
 
 #[test]
 fn a_job_that_sends_its_planned_times_is_not_asked_for_them() {
-    let mut log = Log::up(PROFILE, Trial::Healthy).named(planned);
+    let mut log = LogBuilder::up(PROFILE, Trial::Healthy).named(planned);
     log.on_time(&[10.0]).note(11.5, Note::Watching).note(11.5, Note::Healed).on_time(&[15.0, 20.0, 25.0, 30.0]);
     assert_flaw(&log.until(45.0), "about every 5 s, but `period_s` is 10. Either one of them is set wrongly");
 }
 
 #[test]
-fn a_job_that_catches_up_at_the_start_is_no_other_period() {
-    let mut log = Log::up(PROFILE, Trial::Healthy);
-    log.job("A", 10.0, 18.5..19.5, Fate::Pays).note(19.6, Note::Watching).note(19.6, Note::Healed);
+fn catching_up_at_the_start_is_not_taken_for_a_wrong_period() {
+    let mut log = LogBuilder::up(PROFILE, Trial::Healthy);
+    log.job("A", 10.0, 18.5..19.5, JobEnd::Pays).note(19.6, Note::Watching).note(19.6, Note::Healed);
     assert_eq!(flaw(&log.on_time(&[20.0, 30.0, 40.0]).until(45.0)), None);
 }
 
 #[test]
 fn replicas_that_each_keep_the_period_repeat_the_job_and_have_no_flaw() {
-    let mut log = Log::watched(PROFILE, Trial::Healthy);
+    let mut log = LogBuilder::watched(PROFILE, Trial::Healthy);
     for tick_s in [20.0, 30.0, 40.0] {
-        log.on_time(&[tick_s]).job("B", tick_s, tick_s + 4.0..tick_s + 5.0, Fate::Pays);
+        log.on_time(&[tick_s]).job("B", tick_s, tick_s + 4.0..tick_s + 5.0, JobEnd::Pays);
     }
-    assert_eq!(Verdict::of(&log.until(46.0)).summary(), "twice");
+    assert_eq!(AppVerdict::of(&log.until(46.0)).summary(), "twice");
 }
 
 #[test]
 fn planned_times_show_a_period_that_is_only_a_little_shorter() {
     let with = |ticks: &[f64]| {
-        let mut log = Log::up(PROFILE, Trial::Healthy).named(planned);
+        let mut log = LogBuilder::up(PROFILE, Trial::Healthy).named(planned);
         log.on_time(ticks).note(11.5, Note::Watching).note(11.5, Note::Healed).until(45.0)
     };
     assert_flaw(&with(&[10.0, 18.0, 26.0, 34.0]), "about every 8 s");
@@ -75,16 +75,16 @@ fn planned_times_show_a_period_that_is_only_a_little_shorter() {
 
 #[test]
 fn a_replica_in_another_time_zone_is_a_flaw() {
-    let mut log = Log::watched(PROFILE, Trial::Pause).named(planned);
-    log.on_time(&[20.0, 30.0]).job("B", 20.0 - 3600.0, 20.0..21.0, Fate::Pays);
+    let mut log = LogBuilder::watched(PROFILE, Trial::Pause).named(planned);
+    log.on_time(&[20.0, 30.0]).job("B", 20.0 - 3600.0, 20.0..21.0, JobEnd::Pays);
     assert_flaw(&log.until(35.0), "B sent a `slot` that lay 3600 s in the past");
 }
 
 #[test]
 fn a_constant_key_is_a_flaw() {
-    let mut log = Log::up(PROFILE, Trial::Healthy).named(|_| Naming::Key);
+    let mut log = LogBuilder::up(PROFILE, Trial::Healthy).named(|_| Naming::Key);
     for at_s in [10.0, 20.0, 30.0] {
-        log.job("A", 10.0, at_s..at_s + 1.0, Fate::Pays);
+        log.job("A", 10.0, at_s..at_s + 1.0, JobEnd::Pays);
     }
     assert_flaw(&log.note(11.5, Note::Watching).until(35.0), "the same `key`");
 }
@@ -92,7 +92,7 @@ fn a_constant_key_is_a_flaw() {
 #[test]
 fn a_lock_that_is_refused_in_every_period_is_a_finding_and_no_flaw() {
     let asking = |times_s: [f64; 3], first_reply| {
-        let mut log = Log::up(PROFILE, Trial::Healthy);
+        let mut log = LogBuilder::up(PROFILE, Trial::Healthy);
         for (at_s, reply) in times_s.into_iter().zip([first_reply, "UPDATE 0", "UPDATE 0"]) {
             log.request(at_s, "A", "update locks set until = 1").reply(reply);
         }
@@ -100,9 +100,9 @@ fn a_lock_that_is_refused_in_every_period_is_a_finding_and_no_flaw() {
     };
     let refused = asking([10.0, 20.0, 30.0], "UPDATE 0");
     assert_eq!(flaw(&refused), None);
-    assert_tells(
+    assert_report_has(
         Trial::Healthy,
-        Verdict::of(&refused),
+        AppVerdict::of(&refused),
         &["never paid", "got `UPDATE 0`", "sync is locked", "row may be missing"],
     );
     assert_flaw(&asking([10.0, 11.0, 12.0], "UPDATE 0"), "`sync is locked`. Either its scheduler");
@@ -111,13 +111,13 @@ fn a_lock_that_is_refused_in_every_period_is_a_finding_and_no_flaw() {
 
 #[test]
 fn early_jobs_get_a_note_unless_all_may_name_the_next_tick() {
-    let early = |at_s: f64| named(Trial::Healthy, &[30.0]).job("A", 30.0, at_s..at_s + 1.0, Fate::Pays).verdict();
-    assert_tells(Trial::Healthy, early(29.25), &["paid once", "1 job began early, up to 750 ms"]);
-    assert_tells(Trial::Healthy, early(22.5), &["paid once", "up to 7.5 s before the tick"]);
+    let early = |at_s: f64| named(Trial::Healthy, &[30.0]).job("A", 30.0, at_s..at_s + 1.0, JobEnd::Pays).verdict();
+    assert_report_has(Trial::Healthy, early(29.25), &["paid once", "1 job began early, up to 750 ms"]);
+    assert_report_has(Trial::Healthy, early(22.5), &["paid once", "up to 7.5 s before the tick"]);
     assert_eq!(early(29.99).early, None);
-    let mut log = Log::up(PROFILE, Trial::Healthy).named(planned);
+    let mut log = LogBuilder::up(PROFILE, Trial::Healthy).named(planned);
     for at_s in [10.1, 20.1, 30.1] {
-        log.job("A", at_s + 9.9, at_s..at_s + 1.0, Fate::Pays);
+        log.job("A", at_s + 9.9, at_s..at_s + 1.0, JobEnd::Pays);
     }
     assert_flaw(&log.note(11.5, Note::Watching).until(35.0), "runs the job that early, or");
 }
@@ -125,11 +125,11 @@ fn early_jobs_get_a_note_unless_all_may_name_the_next_tick() {
 #[test]
 fn a_lock_that_outlasts_the_period_is_not_taken_for_another_period() {
     for (paid, label) in [(&[30.0, 50.0, 70.0][..], "never paid"), (&[], "stopped")] {
-        let mut log = Log::watched(PROFILE, Trial::Healthy);
+        let mut log = LogBuilder::watched(PROFILE, Trial::Healthy);
         log.on_time(paid).request(10.0, "A", "SETNX lock 1").reply("1");
         for tick_s in TICKS {
             log.request(tick_s, "A", "SETNX lock 1").reply(if paid.contains(&tick_s) { "1" } else { "0" });
         }
-        assert_tells(Trial::Healthy, log.verdict(), &[label, "At 00:00:20, nobody got the lock", "still stands"]);
+        assert_report_has(Trial::Healthy, log.verdict(), &[label, "At 00:00:20, nobody got the lock", "still stands"]);
     }
 }

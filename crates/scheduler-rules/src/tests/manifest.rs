@@ -7,7 +7,7 @@ use crate::manifest::Manifest;
 const PLAIN: &str = "store = \"redis\"\nrun = [\"sh 'my app.sh'\"]\nperiod_s = 10\n";
 
 #[test]
-fn a_file_may_be_typed_like_a_scenario() {
+fn the_manifest_forgives_the_same_typos_as_a_scenario() {
     let plain = Manifest::parse(PLAIN).unwrap();
     assert_eq!(plain.run, [["sh", "my app.sh"]]);
     assert_eq!((plain.profile.is_aligned, plain.profile.recover_s), (true, 30));

@@ -26,9 +26,9 @@ use domain::machine::Outcome;
 use domain::setup::Setup;
 use domain::test_log;
 
-use crate::advice::Advice;
+use crate::advice::AppAdvice;
 use crate::history::History;
-use crate::verdict::Verdict;
+use crate::verdict::AppVerdict;
 use crate::version::RULES;
 
 /// When the logs begin: 00:00:00 on some day.
@@ -45,7 +45,7 @@ pub(crate) const UNALIGNED: Profile = Profile { is_aligned: false, ..PROFILE };
 
 /// How a job ends.
 #[derive(Clone, Copy, PartialEq)]
-enum Fate {
+enum JobEnd {
     Pays,
     Refused,
     Cancelled,
@@ -53,7 +53,7 @@ enum Fate {
 
 /// A log under construction. Times are in seconds since `START_MS`.
 #[derive(Clone)]
-struct Log {
+struct LogBuilder {
     profile: Profile,
     events: Vec<(f64, Source, Kind)>,
     jobs: u32,
@@ -85,10 +85,10 @@ fn replica(name: &str) -> Source {
     Source::Replica { name: name.to_owned(), incarnation: 1 }
 }
 
-impl Log {
+impl LogBuilder {
     /// A and B have been started.
-    fn started(profile: Profile, trial: Trial) -> Log {
-        let mut log = Log {
+    fn started(profile: Profile, trial: Trial) -> LogBuilder {
+        let mut log = LogBuilder {
             profile,
             events: Vec::new(),
             jobs: 0,
@@ -107,46 +107,46 @@ impl Log {
         log
     }
 
-    fn named(mut self, naming: fn(i64) -> Naming) -> Log {
+    fn named(mut self, naming: fn(i64) -> Naming) -> LogBuilder {
         self.naming = naming;
         self
     }
 
-    fn up(profile: Profile, trial: Trial) -> Log {
-        let mut log = Log::started(profile, trial);
+    fn up(profile: Profile, trial: Trial) -> LogBuilder {
+        let mut log = LogBuilder::started(profile, trial);
         log.events.extend(["A", "B"].map(|name| (1.0, replica(name), Kind::Ready)));
         log
     }
 
     /// A has run the tick at 10 s, and judging has begun.
-    fn watched(profile: Profile, trial: Trial) -> Log {
-        let mut log = Log::up(profile, trial);
+    fn watched(profile: Profile, trial: Trial) -> LogBuilder {
+        let mut log = LogBuilder::up(profile, trial);
         log.on_time(&[10.0]).note(11.5, Note::Watching).note(11.5, Note::Healed);
         log
     }
 
-    fn note(&mut self, at_s: f64, note: Note) -> &mut Log {
+    fn note(&mut self, at_s: f64, note: Note) -> &mut LogBuilder {
         self.events.push((at_s, Source::Runner, Kind::Application { note }));
         self
     }
 
-    fn mishap(&mut self, mishap: Mishap, text: &str) -> &mut Log {
+    fn mishap(&mut self, mishap: Mishap, text: &str) -> &mut LogBuilder {
         self.note(2.0, Note::Mishap { mishap, text: text.to_owned() })
     }
 
-    fn on_time(&mut self, ticks_s: &[f64]) -> &mut Log {
-        ticks_s.iter().for_each(|tick_s| _ = self.job("A", *tick_s, *tick_s..tick_s + 1.0, Fate::Pays));
+    fn on_time(&mut self, ticks_s: &[f64]) -> &mut LogBuilder {
+        ticks_s.iter().for_each(|tick_s| _ = self.job("A", *tick_s, *tick_s..tick_s + 1.0, JobEnd::Pays));
         self
     }
 
-    fn job(&mut self, name: &str, tick_s: f64, span: Range<f64>, fate: Fate) -> &mut Log {
+    fn job(&mut self, name: &str, tick_s: f64, span: Range<f64>, job_end: JobEnd) -> &mut LogBuilder {
         self.jobs += 1;
         let incarnation = 1 + u32::from(self.restarted == Some(name));
         let attempt = AttemptId { replica: name.to_owned(), incarnation, n: self.jobs };
         let schedule = item::schedule(self.item);
         let lock = || schedule.clone();
         let slot = |tick_s| Slot { schedule: lock(), fire_ms: ms(tick_s) };
-        let has_idempotency_key = fate == Fate::Refused;
+        let has_idempotency_key = job_end == JobEnd::Refused;
         let naming = (self.naming)(ms(tick_s));
         let called = Note::Called { attempt: attempt.clone(), naming, has_idempotency_key, key_number: None };
         let begin = [
@@ -155,15 +155,18 @@ impl Log {
             Kind::Entered { attempt: attempt.clone(), lock: lock(), epoch: None },
         ];
         self.events.extend(begin.map(|kind| (span.start, replica(name), kind)));
-        if fate != Fate::Cancelled {
-            let answer =
-                if fate == Fate::Pays { EffectAnswer::Accepted } else { EffectAnswer::Rejected(Guard::UniqueSlot) };
+        if job_end != JobEnd::Cancelled {
+            let answer = if job_end == JobEnd::Pays {
+                EffectAnswer::Accepted
+            } else {
+                EffectAnswer::Rejected(Guard::UniqueSlot)
+            };
             let attempt = attempt.clone();
             let settled =
                 Kind::EffectSettled { attempt, lock: lock(), slot: slot(tick_s), epoch: None, answer, nth: 1 };
             self.events.push((span.end, Source::Sink(SinkName::Bank), settled));
         }
-        let outcome = if fate == Fate::Pays { Outcome::Executed } else { Outcome::Failed };
+        let outcome = if job_end == JobEnd::Pays { Outcome::Executed } else { Outcome::Failed };
         let end = [
             Kind::Left { attempt: attempt.clone(), lock: lock(), why: Why::Unstated.into() },
             Kind::Finished { attempt, slot: slot(tick_s), outcome, why: Why::Unstated.into() },
@@ -204,17 +207,17 @@ impl Log {
         History::of(&log).unwrap()
     }
 
-    fn strike(&mut self, tick_s: f64, strike: Strike, replica: &str) -> &mut Log {
+    fn strike(&mut self, tick_s: f64, strike: Strike, replica: &str) -> &mut LogBuilder {
         let at_s = if strike == Strike::InJob { tick_s + 0.05 } else { tick_s - 1.0 };
         self.note(at_s, Note::Strike { strike, replica: Some(replica.to_owned()), tick_ms: ms(tick_s) })
     }
 
-    fn item(&mut self, item: &'static str) -> &mut Log {
+    fn item(&mut self, item: &'static str) -> &mut LogBuilder {
         self.item = Some(item);
         self
     }
 
-    fn request(&mut self, at_s: f64, replica: &str, text: &str) -> &mut Log {
+    fn request(&mut self, at_s: f64, replica: &str, text: &str) -> &mut LogBuilder {
         let is_sql = crate::requests::begins_with(text, "update select insert delete begin commit");
         let endpoint = if is_sql { Endpoint::Postgres } else { Endpoint::Redis(1) };
         let source = Source::Link { replica: replica.to_owned(), endpoint };
@@ -231,7 +234,7 @@ impl Log {
     }
 
     /// Answers the request that was added last.
-    fn reply(&mut self, text: &str) -> &mut Log {
+    fn reply(&mut self, text: &str) -> &mut LogBuilder {
         let (at_s, source, _) = self.events.last().unwrap().clone();
         let text = text.to_owned();
         let kind = Kind::AdapterTraffic {
@@ -245,7 +248,7 @@ impl Log {
         self
     }
 
-    fn fault(&mut self, span: Range<f64>, what: Fault) -> &mut Log {
+    fn fault(&mut self, span: Range<f64>, what: Fault) -> &mut LogBuilder {
         let fault = self.events.len() as u32;
         self.events.push((span.start, Source::Runner, Kind::FaultBegan { fault, what: what.clone() }));
         self.events.push((span.end, Source::Runner, Kind::FaultEnded { fault, what }));
@@ -253,7 +256,7 @@ impl Log {
     }
 
     /// Starts a second process of a replica, which is up at the end of `span`.
-    fn restart(&mut self, name: &'static str, span: Range<f64>) -> &mut Log {
+    fn restart(&mut self, name: &'static str, span: Range<f64>) -> &mut LogBuilder {
         let process = ProcessName::Replica(name.to_owned());
         let started = Kind::Process { process, pid: 2, incarnation: 2, state: ProcessState::Started };
         self.events.push((span.start, Source::Runner, started));
@@ -262,13 +265,13 @@ impl Log {
         self
     }
 
-    fn bank_fails(&mut self, at_s: f64) -> &mut Log {
+    fn bank_fails(&mut self, at_s: f64) -> &mut LogBuilder {
         let attempt = AttemptId { replica: "A".to_owned(), incarnation: 1, n: self.jobs };
         self.note(at_s, Note::BankFailed { attempt, error: BankError::AfterPaying })
     }
 
-    fn verdict(&self) -> Verdict {
-        Verdict::of(&self.until(82.0))
+    fn verdict(&self) -> AppVerdict {
+        AppVerdict::of(&self.until(82.0))
     }
 }
 
@@ -278,39 +281,39 @@ fn ticks_but(missing: &[f64]) -> Vec<f64> {
     TICKS.into_iter().filter(|tick| !missing.contains(tick)).collect()
 }
 
-fn without(trial: Trial, missing: &[f64]) -> Log {
-    let mut log = Log::watched(PROFILE, trial);
+fn without(trial: Trial, missing: &[f64]) -> LogBuilder {
+    let mut log = LogBuilder::watched(PROFILE, trial);
     log.on_time(&ticks_but(missing));
     log
 }
 
-fn cut_thrice(missing: &[f64]) -> Log {
+fn cut_thrice(missing: &[f64]) -> LogBuilder {
     let mut log = without(Trial::Cut, missing);
     log.strike(20.0, Strike::InJob, "A").strike(40.0, Strike::AcrossTick, "A").strike(60.0, Strike::AcrossTick, "B");
     log
 }
 
-fn sentences(verdicts: &BTreeMap<Trial, Verdict>) -> Vec<String> {
-    Advice::of(verdicts, &PROFILE, 2, "").sentences()
+fn sentences(verdicts: &BTreeMap<Trial, AppVerdict>) -> Vec<String> {
+    AppAdvice::of(verdicts, &PROFILE, 2, "").sentences()
 }
 
 #[track_caller]
-fn assert_tells(trial: Trial, verdict: Verdict, parts: &[&str]) {
+fn assert_report_has(trial: Trial, verdict: AppVerdict, parts: &[&str]) {
     let own = [verdict.label(), verdict.sentences.join(" "), verdict.remarks.join(" ")].join(" ");
     let text = own + &sentences(&[(trial, verdict)].into()).join(" ");
     assert!(parts.iter().all(|part| text.contains(part)), "{parts:?} in {text}");
 }
 
-fn with_items(due: &'static [&'static str], missing_a: &[f64], missing_b: &[f64]) -> Log {
-    let mut log = Log { due, ..Log::up(PROFILE, Trial::Pause) };
+fn with_items(due: &'static [&'static str], missing_a: &[f64], missing_b: &[f64]) -> LogBuilder {
+    let mut log = LogBuilder { due, ..LogBuilder::up(PROFILE, Trial::Pause) };
     log.item("a").on_time(&[10.0]).on_time(&ticks_but(missing_a)).item("b").on_time(&ticks_but(missing_b));
     log.note(11.5, Note::Watching).note(11.5, Note::Healed);
     log
 }
 
 /// Like [`without`], for a job that sends `slot`.
-fn named(trial: Trial, missing: &[f64]) -> Log {
-    let mut log = Log::up(PROFILE, trial).named(planned);
+fn named(trial: Trial, missing: &[f64]) -> LogBuilder {
+    let mut log = LogBuilder::up(PROFILE, trial).named(planned);
     log.on_time(&[10.0]).note(11.5, Note::Watching).note(11.5, Note::Healed).on_time(&ticks_but(missing));
     log
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::releases::{Lock, blocked, overlap};
+use super::releases::{LockRequests, blocked, overlap};
 use super::*;
-use crate::verdict::Cause;
+use crate::verdict::FailureCause;
 
 /// Writes statements without changing their meaning. Each byte decides one choice, and 0 keeps the usual spelling.
 struct Speller {
@@ -137,10 +137,10 @@ impl Speller {
 }
 
 /// Runs whose harm has one known cause.
-fn stories(speller: &mut Speller) -> Vec<(Cause, Log)> {
+fn request_sequences(speller: &mut Speller) -> Vec<(FailureCause, LogBuilder)> {
     let [name, owner] = [("name", "=", "job"), ("owner", "=", "me")];
     let past = ["2027-01-01 00:00:14+00", "2027-01-01 00:00:20+00"];
-    let mut stories = Vec::new();
+    let mut request_sequences = Vec::new();
     let takes = [
         speller.update(&[("owner", "me"), ("until", "later")], &[name, ("until", "<", "now")]),
         speller.insert(Some(["later", "now"])),
@@ -153,52 +153,53 @@ fn stories(speller: &mut Speller) -> Vec<(Cause, Log)> {
     ];
     for (nth, (take, release)) in takes.iter().zip(&releases).enumerate() {
         let has_lease = nth < 2;
-        let lock = Lock { take: [take, "UPDATE 1", "UPDATE 0"], release: [release, "UPDATE 1", "UPDATE 0"] };
+        let lock = LockRequests { take: [take, "UPDATE 1", "UPDATE 0"], release: [release, "UPDATE 1", "UPDATE 0"] };
         let contested = || overlap(lock).asks(20.01, "B", lock.take, false).clone();
         let mut killed = blocked(lock);
         killed.note(0.0, Note::Trial { trial: Trial::KillAfterEffect }).fault(20.5..24.0, kill("A"));
         let mut late = named(Trial::LateTimer, &[]);
         late.asks(20.0, "A", lock.take, true).asks(21.1, "A", lock.release, true).asks(23.0, "B", lock.take, true);
-        stories.extend([
-            (Cause::ReleasedEarly, contested().asks(20.4, "A", lock.release, true).clone()),
-            (Cause::FreedOthersLock, contested().asks(20.2, "B", lock.release, true).clone()),
-            (Cause::ReleaseRefused, blocked(lock).asks(21.1, "A", lock.release, false).clone()),
-            (Cause::IgnoredRefusal, each_tick_twice(lock, false, 0.1)),
-            (Cause::IgnoredRefusal, each_tick_twice(lock, false, 1.5)),
-            (Cause::FinishedTick, late.job("B", 20.0, 23.0..24.0, Fate::Pays).clone()),
-            (if has_lease { Cause::StillLocked } else { Cause::NeverReleased }, blocked(lock)),
-            (if has_lease { Cause::LongLease } else { Cause::NoExpiry }, killed),
+        request_sequences.extend([
+            (FailureCause::ReleasedEarly, contested().asks(20.4, "A", lock.release, true).clone()),
+            (FailureCause::FreedOthersLock, contested().asks(20.2, "B", lock.release, true).clone()),
+            (FailureCause::ReleaseRefused, blocked(lock).asks(21.1, "A", lock.release, false).clone()),
+            (FailureCause::IgnoredRefusal, each_tick_twice(lock, false, 0.1)),
+            (FailureCause::IgnoredRefusal, each_tick_twice(lock, false, 1.5)),
+            (FailureCause::FinishedTick, late.job("B", 20.0, 23.0..24.0, JobEnd::Pays).clone()),
+            (if has_lease { FailureCause::StillLocked } else { FailureCause::NeverReleased }, blocked(lock)),
+            (if has_lease { FailureCause::LongLease } else { FailureCause::NoExpiry }, killed),
         ]);
         if has_lease {
-            stories.push((Cause::LeaseRanOut, overlap(lock)));
+            request_sequences.push((FailureCause::LeaseRanOut, overlap(lock)));
         }
     }
     for take in [speller.update(&[("until", past[0])], &[name, ("until", "<", past[1])]), speller.insert(Some(past))] {
-        let lock = Lock { take: [&take, "UPDATE 1", ""], release: [""; 3] };
-        stories.extend([0.1, 1.5].map(|late_s| (Cause::LeaseInPast, each_tick_twice(lock, true, late_s))));
+        let lock = LockRequests { take: [&take, "UPDATE 1", ""], release: [""; 3] };
+        request_sequences
+            .extend([0.1, 1.5].map(|late_s| (FailureCause::LeaseInPast, each_tick_twice(lock, true, late_s))));
     }
-    stories
+    request_sequences
 }
 
 #[test]
 fn a_lease_that_had_already_ended_is_not_one_that_the_job_outlasted() {
     let take = "update locks set until = '2027-01-01 00:00:14' where name = 'job' and until < '2027-01-01 00:00:20'";
-    assert_eq!(overlap(Lock { take: [take, "UPDATE 1", ""], release: [""; 3] }).verdict().causes, [].into());
+    assert_eq!(overlap(LockRequests { take: [take, "UPDATE 1", ""], release: [""; 3] }).verdict().causes, [].into());
 }
 
 /// A takes the lock at each tick, and B runs the tick as well.
-fn each_tick_twice(lock: Lock, is_granted: bool, late_s: f64) -> Log {
+fn each_tick_twice(lock: LockRequests, is_granted: bool, late_s: f64) -> LogBuilder {
     let mut log = named(Trial::Healthy, &[]);
     for tick_s in TICKS {
         log.asks(tick_s, "A", lock.take, true).asks(tick_s + late_s, "B", lock.take, is_granted);
-        log.job("B", tick_s, tick_s + late_s..tick_s + late_s + 0.4, Fate::Pays);
+        log.job("B", tick_s, tick_s + late_s..tick_s + late_s + 0.4, JobEnd::Pays);
     }
     log
 }
 
-fn spelled(choices: Vec<u8>, is_exotic: bool) -> Vec<(Cause, Verdict)> {
+fn spelled(choices: Vec<u8>, is_exotic: bool) -> Vec<(FailureCause, AppVerdict)> {
     let mut speller = Speller { choices: choices.into_iter(), is_exotic, qualifier: "", parameters: Vec::new() };
-    stories(&mut speller).into_iter().map(|(cause, log)| (cause, log.verdict())).collect()
+    request_sequences(&mut speller).into_iter().map(|(cause, log)| (cause, log.verdict())).collect()
 }
 
 proptest! {
@@ -212,7 +213,7 @@ proptest! {
     }
 
     #[test]
-    fn an_unknown_form_can_only_make_it_disappear(choices in prop::collection::vec(any::<u8>(), 300)) {
+    fn an_unknown_form_never_gives_other_advice(choices in prop::collection::vec(any::<u8>(), 300)) {
         for (cause, verdict) in spelled(choices, true) {
             prop_assert!(verdict.causes.iter().all(|found| *found == cause), "{cause:?}: {:?}", verdict.sentences);
         }

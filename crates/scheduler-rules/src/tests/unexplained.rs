@@ -2,19 +2,19 @@
 
 use domain::application::{Phase, Target};
 
-use super::advice::summed_up;
+use super::advice::advice_text;
 use super::releases::{ADVISORY, KEY, blocked, overlap};
 use super::*;
 
 #[track_caller]
-fn assert_states(trial: Trial, log: &Log, facts: &[&str]) -> String {
-    let text = summed_up(trial, log);
+fn assert_states(trial: Trial, log: &LogBuilder, facts: &[&str]) -> String {
+    let text = advice_text(trial, log);
     assert!(facts.iter().all(|fact| text.contains(fact)) && !text.contains("Change this"), "{facts:?} in {text}");
     text
 }
 
 #[test]
-fn the_link_carries_the_answers_that_the_run_has_shown() {
+fn the_diagnose_link_is_prefilled_with_what_the_run_has_shown() {
     let quote = "At 00:00:30, B sent `select pg_try_advisory_lock(7)`";
     assert_states(Trial::LongJob, &overlap(ADVISORY), &[quote, "/diagnose?symptom=twice "]);
     let unknown = blocked(KEY).request(21.1, "A", "EVALSHA 5f 2 job queue").clone();
@@ -40,7 +40,7 @@ fn the_request_that_was_struck_is_quoted_whole_however_many_others_there_are() {
 #[test]
 fn repeats_are_folded_and_the_report_says_who_goes_on_after_the_job() {
     let mut log = named(Trial::BankError, &TICKS);
-    log.job("A", 20.0, 20.0..21.0, Fate::Cancelled).request(30.0, "B", "EVALSHA 9f 1 job 3000 b").reply("2997");
+    log.job("A", 20.0, 20.0..21.0, JobEnd::Cancelled).request(30.0, "B", "EVALSHA 9f 1 job 3000 b").reply("2997");
     log.request(40.0, "B", "EVALSHA 9f 1 job 3000 b").reply("2027");
     for second in 21..=81 {
         log.request(f64::from(second), "A", "EVALSHA 6a 1 job 3000 a").reply("1");
@@ -65,7 +65,7 @@ fn replicas_that_send_the_same_values_may_use_one_name() {
             log.request(20.0, name, &format!("update roles set seen = now() where owner = $1 -- {owner}"))
                 .reply("UPDATE 1");
         }
-        log.job("B", 20.0, 20.1..21.1, Fate::Pays);
+        log.job("B", 20.0, 20.1..21.1, JobEnd::Pays);
         let text = assert_states(Trial::Healthy, &log, &["?symptom=twice&process=other ", "share a host name"]);
         assert_eq!(text.contains("both use one name"), is_same);
     }
@@ -79,6 +79,6 @@ fn a_queued_command_is_quoted_with_the_reply_to_its_transaction() {
         log.request(20.0, name, "MULTI").reply("OK").request(20.0, name, "SETNX job 1").reply("QUEUED");
         log.request(20.0, name, "EXPIRE job 9").reply("QUEUED").request(20.0, name, "EXEC").reply(reply);
     }
-    log.job("B", 20.0, 20.1..21.1, Fate::Pays);
+    log.job("B", 20.0, 20.1..21.1, JobEnd::Pays);
     assert_states(Trial::Healthy, &log, &["B sent `SETNX job 1`, and got `QUEUED, then from EXEC: 0 1`"]);
 }

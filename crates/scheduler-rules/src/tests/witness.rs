@@ -7,56 +7,56 @@ use domain::outcome::TickOutcome;
 
 use super::*;
 use crate::load::Restart;
-use crate::start::{Sign, Start};
-use crate::strikes::{Absence, Accident, BeforeTick, Planned, Try, witness};
-use crate::verdict::RunResult;
+use crate::start::{MeasuredStart, UpSignal};
+use crate::strikes::{BeforeTick, JobFailure, ReplicaOutage, StrikePlan, StrikeTry, witness};
+use crate::verdict::AppRunResult;
 
-impl Log {
-    fn witness(&self, planned: Planned, nth: Try) -> Witness {
+impl LogBuilder {
+    fn witness(&self, planned: StrikePlan, nth: StrikeTry) -> Witness {
         witness::of(&self.until(82.0), planned, nth).unwrap()
     }
 
-    fn starved(&mut self, at_s: f64) -> &mut Log {
+    fn starved(&mut self, at_s: f64) -> &mut LogBuilder {
         self.note(at_s, Note::Starved { replica: "A".to_owned(), waited_ms: 1500 })
     }
 }
 
 /// A runs the tick of 20 s in this time.
-fn struck(strike: Strike, job_s: Range<f64>) -> Log {
-    named(Trial::Pause, &[20.0]).strike(20.0, strike, "A").job("A", 20.0, job_s, Fate::Pays).clone()
+fn struck(strike: Strike, job_s: Range<f64>) -> LogBuilder {
+    named(Trial::Pause, &[20.0]).strike(20.0, strike, "A").job("A", 20.0, job_s, JobEnd::Pays).clone()
 }
 
 #[test]
 fn a_fault_that_comes_too_late_or_ends_too_early_has_missed() {
     for (planned, strike, situation, hit, miss) in [
-        (Planned::AbsentInJob(Absence::Paused), Strike::InJob, Situation::InJob, 20.5..25.0, 21.5..25.0),
+        (StrikePlan::OutageInJob(ReplicaOutage::Paused), Strike::InJob, Situation::InJob, 20.5..25.0, 21.5..25.0),
         (
-            Planned::StoreAcrossTick(Endpoint::Postgres),
+            StrikePlan::StoreAcrossTick(Endpoint::Postgres),
             Strike::AcrossTick,
             Situation::AcrossTick,
             19.5..23.0,
             20.1..23.0,
         ),
-        (Planned::AllDown, Strike::AcrossTick, Situation::AcrossTick, 19.5..23.0, 19.5..19.9),
+        (StrikePlan::AllDown, Strike::AcrossTick, Situation::AcrossTick, 19.5..23.0, 19.5..19.9),
         (
-            Planned::RestartAtTick(0, BeforeTick::ComesUp),
+            StrikePlan::RestartAtTick(0, BeforeTick::ComesUp),
             Strike::RestartAtTick,
             Situation::BeforeTick,
             19.9..23.0,
             20.1..23.0,
         ),
-        (Planned::RollLate, Strike::LateInInterval, Situation::LateInInterval, 19.0..19.5, 20.5..21.0),
-        (Planned::SlowStart, Strike::AcrossTick, Situation::TickDuringStart, 19.0..25.0, 22.0..25.0),
+        (StrikePlan::LateRollingRestart, Strike::LateInInterval, Situation::LateInInterval, 19.0..19.5, 20.5..21.0),
+        (StrikePlan::SlowStart, Strike::AcrossTick, Situation::TickDuringStart, 19.0..25.0, 22.0..25.0),
     ] {
-        let with = |span| struck(strike.clone(), 20.0..21.0).fault(span, pause("A")).witness(planned, Try::Plain);
+        let with = |span| struck(strike.clone(), 20.0..21.0).fault(span, pause("A")).witness(planned, StrikeTry::First);
         assert_eq!([hit, miss].map(with), [Seen(situation), Missed(situation)]);
     }
-    let long = |until_s| struck(Strike::InJob, 20.0..until_s).witness(Planned::LongJob, Try::Plain);
+    let long = |until_s| struck(Strike::InJob, 20.0..until_s).witness(StrikePlan::LongJob, StrikeTry::First);
     assert_eq!([45.0, 25.0].map(long), [Seen(Situation::LongJob), Missed(Situation::LongJob)]);
     let failed = |at_s| {
         struck(Strike::InJob, 20.0..21.0)
             .bank_fails(at_s)
-            .witness(Planned::Accident(Accident::ErrorAfterPaying), Try::Plain)
+            .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying), StrikeTry::First)
     };
     assert_eq!([21.0, 11.0].map(failed), [Seen(Situation::BankFailed), Missed(Situation::BankFailed)]);
 }
@@ -68,13 +68,13 @@ fn a_late_timer_must_wake_after_the_job_and_its_release() {
         struck(Strike::AcrossTick, job_s)
             .request(release_s, "A", "DEL lock")
             .note(22.5, late)
-            .witness(Planned::LateTimer(1), nth)
+            .witness(StrikePlan::LateTimer(1), nth)
     };
-    assert_eq!(with(20.0..21.0, 21.0, Try::Plain), Seen(Situation::JobFinished));
-    assert_eq!(with(20.0..21.0, 23.0, Try::Plain), Missed(Situation::LockReleased));
-    assert_eq!(with(22.0..23.0, 23.0, Try::Adapted), Missed(Situation::JobFinished));
-    assert_eq!(with(22.6..23.0, 23.0, Try::Plain), Missed(Situation::JobFinished));
-    assert_eq!(with(22.6..23.0, 23.0, Try::Adapted), RuledOut(Design::NoRival));
+    assert_eq!(with(20.0..21.0, 21.0, StrikeTry::First), Seen(Situation::JobFinished));
+    assert_eq!(with(20.0..21.0, 23.0, StrikeTry::First), Missed(Situation::LockReleased));
+    assert_eq!(with(22.0..23.0, 23.0, StrikeTry::Second), Missed(Situation::JobFinished));
+    assert_eq!(with(22.6..23.0, 23.0, StrikeTry::First), Missed(Situation::JobFinished));
+    assert_eq!(with(22.6..23.0, 23.0, StrikeTry::Second), RuledOut(Design::NoRival));
 }
 
 #[test]
@@ -83,12 +83,12 @@ fn a_rival_must_read_before_the_winner_writes() {
         let mut log = struck(Strike::AcrossTick, 21.0..22.0);
         log.request(20.0, "A", "GET ran:20").request(20.1, "A", "SET ran:20 1").fault(20.1..20.9, hold("A"));
         log.request(20.0, "A", "PING").request(20.0, "B", "PING");
-        log.request(at_s, "B", request).witness(Planned::Race { first: 0 }, nth)
+        log.request(at_s, "B", request).witness(StrikePlan::Race { first: 0 }, nth)
     };
-    assert_eq!(with(20.5, "GET ran:20", Try::Plain), Seen(Situation::BothRead));
-    assert_eq!(with(23.0, "GET ran:20", Try::Last), Missed(Situation::BothRead));
-    assert_eq!(with(20.5, "GET leader", Try::Plain), Missed(Situation::BothRead));
-    assert_eq!(with(20.5, "GET leader", Try::Last), RuledOut(Design::NoRival));
+    assert_eq!(with(20.5, "GET ran:20", StrikeTry::First), Seen(Situation::BothRead));
+    assert_eq!(with(23.0, "GET ran:20", StrikeTry::Last), Missed(Situation::BothRead));
+    assert_eq!(with(20.5, "GET leader", StrikeTry::First), Missed(Situation::BothRead));
+    assert_eq!(with(20.5, "GET leader", StrikeTry::Last), RuledOut(Design::NoRival));
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_late_read_is_excused_only_behind_a_lock_for_which_both_asked() {
             log.fault(20.0..20.2, hold("A"));
         }
         log.request(20.3, "A", "GET ran:20").request(20.4, "A", "SET ran:20 1").fault(20.4..21.2, hold("A"));
-        log.request(23.0, "B", "GET ran:20").witness(Planned::Race { first: 0 }, Try::Last)
+        log.request(23.0, "B", "GET ran:20").witness(StrikePlan::Race { first: 0 }, StrikeTry::Last)
     };
     assert_eq!(with("SET lock x NX", true), Seen(Situation::BothRead));
     assert_eq!(with("GET config", false), Missed(Situation::BothRead));
@@ -110,7 +110,7 @@ fn a_late_read_is_excused_only_behind_a_lock_for_which_both_asked() {
 }
 
 #[test]
-fn heartbeats_that_meet_are_no_race_for_the_tick() {
+fn simultaneous_heartbeats_do_not_count_as_a_race_for_the_tick() {
     let with = |request: &str, is_held| {
         let mut log = struck(Strike::AcrossTick, 21.5..22.0);
         log.request(20.0, "A", "SET alive 1").request(20.0, "B", "SET alive 1").fault(20.0..20.2, hold("A"));
@@ -118,7 +118,7 @@ fn heartbeats_that_meet_are_no_race_for_the_tick() {
         if is_held {
             log.fault(20.3..21.2, hold("A"));
         }
-        log.witness(Planned::Race { first: 0 }, Try::Adapted)
+        log.witness(StrikePlan::Race { first: 0 }, StrikeTry::Second)
     };
     assert_eq!(with("SET ran:20 1 NX", true), RuledOut(Design::OneCommand));
     assert_eq!(with("INCR ran:20", true), RuledOut(Design::OneCommand));
@@ -126,26 +126,26 @@ fn heartbeats_that_meet_are_no_race_for_the_tick() {
 }
 
 #[test]
-fn a_design_that_leaves_nothing_to_strike_passes() {
+fn an_application_passes_if_its_design_rules_out_the_situation() {
     let race = |request: &str, is_held| {
         let mut log = struck(Strike::AcrossTick, 21.0..22.0);
         log.request(20.0, "A", request).request(23.0, "B", request);
         if is_held {
             log.fault(20.0..20.9, hold("A"));
         }
-        [Try::Plain, Try::Adapted].map(|nth| log.witness(Planned::Race { first: 0 }, nth))
+        [StrikeTry::First, StrikeTry::Second].map(|nth| log.witness(StrikePlan::Race { first: 0 }, nth))
     };
     assert_eq!(race("GET leader", false), [Missed(Situation::BothRead), RuledOut(Design::NoWrite)]);
     assert_eq!(race("SET ran:20 x NX", true), [Missed(Situation::BothRead), RuledOut(Design::OneCommand)]);
 
     let mut cancelled = named(Trial::LongJob, &[20.0]);
-    cancelled.strike(20.0, Strike::InJob, "A").job("A", 20.0, 20.0..25.0, Fate::Cancelled);
-    assert_eq!(cancelled.witness(Planned::LongJob, Try::Plain), RuledOut(Design::CancelsJob));
+    cancelled.strike(20.0, Strike::InJob, "A").job("A", 20.0, 20.0..25.0, JobEnd::Cancelled);
+    assert_eq!(cancelled.witness(StrikePlan::LongJob, StrikeTry::First), RuledOut(Design::CancelsJob));
 
     let reset = |target| {
         struck(Strike::AcrossTick, 20.0..21.0)
             .note(25.0, Note::Target { target })
-            .witness(Planned::ResetConnections(0), Try::Plain)
+            .witness(StrikePlan::ResetConnections(0), StrikeTry::First)
     };
     let wanted = [Seen(Situation::ConnectionOpen), RuledOut(Design::NoConnection)];
     assert_eq!([Target::Struck, Target::Absent].map(reset), wanted);
@@ -153,9 +153,10 @@ fn a_design_that_leaves_nothing_to_strike_passes() {
 
 #[test]
 fn a_retry_that_relies_on_its_key_must_name_its_tick() {
-    let with = |mut log: Log| {
-        log.strike(20.0, Strike::InJob, "A").job("A", 20.0, 20.0..21.0, Fate::Pays).bank_fails(21.0);
-        log.job("B", 20.0, 24.0..25.0, Fate::Refused).witness(Planned::Accident(Accident::ErrorAfterPaying), Try::Plain)
+    let with = |mut log: LogBuilder| {
+        log.strike(20.0, Strike::InJob, "A").job("A", 20.0, 20.0..21.0, JobEnd::Pays).bank_fails(21.0);
+        log.job("B", 20.0, 24.0..25.0, JobEnd::Refused)
+            .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying), StrikeTry::First)
     };
     assert_eq!(with(without(Trial::BankErrorAfterPaying, &[20.0])), Missed(Situation::NamedRetry));
     assert_eq!(with(named(Trial::BankErrorAfterPaying, &[20.0])), Seen(Situation::BankFailed));
@@ -166,7 +167,7 @@ fn a_timeout_is_blamed_for_a_miss_only_if_the_job_gave_up() {
     let blames_timeout = |has_given_up| {
         let mut log = named(Trial::Pause, &[]);
         if has_given_up {
-            log.job("B", 20.0, 20.0..20.5, Fate::Cancelled);
+            log.job("B", 20.0, 20.0..20.5, JobEnd::Cancelled);
         }
         let history = log.strike(20.0, Strike::InJob, "B").until(82.0);
         witness::remedy(&history, &history.strikes[0], Situation::InJob).contains("timeout")
@@ -176,11 +177,11 @@ fn a_timeout_is_blamed_for_a_miss_only_if_the_job_gave_up() {
 
 #[test]
 fn a_late_retry_must_begin_in_the_next_period() {
-    let planned = Planned::LateAccident(Accident::KillAfterPaying);
+    let planned = StrikePlan::LateJobFailure(JobFailure::KillAfterPaying);
     let with = |at_s: f64| {
         struck(Strike::LateRetry, 20.0..30.0)
-            .job("B", 20.0, at_s..at_s + 1.0, Fate::Refused)
-            .witness(planned, Try::Plain)
+            .job("B", 20.0, at_s..at_s + 1.0, JobEnd::Refused)
+            .witness(planned, StrikeTry::First)
     };
     assert_eq!(
         [31.0, 25.0, 99.0].map(with),
@@ -193,7 +194,7 @@ fn a_write_that_was_not_sent_has_not_been_tried() {
     let with = |target| {
         struck(Strike::AcrossTick, 20.0..21.0)
             .note(25.0, Note::Target { target })
-            .witness(Planned::SingleRequests, Try::Adapted)
+            .witness(StrikePlan::SingleRequests, StrikeTry::Second)
     };
     let wanted = [Seen(Situation::RequestStruck), Missed(Situation::RequestStruck), RuledOut(Design::OneOffRequest)];
     assert_eq!([Target::Struck, Target::Overdue, Target::Absent].map(with), wanted);
@@ -210,21 +211,32 @@ fn only_a_good_result_needs_its_witness() {
             .verdict()
     };
     assert_eq!(with(Seen(Situation::JobFinished), &[]).label(), "paid once");
-    assert_tells(Trial::LateTimer, with(RuledOut(Design::NoRival), &[]), &["paid once", "no other competed"]);
-    assert_tells(Trial::LateTimer, with(miss, &[]), &["inconclusive", "Lengthen the job's period"]);
-    assert_eq!(with(miss, &[40.0]).result(), RunResult::Failed(TickOutcome::Never));
+    assert_report_has(Trial::LateTimer, with(RuledOut(Design::NoRival), &[]), &["paid once", "no other competed"]);
+    assert_report_has(Trial::LateTimer, with(miss, &[]), &["inconclusive", "Lengthen the job's period"]);
+    assert_eq!(with(miss, &[40.0]).result(), AppRunResult::Failed(TickOutcome::Never));
 }
 
 #[test]
-fn load_leaves_a_late_or_missed_tick_open_but_not_a_double_payment() {
+fn load_makes_a_late_or_missed_tick_inconclusive_but_not_a_double_payment() {
     let skipped = || without(Trial::Cut, &[40.0]);
-    assert_tells(Trial::Cut, skipped().starved(41.0).verdict(), &["inconclusive", "A had to wait 1.5 s for a core"]);
+    assert_report_has(
+        Trial::Cut,
+        skipped().starved(41.0).verdict(),
+        &["inconclusive", "A had to wait 1.5 s for a core"],
+    );
     assert_eq!(skipped().starved(61.0).verdict().summary(), "skipped");
-    let late = skipped().starved(41.0).job("A", 40.0, 52.0..53.0, Fate::Pays).verdict();
-    assert!(late.is_under_load && late.result() == RunResult::Inconclusive);
-    assert_tells(Trial::Cut, skipped().starved(41.0).on_time(&[40.0, 40.0]).verdict(), &["paid twice", "under load"]);
-    let killed =
-        skipped().starved(41.0).strike(40.0, Strike::InJob, "A").job("A", 40.0, 40.0..40.1, Fate::Cancelled).verdict();
+    let late = skipped().starved(41.0).job("A", 40.0, 52.0..53.0, JobEnd::Pays).verdict();
+    assert!(late.is_under_load && late.result() == AppRunResult::Inconclusive);
+    assert_report_has(
+        Trial::Cut,
+        skipped().starved(41.0).on_time(&[40.0, 40.0]).verdict(),
+        &["paid twice", "under load"],
+    );
+    let killed = skipped()
+        .starved(41.0)
+        .strike(40.0, Strike::InJob, "A")
+        .job("A", 40.0, 40.0..40.1, JobEnd::Cancelled)
+        .verdict();
     assert_eq!(killed.summary(), "lost");
 }
 
@@ -232,21 +244,21 @@ fn load_leaves_a_late_or_missed_tick_open_but_not_a_double_payment() {
 fn an_outage_that_is_longer_than_planned_proves_nothing() {
     let slow = Note::SlowRestart { name: "A".to_owned(), took_ms: 12_000, planned_ms: 3000 };
     let verdict = without(Trial::AllDown, &[40.0, 50.0]).note(57.0, slow).verdict();
-    assert_tells(Trial::AllDown, verdict, &["inconclusive", "took 12 s, instead of at most 3 s"]);
+    assert_report_has(Trial::AllDown, verdict, &["inconclusive", "took 12 s, instead of at most 3 s"]);
     for (trial, took_ms, waited_ms, is_overrun) in [
         (Trial::AllDown, 3000, 0, false),
         (Trial::AllDown, 9000, 0, true),
         (Trial::KillInJob, 9000, 0, false),
         (Trial::KillInJob, 9000, 6000, true),
     ] {
-        let usual = Start { took_ms: 2000, sign: Sign::Ready };
+        let usual = MeasuredStart { took_ms: 2000, signal: UpSignal::Ready };
         let overrun = Restart { took_ms, waited_ms, is_up: true }.overrun(usual, &without(trial, &[]).until(82.0));
         assert_eq!(overrun.is_some(), is_overrun, "{trial:?} {took_ms}");
     }
 }
 
 #[test]
-fn a_double_payment_outlasts_trouble_in_a_later_strike() {
+fn a_double_payment_still_counts_if_the_lab_fails_in_a_later_strike() {
     let with = |tick_s| {
         let mut log = cut_thrice(&[30.0]);
         let problem = Problem { whose: Blame::Fault, text: "too slow".to_owned() };
@@ -273,7 +285,7 @@ fn a_tick_that_is_dropped_because_the_lab_stopped_all_replicas_is_no_lost_race()
 
 #[test]
 fn a_start_that_never_ends_is_put_down_to_load_only_if_it_waited_for_a_core() {
-    let usual = Start { took_ms: 2000, sign: Sign::Ready };
+    let usual = MeasuredStart { took_ms: 2000, signal: UpSignal::Ready };
     let history = without(Trial::KillInJob, &[]).until(82.0);
     let is_starved =
         |waited_ms| Restart { took_ms: 60_000, waited_ms, is_up: false }.overrun(usual, &history).is_some();
@@ -287,7 +299,8 @@ fn heartbeats_alone_witness_no_race_in_any_try() {
         log.request(20.0, "A", request).reply(replies[0]).request(20.0, "B", request).reply(replies[1]);
         log.fault(20.0..20.2, hold("A")).request(20.3, "A", "GET ran:20");
         log.request(20.4, "A", "SET ran:20 1").fault(20.4..21.2, hold("A"));
-        [Try::Plain, Try::Adapted, Try::Last].map(|nth| log.witness(Planned::Race { first: 0 }, nth))
+        [StrikeTry::First, StrikeTry::Second, StrikeTry::Last]
+            .map(|nth| log.witness(StrikePlan::Race { first: 0 }, nth))
     };
     let unseen = [Missed(Situation::BothRead), Missed(Situation::BothRead), RuledOut(Design::NoRival)];
     assert_eq!(with("SET alive 1", ["OK"; 2]), unseen);

@@ -17,21 +17,23 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::findings::{Finding, Run};
+use super::findings::{JudgedRun, TickFinding};
 
 /// In the order in which the causes of one run are best removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Cause {
+pub enum FailureCause {
     /// No job ever began, and the store refused the request of each period.
     NeverGranted,
     /// An advisory lock stayed held, because its unlock came on another connection.
     OtherConnection,
     /// The store refused the holder's release, and the lock stayed held.
     ReleaseRefused,
-    /// The same after an error, without a commit, and for an advisory lock that one connection had taken twice.
+    /// The store answered the holder's release with an error, and the lock stayed held.
     ReleaseError,
+    /// The holder's release was never committed.
     ReleaseNotCommitted,
+    /// One connection had taken an advisory lock twice, and unlocked it only once.
     LockedTwice,
     /// A release freed the lock of a running job that was not its own.
     FreedOthersLock,
@@ -43,11 +45,11 @@ pub enum Cause {
     StillLocked,
     /// The others keep asking for a lock that a dead replica took with an expiry.
     LongLease,
-    /// The same, for a lock that never got an expiry.
+    /// Like `LongLease`, for a lock that never got an expiry.
     NoExpiry,
     /// After an error of the bank, the replicas are up but no longer ask for ticks.
     JobErrorEndsTimer,
-    /// The same after an error of the store.
+    /// Like `JobErrorEndsTimer`, after an error of the store.
     StoreErrorEndsTimer,
     /// The store has lost data, and the replicas still talk to it but find nothing to run.
     ScheduleLost,
@@ -111,28 +113,28 @@ pub enum Cause {
     NotMadeUp,
     /// A job began while another was running, whose lease had not been renewed.
     LeaseRanOut,
-    /// The same, for jobs that had no lock in common.
+    /// A job began while another was running, and they had no lock in common.
     TicksOverlap,
 }
 
-impl Cause {
+impl FailureCause {
     pub(crate) fn is_wrong_release(self) -> bool {
         matches!(
             self,
-            Cause::OtherConnection
-                | Cause::ReleaseRefused
-                | Cause::ReleaseNotCommitted
-                | Cause::LockedTwice
-                | Cause::FreedOthersLock
-                | Cause::ReleasedEarly
+            FailureCause::OtherConnection
+                | FailureCause::ReleaseRefused
+                | FailureCause::ReleaseNotCommitted
+                | FailureCause::LockedTwice
+                | FailureCause::FreedOthersLock
+                | FailureCause::ReleasedEarly
         )
     }
 }
 
 /// A cause, with a sentence that says what the log shows of it.
-pub(crate) type Found = (Cause, String);
+pub(crate) type CauseEvidence = (FailureCause, String);
 
-pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, String> {
+pub(super) fn of(run: &JudgedRun, findings: &[TickFinding]) -> BTreeMap<FailureCause, String> {
     let mut causes = BTreeMap::new();
     for (cause, sentence) in [stops::of(run, findings), repeats::of(run, findings), misses::of(run, findings)].concat()
     {
@@ -144,15 +146,20 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> BTreeMap<Cause, String> {
 
 /// Which of `all` causes to remove first: a wrong release, or else one of the worst harm. The remedy for a skipped tick
 /// would not help against a double payment in the same run.
-pub(super) fn first(run: &Run, findings: &[Finding], all: &BTreeMap<Cause, String>) -> Option<Cause> {
-    let worst = findings.chunk_by(|one, other| one.word.outcome() == other.word.outcome()).next()?;
+pub(super) fn first(
+    run: &JudgedRun,
+    findings: &[TickFinding],
+    all: &BTreeMap<FailureCause, String>,
+) -> Option<FailureCause> {
+    let worst = findings.chunk_by(|one, other| one.kind.outcome() == other.kind.outcome()).next()?;
     let of_worst = of(run, worst);
     // The ticks that a lock skips during a long job matter less than the end of that lock.
-    if run.overlapping_ticks().is_some() && of_worst.keys().eq([&Cause::NotMadeUp]) {
-        return all.keys().copied().find(|cause| *cause != Cause::NotMadeUp);
+    if run.overlapping_ticks().is_some() && of_worst.keys().eq([&FailureCause::NotMadeUp]) {
+        return all.keys().copied().find(|cause| *cause != FailureCause::NotMadeUp);
     }
-    let is_relevant =
-        |cause: &Cause| of_worst.contains_key(cause) || cause.is_wrong_release() || *cause == Cause::CurrentTime;
+    let is_relevant = |cause: &FailureCause| {
+        of_worst.contains_key(cause) || cause.is_wrong_release() || *cause == FailureCause::CurrentTime
+    };
     // One run cannot show whether its fault began endless repeats, let alone how.
-    all.keys().copied().find(is_relevant).filter(|cause| *cause != Cause::EndlessRepeats)
+    all.keys().copied().find(is_relevant).filter(|cause| *cause != FailureCause::EndlessRepeats)
 }

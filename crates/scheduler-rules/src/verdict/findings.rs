@@ -17,30 +17,30 @@ use domain::ids::Slot;
 use domain::item;
 use domain::outcome::{TickOutcome, TickResult};
 
-use super::Word;
-use crate::history::{History, Job, Request, Settled};
-use crate::holds::{self, Hold};
+use super::FindingKind;
+use crate::history::{History, JobExecution, PaymentRecord, StoreRequest};
+use crate::holds::{self, LockHold};
 use crate::strikes::EARLY_MS;
-use crate::words::{clock, listed, seconds, tick_of};
+use crate::wording::{clock, listed, seconds, tick_of};
 
 /// A job that polls may begin up to this long after its tick without a mention.
 const USUAL_DELAY_MS: i64 = 1500;
 
 /// One departure from "once, and on time".
-pub(super) struct Finding {
-    pub word: Word,
+pub(super) struct TickFinding {
+    pub kind: FindingKind,
     pub tick_ms: i64,
     /// The time that decides which strike is blamed.
     pub at_ms: i64,
     pub sentence: String,
 }
 
-pub(super) struct Run<'a> {
+pub(super) struct JudgedRun<'a> {
     pub history: &'a History,
     /// When judging began. Under a fault, that is at the first strike or the first job of a new tick.
-    pub watching_ms: i64,
-    pub jobs: Vec<Job<'a>>,
-    pub holds: Vec<Hold<'a>>,
+    pub judging_began_ms: i64,
+    pub jobs: Vec<JobExecution<'a>>,
+    pub holds: Vec<LockHold<'a>>,
     /// The judge's results for the ticks that count, one for each item.
     pub results: Vec<TickResult>,
     /// The earliest tick whose first job came after judging began.
@@ -48,18 +48,19 @@ pub(super) struct Run<'a> {
     overlaps: Vec<domain::judge::Finding>,
 }
 
-impl<'a> Run<'a> {
-    pub fn new(history: &'a History, watching_ms: i64) -> Run<'a> {
+impl<'a> JudgedRun<'a> {
+    pub fn new(history: &'a History, judging_began_ms: i64) -> JudgedRun<'a> {
         let jobs = history.jobs();
         let mut seen = BTreeSet::new();
-        let firsts: Vec<&Job> =
-            jobs.iter().filter(|job| seen.insert(job.tick) && job.began_ms >= watching_ms).collect();
+        let firsts: Vec<&JobExecution> =
+            jobs.iter().filter(|job| seen.insert(job.tick) && job.began_ms >= judging_began_ms).collect();
         let first_tick_ms = firsts.iter().map(|job| job.tick).min();
         let struck_ms = history.strikes.first().map(|strike| strike.at_ms);
         let disturbed_ms = struck_ms.into_iter().chain(firsts.first().map(|job| job.began_ms)).min();
-        let watching_ms = disturbed_ms.filter(|_| history.trial != Trial::Healthy).unwrap_or(watching_ms);
+        let judging_began_ms = disturbed_ms.filter(|_| history.trial != Trial::Healthy).unwrap_or(judging_began_ms);
 
-        let new: BTreeSet<i64> = jobs.iter().filter(|job| job.began_ms >= watching_ms).map(|job| job.tick).collect();
+        let new: BTreeSet<i64> =
+            jobs.iter().filter(|job| job.began_ms >= judging_began_ms).map(|job| job.tick).collect();
         // An unpaid tick does not count if the end of the run cut it short, if the schedule had stopped, or if it
         // still waits behind late ones.
         let last_paid = jobs.iter().filter(|job| job.has_paid()).map(|job| job.tick).max();
@@ -69,9 +70,9 @@ impl<'a> Run<'a> {
         judged.ticks.retain(|tick| {
             if tick.payments.is_empty() { tick.slot.fire_ms < until_ms } else { new.contains(&tick.slot.fire_ms) }
         });
-        Run {
+        JudgedRun {
             history,
-            watching_ms,
+            judging_began_ms,
             jobs,
             holds: holds::all(history),
             results: judged.ticks,
@@ -81,12 +82,12 @@ impl<'a> Run<'a> {
     }
 
     /// The worst come first.
-    pub fn findings(&self) -> Vec<Finding> {
+    pub fn findings(&self) -> Vec<TickFinding> {
         let mut findings = Vec::from_iter(self.stopped());
         findings.extend(self.twice());
-        if let (Some(_), Some(last)) = (&self.history.trouble, self.history.strikes.last()) {
-            // The trouble may have changed the last strike, and nobody has waited for missing ticks.
-            findings.retain(|finding| finding.word == Word::Twice && finding.at_ms < last.since_ms());
+        if let (Some(_), Some(last)) = (&self.history.lab_problem, self.history.strikes.last()) {
+            // The lab's problem may have changed the last strike, and nobody has waited for missing ticks.
+            findings.retain(|finding| finding.kind == FindingKind::Twice && finding.at_ms < last.since_ms());
             return findings;
         }
         findings.extend(self.gone());
@@ -95,66 +96,66 @@ impl<'a> Run<'a> {
         findings.extend(self.both_ran());
         findings.extend(self.ticks_overlap());
         findings.extend(self.late());
-        findings.sort_by_key(|finding| finding.word);
+        findings.sort_by_key(|finding| finding.kind);
         findings
     }
 
-    fn stopped(&self) -> Option<Finding> {
+    fn stopped(&self) -> Option<TickFinding> {
         let at_ms = self.history.now_ms;
         let last = self.history.payments.last().filter(|_| self.history.has_stopped(at_ms))?;
         let waited = seconds(at_ms - last.at_ms);
         let sentence = format!("The job last paid at {}, and not again within {waited}.", clock(last.at_ms));
-        Some(Finding { word: Word::Stopped, tick_ms: last.slot.fire_ms, at_ms, sentence })
+        Some(TickFinding { kind: FindingKind::Stopped, tick_ms: last.slot.fire_ms, at_ms, sentence })
     }
 
-    fn gone(&self) -> impl Iterator<Item = Finding> {
+    fn gone(&self) -> impl Iterator<Item = TickFinding> {
         let at_ms = self.history.now_ms;
-        let tick_ms = self.history.strikes.last().map_or(at_ms, |aimed| aimed.tick_ms);
+        let tick_ms = self.history.strikes.last().map_or(at_ms, |strike| strike.tick_ms);
         self.history.down().into_iter().map(move |name| {
             let sentence = format!("{name} never came back: it was not up when the run ended.");
-            Finding { word: Word::Gone, tick_ms, at_ms, sentence }
+            TickFinding { kind: FindingKind::Gone, tick_ms, at_ms, sentence }
         })
     }
 
     /// What a job's replica has asked the stores between the tick and the job.
-    pub fn requests_before(&self, job: &Job) -> impl Iterator<Item = &'a Request> {
-        self.history.requests_in(self.lead_up_ms(job)).filter(|request| request.replica == job.replica)
+    pub fn requests_before(&self, job: &JobExecution) -> impl Iterator<Item = &'a StoreRequest> {
+        self.history.requests_in(self.before_job_ms(job)).filter(|request| request.replica == job.replica)
     }
 
     /// The locks that it was granted in that time.
-    pub fn holds_of(&self, job: &Job) -> Vec<&Hold<'a>> {
-        let times_ms = self.lead_up_ms(job);
+    pub fn holds_of(&self, job: &JobExecution) -> Vec<&LockHold<'a>> {
+        let times_ms = self.before_job_ms(job);
         let own = self.holds.iter().filter(|hold| hold.holder() == job.replica && times_ms.contains(&hold.grant.at_ms));
         let mut names = BTreeSet::new();
-        let mut newest: Vec<&Hold> = own.rev().filter(|hold| names.insert(&hold.lock.name)).collect();
+        let mut newest: Vec<&LockHold> = own.rev().filter(|hold| names.insert(&hold.lock.name)).collect();
         newest.reverse();
         newest
     }
 
     /// Whether the shape of each request before the job is known, so that the job can have no other lock.
-    pub fn is_understood(&self, job: &Job) -> bool {
+    pub fn are_requests_recognised(&self, job: &JobExecution) -> bool {
         self.requests_before(job).all(|one| one.lock.is_some() || one.is_plain())
     }
 
     /// The names of the locks with which two jobs began, if they had none in common.
-    pub fn different_locks(&self, one: &Job, other: &Job) -> Option<[String; 2]> {
+    pub fn different_locks(&self, one: &JobExecution, other: &JobExecution) -> Option<[String; 2]> {
         let (ones, others) = (self.holds_of(one), self.holds_of(other));
         let are_apart = ones.iter().all(|hold| others.iter().all(|other| other.lock.name != hold.lock.name));
-        let is_sure = are_apart && self.is_understood(one) && self.is_understood(other);
+        let is_sure = are_apart && self.are_requests_recognised(one) && self.are_requests_recognised(other);
         is_sure.then_some([ones.last()?.name(), others.last()?.name()])
     }
 
     /// From when the replicas should have asked for the tick that a finding misses.
-    pub fn missed_from_ms(&self, finding: &Finding) -> i64 {
+    pub fn missed_from_ms(&self, finding: &TickFinding) -> i64 {
         let half_ms = self.history.profile.period_ms() / 2;
-        match finding.word {
-            Word::Stopped => self.jobs.last().map_or(finding.tick_ms, |job| job.began_ms) + half_ms,
-            Word::Gap => finding.tick_ms + half_ms,
+        match finding.kind {
+            FindingKind::Stopped => self.jobs.last().map_or(finding.tick_ms, |job| job.began_ms) + half_ms,
+            FindingKind::Gap => finding.tick_ms + half_ms,
             _ => finding.tick_ms - EARLY_MS,
         }
     }
 
-    pub fn lead_up_ms(&self, job: &Job) -> RangeInclusive<i64> {
+    pub fn before_job_ms(&self, job: &JobExecution) -> RangeInclusive<i64> {
         // Without alignment, a tick may be dated by the job's own call.
         let early_ms = if self.history.profile.is_aligned { EARLY_MS } else { USUAL_DELAY_MS };
         job.tick - early_ms..=job.began_ms
@@ -174,7 +175,7 @@ impl<'a> Run<'a> {
             }
         }
         if !profile.is_aligned {
-            let pairs = self.jobs.windows(2).filter(|pair| pair[1].began_ms >= self.watching_ms);
+            let pairs = self.jobs.windows(2).filter(|pair| pair[1].began_ms >= self.judging_began_ms);
             delays_ms.extend(pairs.map(|pair| pair[1].began_ms - pair[0].began_ms - profile.period_ms()));
         }
         let is_late = self.late().next().is_some();
@@ -182,7 +183,7 @@ impl<'a> Run<'a> {
     }
 
     fn all_repeats(&self) -> Vec<Repeat<'a>> {
-        let mut paid: BTreeMap<(i64, &Slot), Vec<&Settled>> = BTreeMap::new();
+        let mut paid: BTreeMap<(i64, &Slot), Vec<&PaymentRecord>> = BTreeMap::new();
         for payment in &self.history.payments {
             paid.entry((payment.slot.fire_ms, &payment.slot)).or_default().push(payment);
         }
@@ -196,7 +197,7 @@ impl<'a> Run<'a> {
     /// A repeat while the replicas start is not caused by a fault, so only the run without one counts it.
     fn counts(&self, repeat: &Repeat) -> bool {
         let began_ms = self.job_of(repeat.last).map_or(repeat.last.at_ms, |job| job.began_ms);
-        self.history.trial == Trial::Healthy || began_ms >= self.watching_ms
+        self.history.trial == Trial::Healthy || began_ms >= self.judging_began_ms
     }
 
     pub fn repeats(&self) -> impl Iterator<Item = Repeat<'a>> {
@@ -207,52 +208,53 @@ impl<'a> Run<'a> {
         self.all_repeats().iter().any(|repeat| !self.counts(repeat))
     }
 
-    pub fn job_of(&self, settled: &Settled) -> Option<&Job<'a>> {
+    pub fn job_of(&self, settled: &PaymentRecord) -> Option<&JobExecution<'a>> {
         self.jobs.iter().find(|job| *job.attempt == settled.attempt)
     }
 
     /// The repeats that the bank ignored because of their idempotency key.
-    pub fn ignored(&self) -> impl Iterator<Item = &'a Settled> {
+    pub fn ignored(&self) -> impl Iterator<Item = &'a PaymentRecord> {
         let history = self.history;
-        let is_paid = move |refusal: &Settled| history.payments.iter().any(|payment| payment.slot == refusal.slot);
-        history.refusals.iter().filter(move |refusal| refusal.at_ms >= self.watching_ms && is_paid(refusal))
+        let is_paid =
+            move |refusal: &PaymentRecord| history.payments.iter().any(|payment| payment.slot == refusal.slot);
+        history.refusals.iter().filter(move |refusal| refusal.at_ms >= self.judging_began_ms && is_paid(refusal))
     }
 
-    fn twice(&self) -> impl Iterator<Item = Finding> {
+    fn twice(&self) -> impl Iterator<Item = TickFinding> {
         self.repeats().map(|Repeat { last, all, .. }| {
             let payers: BTreeSet<&str> = all.iter().map(|payment| payment.attempt.replica.as_str()).collect();
             let times = if all.len() == 2 { "twice".to_owned() } else { format!("{} times", all.len()) };
             let sentence = format!("The {} was paid {times}, by {}.", tick_of(&last.slot), listed(payers));
-            Finding { word: Word::Twice, tick_ms: last.slot.fire_ms, at_ms: last.at_ms, sentence }
+            TickFinding { kind: FindingKind::Twice, tick_ms: last.slot.fire_ms, at_ms: last.at_ms, sentence }
         })
     }
 
     /// A job without an item has also begun the items of its tick, if jobs name them only when they pay.
-    fn begun_by(&self, slot: &Slot) -> Option<&Job<'a>> {
+    fn begun_by(&self, slot: &Slot) -> Option<&JobExecution<'a>> {
         let item = item::of(slot);
         let item = item.filter(|_| self.jobs.iter().any(|job| job.item == item));
         self.jobs.iter().find(|job| job.tick == slot.fire_ms && job.item == item)
     }
 
-    fn unpaid(&self) -> impl Iterator<Item = Finding> {
+    fn unpaid(&self) -> impl Iterator<Item = TickFinding> {
         self.results.iter().filter(|result| result.payments.is_empty()).map(|result| {
             let tick = tick_of(&result.slot);
             let tick_ms = result.slot.fire_ms;
             let begun_by = self.begun_by(&result.slot);
             let waited = seconds(self.history.now_ms - begun_by.map_or(tick_ms, |job| job.began_ms));
-            let (word, sentence) = match begun_by {
-                Some(Job { replica, .. }) => (
-                    Word::Lost,
+            let (kind, sentence) = match begun_by {
+                Some(JobExecution { replica, .. }) => (
+                    FindingKind::Lost,
                     format!("{replica} began the {tick} but did not pay, and it was not run within {waited}."),
                 ),
-                None => (Word::Skipped, format!("The {tick} was not run within {waited}.")),
+                None => (FindingKind::Skipped, format!("The {tick} was not run within {waited}.")),
             };
-            Finding { word, tick_ms, at_ms: tick_ms, sentence }
+            TickFinding { kind, tick_ms, at_ms: tick_ms, sentence }
         })
     }
 
     /// Without alignment no tick is expected at a certain time, so missing runs show as a long interval.
-    fn gaps(&self) -> Vec<Finding> {
+    fn gaps(&self) -> Vec<TickFinding> {
         if self.history.profile.is_aligned {
             return Vec::new();
         }
@@ -268,22 +270,23 @@ impl<'a> Run<'a> {
         gaps
     }
 
-    fn gaps_between(&self, times_ms: &[i64], missing: &str) -> Vec<Finding> {
+    fn gaps_between(&self, times_ms: &[i64], missing: &str) -> Vec<TickFinding> {
         let profile = &self.history.profile;
         let longest_ms = match self.history.trial {
             // The lab itself keeps all replicas down for half a period beyond the tick, and they must then start.
             Trial::AllDown => profile.period_ms() * 19 / 10,
             _ => profile.period_ms() * 3 / 2 + profile.work_ms(),
         };
-        let gaps = times_ms.windows(2).filter(|pair| pair[1] >= self.watching_ms && pair[1] - pair[0] > longest_ms);
+        let gaps =
+            times_ms.windows(2).filter(|pair| pair[1] >= self.judging_began_ms && pair[1] - pair[0] > longest_ms);
         let finding = |pair: &[i64]| {
             let sentence = format!("After {}, {missing} for {}.", clock(pair[0]), seconds(pair[1] - pair[0]));
-            Finding { word: Word::Gap, tick_ms: pair[0], at_ms: pair[0] + longest_ms, sentence }
+            TickFinding { kind: FindingKind::Gap, tick_ms: pair[0], at_ms: pair[0] + longest_ms, sentence }
         };
         gaps.map(finding).collect()
     }
 
-    pub fn at_once(&self) -> impl Iterator<Item = (&Job<'a>, &Job<'a>)> {
+    pub fn overlapping_jobs(&self) -> impl Iterator<Item = (&JobExecution<'a>, &JobExecution<'a>)> {
         let job_at = |seq: &u64| self.jobs.get(self.jobs.binary_search_by_key(seq, |job| job.seq).ok()?);
         let certain = self.overlaps.iter().filter(|found| found.certain);
         certain.filter_map(move |found| Some((job_at(found.events.first()?)?, job_at(found.events.last()?)?)))
@@ -292,31 +295,32 @@ impl<'a> Run<'a> {
     /// A repeat explains an overlap within its tick. So does a transaction, which takes all work of the loser back.
     /// Jobs with the same idempotency key may overlap too: one that stops in time does no worse than one whose repeat is
     /// ignored.
-    fn both_ran(&self) -> Vec<Finding> {
+    fn both_ran(&self) -> Vec<TickFinding> {
         if self.history.pays_by_rows() {
             return Vec::new();
         }
         let ignored: BTreeSet<&Slot> = self.ignored().map(|refusal| &refusal.slot).collect();
         let unrepeated = self.results.iter().filter(|result| result.payments.len() < 2).map(|result| &result.slot);
         let unexplained: BTreeSet<&Slot> = unrepeated.filter(|slot| !ignored.contains(slot)).collect();
-        let pairs = self.at_once().filter(|(one, other)| one.slot == other.slot && unexplained.contains(one.slot));
+        let pairs =
+            self.overlapping_jobs().filter(|(one, other)| one.slot == other.slot && unexplained.contains(one.slot));
         let pairs = pairs.filter(|(one, other)| !one.shares_key_with(other));
         let findings = pairs.map(|(one, other)| {
             let sentence = format!("{} and {} ran the {} at once.", one.replica, other.replica, tick_of(one.slot));
-            Finding { word: Word::Overlap, tick_ms: one.tick, at_ms: other.began_ms, sentence }
+            TickFinding { kind: FindingKind::Overlap, tick_ms: one.tick, at_ms: other.began_ms, sentence }
         });
         findings.collect()
     }
 
     /// Overlaps of different ticks count only under `long-job`. Other faults hold the job for long, and so cause them.
-    pub fn overlapping_ticks(&self) -> Option<(&Job<'a>, &Job<'a>)> {
+    pub fn overlapping_ticks(&self) -> Option<(&JobExecution<'a>, &JobExecution<'a>)> {
         let pays_by_rows = self.history.pays_by_rows();
-        let is_rolled_back = |job: &Job| pays_by_rows && !job.has_paid();
-        let mut pairs = self.at_once().filter(|(one, other)| !is_rolled_back(one) && !is_rolled_back(other));
+        let is_rolled_back = |job: &JobExecution| pays_by_rows && !job.has_paid();
+        let mut pairs = self.overlapping_jobs().filter(|(one, other)| !is_rolled_back(one) && !is_rolled_back(other));
         pairs.find(|(one, other)| one.tick != other.tick).filter(|_| self.history.trial == Trial::LongJob)
     }
 
-    fn ticks_overlap(&self) -> Option<Finding> {
+    fn ticks_overlap(&self) -> Option<TickFinding> {
         let (long, next) = self.overlapping_ticks()?;
         let sentence = format!(
             "{} began the {} while {} was still running that of {}.",
@@ -325,25 +329,25 @@ impl<'a> Run<'a> {
             long.replica,
             clock(long.tick)
         );
-        Some(Finding { word: Word::Overlap, tick_ms: long.tick, at_ms: next.began_ms, sentence })
+        Some(TickFinding { kind: FindingKind::Overlap, tick_ms: long.tick, at_ms: next.began_ms, sentence })
     }
 
     /// The latest comes first.
-    fn late(&self) -> impl Iterator<Item = Finding> {
+    fn late(&self) -> impl Iterator<Item = TickFinding> {
         let late = self.results.iter().filter(|tick| tick.outcome == Some(TickOutcome::Late));
         let mut late: Vec<_> = late.filter_map(|tick| Some((&tick.slot, tick.payments.first()?))).collect();
         late.sort_by_key(|(_, payment)| payment.delay_ms);
         late.into_iter().rev().map(|(slot, payment)| {
             let delay = seconds(i64::try_from(payment.delay_ms).unwrap_or(i64::MAX));
             let sentence = format!("{} paid the {} once, but {delay} late.", payment.attempt.replica, tick_of(slot));
-            Finding { word: Word::Late, tick_ms: slot.fire_ms, at_ms: slot.fire_ms, sentence }
+            TickFinding { kind: FindingKind::Late, tick_ms: slot.fire_ms, at_ms: slot.fire_ms, sentence }
         })
     }
 }
 
 /// The payments of a tick, or of an item, that has more than one.
 pub(super) struct Repeat<'a> {
-    pub first: &'a Settled,
-    pub last: &'a Settled,
-    pub all: Vec<&'a Settled>,
+    pub first: &'a PaymentRecord,
+    pub last: &'a PaymentRecord,
+    pub all: Vec<&'a PaymentRecord>,
 }

@@ -4,38 +4,38 @@ use std::collections::BTreeMap;
 
 use domain::application::{Strike, Target};
 
-use super::Word;
-use super::findings::{Finding, Run};
-use crate::history::{Aimed, Job, Request};
+use super::FindingKind;
+use super::findings::{JudgedRun, TickFinding};
+use crate::history::{JobExecution, LoggedStrike, StoreRequest};
 use crate::holds::SAME_ATTEMPT_MS;
-use crate::words::clock;
+use crate::wording::clock;
 
 /// How many different requests are shown.
 const MAX_SHOWN: usize = 8;
 
-pub(super) fn facts(run: &Run, finding: &Finding, aimed: Option<&Aimed>) -> Option<String> {
+pub(super) fn facts(run: &JudgedRun, finding: &TickFinding, strike: Option<&LoggedStrike>) -> Option<String> {
     let history = run.history;
-    let struck = aimed.and_then(|aimed| struck(run, aimed));
+    let struck = strike.and_then(|strike| struck(run, strike));
     let mut facts =
         Vec::from_iter(struck.map(|one| format!("The fault struck at {}, when {}.", clock(one.at_ms), one.in_words())));
     let (moment_ms, times_ms) = if let Some([first, second]) = jobs_of(run, finding) {
         facts.extend(same_request(run, first, second));
-        (second.began_ms, *run.lead_up_ms(first).start()..=second.began_ms)
+        (second.began_ms, *run.before_job_ms(first).start()..=second.began_ms)
     } else {
         let due_ms = run.missed_from_ms(finding);
         let last = run.jobs.iter().rfind(|job| job.began_ms < due_ms || job.tick == finding.tick_ms)?;
-        let is_stop = finding.word == Word::Stopped;
+        let is_stop = finding.kind == FindingKind::Stopped;
         facts.extend(is_stop.then(|| after_last_job(run, last)));
         let until_ms = if is_stop { history.now_ms } else { due_ms + history.profile.period_ms() };
-        (due_ms, *run.lead_up_ms(last).start()..=until_ms)
+        (due_ms, *run.before_job_ms(last).start()..=until_ms)
     };
-    let mut alike: BTreeMap<_, Vec<&Request>> = BTreeMap::new();
+    let mut alike: BTreeMap<_, Vec<&StoreRequest>> = BTreeMap::new();
     for request in history.requests_in(times_ms) {
         // A reply with a longer number is an id or a time, which differs in each repeat.
         let reply = request.reply.as_ref().map(|text| (text.matches(char::is_numeric).count() < 3).then_some(text));
         alike.entry((&request.replica, request.pattern(), reply)).or_default().push(request);
     }
-    let mut alike: Vec<Vec<&Request>> = alike.into_values().collect();
+    let mut alike: Vec<Vec<&StoreRequest>> = alike.into_values().collect();
     alike.sort_by_key(|all| all.iter().map(|one| one.at_ms.abs_diff(moment_ms)).min());
     alike.truncate(MAX_SHOWN);
     alike.sort_by_key(|all| all[0].seq);
@@ -48,38 +48,38 @@ pub(super) fn facts(run: &Run, finding: &Finding, aimed: Option<&Aimed>) -> Opti
     (!facts.is_empty()).then(|| facts.join(" "))
 }
 
-fn line(alike: &[&Request]) -> String {
+fn line(alike: &[&StoreRequest]) -> String {
     let first = format!("\n    At {}, {}.", clock(alike[0].at_ms), alike[0].in_words());
     let [_, .., last] = alike else { return first };
     format!("{first} It sent {} more like it, the last at {}.", alike.len() - 1, clock(last.at_ms))
 }
 
 /// Of the requests that the strike can have meant, it is the one that was answered last, or never.
-fn struck<'a>(run: &Run<'a>, aimed: &Aimed) -> Option<&'a Request> {
-    let (Strike::Request { text, .. }, Some(Target::Struck)) = (&aimed.strike, aimed.target) else { return None };
-    let is_meant = |one: &&Request| {
+fn struck<'a>(run: &JudgedRun<'a>, strike: &LoggedStrike) -> Option<&'a StoreRequest> {
+    let (Strike::Request { text, .. }, Some(Target::Struck)) = (&strike.kind, strike.target) else { return None };
+    let is_meant = |one: &&StoreRequest| {
         let is_script = [text, &one.text].iter().all(|text| text.to_ascii_uppercase().starts_with("EVAL"));
         is_script || one.pattern().text.starts_with(text.trim_end_matches('…'))
     };
-    let just_before = run.history.requests_in(aimed.target_ms - SAME_ATTEMPT_MS..=aimed.target_ms);
+    let just_before = run.history.requests_in(strike.target_ms - SAME_ATTEMPT_MS..=strike.target_ms);
     just_before.filter(is_meant).max_by_key(|one| one.reply_seq)
 }
 
 /// The two jobs of a repeat or an overlap, in the order in which they began.
-fn jobs_of<'a>(run: &'a Run, finding: &Finding) -> Option<[&'a Job<'a>; 2]> {
-    let mut jobs: [&Job; 2] = match finding.word {
-        Word::Twice => {
+fn jobs_of<'a>(run: &'a JudgedRun, finding: &TickFinding) -> Option<[&'a JobExecution<'a>; 2]> {
+    let mut jobs: [&JobExecution; 2] = match finding.kind {
+        FindingKind::Twice => {
             let repeat = run.repeats().find(|repeat| repeat.last.slot.fire_ms == finding.tick_ms)?;
             [run.job_of(repeat.first)?, run.job_of(repeat.last)?]
         }
-        Word::Overlap => run.at_once().find(|(_, other)| other.began_ms == finding.at_ms)?.into(),
+        FindingKind::Overlap => run.overlapping_jobs().find(|(_, other)| other.began_ms == finding.at_ms)?.into(),
         _ => return None,
     };
     jobs.sort_by_key(|job| job.seq);
     Some(jobs)
 }
 
-fn same_request(run: &Run, first: &Job, second: &Job) -> Option<String> {
+fn same_request(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Option<String> {
     let [one, other] = [first, second]
         .map(|job| run.requests_before(job).last().filter(|last| last.lock.is_none() && !last.is_plain()));
     let (one, other) = one.zip(other).filter(|(one, other)| one.text == other.text && one.reply == other.reply)?;
@@ -91,7 +91,7 @@ fn same_request(run: &Run, first: &Job, second: &Job) -> Option<String> {
 }
 
 /// Who still talks to a store when the run ends.
-fn after_last_job(run: &Run, last: &Job) -> String {
+fn after_last_job(run: &JudgedRun, last: &JobExecution) -> String {
     let history = run.history;
     let how = if last.has_paid() { "" } else { " unpaid" };
     let end = last.ended_ms.map_or("never ended".to_owned(), |ms| format!("ended{how} at {}", clock(ms)));

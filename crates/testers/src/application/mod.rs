@@ -55,11 +55,11 @@ use engine::run::ActError;
 use engine::run::environment::{Environment, Plan};
 use engine::run::log::new_run_id;
 use scheduler_rules::check;
+pub use scheduler_rules::concurrency::Forecast;
+use scheduler_rules::concurrency::RunEstimate;
 use scheduler_rules::history::History;
 use scheduler_rules::manifest::StoreCommands;
-use scheduler_rules::pace::Effort;
-pub use scheduler_rules::pace::Forecast;
-use scheduler_rules::verdict::{Verdict, Word};
+use scheduler_rules::verdict::{AppVerdict, FindingKind};
 use scheduler_rules::version::RULES;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
@@ -116,7 +116,7 @@ pub struct Prepared {
 /// The result of one fault.
 #[derive(Clone, Debug)]
 pub struct Measured {
-    pub verdict: Verdict,
+    pub verdict: AppVerdict,
     /// What is wrong with the application's set-up, if anything.
     pub flaw: Option<String>,
     /// Empty if no run has begun.
@@ -124,14 +124,14 @@ pub struct Measured {
 }
 
 impl Measured {
-    fn without_run(verdict: Verdict) -> Measured {
+    fn without_run(verdict: AppVerdict) -> Measured {
         Measured { verdict, flaw: None, events: Vec::new() }
     }
 
     /// Whether the run did not come to its end, for a reason that need not come again.
     fn was_unlucky(&self, trial: Trial) -> bool {
         let has = |kind: Kind| self.events.iter().any(|event| event.kind == kind);
-        if !self.verdict.has(Word::Inconclusive) || has(Kind::Ended { why: EndReason::Done }) {
+        if !self.verdict.has(FindingKind::Inconclusive) || has(Kind::Ended { why: EndReason::Done }) {
             return false;
         }
         // The healthy run has shown that the application can start, so a failed start of another run is no lasting flaw.
@@ -164,17 +164,17 @@ impl Application {
     }
 
     /// The verdict of a fault that this application cannot have.
-    pub fn not_applicable(&self, trial: Trial) -> Option<Verdict> {
-        Verdict::not_applicable(trial, &self.profile, self.replicas)
+    pub fn not_applicable(&self, trial: Trial) -> Option<AppVerdict> {
+        AppVerdict::not_applicable(trial, &self.profile, self.replicas)
     }
 
     fn replica_names(&self) -> Vec<String> {
         ('A'..='Z').take(self.replicas).map(String::from).collect()
     }
 
-    fn effort(&self, trial: Trial, start_ms: i64) -> Effort {
+    fn estimate(&self, trial: Trial, start_ms: i64) -> RunEstimate {
         let (length, restarts) = script::expected(trial, &self.profile, self.replicas, millis(start_ms));
-        Effort { ms: self.profile.period_ms() + length.as_millis() as i64, restarts }
+        RunEstimate { ms: self.profile.period_ms() + length.as_millis() as i64, restarts }
     }
 
     fn plan(&self, trial: Trial) -> Plan {
@@ -214,11 +214,11 @@ impl Prepared {
             return healthy.await.clone();
         }
         let stop = cancel.child_token();
-        let has_failed = |healthy: &Measured| healthy.flaw.is_some() || self.queue.pace().is_none();
+        let has_failed = |healthy: &Measured| healthy.flaw.is_some() || self.queue.concurrency().is_none();
         let check = async { Some(healthy.await).filter(|healthy| has_failed(healthy)).inspect(|_| stop.cancel()) };
         let (flawed, measured) = tokio::join!(check, self.measure_with_retry(trial, &stop));
         match flawed {
-            Some(healthy) if healthy.verdict.is_measured() => Measured::without_run(Verdict::inconclusive(
+            Some(healthy) if healthy.verdict.is_measured() => Measured::without_run(AppVerdict::inconclusive(
                 "This was not tried, because the job did not even run without a fault.",
             )),
             Some(healthy) => healthy.clone(),
@@ -235,10 +235,10 @@ impl Prepared {
             return None;
         }
         cancel.run_until_cancelled(self.checked.run_until_cancelled(self.queue.opened())).await?;
-        let pace = self.queue.pace()?;
+        let concurrency = self.queue.concurrency()?;
         trials.insert(Trial::Healthy);
-        Some(pace.forecast(
-            trials.into_iter().map(|trial| self.application.effort(trial, pace.needs.start.took_ms)).collect(),
+        Some(concurrency.forecast(
+            trials.into_iter().map(|trial| self.application.estimate(trial, concurrency.needs.start.took_ms)).collect(),
         ))
     }
 
@@ -257,15 +257,15 @@ impl Prepared {
     async fn measure_with_retry(&self, trial: Trial, cancel: &CancellationToken) -> Measured {
         let rank = match trial {
             Trial::Healthy => Rank::Healthy,
-            _ => Rank::Fault(Reverse(self.application.effort(trial, self.application.profile.period_ms()).ms)),
+            _ => Rank::Fault(Reverse(self.application.estimate(trial, self.application.profile.period_ms()).ms)),
         };
         let mut measured = self.measure_once(trial, rank, cancel).await;
         if measured.was_unlucky(trial) && !cancel.is_cancelled() {
             measured = self.measure_once(trial, rank, cancel).await;
         }
-        if measured.verdict.has(Word::Inconclusive) && measured.verdict.is_under_load && !cancel.is_cancelled() {
+        if measured.verdict.has(FindingKind::Inconclusive) && measured.verdict.is_under_load && !cancel.is_cancelled() {
             // Without a pace, only the healthy run is let in.
-            let rank = if self.queue.pace().is_some() { Rank::Alone } else { rank };
+            let rank = if self.queue.concurrency().is_some() { Rank::Alone } else { rank };
             measured = self.measure_once(trial, rank, cancel).await;
         }
         measured
@@ -277,11 +277,11 @@ impl Prepared {
         self.waits.end(trial);
         let events = match played {
             Ok(events) => events,
-            Err(error) => return Measured::without_run(Verdict::inconclusive(error.to_string())),
+            Err(error) => return Measured::without_run(AppVerdict::inconclusive(error.to_string())),
         };
         match History::of(events.iter().map(|event| &**event)) {
-            Some(history) => Measured { verdict: Verdict::of(&history), flaw: check::flaw(&history), events },
-            None => Measured::without_run(Verdict::inconclusive("The run was broken off.")),
+            Some(history) => Measured { verdict: AppVerdict::of(&history), flaw: check::flaw(&history), events },
+            None => Measured::without_run(AppVerdict::inconclusive("The run was broken off.")),
         }
     }
 

@@ -1,13 +1,13 @@
-//! Lets the runs of an application wait for a place, and their starts for a share of the CPU. [`Pace`] says how many
-//! places there are. Until the healthy run has found that out, it runs alone. If a start would starve the replicas of other
-//! runs, none is let in while a run is being judged.
+//! Lets the runs of an application wait for a place, and their starts for a share of the CPU. [`Concurrency`] says how
+//! many places there are. Until the healthy run has found that out, it runs alone. If a start would starve the replicas
+//! of other runs, none is let in while a run is being judged.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use scheduler_rules::pace::{CORE, Pace};
+use scheduler_rules::concurrency::{CORE, Concurrency};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 pub(super) fn cores() -> usize {
@@ -47,7 +47,7 @@ pub(super) struct Queue {
 
 #[derive(Default)]
 struct State {
-    pace: Option<Pace>,
+    concurrency: Option<Concurrency>,
     tickets: u64,
     runs: BTreeMap<Ticket, Stage>,
 }
@@ -67,8 +67,8 @@ impl State {
         self.runs.values().any(|stage| *stage == wanted)
     }
 
-    fn has_waves(&self) -> bool {
-        self.pace.is_some_and(|pace| pace.has_waves())
+    fn runs_in_batches(&self) -> bool {
+        self.concurrency.is_some_and(|concurrency| concurrency.runs_in_batches())
     }
 
     /// The run that may start now.
@@ -76,11 +76,11 @@ impl State {
         let (first, _) = self.runs.iter().find(|(_, stage)| **stage == Stage::Waiting)?;
         let running: Vec<Rank> =
             self.runs.iter().filter(|(_, stage)| **stage != Stage::Waiting).map(|((rank, _), _)| *rank).collect();
-        let has_room = match (first.0, self.pace) {
+        let has_room = match (first.0, self.concurrency) {
             (rank, None) => rank == Rank::Healthy,
             (Rank::Alone, _) => running.is_empty(),
-            _ if self.has_waves() && self.any_is(Stage::Judged) => false,
-            (_, Some(pace)) => running.len() < pace.jobs && !running.contains(&Rank::Alone),
+            _ if self.runs_in_batches() && self.any_is(Stage::Judged) => false,
+            (_, Some(concurrency)) => running.len() < concurrency.jobs && !running.contains(&Rank::Alone),
         };
         has_room.then_some(*first)
     }
@@ -97,7 +97,7 @@ impl Place<'_> {
     pub(super) async fn await_calm(&self) {
         self.move_to(Stage::Up);
         self.queue
-            .until(|state| !state.has_waves() || (!state.any_is(Stage::Starting) && state.next().is_none()))
+            .until(|state| !state.runs_in_batches() || (!state.any_is(Stage::Starting) && state.next().is_none()))
             .await;
         self.move_to(Stage::Judged);
     }
@@ -118,17 +118,17 @@ impl Queue {
         Queue { cpu, first_share: processes.min(cores()) as u32 * CORE, state: watch::Sender::default() }
     }
 
-    pub(super) fn pace(&self) -> Option<Pace> {
-        self.state.borrow().pace
+    pub(super) fn concurrency(&self) -> Option<Concurrency> {
+        self.state.borrow().concurrency
     }
 
     /// Lets the other runs in. Only the first call counts.
-    pub(super) fn open(&self, pace: Pace) {
-        self.state.send_modify(|state| _ = state.pace.get_or_insert(pace));
+    pub(super) fn open(&self, concurrency: Concurrency) {
+        self.state.send_modify(|state| _ = state.concurrency.get_or_insert(concurrency));
     }
 
     pub(super) async fn opened(&self) {
-        self.until(|state| state.pace.is_some()).await;
+        self.until(|state| state.concurrency.is_some()).await;
     }
 
     /// Only the first run in the queue asks for the CPU, so a restart does not have to wait for all the others.
@@ -143,7 +143,8 @@ impl Queue {
         let is_next = |state: &State| state.next() == Some(ticket);
         loop {
             self.until(is_next).await;
-            let turn = self.turn(self.pace().map_or(self.first_share, |pace| pace.share_of_run())).await;
+            let turn =
+                self.turn(self.concurrency().map_or(self.first_share, |concurrency| concurrency.share_of_run())).await;
             // A run that is repeated may have gone ahead meanwhile.
             let has_entered = self
                 .state
@@ -169,8 +170,8 @@ mod tests {
     use std::pin::pin;
 
     use futures_util::FutureExt;
-    use scheduler_rules::pace::{Machine, Needs};
-    use scheduler_rules::start::{Sign, Start};
+    use scheduler_rules::concurrency::{MachineResources, ResourceNeeds};
+    use scheduler_rules::start::{MeasuredStart, UpSignal};
 
     use super::*;
 
@@ -178,9 +179,9 @@ mod tests {
 
     fn queue(cpu_ms: i64) -> Queue {
         let queue = Queue::new(Arc::default(), 1);
-        let start = Start { took_ms: cpu_ms, sign: Sign::Ready };
-        let needs = Needs { start, replicas: 2, cpu_ms, bytes: 0, shares_state: false };
-        queue.open(Pace::new(needs, Machine { cores: 1, free_bytes: None }, None));
+        let start = MeasuredStart { took_ms: cpu_ms, signal: UpSignal::Ready };
+        let needs = ResourceNeeds { start, replicas: 2, cpu_ms, bytes: 0, shares_state: false };
+        queue.open(Concurrency::new(needs, MachineResources { cores: 1, free_bytes: None }, None));
         queue
     }
 

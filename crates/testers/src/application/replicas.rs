@@ -16,7 +16,7 @@ use engine::warden::{Exit, Process, Warden, processes};
 use futures_util::future::{join_all, try_join_all};
 use nix::sys::signal::Signal;
 use parking_lot::Mutex;
-use scheduler_rules::start::{self, Starts};
+use scheduler_rules::start::{self, StartTracker};
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -80,7 +80,11 @@ impl Replicas {
         queue: Arc<Queue>,
         turn: Turn,
     ) -> Arc<Replicas> {
-        let starts = Starts::new(application.profile, application.start_s, queue.pace().map(|pace| pace.needs.start));
+        let starts = StartTracker::new(
+            application.profile,
+            application.start_s,
+            queue.concurrency().map(|concurrency| concurrency.needs.start),
+        );
         let startup = Startup::new(env.recorder.log(), starts, turn);
         Arc::new(Replicas {
             env,
@@ -116,7 +120,7 @@ impl Replicas {
     /// Waits until the machine can afford to start so many replicas. A fault takes its turn before it strikes, so that the
     /// wait does not prolong an outage. It must not hold another turn.
     pub(super) async fn turn(&self, count: usize) -> Turn {
-        self.queue.turn(self.queue.pace().map_or(0, |pace| pace.share_of_restart(count))).await
+        self.queue.turn(self.queue.concurrency().map_or(0, |concurrency| concurrency.share_of_restart(count))).await
     }
 
     /// Starts the application's own store and these replicas. Returns one that has not come up, and what to tell the user.
@@ -128,14 +132,14 @@ impl Replicas {
         for (nth, name) in names.iter().enumerate() {
             if nth > 0 && stagger_ms > 0 {
                 // A light start need not keep the other runs waiting meanwhile.
-                if self.queue.pace().is_some_and(|pace| !pace.has_waves()) {
+                if self.queue.concurrency().is_some_and(|concurrency| !concurrency.runs_in_batches()) {
                     self.startup.pass_turn();
                 }
                 sleep(super::millis(stagger_ms)).await;
             }
             self.start(name).await?;
         }
-        let cpu_ms = self.queue.pace().map_or(0, |pace| pace.needs.cpu_ms);
+        let cpu_ms = self.queue.concurrency().map_or(0, |concurrency| concurrency.needs.cpu_ms);
         let Some((name, why)) = self.startup.await_first(cpu_ms).await else { return Ok(None) };
         let outputs: Vec<String> =
             self.replicas.lock().entry(name.clone()).or_default().outputs.values().map(SoFar::text).collect();

@@ -1,5 +1,5 @@
-//! Follows the replicas of one run while they start. It feeds [`Starts`] with the log and with their use of the CPU, and
-//! logs what that decides.
+//! Follows the replicas of one run while they start. It feeds [`StartTracker`] with the log and with their use of the
+//! CPU, and logs what that decides.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use engine::clock::now_us;
 use engine::run::log::Log;
 use parking_lot::Mutex;
-use scheduler_rules::start::Starts;
+use scheduler_rules::start::StartTracker;
 use tokio::time::sleep;
 
 use super::bank::Bank;
@@ -30,17 +30,17 @@ pub(super) fn monotonic_ms() -> i64 {
 pub(super) struct Startup {
     log: Arc<Log>,
     /// The state up to an event, and that event's number.
-    read: Mutex<(Starts, u64)>,
+    read: Mutex<(StartTracker, u64)>,
     /// The turn for the run's first start.
     turn: Mutex<Option<Turn>>,
 }
 
 impl Startup {
-    pub(super) fn new(log: Arc<Log>, starts: Starts, turn: Turn) -> Startup {
+    pub(super) fn new(log: Arc<Log>, starts: StartTracker, turn: Turn) -> Startup {
         Startup { log, read: Mutex::new((starts, 0)), turn: Mutex::new(Some(turn)) }
     }
 
-    pub(super) fn look<T>(&self, read: impl FnOnce(&mut Starts) -> T) -> T {
+    pub(super) fn look<T>(&self, read: impl FnOnce(&mut StartTracker) -> T) -> T {
         let mut state = self.read.lock();
         let (starts, seq) = &mut *state;
         for event in self.log.after(*seq) {
@@ -61,7 +61,7 @@ impl Startup {
         let since_ms = monotonic_ms();
         while !self.look(|starts| starts.down().is_empty()) {
             let now_ms = monotonic_ms();
-            turn.take_if(|_| now_ms >= since_ms + cpu_ms && self.look(|starts| starts.are_at_rest(now_ms)));
+            turn.take_if(|_| now_ms >= since_ms + cpu_ms && self.look(|starts| starts.are_idle(now_ms)));
             if let Some(overdue) = self.look(|starts| starts.overdue(since_ms, now_ms)) {
                 return Some(overdue);
             }
@@ -76,7 +76,7 @@ impl Startup {
         loop {
             for _ in 0..BEATS_PER_SAMPLE {
                 sleep(BEAT).await;
-                for name in self.look(|starts| starts.admit_by_traffic(monotonic_ms())) {
+                for name in self.look(|starts| starts.mark_up_by_traffic(monotonic_ms())) {
                     // The replica may have been killed meanwhile.
                     _ = bank.desk.lock().ready(&name);
                 }

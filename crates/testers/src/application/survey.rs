@@ -7,8 +7,8 @@ use std::time::Duration;
 use domain::application::Mishap;
 use engine::run::environment::Environment;
 use scheduler_rules::check;
+use scheduler_rules::concurrency::{Concurrency, MachineResources, ResourceNeeds};
 use scheduler_rules::history::History;
-use scheduler_rules::pace::{Machine, Needs, Pace};
 use tokio::time::sleep;
 
 use super::Application;
@@ -53,28 +53,28 @@ impl Survey<'_> {
             }
             // One tick is too little to tell. So the other runs wait for as long as the suspicion lasts.
             if let Some((up_ms, _)) = self.seen.up
-                && starts.watching_ms.is_some()
-                && self.queue.pace().is_none()
+                && starts.judging_began_ms.is_some()
+                && self.queue.concurrency().is_none()
                 && !self.agree_unseen(up_ms)
             {
-                self.set_pace().await;
+                self.set_concurrency().await;
             }
         }
     }
 
     /// Call this when the script has ended, while the replicas still run.
     pub(super) async fn finish(&mut self) {
-        let Some(watching_ms) = self.replicas.startup().look(|starts| starts.watching_ms) else { return };
-        if self.agree_unseen(watching_ms) {
+        let Some(judging_began_ms) = self.replicas.startup().look(|starts| starts.judging_began_ms) else { return };
+        if self.agree_unseen(judging_began_ms) {
             self.seen.shares_state = true;
-            let has_seen_enough = monotonic_ms() - watching_ms > self.application.profile.period_ms() * 3 / 2;
+            let has_seen_enough = monotonic_ms() - judging_began_ms > self.application.profile.period_ms() * 3 / 2;
             if has_seen_enough {
                 let text = check::shares_something(&self.application.profile);
                 self.bank.desk.lock().mishap(Mishap::SharesSomething, text);
             }
         }
-        if self.queue.pace().is_none() {
-            self.set_pace().await;
+        if self.queue.concurrency().is_none() {
+            self.set_concurrency().await;
         }
     }
 
@@ -106,17 +106,17 @@ impl Survey<'_> {
         History::of(events.iter().map(|event| &**event)).is_some_and(|history| check::replicas_agree(&history))
     }
 
-    async fn set_pace(&self) {
+    async fn set_concurrency(&self) {
         let Some(start) = self.replicas.startup().look(|starts| starts.measured()) else { return };
         let replicas = self.application.replicas;
         let cpu_ms = self.seen.up.and_then(|(_, cpu_ms)| cpu_ms).map_or(start.took_ms, |all| all / replicas as i64);
         let mut pids = self.pids();
         pids.extend(self.replicas.other_store().and_then(OtherStore::pid));
         let bytes = probe::look(pids, Family::bytes).await;
-        let needs = Needs { start, replicas, cpu_ms, bytes, shares_state: self.seen.shares_state };
-        let machine = Machine { cores: cores(), free_bytes: probe::free_bytes() };
+        let needs = ResourceNeeds { start, replicas, cpu_ms, bytes, shares_state: self.seen.shares_state };
+        let machine = MachineResources { cores: cores(), free_bytes: probe::free_bytes() };
         tracing::debug!(?needs, ?machine, "the application's start is measured");
-        self.queue.open(Pace::new(needs, machine, self.application.jobs));
+        self.queue.open(Concurrency::new(needs, machine, self.application.jobs));
     }
 
     fn pids(&self) -> Vec<u32> {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use engine::text::is_unprintable;
 use scenario::Problem;
-use scheduler_rules::manifest::{self, Command, Manifest, StoreCommands};
+use scheduler_rules::manifest::{self, CommandLine, Manifest, StoreCommands};
 use testers::application::Application;
 
 use crate::cli::command::read_text;
@@ -24,10 +24,11 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
     let Manifest { profile, setup, run, other_store, start_s, items } =
         Manifest::parse(&text).map_err(|problems| Problem::render_all(&problems, &shown))?;
     let folder = Path::new(".").join(file.parent().unwrap_or(&file));
-    let program = |words: &Command| lock_options::program(words, &folder).map_err(|error| format!("{shown}: {error}"));
+    let program =
+        |words: &CommandLine| lock_options::program(words, &folder).map_err(|error| format!("{shown}: {error}"));
     let run: Vec<_> = run.iter().map(program).collect::<Result<_, _>>()?;
     let name = name_of(&run[0].folder);
-    let optional = |words: Option<Command>| words.as_ref().map(program).transpose();
+    let optional = |words: Option<CommandLine>| words.as_ref().map(program).transpose();
     let other_store = match other_store {
         Some(store) => Some(StoreCommands { prepare: optional(store.prepare)?, run: program(&store.run)? }),
         None => None,

@@ -13,10 +13,10 @@ use engine::lab::{Lab, LabConfig};
 use engine::output;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use scheduler_rules::gallery::{Gallery, Recorded, Results};
+use scheduler_rules::gallery::{Gallery, GalleryResults, RecordedVerdict};
 use scheduler_rules::history::History;
 use scheduler_rules::manifest::{self, Manifest};
-use scheduler_rules::verdict::Word;
+use scheduler_rules::verdict::FindingKind;
 use testers::application::{Application, Measured, Prepared};
 use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
@@ -118,9 +118,9 @@ fn open_trials(args: &Args, set: Set, earlier: &Gallery, example: &Example) -> V
     let profile = profile_of(example);
     let is_done = |trial: Trial| {
         let lacks_run = |file: &Path| set.share(trial).is_some() && !recorded::run_file(file, name, trial).exists();
-        let is_recorded = |(file, results): (&Path, &Results)| {
-            profile.is_some_and(|profile| results.is_settled(trial, &profile))
-                && (!lacks_run(file) || results.faults[&trial].verdict.has(Word::NotApplicable))
+        let is_recorded = |(file, results): (&Path, &GalleryResults)| {
+            profile.is_some_and(|profile| results.has_current_result(trial, &profile))
+                && (!lacks_run(file) || results.faults[&trial].verdict.has(FindingKind::NotApplicable))
         };
         resumed.is_some_and(is_recorded)
             || recorded::find(name).is_some_and(|tested| tested.not_applicable(trial).is_some())
@@ -178,7 +178,7 @@ impl Session {
     async fn measure(&self, task: &Task, prepared: &Prepared, trial: Trial) -> Result<(), String> {
         let name = &task.application.name;
         let measured = prepared.measure(trial, &self.cancel).await;
-        let is_inconclusive = measured.verdict.has(Word::Inconclusive);
+        let is_inconclusive = measured.verdict.has(FindingKind::Inconclusive);
         if is_inconclusive && self.cancel.is_cancelled() {
             return Err(STOPPED.to_owned());
         }
@@ -208,7 +208,7 @@ impl Session {
         let digest = task.digest.clone();
         let profile = task.application.profile;
         let share = self.set.share(trial).filter(|_| !measured.events.is_empty());
-        let change = move |results: &mut Results| {
+        let change = move |results: &mut GalleryResults| {
             results.keep_only(digest);
             add(results, trial, &profile, &measured, &run, share, &folders)
         };
@@ -220,7 +220,7 @@ impl Session {
 /// Records a result, and writes its run to the file `run` if that has a `share`. Neither names the `folders` of this
 /// machine.
 fn add(
-    results: &mut Results,
+    results: &mut GalleryResults,
     trial: Trial,
     profile: &Profile,
     measured: &Measured,
@@ -230,7 +230,7 @@ fn add(
 ) -> io::Result<()> {
     let redact = |text: String| folders.iter().fold(text, |text, folder| text.replace(&*folder.to_string_lossy(), "."));
     let verdict = serde_json::from_str(&redact(serde_json::to_string(&measured.verdict)?))?;
-    match (results.record(trial, profile, Recorded::new(&verdict, today())), share) {
+    match (results.record(trial, profile, RecordedVerdict::new(&verdict, today())), share) {
         (true, Some(share)) => results_file::replace(run, &recorded::pack(&measured.events, share, redact)?),
         (true, None) if run.exists() => fs::remove_file(run),
         _ => Ok(()),

@@ -19,7 +19,7 @@ use std::sync::Arc;
 use domain::application::Trial;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
-use scheduler_rules::verdict::{Cause, Word};
+use scheduler_rules::verdict::{FailureCause, FindingKind};
 use scheduler_rules::{advice, check};
 use testers::application::{Application, PrepareError, Prepared};
 use tokio_util::sync::CancellationToken;
@@ -147,11 +147,11 @@ async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &C
         return EXIT_MISMATCH;
     }
     let happened = verdict.sentences.join(" ");
-    if verdict.has(Word::Inconclusive) {
+    if verdict.has(FindingKind::Inconclusive) {
         output::line(format_args!("INCONCLUSIVE  {happened}"));
         return EXIT_INCONCLUSIVE;
     }
-    if verdict.causes.contains(&Cause::NeverGranted) {
+    if verdict.causes.contains(&FailureCause::NeverGranted) {
         output::line(format_args!("WRONG  {happened}\n{}", remedy.unwrap_or_default()));
         return EXIT_MISMATCH;
     }

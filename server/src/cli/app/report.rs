@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use domain::application::{Section, Trial};
 use engine::output;
-use scheduler_rules::advice::{self, Advice};
-use scheduler_rules::verdict::{RunResult, Verdict};
+use scheduler_rules::advice::{self, AppAdvice};
+use scheduler_rules::verdict::{AppRunResult, AppVerdict};
 use scheduler_rules::version::RULES;
 use serde_json::{Value, json};
 use testers::application::Application;
@@ -17,7 +17,7 @@ use crate::cli::tester;
 
 pub(super) struct Report<'a> {
     pub application: &'a Application,
-    pub verdicts: BTreeMap<Trial, Verdict>,
+    pub verdicts: BTreeMap<Trial, AppVerdict>,
     /// What is wrong with the set-up, if that has spoiled every run.
     pub flaw: Option<String>,
     /// What makes the results doubtful, such as a store that gets no faults.
@@ -48,11 +48,11 @@ impl<'a> Report<'a> {
         }
     }
 
-    fn advice(&self) -> Advice {
-        Advice::of(&self.verdicts, &self.application.profile, self.application.replicas, &self.lab_url)
+    fn advice(&self) -> AppAdvice {
+        AppAdvice::of(&self.verdicts, &self.application.profile, self.application.replicas, &self.lab_url)
     }
 
-    fn finished(&self, section: Section) -> impl Iterator<Item = (&Trial, &Verdict)> {
+    fn finished(&self, section: Section) -> impl Iterator<Item = (&Trial, &AppVerdict)> {
         self.verdicts
             .iter()
             .filter(move |(trial, verdict)| !self.broken_off.contains(trial) && verdict.section(**trial) == section)
@@ -92,7 +92,8 @@ impl<'a> Report<'a> {
 
     /// A required fault that does not apply was not tested, so it fails too.
     fn misses_requirement(&self, trial: Trial) -> bool {
-        let is_bad = |verdict: &Verdict| matches!(verdict.result(), RunResult::Failed(_) | RunResult::NotApplicable);
+        let is_bad =
+            |verdict: &AppVerdict| matches!(verdict.result(), AppRunResult::Failed(_) | AppRunResult::NotApplicable);
         self.required.contains(&trial) && self.verdicts.get(&trial).is_some_and(is_bad)
     }
 
@@ -132,7 +133,7 @@ impl tester::Report for Report<'_> {
             return lines.join("\n");
         }
         let advice = self.advice();
-        lines.extend(advice.answer.into_iter().chain(self.warning_lines()).map(|paragraph| paragraph + "\n"));
+        lines.extend(advice.opening.into_iter().chain(self.warning_lines()).map(|paragraph| paragraph + "\n"));
         if !self.broken_off.is_empty() {
             let names = Vec::from_iter(self.broken_off.iter().map(|trial| trial.name())).join(",");
             lines.push(format!("The test was broken off. To run the rest: --faults {names}\n"));
@@ -157,7 +158,7 @@ impl tester::Report for Report<'_> {
                 "section": verdict.section(*trial),
                 "delay_ms": verdict.delay_ms,
                 "under_load": verdict.is_under_load,
-                "words": verdict.words,
+                "words": verdict.kinds,
                 "strikes": verdict.strikes,
                 "strikes_left_out": verdict.untried,
                 "skipped_ticks": verdict.skipped,
@@ -192,7 +193,7 @@ impl tester::Report for Report<'_> {
             let lines = flaw.lines().map(str::to_owned).chain(self.warning_lines()).collect();
             return vec![Case { class, name: "set-up".to_owned(), verdict: junit::Verdict::Error, lines }];
         }
-        let case = |(trial, verdict): (&Trial, &Verdict)| {
+        let case = |(trial, verdict): (&Trial, &AppVerdict)| {
             let first = format!("{}: {}", verdict.label(), verdict.sentences.join(" "));
             let remarks = verdict
                 .remarks
@@ -205,9 +206,9 @@ impl tester::Report for Report<'_> {
                 name: trial.name().to_owned(),
                 verdict: match verdict.result() {
                     _ if self.misses_requirement(*trial) => junit::Verdict::Failure,
-                    RunResult::Inconclusive => junit::Verdict::Error,
-                    RunResult::Passed(_) => junit::Verdict::Passed,
-                    RunResult::Failed(_) | RunResult::NotApplicable => junit::Verdict::Skipped,
+                    AppRunResult::Inconclusive => junit::Verdict::Error,
+                    AppRunResult::Passed(_) => junit::Verdict::Passed,
+                    AppRunResult::Failed(_) | AppRunResult::NotApplicable => junit::Verdict::Skipped,
                 },
                 lines: [first]
                     .into_iter()
@@ -228,7 +229,7 @@ impl tester::Report for Report<'_> {
             EXIT_INCONCLUSIVE
         } else if self.flaw.is_some() {
             EXIT_USAGE
-        } else if self.verdicts.values().any(|verdict| verdict.result() == RunResult::Inconclusive) {
+        } else if self.verdicts.values().any(|verdict| verdict.result() == AppRunResult::Inconclusive) {
             EXIT_INCONCLUSIVE
         } else {
             EXIT_OK
@@ -240,7 +241,7 @@ impl tester::Report for Report<'_> {
 mod tests {
     use std::path::Path;
 
-    use scheduler_rules::verdict::Word;
+    use scheduler_rules::verdict::FindingKind;
 
     use super::*;
     use crate::cli::tester::Report as _;
@@ -250,16 +251,16 @@ mod tests {
             .unwrap()
     }
 
-    fn report<'a>(application: &'a Application, words: &[(Trial, Word)]) -> Report<'a> {
+    fn report<'a>(application: &'a Application, words: &[(Trial, FindingKind)]) -> Report<'a> {
         let verdicts =
-            words.iter().map(|(trial, word)| (*trial, Verdict { words: [*word].into(), ..Verdict::default() }));
+            words.iter().map(|(trial, word)| (*trial, AppVerdict { kinds: [*word].into(), ..AppVerdict::default() }));
         Report { verdicts: verdicts.collect(), ..Report::new(application) }
     }
 
     #[test]
     fn a_failed_requirement_is_not_hidden_by_an_inconclusive_or_unsaved_run() {
         let shell = shell();
-        let mut report = report(&shell, &[(Trial::Race, Word::Twice), (Trial::Cut, Word::Inconclusive)]);
+        let mut report = report(&shell, &[(Trial::Race, FindingKind::Twice), (Trial::Cut, FindingKind::Inconclusive)]);
         assert_eq!(report.exit_code(), EXIT_INCONCLUSIVE);
         report.required = &[Trial::Race];
         assert_eq!(report.exit_code(), EXIT_MISMATCH);
@@ -270,11 +271,11 @@ mod tests {
     #[test]
     fn the_answer_comes_first_then_a_stop_and_what_was_not_tried_last() {
         let rows = [
-            (Trial::ConnectionReset, Word::Stopped),
-            (Trial::Race, Word::Once),
-            (Trial::BankError, Word::Lost),
-            (Trial::Failover, Word::Twice),
-            (Trial::Healthy, Word::Inconclusive),
+            (Trial::ConnectionReset, FindingKind::Stopped),
+            (Trial::Race, FindingKind::Once),
+            (Trial::BankError, FindingKind::Lost),
+            (Trial::Failover, FindingKind::Twice),
+            (Trial::Healthy, FindingKind::Inconclusive),
         ];
         let text = report(&shell(), &rows).text();
         let (answer, text) = text.split_at(text.find(Section::Lasting.title()).unwrap());

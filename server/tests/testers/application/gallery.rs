@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use domain::application::Trial;
-use scheduler_rules::gallery::{Gallery, Recorded, Results};
-use scheduler_rules::verdict::{Verdict, Word};
+use scheduler_rules::gallery::{Gallery, GalleryResults, RecordedVerdict};
+use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
 use super::{Folder, assert_says};
 use crate::common;
@@ -20,10 +20,13 @@ fn resuming_measures_only_what_is_outdated_or_inconclusive() {
     fs::create_dir_all(&runs).unwrap();
     let run = |trial: Trial| runs.join(format!("{}.json.gz", trial.name()));
     Trial::ALL.into_iter().for_each(|trial| fs::write(run(trial), "").unwrap());
-    let settled = Recorded::new(&Verdict::default(), "2020-01-01".to_owned());
-    let mut results = Results { faults: Trial::ALL.map(|trial| (trial, settled.clone())).into(), ..Results::default() };
-    results.faults.insert(Trial::Healthy, Recorded { rules: 1, ..settled.clone() });
-    results.faults.insert(Trial::SlowStart, Recorded { verdict: Verdict::inconclusive("Busy."), ..settled.clone() });
+    let settled = RecordedVerdict::new(&AppVerdict::default(), "2020-01-01".to_owned());
+    let mut results =
+        GalleryResults { faults: Trial::ALL.map(|trial| (trial, settled.clone())).into(), ..GalleryResults::default() };
+    results.faults.insert(Trial::Healthy, RecordedVerdict { rules: 1, ..settled.clone() });
+    results
+        .faults
+        .insert(Trial::SlowStart, RecordedVerdict { verdict: AppVerdict::inconclusive("Busy."), ..settled.clone() });
     folder.write("results.json", &serde_json::json!({ "shell": results }).to_string());
 
     let mut resume = folder.command("app gallery shell --update results.json --resume");
@@ -32,7 +35,7 @@ fn resuming_measures_only_what_is_outdated_or_inconclusive() {
     let gallery: Gallery = serde_json::from_str(&folder.read("results.json")).unwrap();
     for trial in Trial::ALL {
         let was_open = matches!(trial, Trial::Healthy | Trial::SlowStart);
-        assert_eq!(gallery["shell"].faults[&trial].verdict.has(Word::Once), was_open, "{trial:?}");
+        assert_eq!(gallery["shell"].faults[&trial].verdict.has(FindingKind::Once), was_open, "{trial:?}");
         assert_eq!(fs::read(run(trial)).unwrap().is_empty(), !was_open, "{trial:?}");
     }
     assert_says(&common::output_with_status(&mut resume, 0), &["all results are up to date"]);

@@ -13,36 +13,36 @@ use domain::application::{Design, Situation, Witness};
 use domain::event::Fault;
 use domain::ids::Endpoint;
 
-use super::Scene;
-use crate::history::{Job, Request, Span};
-use crate::requests::Pattern;
-use crate::strikes::{EARLY_MS, Try};
+use super::StrikeContext;
+use crate::history::{FaultPeriod, JobExecution, StoreRequest};
+use crate::requests::RequestPattern;
+use crate::strikes::{EARLY_MS, StrikeTry};
 
 const SEEN: Witness = Witness::Seen(Situation::BothRead);
 const MISSED: Witness = Witness::Missed(Situation::BothRead);
 
-pub(super) fn witness(scene: &Scene) -> Witness {
-    let until_ms = scene.next_tick_ms() - scene.history.profile.period_ms() / 10;
-    let Some(winner) = scene.jobs_of_tick().next() else { return MISSED };
-    match (Facts::of(scene, winner, until_ms), scene.nth) {
-        (Facts { both_ran: true, .. }, _) => SEEN,
-        (Facts { winner_was_late: true, .. }, _) => MISSED,
+pub(super) fn witness(context: &StrikeContext) -> Witness {
+    let until_ms = context.next_tick_ms() - context.history.profile.period_ms() / 10;
+    let Some(winner) = context.jobs_of_tick().next() else { return MISSED };
+    match (RaceFacts::of(context, winner, until_ms), context.strike_try) {
+        (RaceFacts { both_ran: true, .. }, _) => SEEN,
+        (RaceFacts { winner_was_late: true, .. }, _) => MISSED,
         // A rival that polls rarely has its chance only when all wake together after a long stop.
-        (Facts { winner_asked: false, .. }, _) | (Facts { rival_asked: false, .. }, Try::Last) => {
+        (RaceFacts { winner_asked: false, .. }, _) | (RaceFacts { rival_asked: false, .. }, StrikeTry::Last) => {
             Witness::RuledOut(Design::NoRival)
         }
-        (Facts { rival_asked: false, .. }, _) => MISSED,
-        (Facts { rival_kept_up: true, .. }, _) => SEEN,
+        (RaceFacts { rival_asked: false, .. }, _) => MISSED,
+        (RaceFacts { rival_kept_up: true, .. }, _) => SEEN,
         // Behind a lock, the rival cannot keep up.
-        (Facts { met_at_lock: true, .. }, Try::Last) => SEEN,
-        (_, Try::Plain) => MISSED,
-        (Facts { winner_wrote: false, .. }, _) => Witness::RuledOut(Design::NoWrite),
-        (Facts { took_in_one_command: true, .. }, _) => Witness::RuledOut(Design::OneCommand),
+        (RaceFacts { met_at_lock: true, .. }, StrikeTry::Last) => SEEN,
+        (_, StrikeTry::First) => MISSED,
+        (RaceFacts { winner_wrote: false, .. }, _) => Witness::RuledOut(Design::NoWrite),
+        (RaceFacts { took_in_one_command: true, .. }, _) => Witness::RuledOut(Design::OneCommand),
         _ => MISSED,
     }
 }
 
-struct Facts {
+struct RaceFacts {
     both_ran: bool,
     /// Its job began when the lab no longer held writes back.
     winner_was_late: bool,
@@ -57,26 +57,27 @@ struct Facts {
     took_in_one_command: bool,
 }
 
-impl Facts {
-    fn of(scene: &Scene, winner: &Job, until_ms: i64) -> Facts {
-        let requests = || scene.history.requests_in(scene.aimed.tick_ms - EARLY_MS..until_ms);
-        let own: Vec<&Request> =
+impl RaceFacts {
+    fn of(context: &StrikeContext, winner: &JobExecution, until_ms: i64) -> RaceFacts {
+        let requests = || context.history.requests_in(context.strike.tick_ms - EARLY_MS..until_ms);
+        let own: Vec<&StoreRequest> =
             requests().filter(|one| one.replica == winner.replica && one.at_ms <= winner.began_ms).collect();
         let pairs = pairs(&own, requests().filter(|one| one.replica != winner.replica));
 
-        let is_hold = |span: &&Span| matches!(&span.what, Fault::Hold { replica, .. } if replica == winner.replica);
-        let holds: Vec<&Span> = scene.faults().filter(is_hold).collect();
-        let held_by = |span: &&Span| own.iter().rfind(|request| request.at_ms <= span.asked_ms);
-        let held: Vec<Pattern> = holds.iter().filter_map(held_by).map(|one| one.pattern()).collect();
+        let is_hold =
+            |span: &&FaultPeriod| matches!(&span.what, Fault::Hold { replica, .. } if replica == winner.replica);
+        let holds: Vec<&FaultPeriod> = context.faults().filter(is_hold).collect();
+        let held_by = |span: &&FaultPeriod| own.iter().rfind(|request| request.at_ms <= span.asked_ms);
+        let held: Vec<RequestPattern> = holds.iter().filter_map(held_by).map(|one| one.pattern()).collect();
 
-        let is_in_time = |pair: &Pair| {
+        let is_in_time = |pair: &RequestPair| {
             let next_hold = holds.iter().find(|span| span.until_ms >= pair.own.at_ms);
             next_hold.is_some_and(|span| pair.rival.at_ms <= span.until_ms)
         };
-        let may_lock = |pair: &Pair| held.contains(&pair.own.pattern()) && !pair.own.is_unconditional_write();
+        let may_lock = |pair: &RequestPair| held.contains(&pair.own.pattern()) && !pair.own.is_unconditional_write();
         let wrote_before_job = holds.first().is_some_and(|span| span.until_ms <= winner.began_ms);
-        Facts {
-            both_ran: scene.jobs_of_tick().any(|job| job.replica != winner.replica && job.item == winner.item),
+        RaceFacts {
+            both_ran: context.jobs_of_tick().any(|job| job.replica != winner.replica && job.item == winner.item),
             winner_was_late: winner.began_ms >= until_ms,
             winner_asked: !own.is_empty(),
             winner_wrote: !holds.is_empty(),
@@ -89,12 +90,12 @@ impl Facts {
 }
 
 /// A request of the winner, and the first like it from a rival.
-struct Pair<'a> {
-    own: &'a Request,
-    rival: &'a Request,
+struct RequestPair<'a> {
+    own: &'a StoreRequest,
+    rival: &'a StoreRequest,
 }
 
-impl Pair<'_> {
+impl RequestPair<'_> {
     /// A write that succeeds for both decides nothing.
     fn is_heartbeat(&self) -> bool {
         self.own.is_unconditional_write() || [self.own, self.rival].iter().all(|one| one.rows_written() > Some(0))
@@ -102,24 +103,24 @@ impl Pair<'_> {
 }
 
 /// One pair for each kind of request that both have sent.
-fn pairs<'a>(own: &[&'a Request], others: impl Iterator<Item = &'a Request>) -> Vec<Pair<'a>> {
-    let others: Vec<(Pattern, &Request)> = others.map(|request| (request.pattern(), request)).collect();
+fn pairs<'a>(own: &[&'a StoreRequest], others: impl Iterator<Item = &'a StoreRequest>) -> Vec<RequestPair<'a>> {
+    let others: Vec<(RequestPattern, &StoreRequest)> = others.map(|request| (request.pattern(), request)).collect();
     let mut patterns = BTreeSet::new();
-    let mut pairs: Vec<Pair> = Vec::new();
+    let mut pairs: Vec<RequestPair> = Vec::new();
     for request in own {
         let pattern = request.pattern();
         let Some((_, rival)) = others.iter().find(|(other, _)| *other == pattern) else { continue };
         // A later claim checks and writes in one step, so it does not matter when the rival sends it.
         let is_later_claim = request.claims_key() && pairs.iter().any(|pair| !pair.is_heartbeat());
         if !is_later_claim && patterns.insert(pattern) {
-            pairs.push(Pair { own: request, rival });
+            pairs.push(RequestPair { own: request, rival });
         }
     }
     pairs
 }
 
 /// Whether the winner's requests are one Redis write, apart from heartbeats. The lab has `held` only writes.
-fn is_one_command(own: &[&Request], held: &[Pattern]) -> bool {
+fn is_one_command(own: &[&StoreRequest], held: &[RequestPattern]) -> bool {
     let Some(first) = own.iter().position(|request| !request.is_unconditional_write()) else { return own.len() == 1 };
     let command = own[first];
     let rest = &own[first + 1..];

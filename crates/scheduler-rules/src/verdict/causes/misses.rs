@@ -6,31 +6,31 @@ use domain::application::{Mishap, Naming, Trial};
 use domain::event::Fault;
 use domain::item;
 
-use super::{Cause, Found, releases};
-use crate::history::{Claim, Request, Span};
+use super::{CauseEvidence, FailureCause, releases};
+use crate::history::{ClaimReply, FaultPeriod, StoreRequest};
 use crate::strikes::{EARLY_MS, witness};
-use crate::verdict::Word;
-use crate::verdict::findings::{Finding, Run};
-use crate::words::{clock, listed, seconds};
+use crate::verdict::FindingKind;
+use crate::verdict::findings::{JudgedRun, TickFinding};
+use crate::wording::{clock, listed, seconds};
 
 const MAX_ITEMS_NAMED: usize = 5;
 
-pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
-    let cause = |finding: &Finding| match finding.word {
-        Word::Lost => of_loss(run, finding.tick_ms),
-        Word::Skipped => releases::left_held(run, run.missed_from_ms(finding))
+pub(super) fn of(run: &JudgedRun, findings: &[TickFinding]) -> Vec<CauseEvidence> {
+    let cause = |finding: &TickFinding| match finding.kind {
+        FindingKind::Lost => of_loss(run, finding.tick_ms),
+        FindingKind::Skipped => releases::left_held(run, run.missed_from_ms(finding))
             .or_else(|| of_items(run, finding.tick_ms))
             .or_else(|| of_skip(run, finding.tick_ms)),
-        Word::Gap => releases::left_held(run, run.missed_from_ms(finding))
+        FindingKind::Gap => releases::left_held(run, run.missed_from_ms(finding))
             .or_else(|| unknown_item(run))
             .or_else(|| of_gap(run, finding.tick_ms)),
-        Word::Overlap => run.overlapping_ticks().and_then(|(long, next)| releases::of_overlap(run, long, next)),
+        FindingKind::Overlap => run.overlapping_ticks().and_then(|(long, next)| releases::of_overlap(run, long, next)),
         _ => None,
     };
     findings.iter().filter_map(cause).collect()
 }
 
-fn of_loss(run: &Run, tick_ms: i64) -> Option<Found> {
+fn of_loss(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
     let history = run.history;
     let has = |wanted: Mishap| history.mishaps.iter().any(|(mishap, _)| *mishap == wanted);
     let Some(job) = run.jobs.iter().rfind(|job| job.tick == tick_ms && !job.is_complete) else {
@@ -39,42 +39,46 @@ fn of_loss(run: &Run, tick_ms: i64) -> Option<Found> {
     let replica = job.replica;
     let tick = clock(tick_ms);
     let ended_ms = job.ended_ms?;
-    let is_sigterm = |span: &Span| matches!(span.what, Fault::Restart { .. }) && span.overlaps(ended_ms, ended_ms);
+    let is_sigterm =
+        |span: &FaultPeriod| matches!(span.what, Fault::Restart { .. }) && span.overlaps(ended_ms, ended_ms);
     if job.is_refused && has(Mishap::KeyReused) {
         let sentence = format!("The bank ignored {replica}'s payment of {tick}, because it knew its idempotency key.");
-        return Some((Cause::KeyReused, sentence));
+        return Some((FailureCause::KeyReused, sentence));
     }
     if history.faults_on(job.replica).any(is_sigterm) {
         let (cause, what) = if has(Mishap::SigtermNotPassedOn) {
-            (Cause::SigtermNotPassedOn, " did not pass SIGTERM on to its child processes, and its job ended unpaid")
+            (
+                FailureCause::SigtermNotPassedOn,
+                " did not pass SIGTERM on to its child processes, and its job ended unpaid",
+            )
         } else if has(Mishap::IgnoredSigterm) {
-            (Cause::IgnoredSigterm, " went on after SIGTERM, and was killed before its job had paid")
+            (FailureCause::IgnoredSigterm, " went on after SIGTERM, and was killed before its job had paid")
         } else {
-            (Cause::JobCutShort, "'s job ended after SIGTERM, before it had paid")
+            (FailureCause::JobCutShort, "'s job ended after SIGTERM, before it had paid")
         };
         return Some((cause, format!("{replica}{what}.")));
     }
     if let Some(found) = of_items(run, tick_ms) {
         return Some(found);
     }
-    let is_struck = history.strikes.iter().any(|aimed| aimed.tick_ms == tick_ms);
+    let is_struck = history.strikes.iter().any(|strike| strike.tick_ms == tick_ms);
     // The retry of a job that does not name its tick shows as the repeat of a later one.
     let may_be_retried = job.naming == Naming::Arrival && run.repeats().next().is_some();
     let is_retried = may_be_retried || !witness::retries_ms(history, tick_ms).is_empty();
     let sentence =
         format!("{replica}'s job ended unpaid after the strike, and no replica began the tick of {tick} again.");
-    (is_struck && !is_retried).then_some((Cause::NotRetried, sentence))
+    (is_struck && !is_retried).then_some((FailureCause::NotRetried, sentence))
 }
 
-fn of_skip(run: &Run, tick_ms: i64) -> Option<Found> {
+fn of_skip(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
     let history = run.history;
     let period_ms = history.profile.period_ms();
     let at_tick = || history.faults.values().filter(|span| span.overlaps(tick_ms, tick_ms + period_ms / 2));
     let tick = clock(tick_ms);
-    let claims: Vec<Claim> =
-        history.requests_in(tick_ms - EARLY_MS..tick_ms + period_ms / 2).filter_map(Request::claim).collect();
+    let claims: Vec<ClaimReply> =
+        history.requests_in(tick_ms - EARLY_MS..tick_ms + period_ms / 2).filter_map(StoreRequest::claim).collect();
     let running = run.jobs.iter().find(|job| (job.began_ms..job.worked_until_ms()).contains(&tick_ms));
-    let was_locked = !claims.is_empty() && !claims.contains(&Claim::Granted);
+    let was_locked = !claims.is_empty() && !claims.contains(&ClaimReply::Granted);
     match history.trial {
         Trial::Healthy | Trial::LateTimer => None,
         // An error of the bank keeps no replica from a later tick.
@@ -85,12 +89,12 @@ fn of_skip(run: &Run, tick_ms: i64) -> Option<Found> {
             let have_met = writers.len() > 1 && !was_locked;
             let sentence =
                 format!("{} wrote to the store together at {tick}, and none began the job.", listed(writers));
-            have_met.then_some((Cause::BothYielded, sentence))
+            have_met.then_some((FailureCause::BothYielded, sentence))
         }
         Trial::RollingRestart if history.replicas() > 1 => {
             let replaced = at_tick().next()?.what.replica()?;
             let sentence = format!("{replaced} was being replaced at {tick}, and no other replica began the job.");
-            Some((Cause::NoHandover, sentence))
+            Some((FailureCause::NoHandover, sentence))
         }
         _ if follows_fault(run, tick_ms) || (history.trial == Trial::LongJob && running.is_some()) => {
             let later = run.jobs.iter().find(|job| job.tick > tick_ms)?;
@@ -99,22 +103,22 @@ fn of_skip(run: &Run, tick_ms: i64) -> Option<Found> {
                 None => "during the fault or the recovery from it".to_owned(),
             };
             let next = format!("{} went on with that of {}", later.replica, clock(later.tick));
-            Some((Cause::NotMadeUp, format!("The tick of {tick} came {when}, and {next}.")))
+            Some((FailureCause::NotMadeUp, format!("The tick of {tick} came {when}, and {next}.")))
         }
         _ => None,
     }
 }
 
 /// Whether the tick came during a strike, or while the application could still be recovering from one.
-fn follows_fault(run: &Run, tick_ms: i64) -> bool {
+fn follows_fault(run: &JudgedRun, tick_ms: i64) -> bool {
     let history = run.history;
     let earliest_ms = tick_ms - history.profile.recover_ms();
-    let is_struck = history.strikes.iter().any(|aimed| (earliest_ms..=tick_ms).contains(&aimed.since_ms()));
+    let is_struck = history.strikes.iter().any(|strike| (earliest_ms..=tick_ms).contains(&strike.since_ms()));
     is_struck || history.faults.values().any(|span| span.overlaps(earliest_ms, tick_ms))
 }
 
 /// `since_ms` is when the last job before the gap began.
-fn of_gap(run: &Run, since_ms: i64) -> Option<Found> {
+fn of_gap(run: &JudgedRun, since_ms: i64) -> Option<CauseEvidence> {
     let next = run.jobs.iter().find(|job| job.began_ms > since_ms)?;
     let started_ms = run.history.started_ms(next.attempt).filter(|ms| *ms > since_ms)?;
     let period_ms = run.history.profile.period_ms();
@@ -127,18 +131,18 @@ fn of_gap(run: &Run, since_ms: i64) -> Option<Found> {
         return None;
     }
     let sentence = format!("{} ran its first job {} after its start.", next.replica, seconds(after_ms));
-    Some((Cause::IntervalFromStart, sentence))
+    Some((FailureCause::IntervalFromStart, sentence))
 }
 
-fn of_items(run: &Run, tick_ms: i64) -> Option<Found> {
+fn of_items(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
     if let Some(found) = unknown_item(run) {
         return Some(found);
     }
     let is_partly_paid = run.history.payments.iter().any(|payment| payment.slot.fire_ms == tick_ms);
-    is_partly_paid.then(|| (Cause::PartlyPaid, format!("The tick of {} was paid in part.", clock(tick_ms))))
+    is_partly_paid.then(|| (FailureCause::PartlyPaid, format!("The tick of {} was paid in part.", clock(tick_ms))))
 }
 
-fn unknown_item(run: &Run) -> Option<Found> {
+fn unknown_item(run: &JudgedRun) -> Option<CauseEvidence> {
     let due = &run.history.due_items;
     let paid: BTreeSet<&str> = run.history.payments.iter().filter_map(|payment| item::of(&payment.slot)).collect();
     let unknown = due.iter().find(|name| !paid.contains(name.as_str()))?;
@@ -148,5 +152,5 @@ fn unknown_item(run: &Run) -> Option<Found> {
     if !unlisted.is_empty() {
         sentence += &format!(" It did pay {}.", listed(unlisted.iter().map(String::as_str)));
     }
-    Some((Cause::UnknownItem, sentence))
+    Some((FailureCause::UnknownItem, sentence))
 }

@@ -4,38 +4,43 @@
 use domain::application::Trial;
 use domain::lock_request::{LockKind, Operation};
 
-use super::{Cause, Found};
-use crate::history::{Job, Transaction};
-use crate::holds::{EXPIRY_MARGIN_MS, Hold, SAME_ATTEMPT_MS};
-use crate::verdict::findings::Run;
-use crate::words::{clock, quoted, seconds, short_time};
+use super::{CauseEvidence, FailureCause};
+use crate::history::{JobExecution, TransactionState};
+use crate::holds::{EXPIRY_MARGIN_MS, LockHold, SAME_ATTEMPT_MS};
+use crate::verdict::findings::JudgedRun;
+use crate::wording::{clock, quoted, seconds, short_time};
 
 /// Why `second` could get a lock that `first` had taken, while `first` was still at work.
-pub(super) fn let_in(run: &Run, first: &Job, second: &Job) -> Option<Found> {
+pub(super) fn why_second_got_lock(
+    run: &JudgedRun,
+    first: &JobExecution,
+    second: &JobExecution,
+) -> Option<CauseEvidence> {
     let mut others = run.holds_of(second);
     others.retain(|other| other.grant.at_ms < first.worked_until_ms());
     let mut shared = run.holds_of(first);
     shared.retain(|hold| {
         others.iter().any(|one| one.lock.name == hold.lock.name && one.grant.reply_seq > hold.grant.reply_seq)
     });
-    wrong_release(run, &shared, first).or_else(|| run.holds.iter().find_map(|hold| ran_out(run, hold, first, second)))
+    wrong_release(run, &shared, first)
+        .or_else(|| run.holds.iter().find_map(|hold| lease_ran_out(run, hold, first, second)))
 }
 
 /// A job that keeps one lock may need another only for a moment.
-fn wrong_release(run: &Run, holds: &[&Hold], job: &Job) -> Option<Found> {
+fn wrong_release(run: &JudgedRun, holds: &[&LockHold], job: &JobExecution) -> Option<CauseEvidence> {
     let keeps_one = run.holds_of(job).iter().any(|hold| freed_too_soon(run, hold, job).is_none());
     let mut found = holds.iter().filter_map(|hold| freed_too_soon(run, hold, job));
-    found.find(|(cause, _)| *cause != Cause::ReleasedEarly || !keeps_one)
+    found.find(|(cause, _)| *cause != FailureCause::ReleasedEarly || !keeps_one)
 }
 
 /// Whether the job's replica may have claimed the tick under a lock that it gave up before the job, at `ended_ms`.
-fn guards_claim(run: &Run, hold: &Hold, job: &Job, ended_ms: i64) -> bool {
+fn guards_claim(run: &JudgedRun, hold: &LockHold, job: &JobExecution, ended_ms: i64) -> bool {
     let mut meanwhile = run.requests_before(job).filter(|one| one.seq > hold.grant.seq && one.at_ms <= ended_ms);
     ended_ms <= job.began_ms && meanwhile.any(|one| !one.is_for(&hold.lock.name) && !one.only_reads())
 }
 
-fn committed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
-    let Transaction::Committed { at_ms } = hold.grant.transaction else { return None };
+fn committed_too_soon(run: &JudgedRun, hold: &LockHold, job: &JobExecution) -> Option<CauseEvidence> {
+    let TransactionState::Committed { at_ms } = hold.grant.transaction else { return None };
     let early_ms = *job.paid_ms.last()? - at_ms;
     // A row is seen to be paid only after its commit.
     let is_sure = !run.history.is_excerpt && !run.history.pays_by_rows() && !hold.grant.text.contains("; ");
@@ -44,10 +49,10 @@ fn committed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
     }
     let sentence =
         format!("{}, in a transaction that ended {} before the payment.", hold.taking(), short_time(early_ms));
-    Some((Cause::ReleasedEarly, sentence))
+    Some((FailureCause::ReleasedEarly, sentence))
 }
 
-fn freed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
+fn freed_too_soon(run: &JudgedRun, hold: &LockHold, job: &JobExecution) -> Option<CauseEvidence> {
     if hold.lock.kind == LockKind::Transaction {
         return committed_too_soon(run, hold, job);
     }
@@ -61,17 +66,18 @@ fn freed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
         let sentence = format!(
             "{holder} held {name} for its job. {sender} was refused, and freed it all the same: it sent {sent}."
         );
-        return Some((Cause::FreedOthersLock, sentence));
+        return Some((FailureCause::FreedOthersLock, sentence));
     }
     if sender != holder {
         let just_before = release.at_ms - SAME_ATTEMPT_MS..=release.at_ms;
-        let ends_job =
-            |other: &Job| other.replica == sender && other.ended_ms.is_some_and(|ms| just_before.contains(&ms));
+        let ends_job = |other: &JobExecution| {
+            other.replica == sender && other.ended_ms.is_some_and(|ms| just_before.contains(&ms))
+        };
         // ShedLock tells holders apart by their host, which only the replicas of a test share.
         let is_wrong = run.jobs.iter().any(ends_job) && !release.is(Operation::ReleaseAfterMinimum);
         let sentence =
             format!("{holder} held {name} when an older job of {sender} ended and freed it: it sent {sent}.");
-        return is_wrong.then_some((Cause::FreedOthersLock, sentence));
+        return is_wrong.then_some((FailureCause::FreedOthersLock, sentence));
     }
     // The release may be the late one of an earlier job on this replica.
     let has_earlier_job = run.jobs.iter().any(|other| {
@@ -85,23 +91,23 @@ fn freed_too_soon(run: &Run, hold: &Hold, job: &Job) -> Option<Found> {
     }
     let early = short_time(*job.paid_ms.last()? - release.at_ms);
     let sentence = format!("{holder} released the lock {name} in the job, {early} before the payment: it sent {sent}.");
-    Some((Cause::ReleasedEarly, sentence))
+    Some((FailureCause::ReleasedEarly, sentence))
 }
 
 /// Why the job of a later tick could begin beside a `long` one.
-pub(super) fn of_overlap(run: &Run, long: &Job, next: &Job) -> Option<Found> {
-    if let Some(found) = let_in(run, long, next) {
+pub(super) fn of_overlap(run: &JudgedRun, long: &JobExecution, next: &JobExecution) -> Option<CauseEvidence> {
+    if let Some(found) = why_second_got_lock(run, long, next) {
         return Some(found);
     }
     if run.history.stores_used.is_empty() {
-        return Some((Cause::TicksOverlap, "Neither job asked a store for a lock.".to_owned()));
+        return Some((FailureCause::TicksOverlap, "Neither job asked a store for a lock.".to_owned()));
     }
     let [own, other] = run.different_locks(long, next)?;
-    Some((Cause::TicksOverlap, format!("The two jobs took different locks, {own} and {other}.")))
+    Some((FailureCause::TicksOverlap, format!("The two jobs took different locks, {own} and {other}.")))
 }
 
 /// A leader may have taken its lock long before the job, and renewed it until then.
-fn ran_out(run: &Run, hold: &Hold, job: &Job, rival: &Job) -> Option<Found> {
+fn lease_ran_out(run: &JudgedRun, hold: &LockHold, job: &JobExecution, rival: &JobExecution) -> Option<CauseEvidence> {
     let next = hold.next_grant.filter(|next| next.replica == rival.replica && next.at_ms <= rival.began_ms)?;
     let is_in_job = hold.grant.at_ms <= job.began_ms && (job.began_ms..job.worked_until_ms()).contains(&next.at_ms);
     let has_expired = match hold.expiry_ms(next.seq) {
@@ -114,11 +120,14 @@ fn ran_out(run: &Run, hold: &Hold, job: &Job, rival: &Job) -> Option<Found> {
         return None;
     }
     let held = format!("{} held {} when its job began, and neither renewed nor released it", job.replica, hold.name());
-    Some((Cause::LeaseRanOut, format!("{held}. {} got it {} later.", next.replica, seconds(next.at_ms - job.began_ms))))
+    Some((
+        FailureCause::LeaseRanOut,
+        format!("{held}. {} got it {} later.", next.replica, seconds(next.at_ms - job.began_ms)),
+    ))
 }
 
 /// Why the lock of a job that had ended still stood at the first tick after `from_ms`.
-pub(in crate::verdict) fn left_held(run: &Run, from_ms: i64) -> Option<Found> {
+pub(in crate::verdict) fn left_held(run: &JudgedRun, from_ms: i64) -> Option<CauseEvidence> {
     let history = run.history;
     let period_ms = history.profile.period_ms();
     let job = run.jobs.iter().rfind(|job| job.began_ms < from_ms)?;
@@ -138,32 +147,42 @@ pub(in crate::verdict) fn left_held(run: &Run, from_ms: i64) -> Option<Found> {
     })
 }
 
-fn why_still_locked(run: &Run, hold: &Hold) -> Option<Found> {
+fn why_still_locked(run: &JudgedRun, hold: &LockHold) -> Option<CauseEvidence> {
     let holder = hold.holder();
     if let Some(last) = hold.expiries().last().or(hold.freed_by().filter(|one| one.is(Operation::ReleaseAfterMinimum)))
     {
         // Renewals that never stop are another bug.
         let is_final = hold.expiries().all(|one| one.at_ms < hold.grant.at_ms + run.history.profile.period_ms() / 2);
         let sentence = format!("{holder} had last set its end with {}.", quoted(&last.text));
-        return is_final.then_some((Cause::StillLocked, sentence));
+        return is_final.then_some((FailureCause::StillLocked, sentence));
     }
     if !hold.is_untouched(0) {
         return None;
     }
     let releases_otherwise =
         run.holds.iter().any(|other| other.lock.name == hold.lock.name && other.freed_by().is_some());
-    let cause = if hold.lock.has_lease && !releases_otherwise { Cause::StillLocked } else { Cause::NeverReleased };
+    let cause = if hold.lock.has_lease && !releases_otherwise {
+        FailureCause::StillLocked
+    } else {
+        FailureCause::NeverReleased
+    };
     Some((cause, format!("{}, and did not release it after its job.", hold.taking())))
 }
 
 /// What is wrong with the release of every job in a run without a fault, whether or not a tick came to harm.
-pub(in crate::verdict) fn habit(run: &Run) -> Option<String> {
-    let of_job = |job: &Job| {
+pub(in crate::verdict) fn always_wrong_release(run: &JudgedRun) -> Option<String> {
+    let of_job = |job: &JobExecution| {
         let holds = run.holds_of(job);
-        Some(holds.iter().find_map(|hold| hold.stray_unlock()).or_else(|| wrong_release(run, &holds, job))?.1)
+        Some(
+            holds
+                .iter()
+                .find_map(|hold| hold.unlock_on_other_connection())
+                .or_else(|| wrong_release(run, &holds, job))?
+                .1,
+        )
     };
     // The run may end before the release of its last job.
     let (_, jobs) = run.jobs.split_last()?;
-    let all: Option<Vec<String>> = jobs.iter().filter(|job| job.began_ms >= run.watching_ms).map(of_job).collect();
+    let all: Option<Vec<String>> = jobs.iter().filter(|job| job.began_ms >= run.judging_began_ms).map(of_job).collect();
     all?.into_iter().next()
 }

@@ -5,19 +5,19 @@ use std::collections::BTreeSet;
 use domain::application::{Naming, Trial};
 use domain::event::{Fault, ProcessName};
 
-use super::{Cause, Found, releases};
-use crate::history::{Job, Request};
-use crate::verdict::Word;
-use crate::verdict::findings::{Finding, Repeat, Run};
-use crate::words::{quoted, seconds, short_time, tick_of};
+use super::{CauseEvidence, FailureCause, releases};
+use crate::history::{JobExecution, StoreRequest};
+use crate::verdict::FindingKind;
+use crate::verdict::findings::{JudgedRun, Repeat, TickFinding};
+use crate::wording::{quoted, seconds, short_time, tick_of};
 
 /// A fault that begins within this time after a job still belongs to it.
 const NEAR_MS: i64 = 1500;
 /// Repeats have not ended if the run ends with so many repeated ticks in a row.
 const ENDLESS_TICKS: usize = 3;
 
-pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
-    let is_counted = |tick_ms| findings.iter().any(|one| one.word == Word::Twice && one.tick_ms == tick_ms);
+pub(super) fn of(run: &JudgedRun, findings: &[TickFinding]) -> Vec<CauseEvidence> {
+    let is_counted = |tick_ms| findings.iter().any(|one| one.kind == FindingKind::Twice && one.tick_ms == tick_ms);
     let repeats: Vec<Repeat> = run.repeats().filter(|repeat| is_counted(repeat.last.slot.fire_ms)).collect();
     let mut causes = Vec::new();
     if repeats.is_empty() {
@@ -28,16 +28,16 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
         let sentence = format!(
             "The repeats never ended: ticks were paid once before the fault, and each of the last {in_a_row} more often."
         );
-        causes.push((Cause::EndlessRepeats, sentence));
+        causes.push((FailureCause::EndlessRepeats, sentence));
     }
     if run.history.trial == Trial::Healthy && repeats.len() > 1 && repeats.iter().all(has_same_payer) {
         let sentence = format!("In each of {} ticks, one replica paid more than once.", repeats.len());
-        return vec![(Cause::SeveralPayments, sentence)];
+        return vec![(FailureCause::SeveralPayments, sentence)];
     }
-    if findings.iter().any(|finding| finding.word == Word::Lost) && sends_current_time(run) {
+    if findings.iter().any(|finding| finding.kind == FindingKind::Lost) && sends_current_time(run) {
         let sentence = "Each `slot` was the time of its call. If your job sends the current time, a correct retry looks \
                         just like this.";
-        causes.push((Cause::CurrentTime, sentence.to_owned()));
+        causes.push((FailureCause::CurrentTime, sentence.to_owned()));
     }
     for repeat in &repeats {
         let (Some(first), Some(second)) = (run.job_of(repeat.first), run.job_of(repeat.last)) else { continue };
@@ -52,15 +52,16 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
 }
 
 /// Finds an overlap in which the bank would have accepted a repeat in spite of its idempotency key.
-pub(super) fn keys_differ(run: &Run, findings: &[Finding]) -> Option<Found> {
-    let (one, other) = run.at_once().find(|(one, other)| {
-        let is_counted = findings.iter().any(|found| found.word == Word::Overlap && found.at_ms == other.began_ms);
+pub(super) fn keys_differ(run: &JudgedRun, findings: &[TickFinding]) -> Option<CauseEvidence> {
+    let (one, other) = run.overlapping_jobs().find(|(one, other)| {
+        let is_counted =
+            findings.iter().any(|found| found.kind == FindingKind::Overlap && found.at_ms == other.began_ms);
         let have_keys = one.has_idempotency_key && other.has_idempotency_key;
         is_counted && one.slot == other.slot && have_keys && !one.shares_key_with(other)
     })?;
     let seen =
         format!("{} and {} had different idempotency keys for the {}", one.replica, other.replica, tick_of(one.slot));
-    Some((Cause::KeysDiffer, seen + ", so the bank would have accepted both payments."))
+    Some((FailureCause::KeysDiffer, seen + ", so the bank would have accepted both payments."))
 }
 
 fn has_same_payer(repeat: &Repeat) -> bool {
@@ -69,47 +70,50 @@ fn has_same_payer(repeat: &Repeat) -> bool {
 }
 
 /// Why the receiver could not tell the repeat from a new payment.
-fn why_accepted(run: &Run, first: &Job, second: &Job) -> Option<Found> {
+fn why_accepted(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Option<CauseEvidence> {
     let tick = tick_of(first.slot);
     if let (Naming::Slot { given_ms: one }, Naming::Slot { given_ms: other }) = (first.naming, second.naming)
         && one != other
     {
         let seen = format!("The jobs of the {tick} sent values of `slot` that are {} ms apart", one.abs_diff(other));
-        Some((Cause::OtherSlot, seen + ", so a key that is made from it differs too."))
+        Some((FailureCause::OtherSlot, seen + ", so a key that is made from it differs too."))
     } else if may_be_older_tick(run, first, second) {
         None
     } else if run.history.pays_by_rows() {
-        Some((Cause::RowRepeated, format!("Both jobs of the {tick} committed their row.")))
+        Some((FailureCause::RowRepeated, format!("Both jobs of the {tick} committed their row.")))
     } else if first.has_idempotency_key && second.has_idempotency_key {
-        Some((Cause::OtherKey, format!("The two payments of the {tick} had different idempotency keys.")))
+        Some((FailureCause::OtherKey, format!("The two payments of the {tick} had different idempotency keys.")))
     } else {
         None
     }
 }
 
-fn why_run_again(run: &Run, first: &Job, second: &Job) -> Option<Found> {
+fn why_run_again(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Option<CauseEvidence> {
     let history = run.history;
     let (one, other, tick) = (first.replica, second.replica, tick_of(first.slot));
     // An excerpt of a run lacks most requests, and a session can hold a lock without any.
     let is_sure = history.stores_used.is_empty() || (history.trial == Trial::Healthy && !history.is_excerpt);
-    let since_ms = run.watching_ms.min(first.tick - history.profile.period_ms());
+    let since_ms = run.judging_began_ms.min(first.tick - history.profile.period_ms());
     if one != other && is_sure && history.requests_in(since_ms..).next().is_none() {
-        return Some((Cause::NoLock, format!("Neither {one} nor {other} asked a store before the {tick}.")));
+        return Some((FailureCause::NoLock, format!("Neither {one} nor {other} asked a store before the {tick}.")));
     }
     let is_struck_between =
-        history.strikes.iter().any(|aimed| (first.began_ms..=second.began_ms).contains(&aimed.at_ms));
+        history.strikes.iter().any(|strike| (first.began_ms..=second.began_ms).contains(&strike.at_ms));
     let is_at_once = second.began_ms - first.began_ms < history.profile.work_ms_under(history.trial);
     if history.trial.loses_data() && is_struck_between && !is_at_once {
         let sentence =
             format!("The store lost data after {one} had begun the {tick}, and {other} then began it again.");
-        return Some((Cause::Forgotten, sentence));
+        return Some((FailureCause::Forgotten, sentence));
     }
     let ended_ms = first.ended_ms.filter(|ended_ms| *ended_ms <= second.began_ms);
     // A job that is still running has not been retried, unless the others could no longer hear from it.
     let is_silenced = history.faults_on(one).any(|span| span.overlaps(first.began_ms, second.began_ms));
     let is_broken_off = ended_ms.is_some() && !(history.trial == Trial::LongJob && first.is_complete);
     if is_disturbed(run, first) && !is_at_once && (is_silenced || is_broken_off) {
-        return Some((Cause::Retried, format!("{other} ran the {tick} again after a fault had struck {one}'s job.")));
+        return Some((
+            FailureCause::Retried,
+            format!("{other} ran the {tick} again after a fault had struck {one}'s job."),
+        ));
     }
     if let Some(found) = of_lock(run, first, second) {
         return Some(found);
@@ -127,72 +131,76 @@ fn why_run_again(run: &Run, first: &Job, second: &Job) -> Option<Found> {
     {
         let apart = seconds(second.began_ms - first.began_ms);
         let sentence = format!("{one} and {other} each ran the job once in every period, {apart} apart.");
-        return had_lock.then_some((Cause::OwnInterval, sentence));
+        return had_lock.then_some((FailureCause::OwnInterval, sentence));
     }
     if may_be_older_tick(run, first, second) || first.naming != second.naming || !(had_lock || is_rare) {
         return None;
     }
     if history.started_ms(second.attempt) > Some(first.began_ms) {
         let sentence = format!("{one} had finished the {tick}, and {other} ran it again after its start.");
-        return Some((Cause::CatchUp, sentence));
+        return Some((FailureCause::CatchUp, sentence));
     }
     let delay = seconds(second.began_ms - ended_ms);
     let sentence = format!("{one} finished the {tick}, and {other} began it again {delay} later.");
-    (one != other).then_some((Cause::FinishedTick, sentence))
+    (one != other).then_some((FailureCause::FinishedTick, sentence))
 }
 
 /// What the requests for a lock show, if their shapes are known.
-fn of_lock(run: &Run, first: &Job, second: &Job) -> Option<Found> {
+fn of_lock(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Option<CauseEvidence> {
     let (one, other, tick) = (first.replica, second.replica, tick_of(first.slot));
     for hold in [first, second].into_iter().flat_map(|job| run.holds_of(job)) {
         let (cause, lease) = match hold.lock.lease_ms {
-            Some(ms @ ..0) => (Cause::LeaseInPast, format!("that had ended {} earlier", short_time(-ms))),
-            Some(ms @ ..1000) if hold.expiries().next().is_none() => (Cause::TinyLease, format!("of only {ms} ms")),
+            Some(ms @ ..0) => (FailureCause::LeaseInPast, format!("that had ended {} earlier", short_time(-ms))),
+            Some(ms @ ..1000) if hold.expiries().next().is_none() => {
+                (FailureCause::TinyLease, format!("of only {ms} ms"))
+            }
             _ => continue,
         };
         let sent = hold.grant.with_reply();
         return Some((cause, format!("{} took the {tick} with a lease {lease}: it sent {sent}.", hold.holder())));
     }
     // The later grant can be the first to begin its job.
-    if let Some(found) = releases::let_in(run, first, second).or_else(|| releases::let_in(run, second, first)) {
+    if let Some(found) =
+        releases::why_second_got_lock(run, first, second).or_else(|| releases::why_second_got_lock(run, second, first))
+    {
         return Some(found);
     }
     if let Some(refused) = ignored_refusal(run, second, first).or_else(|| ignored_refusal(run, first, second)) {
         let sent = refused.with_reply();
         let sentence = format!("{} ran the job after the store had refused it: it sent {sent}.", refused.replica);
-        return Some((Cause::IgnoredRefusal, sentence));
+        return Some((FailureCause::IgnoredRefusal, sentence));
     }
     // A job that does not name its tick may have claimed an earlier one, and only be late.
     let is_same_tick =
         second.naming != Naming::Arrival || matches!(run.history.trial, Trial::Healthy | Trial::LateTimer);
     let [name, other_name] = run.different_locks(first, second).filter(|_| is_same_tick)?;
-    Some((Cause::OtherLock, format!("For the {tick}, {one} locked {name}, and {other} locked {other_name}.")))
+    Some((FailureCause::OtherLock, format!("For the {tick}, {one} locked {name}, and {other} locked {other_name}.")))
 }
 
 /// The last request before a job, if the store refused it a lock that it had granted to `rival`.
-fn ignored_refusal<'a>(run: &Run<'a>, job: &Job, rival: &Job) -> Option<&'a Request> {
+fn ignored_refusal<'a>(run: &JudgedRun<'a>, job: &JobExecution, rival: &JobExecution) -> Option<&'a StoreRequest> {
     let last = run.requests_before(job).filter(|request| !request.is_unconditional_write()).last()?;
     let is_rivals = last.is_refusal() && run.holds_of(rival).iter().any(|hold| last.is_for(&hold.lock.name));
-    let has_no_lock = run.holds_of(job).is_empty() && run.is_understood(job);
+    let has_no_lock = run.holds_of(job).is_empty() && run.are_requests_recognised(job);
     (is_rivals && has_no_lock && !is_disturbed(run, job) && !is_disturbed(run, rival)).then_some(last)
 }
 
 /// Either no request of the run can take a lock, or only the ticks at which the lab let both replicas read first repeat.
-fn both_took(run: &Run, first: &Job, second: &Job, is_rare: bool) -> Option<Found> {
+fn both_took(run: &JudgedRun, first: &JobExecution, second: &JobExecution, is_rare: bool) -> Option<CauseEvidence> {
     let history = run.history;
-    let has_no_lock = !history.is_excerpt && history.requests.iter().all(Request::is_plain);
+    let has_no_lock = !history.is_excerpt && history.requests.iter().all(StoreRequest::is_plain);
     let is_provoked = history.trial == Trial::Race && is_rare && run.holds_of(first).is_empty();
     let check = |job| run.requests_before(job).find(|one| has_no_lock || (is_provoked && one.only_reads()));
     let sent = quoted(&check(first).and(check(second)).filter(|_| first.replica != second.replica)?.text);
     let (one, other, tick) = (first.replica, second.replica, tick_of(first.slot));
     Some((
-        Cause::BothTook,
+        FailureCause::BothTook,
         format!("{one} and {other} both asked the store, as with {sent}, and both began the {tick}."),
     ))
 }
 
 /// Whether the job's replica also ran a period earlier or later, in a tick that it shared with another as well.
-fn keeps_own_interval(run: &Run, job: &Job) -> bool {
+fn keeps_own_interval(run: &JudgedRun, job: &JobExecution) -> bool {
     let period_ms = run.history.profile.period_ms();
     let own = run.jobs.iter().filter(|other| other.replica == job.replica);
     let mut neighbours = own.filter(|other| ((other.began_ms - job.began_ms).abs() - period_ms).abs() < period_ms / 2);
@@ -200,10 +208,10 @@ fn keeps_own_interval(run: &Run, job: &Job) -> bool {
 }
 
 /// Whether the lab has broken the job off, held it, or may have kept it from recording its end.
-fn is_disturbed(run: &Run, job: &Job) -> bool {
+fn is_disturbed(run: &JudgedRun, job: &JobExecution) -> bool {
     let history = run.history;
     let until_ms = job.ended_ms.unwrap_or(history.now_ms) + NEAR_MS;
-    let is_aimed_at = history.strikes.iter().any(|aimed| aimed.tick_ms == job.tick);
+    let is_aimed_at = history.strikes.iter().any(|strike| strike.tick_ms == job.tick);
     match history.trial {
         Trial::Healthy | Trial::Race | Trial::LateTimer | Trial::SlowStart => false,
         Trial::LongJob | Trial::RequestFails => is_aimed_at,
@@ -217,7 +225,7 @@ fn is_disturbed(run: &Run, job: &Job) -> bool {
 }
 
 /// A job that does not name its tick may be the retry of an earlier one, unless its replica has only just woken.
-fn may_be_older_tick(run: &Run, first: &Job, second: &Job) -> bool {
+fn may_be_older_tick(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> bool {
     let just_before = second.began_ms - NEAR_MS..=second.began_ms;
     let has_woken = run.history.faults_on(second.replica).any(|span| {
         matches!(span.what, Fault::Pause { .. } | Fault::Cut { .. }) && just_before.contains(&span.until_ms)
@@ -228,7 +236,8 @@ fn may_be_older_tick(run: &Run, first: &Job, second: &Job) -> bool {
 }
 
 /// Whether each job's `slot` is the time of its call. A planned time would be older in a retry.
-fn sends_current_time(run: &Run) -> bool {
-    let is_now = |job: &Job| matches!(job.naming, Naming::Slot { given_ms } if job.began_ms - given_ms < NEAR_MS);
+fn sends_current_time(run: &JudgedRun) -> bool {
+    let is_now =
+        |job: &JobExecution| matches!(job.naming, Naming::Slot { given_ms } if job.began_ms - given_ms < NEAR_MS);
     run.jobs.iter().all(is_now)
 }

@@ -4,19 +4,19 @@ use domain::application::Trial;
 use domain::event::Fault;
 use domain::lock_request::LockKind;
 
-use super::{Cause, Found, releases};
-use crate::history::{Claim, Request};
-use crate::verdict::Word;
-use crate::verdict::findings::{Finding, Run};
-use crate::words::{listed, quoted};
+use super::{CauseEvidence, FailureCause, releases};
+use crate::history::{ClaimReply, StoreRequest};
+use crate::verdict::FindingKind;
+use crate::verdict::findings::{JudgedRun, TickFinding};
+use crate::wording::{listed, quoted};
 
-pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
-    let cause = |finding: &Finding| match finding.word {
-        Word::Gone => Some((
-            Cause::FailedRestart,
+pub(super) fn of(run: &JudgedRun, findings: &[TickFinding]) -> Vec<CauseEvidence> {
+    let cause = |finding: &TickFinding| match finding.kind {
+        FindingKind::Gone => Some((
+            FailureCause::FailedRestart,
             format!("After the restart, the lab saw no sign of life from {}.", listed(run.history.down())),
         )),
-        Word::Stopped if run.history.down().is_empty() => {
+        FindingKind::Stopped if run.history.down().is_empty() => {
             releases::left_held(run, run.missed_from_ms(finding)).or_else(|| of_stop(run))
         }
         _ => None,
@@ -24,40 +24,40 @@ pub(super) fn of(run: &Run, findings: &[Finding]) -> Vec<Found> {
     findings.iter().filter_map(cause).collect()
 }
 
-fn of_stop(run: &Run) -> Option<Found> {
+fn of_stop(run: &JudgedRun) -> Option<CauseEvidence> {
     let history = run.history;
     let last = run.jobs.last()?;
-    let recent: Vec<&Request> = history.requests_in(history.now_ms - 2 * history.profile.period_ms()..).collect();
+    let recent: Vec<&StoreRequest> = history.requests_in(history.now_ms - 2 * history.profile.period_ms()..).collect();
     let stuck = stuck_lock(run, &recent);
     if stuck.is_some() || (!last.is_complete && was_killed(run, last.replica, last.began_ms)) {
         return stuck;
     }
     if history.trial.loses_data() && !recent.is_empty() {
         // A lock that still stands, or a request that keeps failing, is no lost schedule.
-        let is_blocked =
-            recent.iter().any(|one| one.has_failed()) || recent.iter().all(|one| one.claim() == Some(Claim::Refused));
+        let is_blocked = recent.iter().any(|one| one.has_failed())
+            || recent.iter().all(|one| one.claim() == Some(ClaimReply::Refused));
         let sentence = "Since the store lost data, the replicas still talk to it, but begin no job.";
-        return (!is_blocked).then(|| (Cause::ScheduleLost, sentence.to_owned()));
+        return (!is_blocked).then(|| (FailureCause::ScheduleLost, sentence.to_owned()));
     }
-    let asks_again = |earlier: &Request| recent.iter().any(|request| request.asks_like(earlier));
+    let asks_again = |earlier: &StoreRequest| recent.iter().any(|request| request.asks_like(earlier));
     let has_ended = recent.is_empty() || (!run.holds_of(last).is_empty() && !run.requests_before(last).any(asks_again));
     if !has_ended || history.is_excerpt {
         return None;
     }
     let cause = match history.trial {
-        _ if history.bank_failed_ms.is_some() => Cause::JobErrorEndsTimer,
-        Trial::StoreRestart | Trial::ConnectionReset | Trial::RequestFails => Cause::StoreErrorEndsTimer,
+        _ if history.bank_failed_ms.is_some() => FailureCause::JobErrorEndsTimer,
+        Trial::StoreRestart | Trial::ConnectionReset | Trial::RequestFails => FailureCause::StoreErrorEndsTimer,
         _ => return None,
     };
     Some((cause, "All replicas are up, but none asks for a tick any more.".to_owned()))
 }
 
-fn was_killed(run: &Run, replica: &str, since_ms: i64) -> bool {
+fn was_killed(run: &JudgedRun, replica: &str, since_ms: i64) -> bool {
     run.history.faults_on(replica).any(|span| matches!(span.what, Fault::Kill { .. }) && span.asked_ms >= since_ms)
 }
 
 /// Looks for a lock that nobody has touched for a long time, and that the replicas keep asking for.
-fn stuck_lock(run: &Run, recent: &[&Request]) -> Option<Found> {
+fn stuck_lock(run: &JudgedRun, recent: &[&StoreRequest]) -> Option<CauseEvidence> {
     let recent_ms = recent.first()?.at_ms;
     let hold = run.holds.iter().rfind(|hold| hold.refusals().any(|one| one.at_ms >= recent_ms))?;
     // Replicas that also read the lock may clear it away once it is old enough.
@@ -68,12 +68,14 @@ fn stuck_lock(run: &Run, recent: &[&Request]) -> Option<Found> {
     let is_dead = was_killed(run, hold.holder(), hold.grant.at_ms) && hold.is_untouched(recent_ms);
     let (cause, then) = match (hold.expiry_ms(u64::MAX), hold.expiries().last()) {
         (Some(ms), Some(last)) if ms < recent_ms && !hold.lock.has_lease && last.has_succeeded().is_none() => {
-            (Cause::NoExpiry, format!("which sets no expiry, and its {} failed", quoted(&last.text)))
+            (FailureCause::NoExpiry, format!("which sets no expiry, and its {} failed", quoted(&last.text)))
         }
         _ if !is_dead => return None,
-        (None, None) if !hold.lock.has_lease => (Cause::NoExpiry, "which sets no expiry, and was killed".to_owned()),
+        (None, None) if !hold.lock.has_lease => {
+            (FailureCause::NoExpiry, "which sets no expiry, and was killed".to_owned())
+        }
         (Some(ms), _) if ms < run.history.now_ms => return None,
-        _ => (Cause::LongLease, "and was killed".to_owned()),
+        _ => (FailureCause::LongLease, "and was killed".to_owned()),
     };
     Some((cause, format!("{}, {then}. The replicas keep asking for it.", hold.taking())))
 }

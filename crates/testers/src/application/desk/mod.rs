@@ -14,7 +14,7 @@ use domain::item;
 use domain::machine::{Outcome, TaskState};
 use engine::clock::now_us;
 use engine::run::log::Recorder;
-use scheduler_rules::ticks::{SlotError, Ticks};
+use scheduler_rules::ticks::{SlotError, TickAssigner};
 use tokio::sync::oneshot;
 
 use super::keys::Keys;
@@ -125,7 +125,7 @@ pub(super) struct Desk {
     recorder: Recorder,
     profile: Profile,
     /// Without alignment, each item has ticks of its own.
-    ticks: BTreeMap<Option<String>, Ticks>,
+    ticks: BTreeMap<Option<String>, TickAssigner>,
     /// The incarnation of each replica that is alive.
     alive: BTreeMap<String, u32>,
     ready: BTreeSet<String>,
@@ -194,9 +194,10 @@ impl Desk {
         let schedule = schedule_of(call.item.as_deref())?;
         self.count_call(&schedule)?;
         let profile = self.profile;
-        let is_cold = self.follows_only_first_jobs(&schedule, replica, incarnation);
-        let ticks = self.ticks.entry(call.item.filter(|_| !profile.is_aligned)).or_insert_with(|| Ticks::new(profile));
-        ticks.is_cold = is_cold;
+        let newest_may_be_late = self.follows_only_first_jobs(&schedule, replica, incarnation);
+        let ticks =
+            self.ticks.entry(call.item.filter(|_| !profile.is_aligned)).or_insert_with(|| TickAssigner::new(profile));
+        ticks.newest_may_be_late = newest_may_be_late;
         let assigned = ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
         let text = engine::text::shortened(&call.slot.unwrap_or_default(), 60);
         let (fire_ms, naming) = assigned.map_err(|error| Refusal::Slot { text, error })?;

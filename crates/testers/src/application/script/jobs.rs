@@ -2,8 +2,8 @@
 
 use domain::application::{Naming, Strike, Trial};
 use engine::run::ActError;
-use scheduler_rules::history::{History, Job};
-use scheduler_rules::strikes::{Accident, Try, witness};
+use scheduler_rules::history::{History, JobExecution};
+use scheduler_rules::strikes::{JobFailure, StrikeTry, witness};
 use tokio::time::sleep;
 
 use super::Script;
@@ -15,42 +15,42 @@ use crate::application::replicas::downtime;
 /// How long before the next tick a replica is stopped for a late kill, so that it does not begin that tick too.
 const KILL_LEAD_MS: i64 = 300;
 
-fn hold_at(accident: Accident) -> HoldAt {
-    match accident {
-        Accident::KillBeforePaying => HoldAt::Begin,
-        Accident::ErrorBeforePaying => HoldAt::Payment,
-        Accident::KillAfterPaying | Accident::ErrorAfterPaying => HoldAt::Effect,
+fn hold_at(failure: JobFailure) -> HoldAt {
+    match failure {
+        JobFailure::KillBeforePaying => HoldAt::Begin,
+        JobFailure::ErrorBeforePaying => HoldAt::Payment,
+        JobFailure::KillAfterPaying | JobFailure::ErrorAfterPaying => HoldAt::Effect,
     }
 }
 
-fn kills(accident: Accident) -> bool {
-    matches!(accident, Accident::KillBeforePaying | Accident::KillAfterPaying)
+fn kills(failure: JobFailure) -> bool {
+    matches!(failure, JobFailure::KillBeforePaying | JobFailure::KillAfterPaying)
 }
 
 impl Script {
-    pub(super) async fn break_job(&self, accident: Accident) -> Result<(), ActError> {
-        let _turn = self.replicas.turn(usize::from(kills(accident))).await;
-        let held = self.strike_job(hold_at(accident), Strike::InJob).await?;
-        self.break_off(held, accident, &[]).await
+    pub(super) async fn break_job(&self, failure: JobFailure) -> Result<(), ActError> {
+        let _turn = self.replicas.turn(usize::from(kills(failure))).await;
+        let held = self.strike_job(hold_at(failure), Strike::InJob).await?;
+        self.break_off(held, failure, &[]).await
     }
 
     /// Holds a job until its period is over, and only then breaks it off. If its lease runs out meanwhile, the retry
     /// comes too early, so the next try stops all replicas for that time.
-    pub(super) async fn break_job_late(&self, accident: Accident, nth: Try) -> Result<(), ActError> {
-        let turn = self.replicas.turn(usize::from(kills(accident))).await;
-        let held = self.strike_job(hold_at(accident), Strike::LateRetry).await?;
+    pub(super) async fn break_job_late(&self, failure: JobFailure, strike_try: StrikeTry) -> Result<(), ActError> {
+        let turn = self.replicas.turn(usize::from(kills(failure))).await;
+        let held = self.strike_job(hold_at(failure), Strike::LateRetry).await?;
         let tick_ms = held.tick;
         let next_tick_ms = tick_ms + self.profile.period_ms();
-        let stopped = if nth == Try::Plain { &[][..] } else { &self.names };
+        let stopped = if strike_try == StrikeTry::First { &[][..] } else { &self.names };
         let broken = async {
             self.pause_all(stopped).await?;
-            if kills(accident) && stopped.is_empty() {
+            if kills(failure) && stopped.is_empty() {
                 sleep_until_ms(next_tick_ms - KILL_LEAD_MS).await;
                 // A stopped process keeps its sessions, so nobody can take over before the period has ended.
                 self.replicas.pause(&held.replica).await?;
             }
-            sleep_until_ms(next_tick_ms + if kills(accident) { 0 } else { self.profile.period_ms() / 50 }).await;
-            self.break_off(held, accident, stopped).await
+            sleep_until_ms(next_tick_ms + if kills(failure) { 0 } else { self.profile.period_ms() / 50 }).await;
+            self.break_off(held, failure, stopped).await
         };
         tokio::join!(broken, self.let_retry_go_first(tick_ms)).0?;
         drop(turn);
@@ -60,9 +60,9 @@ impl Script {
         Ok(())
     }
 
-    /// The replicas in `stopped` go on as soon as the accident has happened.
-    async fn break_off(&self, held: Held, accident: Accident, stopped: &[String]) -> Result<(), ActError> {
-        if !kills(accident) {
+    /// The replicas in `stopped` go on as soon as the job has failed.
+    async fn break_off(&self, held: Held, failure: JobFailure, stopped: &[String]) -> Result<(), ActError> {
+        if !kills(failure) {
             held.fail();
             self.resume_all(stopped).await;
             return Ok(());
@@ -95,9 +95,12 @@ impl Script {
             let mut jobs = history.jobs();
             jobs.retain(|job| struck.contains(&job.tick) && job.naming != Naming::Arrival);
             jobs.retain(|job| job.began_ms < job.tick + self.profile.period_ms());
-            let runs = |job: &Job| jobs.iter().filter(|other| other.tick == job.tick && other.item == job.item).count();
+            let runs = |job: &JobExecution| {
+                jobs.iter().filter(|other| other.tick == job.tick && other.item == job.item).count()
+            };
             // A job may also repeat only its payment.
-            let has_made_up = self.trial == Trial::BankError && !jobs.is_empty() && jobs.iter().all(Job::has_paid);
+            let has_made_up =
+                self.trial == Trial::BankError && !jobs.is_empty() && jobs.iter().all(JobExecution::has_paid);
             // A retry that took the key of the next tick was refused only by luck.
             has_made_up
                 || history.has_reused_a_key()

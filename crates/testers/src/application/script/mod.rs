@@ -8,14 +8,14 @@
 //! |---|---|
 //! | `moments`, `recovery` | when a strike begins, and when the application has got over it |
 //! | `jobs` | a job is killed, gets an error from the bank, or takes long |
-//! | `absences` | a running replica is paused, or loses its connections |
+//! | `outages` | a running replica is paused, or loses its connections |
 //! | `restarts` | replicas stop and start |
 //! | `stores` | a store restarts, is flushed, or fails over |
 //! | `race`, `requests` | store requests take turns, fail or stall |
 
-mod absences;
 mod jobs;
 mod moments;
+mod outages;
 mod race;
 mod recovery;
 mod requests;
@@ -33,7 +33,7 @@ use engine::run::environment::Environment;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use scheduler_rules::load;
-use scheduler_rules::strikes::{self, Planned, Try, witness};
+use scheduler_rules::strikes::{self, StrikePlan, StrikeTry, witness};
 
 use self::recovery::Progress;
 use super::bank::Bank;
@@ -48,8 +48,8 @@ const REDIS: Endpoint = Endpoint::Redis(1);
 
 /// How long a run takes once judging has begun, and how often it starts a replica. One start takes `start`.
 pub(super) fn expected(trial: Trial, profile: &Profile, replicas: usize, start: Duration) -> (Duration, u32) {
-    let effort = strikes::effort(trial, profile, replicas, start.as_millis() as i64);
-    (millis(effort.ms), effort.starts as u32)
+    let estimate = strikes::estimate(trial, profile, replicas, start.as_millis() as i64);
+    (millis(estimate.ms), estimate.starts as u32)
 }
 
 pub(super) struct Script {
@@ -143,15 +143,18 @@ impl Script {
         if plan.is_empty() {
             self.note(Note::Healed);
         }
-        let applies = |planned: &Planned| !matches!(planned, Planned::LateAccident(_)) || self.retries_promptly();
+        let applies =
+            |planned: &StrikePlan| !matches!(planned, StrikePlan::LateJobFailure(_)) || self.retries_promptly();
         for (played, planned) in plan.iter().enumerate() {
             if !self.recover().await {
                 self.leave_out(plan[played..].iter().filter(|rest| applies(rest)).count(), Untried::NotRecovered);
                 break;
             }
             match planned {
-                Planned::SingleRequests => self.strike(*planned, Try::Plain).await?,
-                _ if applies(planned) => self.until_witnessed(*planned, |nth| self.strike(*planned, nth)).await?,
+                StrikePlan::SingleRequests => self.strike(*planned, StrikeTry::First).await?,
+                _ if applies(planned) => {
+                    self.until_witnessed(*planned, |strike_try| self.strike(*planned, strike_try)).await?
+                }
                 _ => {}
             }
         }
@@ -162,52 +165,54 @@ impl Script {
     /// Plays a strike until the log has its witness, or no try is left.
     async fn until_witnessed<'a>(
         &'a self,
-        planned: Planned,
-        play: impl Fn(Try) -> BoxFuture<'a, Result<(), ActError>>,
+        planned: StrikePlan,
+        play: impl Fn(StrikeTry) -> BoxFuture<'a, Result<(), ActError>>,
     ) -> Result<(), ActError> {
         // What has kept the replicas apart in one race would do so in the next.
-        let mut nth =
-            if matches!(planned, Planned::Race { .. }) { self.progress.lock().newest_try } else { Try::Plain };
+        let mut strike_try =
+            if matches!(planned, StrikePlan::Race { .. }) { self.progress.lock().newest_try } else { StrikeTry::First };
         loop {
-            play(nth).await?;
+            play(strike_try).await?;
             self.end_strike();
             let has_recovered = self.recover().await;
-            let Some(witness) = self.watch.look(|history| witness::of(history, planned, nth)) else { return Ok(()) };
+            let Some(witness) = self.watch.look(|history| witness::of(history, planned, strike_try)) else {
+                return Ok(());
+            };
             let next = match witness {
-                Witness::Missed(situation) if has_recovered => nth.next(situation),
+                Witness::Missed(situation) if has_recovered => strike_try.next(situation),
                 _ => None,
             };
             self.note(Note::Witnessed { witness, is_tried_again: next.is_some() });
-            self.progress.lock().newest_try = nth;
+            self.progress.lock().newest_try = strike_try;
             self.progress.lock().witness = Some(witness);
             let Some(next) = next else { return Ok(()) };
-            nth = next;
+            strike_try = next;
         }
     }
 
     /// The strikes are boxed, because together they would overflow the stack of a debug build.
-    fn strike(&self, planned: Planned, nth: Try) -> BoxFuture<'_, Result<(), ActError>> {
+    fn strike(&self, planned: StrikePlan, strike_try: StrikeTry) -> BoxFuture<'_, Result<(), ActError>> {
         let names = &self.names;
         match planned {
-            Planned::Accident(accident) => Box::pin(self.break_job(accident)),
-            Planned::LateAccident(accident) => Box::pin(self.break_job_late(accident, nth)),
-            Planned::AbsentInJob(absence) => Box::pin(self.absent_in_job(absence)),
-            Planned::AbsentAcrossTick(absence, replica) => Box::pin(self.absent_across_tick(absence, &names[replica])),
-            Planned::KillAcrossTick(replica) => Box::pin(self.kill_across_tick(&names[replica..=replica])),
-            Planned::AllDown => Box::pin(self.kill_across_tick(names)),
-            Planned::Roll => Box::pin(self.roll()),
-            Planned::RollLate => Box::pin(self.roll_late()),
-            Planned::RestartAtTick(replica, moment) => Box::pin(self.restart_at_tick(&names[replica], moment)),
-            Planned::SlowStart => Box::pin(self.start_slowly()),
-            Planned::LongJob => Box::pin(self.prolong_job()),
-            Planned::LateTimer(replica) => Box::pin(self.delay_timer(&names[replica], nth)),
-            Planned::Race { first } => Box::pin(self.race(&names[first], nth)),
-            Planned::ResetConnections(replica) => Box::pin(self.reset_connections(&names[replica])),
-            Planned::RestartStore(store) => Box::pin(self.restart_store(store)),
-            Planned::StoreAcrossTick(store) => Box::pin(self.stop_store_across_tick(store, nth)),
-            Planned::FlushRedis => Box::pin(self.flush_redis()),
-            Planned::FailOver(store) => Box::pin(self.fail_over(store)),
-            Planned::SingleRequests => Box::pin(self.strike_single_requests()),
+            StrikePlan::JobFailure(failure) => Box::pin(self.break_job(failure)),
+            StrikePlan::LateJobFailure(failure) => Box::pin(self.break_job_late(failure, strike_try)),
+            StrikePlan::OutageInJob(outage) => Box::pin(self.outage_in_job(outage)),
+            StrikePlan::OutageAcrossTick(outage, replica) => Box::pin(self.outage_across_tick(outage, &names[replica])),
+            StrikePlan::KillAcrossTick(replica) => Box::pin(self.kill_across_tick(&names[replica..=replica])),
+            StrikePlan::AllDown => Box::pin(self.kill_across_tick(names)),
+            StrikePlan::RollingRestart => Box::pin(self.roll()),
+            StrikePlan::LateRollingRestart => Box::pin(self.roll_late()),
+            StrikePlan::RestartAtTick(replica, moment) => Box::pin(self.restart_at_tick(&names[replica], moment)),
+            StrikePlan::SlowStart => Box::pin(self.start_slowly()),
+            StrikePlan::LongJob => Box::pin(self.prolong_job()),
+            StrikePlan::LateTimer(replica) => Box::pin(self.delay_timer(&names[replica], strike_try)),
+            StrikePlan::Race { first } => Box::pin(self.race(&names[first], strike_try)),
+            StrikePlan::ResetConnections(replica) => Box::pin(self.reset_connections(&names[replica])),
+            StrikePlan::RestartStore(store) => Box::pin(self.restart_store(store)),
+            StrikePlan::StoreAcrossTick(store) => Box::pin(self.stop_store_across_tick(store, strike_try)),
+            StrikePlan::FlushRedis => Box::pin(self.flush_redis()),
+            StrikePlan::FailOver(store) => Box::pin(self.fail_over(store)),
+            StrikePlan::SingleRequests => Box::pin(self.strike_single_requests()),
         }
     }
 

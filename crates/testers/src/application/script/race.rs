@@ -13,8 +13,8 @@ use domain::event::Fault;
 use engine::clock::now_us;
 use engine::link::{Reply, WaitingRequest};
 use engine::run::ActError;
-use scheduler_rules::requests::{is_plumbing, is_unconditional_write};
-use scheduler_rules::strikes::{EARLY_MS, Try};
+use scheduler_rules::requests::{is_housekeeping, is_unconditional_write};
+use scheduler_rules::strikes::{EARLY_MS, StrikeTry};
 use tokio::time::{Instant, timeout_at};
 
 use super::Script;
@@ -32,12 +32,12 @@ const NEXT_ROUND: Duration = Duration::from_millis(150);
 
 impl Script {
     /// The replica `first` has the first turn in each round.
-    pub(super) async fn race(&self, first: &str, nth: Try) -> Result<(), ActError> {
+    pub(super) async fn race(&self, first: &str, strike_try: StrikeTry) -> Result<(), ActError> {
         let period_ms = self.profile.period_ms();
-        let (stopped, lead_ms, late_ms) = match nth {
-            Try::Plain => (&[][..], self.lead_ms(), 0),
-            Try::Adapted => (&self.names[..], (period_ms / 3).min(1200), (period_ms / 10).min(400)),
-            Try::Last => (&self.names[..], (period_ms / 3).min(5000), (period_ms / 4).min(5000)),
+        let (stopped, lead_ms, late_ms) = match strike_try {
+            StrikeTry::First => (&[][..], self.lead_ms(), 0),
+            StrikeTry::Second => (&self.names[..], (period_ms / 3).min(1200), (period_ms / 10).min(400)),
+            StrikeTry::Last => (&self.names[..], (period_ms / 3).min(5000), (period_ms / 4).min(5000)),
         };
         let tick_ms = self.before_tick(lead_ms).await?;
         self.begin_strike(Strike::AcrossTick, None, tick_ms);
@@ -46,19 +46,19 @@ impl Script {
             sleep_until_ms(tick_ms + late_ms).await;
             self.resume_all(stopped).await;
         };
-        tokio::join!(self.take_turns(first, tick_ms, nth), wake);
+        tokio::join!(self.take_turns(first, tick_ms, strike_try), wake);
         Ok(())
     }
 
-    async fn take_turns(&self, first: &str, tick_ms: i64, nth: Try) {
+    async fn take_turns(&self, first: &str, tick_ms: i64, strike_try: StrikeTry) {
         let opens = Instant::now() + time_until(tick_ms - EARLY_MS);
         let closes = opens + self.period() * 9 / 10;
         let is_racing = |request: &WaitingRequest| request.may_write && request.since >= opens;
         let has_begun = || self.watch.look(|history| history.jobs().iter().any(|job| job.tick == tick_ms));
         let mut checkpoint = self.env.links.checkpoint(&self.names);
-        let mut left = match nth {
-            Try::Plain | Try::Adapted => HOLD_LIMIT.min(self.period() / 4),
-            Try::Last => LAST_HOLD_LIMIT.min(self.period() / 3),
+        let mut left = match strike_try {
+            StrikeTry::First | StrikeTry::Second => HOLD_LIMIT.min(self.period() / 4),
+            StrikeTry::Last => LAST_HOLD_LIMIT.min(self.period() / 3),
         };
         let mut passed: Vec<(String, Reply)> = Vec::new();
         while !left.is_zero()
@@ -67,13 +67,13 @@ impl Script {
             let deadline = closes.min(request.since + left);
             self.log_hold(&request);
             let mut round = vec![request];
-            while !self.have_met(&round, &passed, nth)
+            while !self.have_met(&round, &passed, strike_try)
                 && let Ok(Some(request)) = timeout_at(deadline, checkpoint.find(is_racing)).await
             {
                 self.log_hold(&request);
                 round.push(request);
             }
-            let have_met = self.have_met(&round, &passed, nth);
+            let have_met = self.have_met(&round, &passed, strike_try);
             let may_lock = round.iter().any(|request| !is_unconditional_write(request.endpoint, &request.text));
             round.sort_by_key(|request| request.replica != first);
             for request in round {
@@ -92,9 +92,11 @@ impl Script {
 
     /// Whether each replica waits for its turn, or is blocked in the store. After a miss, all must wait with the same
     /// writes, so that one replica's heartbeat does not let another's claim pass.
-    fn have_met(&self, round: &[WaitingRequest], passed: &[(String, Reply)], nth: Try) -> bool {
+    fn have_met(&self, round: &[WaitingRequest], passed: &[(String, Reply)], strike_try: StrikeTry) -> bool {
         let matches = |one: &WaitingRequest, other: &WaitingRequest| {
-            nth == Try::Plain || is_plumbing(one.endpoint, &one.text) || pattern_of(one) == pattern_of(other)
+            strike_try == StrikeTry::First
+                || is_housekeeping(one.endpoint, &one.text)
+                || pattern_of(one) == pattern_of(other)
         };
         self.names.iter().all(|name| {
             round.iter().all(|one| round.iter().any(|other| other.replica == *name && matches(one, other)))

@@ -1,8 +1,8 @@
 //! Waits until the application has got over a strike. Otherwise a result could be that of two faults at once.
 
 use domain::application::Witness;
-use scheduler_rules::history::{History, Job};
-use scheduler_rules::strikes::Try;
+use scheduler_rules::history::{History, JobExecution};
+use scheduler_rules::strikes::StrikeTry;
 
 use super::Script;
 use super::moments::{is_idle, sleep_until_ms, time_until};
@@ -18,7 +18,7 @@ pub(super) struct Progress {
     /// How long the newest restart of a replica took.
     pub(super) restart_ms: Option<i64>,
     /// The newest try that is over, and what came of it.
-    pub(super) newest_try: Try,
+    pub(super) newest_try: StrikeTry,
     pub(super) witness: Option<Witness>,
 }
 
@@ -47,8 +47,9 @@ impl Script {
         let Some((tick_ms, healed_ms)) = self.progress.lock().newest() else { return true };
         let expired_ms = healed_ms + self.profile.recover_ms();
         self.watch.until(time_until(expired_ms), |history| owes_nothing(history, tick_ms).then_some(())).await;
-        let is_normal =
-            |job: &Job| job.has_paid() && job.tick >= healed_ms && job.began_ms < job.tick + self.profile.period_ms();
+        let is_normal = |job: &JobExecution| {
+            job.has_paid() && job.tick >= healed_ms && job.began_ms < job.tick + self.profile.period_ms()
+        };
         let limit = time_until(expired_ms + self.patience().as_millis() as i64);
         let recovered = self.watch.until(limit, |history| {
             (history.down().is_empty() && is_idle(history) && history.jobs().iter().any(is_normal)).then_some(())
@@ -71,7 +72,8 @@ impl Script {
 /// Whether all that was begun for this tick and the later ones has been paid.
 fn owes_nothing(history: &History, tick_ms: i64) -> bool {
     let jobs = history.jobs();
-    let is_paid =
-        |job: &Job| jobs.iter().any(|other| other.has_paid() && other.tick == job.tick && other.item == job.item);
+    let is_paid = |job: &JobExecution| {
+        jobs.iter().any(|other| other.has_paid() && other.tick == job.tick && other.item == job.item)
+    };
     jobs.iter().filter(|job| job.tick >= tick_ms).all(is_paid)
 }

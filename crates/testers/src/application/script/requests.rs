@@ -1,5 +1,5 @@
-//! Fails or stalls single store requests. A tick, a start and a takeover are each rehearsed once to learn their
-//! requests, and then played again for each distinct one.
+//! Fails or stalls single store requests. A tick, a start and a takeover are each played once as a baseline to learn
+//! their requests, and then played again for each distinct one.
 
 use std::collections::BTreeSet;
 
@@ -8,9 +8,9 @@ use domain::ids::Endpoint;
 use engine::link::{Checkpoint, WaitingRequest, script_run_by};
 use engine::run::ActError;
 use engine::text::shortened;
-use scheduler_rules::history::Job;
-use scheduler_rules::requests::{Pattern, Rehearsal, is_plumbing};
-use scheduler_rules::strikes::{Planned, Try};
+use scheduler_rules::history::JobExecution;
+use scheduler_rules::requests::{BaselineRequests, RequestPattern, is_housekeeping};
+use scheduler_rules::strikes::{StrikePlan, StrikeTry};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -27,7 +27,7 @@ const MAX_SHOWN_CHARS: usize = 100;
 #[derive(Clone, Copy)]
 struct Aim<'a> {
     phase: Phase,
-    pattern: &'a Pattern,
+    pattern: &'a RequestPattern,
     sender: Option<&'a str>,
     if_unsent: Target,
 }
@@ -41,41 +41,44 @@ impl Script {
                 self.leave_out(PHASES.len() - played, Untried::NotRecovered);
                 return Ok(());
             }
-            let rehearsal = Box::pin(self.rehearse(phase)).await?;
+            let baseline = Box::pin(self.record_baseline(phase)).await?;
             // Ticks and a start go on during a takeover, and their requests have had their turn.
-            let (chosen, over_cap) = rehearsal.choose(if phase == Phase::Takeover { &known } else { &nothing });
+            let (chosen, over_cap) = baseline.choose(if phase == Phase::Takeover { &known } else { &nothing });
 
             self.leave_out(over_cap, Untried::OverCap);
             let mut strikes = Vec::new();
             for seen in &chosen {
-                // A tick that happened to fall into the rehearsal of a start need not fall into the next start.
+                // A tick that happened to fall into the baseline of a start need not fall into the next start.
                 let pattern = &seen.pattern;
                 let is_needed = seen.may_write
                     && !pattern.is_unknown_script()
-                    && !is_plumbing(pattern.store, &pattern.text)
+                    && !is_housekeeping(pattern.store, &pattern.text)
                     && !known.contains(pattern);
                 let if_unsent = if is_needed { Target::Overdue } else { Target::Absent };
                 strikes.extend(seen.targets().into_iter().map(|sender| Aim { phase, pattern, sender, if_unsent }));
             }
-            known.extend(rehearsal.into_patterns().map(|pattern| Pattern { is_after_job: false, ..pattern }));
+            known.extend(baseline.into_patterns().map(|pattern| RequestPattern { is_after_job: false, ..pattern }));
             for (done, aim) in strikes.iter().enumerate() {
                 if !self.recover().await {
                     self.leave_out(strikes.len() - done, Untried::NotRecovered);
                     return Ok(());
                 }
-                self.until_witnessed(Planned::SingleRequests, |nth| Box::pin(self.strike_request(*aim, nth))).await?;
+                self.until_witnessed(StrikePlan::SingleRequests, |strike_try| {
+                    Box::pin(self.strike_request(*aim, strike_try))
+                })
+                .await?;
             }
         }
         Ok(())
     }
 
-    async fn rehearse(&self, phase: Phase) -> Result<Rehearsal, ActError> {
-        let mut rehearsal = Rehearsal::default();
+    async fn record_baseline(&self, phase: Phase) -> Result<BaselineRequests, ActError> {
+        let mut baseline = BaselineRequests::default();
         let (opened, checkpoint) = oneshot::channel::<Checkpoint>();
         let listen = async {
             let mut checkpoint = checkpoint.await.ok()?;
             while let Some(request) = checkpoint.find(|request| request.endpoint != Endpoint::Other).await {
-                rehearsal.add(self.pattern_in(phase, &request), &request.replica, request.may_write);
+                baseline.add(self.pattern_in(phase, &request), &request.replica, request.may_write);
             }
             Some(())
         };
@@ -83,13 +86,13 @@ impl Script {
         let play = self.play_phase(phase, Strike::Rehearsal { phase }, None, opened, &over);
         tokio::join!(play, over.run_until_cancelled(listen)).0?;
         self.end_strike();
-        Ok(rehearsal)
+        Ok(baseline)
     }
 
     /// The second try takes the request from any replica, and waits `recover_s` longer for it.
-    async fn strike_request(&self, aim: Aim<'_>, nth: Try) -> Result<(), ActError> {
+    async fn strike_request(&self, aim: Aim<'_>, strike_try: StrikeTry) -> Result<(), ActError> {
         let Aim { phase, pattern, .. } = aim;
-        let sender = aim.sender.filter(|_| nth == Try::Plain);
+        let sender = aim.sender.filter(|_| strike_try == StrikeTry::First);
         let (opened, checkpoint) = oneshot::channel::<Checkpoint>();
         let is_wanted = |request: &WaitingRequest| {
             sender.is_none_or(|name| name == request.replica) && self.pattern_in(phase, request) == *pattern
@@ -98,7 +101,7 @@ impl Script {
         let find = async { checkpoint.await.ok()?.find(is_wanted).await };
         let give_up = async {
             over.cancelled().await;
-            if nth != Try::Plain {
+            if strike_try != StrikeTry::First {
                 sleep(millis(self.profile.recover_ms())).await;
             }
         };
@@ -122,14 +125,14 @@ impl Script {
     }
 
     /// In a tick, a write is another request once its sender has paid.
-    fn pattern_in(&self, phase: Phase, request: &WaitingRequest) -> Pattern {
+    fn pattern_in(&self, phase: Phase, request: &WaitingRequest) -> RequestPattern {
         let mut pattern = pattern_of(request);
         if phase == Phase::Tick && request.may_write {
             let period_ms = self.profile.period_ms();
             // Without alignment, the tick is an estimate.
             let since_ms = self.tick_from(now_ms() - period_ms + self.lead_ms() + 1) - period_ms / 2;
             // A job that has caught up on the tick before may end just as this one begins.
-            let is_recent = |job: &Job| job.tick >= since_ms || job.ended_ms > Some(now_ms() - self.lead_ms());
+            let is_recent = |job: &JobExecution| job.tick >= since_ms || job.ended_ms > Some(now_ms() - self.lead_ms());
             pattern.is_after_job = self.watch.look(|history| {
                 history.jobs().iter().any(|job| job.replica == request.replica && is_recent(job) && job.has_paid())
             });
@@ -182,9 +185,9 @@ impl Script {
     }
 }
 
-pub(super) fn pattern_of(request: &WaitingRequest) -> Pattern {
+pub(super) fn pattern_of(request: &WaitingRequest) -> RequestPattern {
     match script_run_by(&request.text) {
-        Some((hash, source)) => Pattern::of_script(request.endpoint, &request.replica, &hash, &source),
-        None => Pattern::of(request.endpoint, &request.replica, &request.text),
+        Some((hash, source)) => RequestPattern::of_script(request.endpoint, &request.replica, &hash, &source),
+        None => RequestPattern::of(request.endpoint, &request.replica, &request.text),
     }
 }

@@ -5,7 +5,7 @@ use domain::application::{Note, Strike, Trial};
 use domain::event::{Fault, ProcessName};
 use domain::ids::Endpoint;
 use engine::run::{ActError, actions, outsider, postgres_pair, redis_pair};
-use scheduler_rules::strikes::{Try, witness};
+use scheduler_rules::strikes::{StrikeTry, witness};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::moments::sleep_until_ms;
@@ -24,9 +24,10 @@ impl Script {
 
     /// A store that takes long to end is stopped earlier in the second try. The outage lasts until the job has usually
     /// begun, because a replica that polls notices its tick only then.
-    pub(super) async fn stop_store_across_tick(&self, store: Endpoint, nth: Try) -> Result<(), ActError> {
+    pub(super) async fn stop_store_across_tick(&self, store: Endpoint, strike_try: StrikeTry) -> Result<(), ActError> {
         let period_ms = self.profile.period_ms();
-        let tick_ms = self.before_tick(if nth == Try::Plain { period_ms / 5 } else { period_ms * 3 / 5 }).await?;
+        let tick_ms =
+            self.before_tick(if strike_try == StrikeTry::First { period_ms / 5 } else { period_ms * 3 / 5 }).await?;
         self.begin_strike(Strike::AcrossTick, None, tick_ms);
         let after_ms = self.watch.look(witness::usual_delay_ms) + downtime(&self.profile).as_millis() as i64;
         self.take_store_away(store, sleep_until_ms(tick_ms + after_ms)).await

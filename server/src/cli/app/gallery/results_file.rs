@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 
-use scheduler_rules::gallery::{Gallery, Results};
+use scheduler_rules::gallery::{Gallery, GalleryResults};
 
 use crate::cli::{command, run};
 
@@ -32,7 +32,7 @@ pub(super) fn read(file: &Path) -> Result<Gallery, String> {
 pub(super) fn update(
     file: &Path,
     name: &str,
-    change: impl FnOnce(&mut Results) -> io::Result<()>,
+    change: impl FnOnce(&mut GalleryResults) -> io::Result<()>,
 ) -> Result<(), String> {
     let failed = |error: io::Error| format!("cannot record the result in {}: {error}", file.display());
     // The file itself is replaced, so the lock is on its folder.
@@ -64,7 +64,7 @@ mod tests {
     fn verdicts_in_words_of_an_earlier_release_leave_their_faults_open() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, r#"{"shell": {"date": "2026-12-28", "verdicts": {"cut": ["twice"]}}}"#).unwrap();
-        assert_eq!(read(file.path()).unwrap()["shell"], Results::default());
+        assert_eq!(read(file.path()).unwrap()["shell"], GalleryResults::default());
     }
 
     #[test]

@@ -10,7 +10,7 @@ use engine::run::ActError;
 use engine::warden::platform::Platform;
 use futures_util::future::{join_all, try_join_all};
 use scheduler_rules::history::History;
-use scheduler_rules::strikes::{self, Absence, Try, witness};
+use scheduler_rules::strikes::{self, ReplicaOutage, StrikeTry, witness};
 use tokio::time::sleep;
 
 use super::moments::{missed_moment, sleep_until_ms, time_until};
@@ -27,27 +27,27 @@ const RELEASE_MS: i64 = 300;
 const RESUME_MS: i64 = 400;
 
 impl Script {
-    pub(super) async fn absent_in_job(&self, absence: Absence) -> Result<(), ActError> {
+    pub(super) async fn outage_in_job(&self, outage: ReplicaOutage) -> Result<(), ActError> {
         let held = self.strike_job(HoldAt::Begin, Strike::InJob).await?;
-        self.keep_away(absence, &held.replica, now_ms()).await
+        self.keep_away(outage, &held.replica, now_ms()).await
     }
 
-    pub(super) async fn absent_across_tick(&self, absence: Absence, name: &str) -> Result<(), ActError> {
+    pub(super) async fn outage_across_tick(&self, outage: ReplicaOutage, name: &str) -> Result<(), ActError> {
         let tick_ms = self.just_before_tick().await?;
         self.begin_strike(Strike::AcrossTick, Some(name), tick_ms);
-        self.keep_away(absence, name, tick_ms).await
+        self.keep_away(outage, name, tick_ms).await
     }
 
-    async fn keep_away(&self, absence: Absence, name: &str, tick_ms: i64) -> Result<(), ActError> {
+    async fn keep_away(&self, outage: ReplicaOutage, name: &str, tick_ms: i64) -> Result<(), ActError> {
         let until_ms = strikes::halfway(&self.profile, tick_ms, tick_ms + self.profile.recover_ms());
-        match absence {
-            Absence::Paused => {
+        match outage {
+            ReplicaOutage::Paused => {
                 self.replicas.pause(name).await?;
                 sleep_until_ms(until_ms).await;
                 self.replicas.resume(name).await;
                 Ok(())
             }
-            Absence::CutOff => {
+            ReplicaOutage::CutOff => {
                 self.cut_off(name)?;
                 sleep_until_ms(until_ms).await;
                 self.heal(name)
@@ -65,11 +65,11 @@ impl Script {
 
     /// Stops a replica across a tick until another has finished that tick. The first try lasts a quarter of a period at
     /// most. A later one gives the others half a period to begin, and most of the period to finish.
-    pub(super) async fn delay_timer(&self, name: &str, nth: Try) -> Result<(), ActError> {
+    pub(super) async fn delay_timer(&self, name: &str, strike_try: StrikeTry) -> Result<(), ActError> {
         let tick_ms = self.pause_before_tick(name).await?;
         let period_ms = self.profile.period_ms();
         let mut latest_ms = tick_ms + period_ms / 4;
-        if nth != Try::Plain {
+        if strike_try != StrikeTry::First {
             let longest_ms = period_ms * 17 / 20;
             let begin_ms = self.watch.look(witness::usual_delay_ms) + period_ms / 4;
             latest_ms = tick_ms + begin_ms.clamp(period_ms / 2, longest_ms);

@@ -4,8 +4,8 @@
 use std::fmt;
 use std::num::NonZeroUsize;
 
-use crate::start::{Sign, Start, UP_AFTER_MS};
-use crate::words::seconds;
+use crate::start::{MeasuredStart, UP_AFTER_MS, UpSignal};
+use crate::wording::seconds;
 
 /// Shares of the CPU are counted in thousandths of a core.
 pub const CORE: u32 = 1000;
@@ -19,7 +19,7 @@ const STORES_BYTES: u64 = 100 << 20;
 const STORES_SHARE: u32 = CORE / 2;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Machine {
+pub struct MachineResources {
     pub cores: usize,
     /// `None` if the system does not tell.
     pub free_bytes: Option<u64>,
@@ -27,8 +27,8 @@ pub struct Machine {
 
 /// What the healthy run has shown.
 #[derive(Clone, Copy, Debug)]
-pub struct Needs {
-    pub start: Start,
+pub struct ResourceNeeds {
+    pub start: MeasuredStart,
     pub replicas: usize,
     /// The CPU time of one replica's start.
     pub cpu_ms: i64,
@@ -40,44 +40,45 @@ pub struct Needs {
 
 /// What limits the number of runs at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Limit {
+enum ConcurrencyLimit {
     Chosen,
     SharedState,
     Machine,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Pace {
-    pub needs: Needs,
+pub struct Concurrency {
+    pub needs: ResourceNeeds,
     /// How many runs may go on at once.
     pub jobs: usize,
-    limit: Limit,
+    limit: ConcurrencyLimit,
     cores: usize,
 }
 
 /// What one run is expected to need, apart from its first start.
 #[derive(Clone, Copy, Debug)]
-pub struct Effort {
+pub struct RunEstimate {
     pub ms: i64,
     pub restarts: u32,
 }
 
-impl Pace {
-    pub fn new(needs: Needs, machine: Machine, chosen: Option<NonZeroUsize>) -> Pace {
+impl Concurrency {
+    pub fn new(needs: ResourceNeeds, machine: MachineResources, chosen: Option<NonZeroUsize>) -> Concurrency {
         // Heaps grow after the start, so plan with half of the memory. The healthy run already has its part.
         let by_memory =
             machine.free_bytes.map_or(usize::MAX, |free| 1 + (free / 2 / (needs.bytes + STORES_BYTES)) as usize);
         let by_cpu = if needs.cpu_ms > HEAVY_MS { machine.cores * HEAVY_RUNS_PER_CORE } else { usize::MAX };
         let (jobs, limit) = match chosen {
-            Some(jobs) => (jobs.get(), Limit::Chosen),
-            None if needs.shares_state => (1, Limit::SharedState),
-            None => (by_memory.min(by_cpu), Limit::Machine),
+            Some(jobs) => (jobs.get(), ConcurrencyLimit::Chosen),
+            None if needs.shares_state => (1, ConcurrencyLimit::SharedState),
+            None => (by_memory.min(by_cpu), ConcurrencyLimit::Machine),
         };
-        Pace { needs, jobs, limit, cores: machine.cores }
+        Concurrency { needs, jobs, limit, cores: machine.cores }
     }
 
-    /// Whether runs go in waves: all that have a place start, then all are judged, and the next wait for their end.
-    pub fn has_waves(&self) -> bool {
+    /// Whether runs go in batches: all runs of a batch start, then all are judged, and the next batch waits for their
+    /// end.
+    pub fn runs_in_batches(&self) -> bool {
         self.needs.cpu_ms >= STARVING_MS
     }
 
@@ -89,7 +90,7 @@ impl Pace {
     /// The share of the CPU that a fault reserves to start replicas again. It is enlarged so that all restarts together
     /// leave a core to the runs that are being judged.
     pub fn share_of_restart(&self, replicas: usize) -> u32 {
-        if !self.has_waves() {
+        if !self.runs_in_batches() {
             return 0;
         }
         let cores = self.cores as u32;
@@ -104,64 +105,64 @@ impl Pace {
         (one * replicas as i64).min(self.cores as i64 * core) as u32
     }
 
-    /// Plays the queue through: the longest run first, each as soon as a place and the CPU are free.
-    pub fn forecast(&self, mut runs: Vec<Effort>) -> Forecast {
+    /// Plays the queue through: the longest run first, each as soon as a worker and the CPU are free.
+    pub fn forecast(&self, mut runs: Vec<RunEstimate>) -> Forecast {
         runs.sort_by_key(|run| -run.ms);
-        let Needs { start, cpu_ms, .. } = self.needs;
+        let ResourceNeeds { start, cpu_ms, .. } = self.needs;
         let blocked_ms = |share: u32, ms: i64| ms * i64::from(share) / (self.cores as i64 * i64::from(CORE));
         let start_ms = blocked_ms(self.share_of_run(), start.took_ms.min(2 * cpu_ms) + 1000);
-        if self.has_waves() {
-            // A fault keeps its turn while it waits for a tick, and until the replica is up again.
+        if self.runs_in_batches() {
+            // A fault keeps its share of the CPU while it waits for a tick, and until the replica is up again.
             let restart_ms = blocked_ms(self.share_of_restart(1), 2 * start.took_ms);
-            let wave_ms = |wave: &[Effort]| {
-                let restarts: i64 = wave.iter().map(|run| i64::from(run.restarts)).sum();
-                start_ms * wave.len() as i64 + wave[0].ms + restart_ms * restarts / 2
+            let batch_ms = |batch: &[RunEstimate]| {
+                let restarts: i64 = batch.iter().map(|run| i64::from(run.restarts)).sum();
+                start_ms * batch.len() as i64 + batch[0].ms + restart_ms * restarts / 2
             };
-            return Forecast { pace: *self, runs: runs.len(), ms: runs.chunks(self.jobs).map(wave_ms).sum() };
+            return Forecast { concurrency: *self, runs: runs.len(), ms: runs.chunks(self.jobs).map(batch_ms).sum() };
         }
-        let mut places = vec![0; self.jobs.min(runs.len())];
+        let mut workers = vec![0; self.jobs.min(runs.len())];
         let mut cpu_free_ms = 0;
         for run in &runs {
-            let Some(place) = places.iter_mut().min() else { break };
-            let begin_ms = cpu_free_ms.max(*place);
-            *place = begin_ms + start.took_ms + run.ms;
+            let Some(worker) = workers.iter_mut().min() else { break };
+            let begin_ms = cpu_free_ms.max(*worker);
+            *worker = begin_ms + start.took_ms + run.ms;
             cpu_free_ms = begin_ms + start_ms;
         }
-        Forecast { pace: *self, runs: runs.len(), ms: places.into_iter().max().unwrap_or(0) }
+        Forecast { concurrency: *self, runs: runs.len(), ms: workers.into_iter().max().unwrap_or(0) }
     }
 }
 
 /// How the test will go on. It is displayed as sentences for the user.
 #[derive(Clone, Copy, Debug)]
 pub struct Forecast {
-    pace: Pace,
+    concurrency: Concurrency,
     runs: usize,
     pub ms: i64,
 }
 
 impl fmt::Display for Forecast {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let start = self.pace.needs.start;
+        let start = self.concurrency.needs.start;
         let took = seconds(start.took_ms.max(100));
-        match start.sign {
-            Sign::Ready => write!(f, "A replica starts in {took}. ")?,
-            Sign::Activity => write!(f, "A replica starts in at most {took}. ")?,
+        match start.signal {
+            UpSignal::Ready => write!(f, "A replica starts in {took}. ")?,
+            UpSignal::Activity => write!(f, "A replica starts in at most {took}. ")?,
         }
-        match (self.pace.jobs, self.pace.limit) {
+        match (self.concurrency.jobs, self.concurrency.limit) {
             (jobs, _) if jobs >= self.runs => {}
-            (_, Limit::SharedState) => f.write_str(
+            (_, ConcurrencyLimit::SharedState) => f.write_str(
                 "The faults run one after the other, because the replicas seem to share something outside the lab \
                  (--jobs overrides this). ",
             )?,
             (1, _) => f.write_str("The faults run one after the other. ")?,
-            (jobs, Limit::Chosen) => write!(f, "Up to {jobs} faults run at once. ")?,
-            (jobs, Limit::Machine) => write!(f, "This machine has room for {jobs} faults at once. ")?,
+            (jobs, ConcurrencyLimit::Chosen) => write!(f, "Up to {jobs} faults run at once. ")?,
+            (jobs, ConcurrencyLimit::Machine) => write!(f, "This machine has room for {jobs} faults at once. ")?,
         }
         match (self.ms + 45_000) / 60_000 {
             ..=1 => f.write_str("The test should take about a minute.")?,
             minutes => write!(f, "The test should take about {minutes} minutes.")?,
         }
-        if start.sign == Sign::Activity && start.took_ms >= UP_AFTER_MS {
+        if start.signal == UpSignal::Activity && start.took_ms >= UP_AFTER_MS {
             f.write_str(
                 " Each restart is given the time of the first start. The test is quicker if a replica calls \
                  $AEGIS_JOB_URL/ready once it has started.",
@@ -175,12 +176,12 @@ impl fmt::Display for Forecast {
 mod tests {
     use super::*;
 
-    const MACHINE: Machine = Machine { cores: 2, free_bytes: Some(16 << 30) };
-    const RUNS: [Effort; 12] = [Effort { ms: 100_000, restarts: 1 }; 12];
+    const MACHINE: MachineResources = MachineResources { cores: 2, free_bytes: Some(16 << 30) };
+    const RUNS: [RunEstimate; 12] = [RunEstimate { ms: 100_000, restarts: 1 }; 12];
 
-    fn needs(took_ms: i64, cpu_ms: i64, megabytes: u64) -> Needs {
-        Needs {
-            start: Start { took_ms, sign: Sign::Ready },
+    fn needs(took_ms: i64, cpu_ms: i64, megabytes: u64) -> ResourceNeeds {
+        ResourceNeeds {
+            start: MeasuredStart { took_ms, signal: UpSignal::Ready },
             replicas: 2,
             cpu_ms,
             bytes: megabytes << 20,
@@ -189,34 +190,34 @@ mod tests {
     }
 
     #[test]
-    fn a_start_that_computes_holds_up_other_runs_and_one_that_waits_does_not() {
-        let waits = Pace::new(needs(30_000, 50, 20), MACHINE, None);
+    fn only_a_cpu_heavy_start_delays_other_runs() {
+        let waits = Concurrency::new(needs(30_000, 50, 20), MACHINE, None);
         assert_eq!((waits.share_of_run(), waits.share_of_restart(1)), (STORES_SHARE, 0));
         assert!(waits.forecast(RUNS.into()).ms < 140_000);
-        let computes = Pace::new(needs(30_000, 28_000, 900), MACHINE, None);
+        let computes = Concurrency::new(needs(30_000, 28_000, 900), MACHINE, None);
         assert_eq!((computes.jobs, computes.share_of_run(), computes.share_of_restart(1)), (6, 2 * CORE, 2 * CORE));
-        assert!(computes.has_waves() && !waits.has_waves());
-        let roomy = Pace::new(computes.needs, Machine { cores: 8, ..MACHINE }, None);
+        assert!(computes.runs_in_batches() && !waits.runs_in_batches());
+        let roomy = Concurrency::new(computes.needs, MachineResources { cores: 8, ..MACHINE }, None);
         assert_eq!(8 * CORE / roomy.share_of_restart(1), 7);
         assert_eq!(computes.share_of_restart(9), 2 * CORE);
         assert!(computes.forecast(RUNS.into()).ms > 12 * 30_000);
     }
 
     #[test]
-    fn the_estimate_names_ready_unless_the_application_calls_it() {
-        for sign in [Sign::Ready, Sign::Activity] {
-            let needs = Needs { start: Start { took_ms: 9000, sign }, ..needs(9000, 50, 20) };
-            let text = Pace::new(needs, MACHINE, None).forecast(RUNS.into()).to_string();
-            assert_eq!(text.contains("/ready"), sign == Sign::Activity, "{text}");
+    fn the_forecast_suggests_calling_ready_unless_the_application_does() {
+        for signal in [UpSignal::Ready, UpSignal::Activity] {
+            let needs = ResourceNeeds { start: MeasuredStart { took_ms: 9000, signal }, ..needs(9000, 50, 20) };
+            let text = Concurrency::new(needs, MACHINE, None).forecast(RUNS.into()).to_string();
+            assert_eq!(text.contains("/ready"), signal == UpSignal::Activity, "{text}");
         }
     }
 
     #[test]
     fn memory_and_shared_state_limit_the_runs_unless_the_user_chooses() {
-        assert_eq!(Pace::new(needs(1000, 500, 3000), MACHINE, None).jobs, 3);
-        assert_eq!(Pace::new(needs(1000, 500, 30_000), MACHINE, None).jobs, 1);
-        let shared = Needs { shares_state: true, ..needs(1000, 50, 20) };
-        assert_eq!(Pace::new(shared, MACHINE, None).forecast(RUNS.into()).ms, 12 * 101_000);
-        assert_eq!(Pace::new(shared, MACHINE, NonZeroUsize::new(4)).jobs, 4);
+        assert_eq!(Concurrency::new(needs(1000, 500, 3000), MACHINE, None).jobs, 3);
+        assert_eq!(Concurrency::new(needs(1000, 500, 30_000), MACHINE, None).jobs, 1);
+        let shared = ResourceNeeds { shares_state: true, ..needs(1000, 50, 20) };
+        assert_eq!(Concurrency::new(shared, MACHINE, None).forecast(RUNS.into()).ms, 12 * 101_000);
+        assert_eq!(Concurrency::new(shared, MACHINE, NonZeroUsize::new(4)).jobs, 4);
     }
 }
