@@ -21,7 +21,7 @@ use scheduler_rules::advice::{self, AppAdvice};
 use scheduler_rules::check;
 use scheduler_rules::history::History;
 use scheduler_rules::verdict::AppVerdict;
-use testers::application::{Application, Prepared};
+use testers::application::{Application, PreparedApplication};
 use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -189,7 +189,7 @@ impl Table {
         }
     }
 
-    async fn measure(&self, prepared: &Prepared, trial: Trial, learner: &str) {
+    async fn measure(&self, prepared: &PreparedApplication, trial: Trial, learner: &str) {
         let measured = prepared.measure(trial, &self.closing).await;
         let saved = match measured.events.is_empty() {
             true => None,

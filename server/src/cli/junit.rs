@@ -4,7 +4,7 @@ use domain::guard::guard_name;
 use domain::matrix::Coverage;
 use engine::text::shortened;
 use html_escape::encode_double_quoted_attribute as escape;
-use testers::matrix::cell::Measured;
+use testers::matrix::cell::MeasuredCell;
 use testers::matrix::report::{Matrix, describe, shortfall};
 
 /// The report of a command that measured nothing, for example because an adapter could not be loaded.
@@ -81,7 +81,7 @@ pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<Case> {
 
 /// An uncovered fault that is not in `--require` is reported as skipped, so that it neither fails the build nor looks
 /// like a pass.
-fn verdict(matrix: &Matrix, measured: &Measured) -> Verdict {
+fn verdict(matrix: &Matrix, measured: &MeasuredCell) -> Verdict {
     match measured.coverage {
         _ if measured.differs() || matrix.misses_requirement(measured) => Verdict::Failure,
         Coverage::Inconclusive => Verdict::Error,

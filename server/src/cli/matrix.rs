@@ -20,10 +20,10 @@ use engine::lab::{Lab, LabConfig};
 use engine::run::export::Export;
 use engine::{output, own};
 use indicatif::ProgressBar;
-use testers::matrix::cell::{Cell, Measured};
-use testers::matrix::faults::{self, Fault};
+use testers::matrix::cell::{Cell, MeasuredCell};
+use testers::matrix::faults::{self, MatrixFault};
 use testers::matrix::report::{Matrix, tally};
-use testers::matrix::timing::Timing;
+use testers::matrix::timing::TimingOptions;
 use testers::matrix::trial::CellError;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::{JoinError, JoinSet};
@@ -63,7 +63,7 @@ pub struct Args {
     #[command(flatten)]
     locks: LockOptions,
     #[command(flatten)]
-    timing: Timing,
+    timing: TimingOptions,
     #[command(flatten)]
     lab: LabConfig,
 }
@@ -81,22 +81,22 @@ const EVERYDAY: &str = "everyday";
 /// Users' builds rely on the exit code of `--require everyday`, so that group does not grow.
 const ONLY_BY_NAME: [Incident; 2] = [Incident::NetworkPartition, Incident::StoreRestarts];
 
-fn is_in_everyday(fault: &Fault) -> bool {
+fn is_in_everyday(fault: &MatrixFault) -> bool {
     fault.incident.is_some_and(|incident| !ONLY_BY_NAME.contains(&incident))
 }
 
-fn named(name: &str) -> impl Iterator<Item = &'static Fault> {
+fn named(name: &str) -> impl Iterator<Item = &'static MatrixFault> {
     faults::ALL.iter().filter(move |fault| fault.name == name || (name == EVERYDAY && is_in_everyday(fault)))
 }
 
 /// The part of the matrix to measure.
 struct Selection {
     strategies: Vec<StrategyName>,
-    faults: Vec<&'static Fault>,
+    faults: Vec<&'static MatrixFault>,
     guards: Vec<Option<Guard>>,
     retry: bool,
     programs: Programs,
-    timing: Timing,
+    timing: TimingOptions,
 }
 
 impl Selection {
@@ -126,7 +126,7 @@ impl Selection {
                 problems.push(format!("--strategies: {error}"));
             }
         }
-        let mut faults: Vec<&Fault> = Vec::new();
+        let mut faults: Vec<&MatrixFault> = Vec::new();
         let required = args.require.iter().map(|name| ("--require", name));
         for (option, name) in args.faults.iter().map(|name| ("--faults", name)).chain(required) {
             if named(name).next().is_none() {
@@ -223,7 +223,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     lab.close().await;
     results.bar.finish_and_clear();
     let Results { status, mut measured, .. } = results;
-    let row = |fault: &Fault| faults::ALL.iter().position(|other| other.name == fault.name);
+    let row = |fault: &MatrixFault| faults::ALL.iter().position(|other| other.name == fault.name);
     let column = |cell: &Cell| selection.strategies.iter().position(|name| *name == cell.strategy);
     measured.sort_by_key(|measured| (measured.cell.guard, row(measured.cell.fault), column(&measured.cell)));
     let matrix = Matrix {
@@ -280,14 +280,14 @@ impl tester::Report for Report {
 }
 
 /// Why a cell with an expected result could not run here, for example because its store is missing.
-fn why_untested(measured: &Measured) -> Option<&str> {
+fn why_untested(measured: &MeasuredCell) -> Option<&str> {
     let was_tried = measured.figures.is_some() && measured.cell.expected().is_some();
     if was_tried && measured.coverage == Coverage::NotApplicable { measured.why.as_deref() } else { None }
 }
 
 /// Counts the measured cells whose result was as expected. If no measured cell has an expected result, counts the
 /// results themselves.
-fn summary(cells: &[Measured]) -> String {
+fn summary(cells: &[MeasuredCell]) -> String {
     let tested = || cells.iter().filter(|measured| measured.figures.is_some() && why_untested(measured).is_none());
     let compared = || tested().filter(|measured| measured.cell.expected().is_some());
     let (total, good) = (compared().count(), compared().filter(|measured| status_of(measured) == EXIT_OK).count());
@@ -305,11 +305,11 @@ struct Results {
     bar: ProgressBar,
     /// The highest exit code of all cells.
     status: u8,
-    measured: Vec<Measured>,
+    measured: Vec<MeasuredCell>,
 }
 
 impl Results {
-    fn add(&mut self, joined: Result<Result<Measured, CellError>, JoinError>) {
+    fn add(&mut self, joined: Result<Result<MeasuredCell, CellError>, JoinError>) {
         self.bar.inc(1);
         let cell = match joined {
             Ok(Ok(cell)) => cell,
@@ -321,7 +321,7 @@ impl Results {
         if let Err(error) = record(&self.folder, &cell) {
             self.failed(error);
         }
-        self.measured.push(Measured { run: None, longer_run: None, ..cell });
+        self.measured.push(MeasuredCell { run: None, longer_run: None, ..cell });
     }
 
     fn failed(&mut self, why: impl Display) {
@@ -336,7 +336,7 @@ fn start(
     cells: Vec<Cell>,
     jobs: usize,
     cancel: &CancellationToken,
-) -> JoinSet<Result<Measured, CellError>> {
+) -> JoinSet<Result<MeasuredCell, CellError>> {
     let permits = Arc::new(Semaphore::new(jobs));
     let mut running = JoinSet::new();
     // Tasks start in any order. A heavy cell that overtook a light one would leave cores idle before and after it.
@@ -357,7 +357,7 @@ fn start(
     running
 }
 
-fn status_of(measured: &Measured) -> u8 {
+fn status_of(measured: &MeasuredCell) -> u8 {
     if measured.differs() {
         EXIT_MISMATCH
     } else if measured.coverage == Coverage::Inconclusive {
@@ -368,7 +368,7 @@ fn status_of(measured: &Measured) -> u8 {
 }
 
 /// Write the runs of a cell as files, replacing those of an earlier measurement.
-fn record(folder: &Path, measured: &Measured) -> Result<(), String> {
+fn record(folder: &Path, measured: &MeasuredCell) -> Result<(), String> {
     let name = measured.cell.file_stem();
     for (run, suffix) in [(&measured.run, ""), (&measured.longer_run, "--beyond")] {
         let Some((scenario, events)) = run else { continue };

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use scenario::Scenario;
 use serde_json::{Value, json};
 use testers::matrix::cell::{self, Cell};
-use testers::matrix::faults::{self, Fault};
+use testers::matrix::faults::{self, MatrixFault};
 use testers::matrix::report::{Matrix, notes_of};
 
 use super::explanation::explain;
@@ -72,7 +72,7 @@ impl Board {
         Board { lab, archive, sessions, queue, race_scenarios: Mutex::default(), shared_lacks: Mutex::default() }
     }
 
-    pub fn fault(name: &str) -> Result<&'static Fault, BoardError> {
+    pub fn fault(name: &str) -> Result<&'static MatrixFault, BoardError> {
         faults::find(name).ok_or_else(|| BoardError::NoFault { name: name.to_owned() })
     }
 
@@ -318,11 +318,11 @@ impl Board {
 }
 
 /// A cell's result in the form that `aegis matrix` reports.
-pub fn as_reported(shown: &ShownCell, place: &MatrixQuery) -> Option<cell::Measured> {
+pub fn as_reported(shown: &ShownCell, place: &MatrixQuery) -> Option<cell::MeasuredCell> {
     let Measured { coverage, why, figures, outdated, .. } = shown.measured.clone()?;
     let cell = Cell::new(faults::find(&shown.name.fault)?, shown.name.strategy.as_str().into(), place.guard);
     let cell = cell.with_retry(place.retry == Retry::On);
-    Some(cell::Measured { cell, coverage, why, figures, run: None, longer_run: None, outdated })
+    Some(cell::MeasuredCell { cell, coverage, why, figures, run: None, longer_run: None, outdated })
 }
 
 fn heading(script: &Script) -> Heading {

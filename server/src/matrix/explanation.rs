@@ -6,10 +6,10 @@ use std::sync::Arc;
 use domain::event::{EffectAnswer, Event, Kind};
 use domain::guard::Guard;
 use domain::matrix::Coverage;
-use testers::matrix::cell::Measured;
+use testers::matrix::cell::MeasuredCell;
 use testers::matrix::report::UNKNOWN_ORDER;
 
-pub(super) fn explain(measured: &Measured, events: &[Arc<Event>]) -> String {
+pub(super) fn explain(measured: &MeasuredCell, events: &[Arc<Event>]) -> String {
     let why = measured.why.as_deref().unwrap_or(UNKNOWN_ORDER);
     let sentences = match measured.coverage {
         _ if measured.outdated => vec!["The script or the lock has changed since this run. Run it again.".to_owned()],
@@ -31,7 +31,7 @@ pub(super) fn explain(measured: &Measured, events: &[Arc<Event>]) -> String {
     sentences.join(" ")
 }
 
-fn own_lock(measured: &Measured) -> Vec<String> {
+fn own_lock(measured: &MeasuredCell) -> Vec<String> {
     let Some(figures) = &measured.figures else { return Vec::new() };
     let mut sentences = figures.adapter_failures.clone();
     match &figures.advice {

@@ -10,8 +10,8 @@ use domain::setup::{SetupChange, StrategyName};
 use engine::run::log::RunId;
 use scenario::{Expect, Scenario};
 use testers::matrix::cell::Cell;
-use testers::matrix::faults::Fault;
-use testers::matrix::trial::{CellError, Trial};
+use testers::matrix::faults::MatrixFault;
+use testers::matrix::trial::{CellError, MatrixTrial};
 
 use crate::control::matrix::CellKey;
 
@@ -23,7 +23,7 @@ const MAX_REPLICAS: usize = 9;
 
 #[derive(Clone, Debug)]
 pub enum Script {
-    Fault(&'static Fault),
+    Fault(&'static MatrixFault),
     /// The scenario of a live or stored run.
     Run {
         id: RunId,
@@ -68,7 +68,7 @@ impl Job {
 
     /// The scenario to run, or `None` if the fault does not apply to the strategy. `own` is the user-supplied lock, if
     /// the strategy is not built in.
-    pub fn trial(&self, own: Option<Arc<engine::own::OwnLock>>) -> Result<Option<Trial>, CellError> {
+    pub fn trial(&self, own: Option<Arc<engine::own::OwnLock>>) -> Result<Option<MatrixTrial>, CellError> {
         match &self.script {
             Script::Fault(fault) => {
                 Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.with_retry(self.retry).trial()
@@ -76,7 +76,7 @@ impl Job {
             Script::Run { id, scenario } => {
                 let tag = RunKind::Race.tag(format!("{id}/{}", self.strategy));
                 let scenario = with_strategy(scenario, &self.strategy, self.guard);
-                Ok(Some(Trial::of_scenario(id.clone(), scenario, tag, own)))
+                Ok(Some(MatrixTrial::of_scenario(id.clone(), scenario, tag, own)))
             }
         }
     }

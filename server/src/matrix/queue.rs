@@ -13,7 +13,7 @@ use engine::lab::Lab;
 use engine::own;
 use parking_lot::Mutex;
 use testers::matrix::hits::Hits;
-use testers::matrix::trial::{CellError, Trial, TrialResult};
+use testers::matrix::trial::{CellError, MatrixTrial, TrialResult};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -221,7 +221,7 @@ impl Shared {
 
 /// Replays an earlier run's script with one strategy. Retries if the lock holder released the lock just before a fault
 /// could hit it, because such a run is not comparable with the others.
-async fn run_race_line(lab: &Lab, trial: &Trial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
+async fn run_race_line(lab: &Lab, trial: &MatrixTrial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
     let mut attempts = 1;
     loop {
         let result = trial.run(lab, cancel).await?;

@@ -33,34 +33,34 @@ use tokio::net::TcpListener;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::desk::{Call, Desk, HoldAt, Refusal};
+use super::bank_state::{BankState, CallError, CallParameters, HoldPoint};
 use super::{millis, now_ms};
 
 /// The last segment of a path whose answer redirects to the job's next step.
-const ONWARD: &str = "onward";
+const REDIRECTED: &str = "onward";
 /// The longest `slot`, `key` or idempotency key, in bytes.
 const MAX_PARAMETER: usize = 1000;
 
-pub(super) struct Bank {
+pub(super) struct AppBank {
     port: u16,
     profile: Profile,
     trial: Trial,
-    pub(super) desk: Mutex<Desk>,
+    pub(super) state: Mutex<BankState>,
     /// Held while the table is read.
     pub(super) reading: tokio::sync::Mutex<()>,
 }
 
-impl Bank {
+impl AppBank {
     /// Serves the routes until the returned task is dropped.
     pub(super) async fn start(
         recorder: Recorder,
         profile: Profile,
         trial: Trial,
-    ) -> io::Result<(Arc<Bank>, AbortOnDropHandle<io::Result<()>>)> {
+    ) -> io::Result<(Arc<AppBank>, AbortOnDropHandle<io::Result<()>>)> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let desk = Mutex::new(Desk::new(recorder, profile));
+        let state = Mutex::new(BankState::new(recorder, profile));
         let reading = tokio::sync::Mutex::default();
-        let bank = Arc::new(Bank { port: listener.local_addr()?.port(), profile, trial, desk, reading });
+        let bank = Arc::new(AppBank { port: listener.local_addr()?.port(), profile, trial, state, reading });
         let router = Router::new().fallback(handle).layer(map_response(close_connection)).with_state(bank.clone());
         let served = bank.clone();
         let serve = async move {
@@ -75,7 +75,7 @@ impl Bank {
     async fn end_silent_jobs(&self) -> Infallible {
         loop {
             sleep(millis(self.profile.work_ms())).await;
-            self.desk.lock().end_silent_jobs(now_ms());
+            self.state.lock().end_silent_jobs(now_ms());
         }
     }
 
@@ -84,122 +84,123 @@ impl Bank {
         format!("http://127.0.0.1:{}/{replica}", self.port)
     }
 
-    async fn route(&self, method: &Method, uri: &Uri, headers: &HeaderMap) -> Result<Response, Refusal> {
+    async fn route(&self, method: &Method, uri: &Uri, headers: &HeaderMap) -> Result<Response, CallError> {
         if method != Method::GET && method != Method::POST {
-            return Err(Refusal::Request("the method must be GET or POST".to_owned()));
+            return Err(CallError::Request("the method must be GET or POST".to_owned()));
         }
         let call = parameters(uri, headers)?;
         let segments: Vec<&str> = uri.path().split('/').filter(|segment| !segment.is_empty()).collect();
         let job_url = |replica: &str, job: usize| format!("{}/jobs/{job}", self.url(replica));
-        let unknown = || Refusal::Request("the path must be $AEGIS_JOB_URL with /run, /begin or /ready".to_owned());
+        let unknown = || CallError::Request("the path must be $AEGIS_JOB_URL with /run, /begin or /ready".to_owned());
         let number = |text: &str| text.parse::<usize>().map_err(|_| unknown());
         Ok(match segments[..] {
-            [replica, "ready"] => self.desk.lock().ready(replica).map(|_| "ready\n")?.into_response(),
+            [replica, "ready"] => self.state.lock().ready(replica).map(|_| "ready\n")?.into_response(),
             [replica, "begin"] => {
                 let job = self.begin(replica, call).await?;
-                self.hold_row_job(job, HoldAt::Payment).await?;
-                self.desk.lock().await_call(job, now_ms());
+                self.hold_row_job(job, HoldPoint::Payment).await?;
+                self.state.lock().await_call(job, now_ms());
                 job_url(replica, job).into_response()
             }
             [replica, "run"] => {
                 let job = self.begin(replica, call).await?;
-                self.desk.lock().redirect(job);
-                Redirect::to(&format!("{}/effect/{ONWARD}", job_url(replica, job))).into_response()
+                self.state.lock().redirect(job);
+                Redirect::to(&format!("{}/effect/{REDIRECTED}", job_url(replica, job))).into_response()
             }
             [_, "jobs", job, "effect"] => {
                 let text = self.effect(number(job)?, call).await?;
-                self.desk.lock().await_call(number(job)?, now_ms());
+                self.state.lock().await_call(number(job)?, now_ms());
                 text.into_response()
             }
-            [replica, "jobs", job, "effect", ONWARD] => {
-                self.desk.lock().follow_redirect(number(job)?);
+            [replica, "jobs", job, "effect", REDIRECTED] => {
+                self.state.lock().follow_redirect(number(job)?);
                 self.effect(number(job)?, call).await?;
-                self.desk.lock().redirect(number(job)?);
+                self.state.lock().redirect(number(job)?);
                 Redirect::to(&format!("{}/end", job_url(replica, number(job)?))).into_response()
             }
             [_, "jobs", job, "end"] => {
-                self.hold_row_job(number(job)?, HoldAt::Effect).await?;
-                self.desk.lock().end(number(job)?).map(|()| "done\n")?.into_response()
+                self.hold_row_job(number(job)?, HoldPoint::Effect).await?;
+                self.state.lock().end(number(job)?).map(|()| "done\n")?.into_response()
             }
             _ => return Err(unknown()),
         })
     }
 
-    async fn begin(&self, replica: &str, call: Call) -> Result<usize, Refusal> {
-        let job = self.desk.lock().begin(replica, call, now_ms())?;
-        let work_ms = self.profile.work_ms_under(self.trial) - self.desk.lock().worked_ms(job);
-        let waiting = Waiting { bank: self, job };
-        let (held, ()) = tokio::join!(self.hold(job, HoldAt::Begin), sleep(millis(work_ms)));
-        waiting.end();
+    async fn begin(&self, replica: &str, call: CallParameters) -> Result<usize, CallError> {
+        let job = self.state.lock().begin(replica, call, now_ms())?;
+        let work_ms = self.profile.work_ms_under(self.trial) - self.state.lock().worked_ms(job);
+        let guard = HangUpGuard { bank: self, job };
+        let (held, ()) = tokio::join!(self.hold(job, HoldPoint::Begin), sleep(millis(work_ms)));
+        guard.disarm();
         held.map(|()| job)
     }
 
     /// A refused repeat is answered with success too, as by real payment services. Otherwise the job would be retried.
-    async fn effect(&self, job: usize, call: Call) -> Result<&'static str, Refusal> {
+    async fn effect(&self, job: usize, call: CallParameters) -> Result<&'static str, CallError> {
         let sent_us = now_us();
-        self.desk.lock().resume(job);
-        self.hold(job, HoldAt::Payment).await?;
-        let answer = self.desk.lock().effect(job, call)?;
+        self.state.lock().resume(job);
+        self.hold(job, HoldPoint::Payment).await?;
+        let answer = self.state.lock().effect(job, call)?;
         let text = if answer == EffectAnswer::Accepted { "paid\n" } else { "paid before\n" };
-        self.hold(job, HoldAt::Effect).await?;
-        self.desk.lock().report(job, |attempt| Kind::EffectAnswered { attempt, answer, took_us: now_us() - sent_us });
+        self.hold(job, HoldPoint::Effect).await?;
+        self.state.lock().report(job, |attempt| Kind::EffectAnswered { attempt, answer, took_us: now_us() - sent_us });
         Ok(text)
     }
 
-    async fn hold_row_job(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
-        let writes_row = self.desk.lock().writes_row(job);
+    async fn hold_row_job(&self, job: usize, at: HoldPoint) -> Result<(), CallError> {
+        let writes_row = self.state.lock().writes_row(job);
         if writes_row { self.hold(job, at).await } else { Ok(()) }
     }
 
-    async fn hold(&self, job: usize, at: HoldAt) -> Result<(), Refusal> {
-        let Some(released) = self.desk.lock().catch(job, at) else { return Ok(()) };
-        let waiting = Waiting { bank: self, job };
+    async fn hold(&self, job: usize, at: HoldPoint) -> Result<(), CallError> {
+        let Some(released) = self.state.lock().hold_at_breakpoint(job, at) else { return Ok(()) };
+        let guard = HangUpGuard { bank: self, job };
         // The job is released by dropping the sender.
         let must_fail = released.await.is_ok();
-        waiting.end();
-        self.desk.lock().report(job, |attempt| Kind::GatePassed { attempt, gate: at.gate() });
+        guard.disarm();
+        self.state.lock().report(job, |attempt| Kind::GatePassed { attempt, gate: at.gate() });
         if must_fail {
-            self.desk.lock().fail(job, at);
-            return Err(Refusal::Failed);
+            self.state.lock().fail(job, at);
+            return Err(CallError::Failed);
         }
         Ok(())
     }
 }
 
-/// A job that waits for its answer. If the client hangs up, hyper drops the handler, and this ends the job.
-struct Waiting<'a> {
-    bank: &'a Bank,
+/// Lives while a job waits for its answer. If the client hangs up, hyper drops the handler, and this ends the job.
+struct HangUpGuard<'a> {
+    bank: &'a AppBank,
     job: usize,
 }
 
-impl Waiting<'_> {
-    fn end(self) {
+impl HangUpGuard<'_> {
+    fn disarm(self) {
         std::mem::forget(self);
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for HangUpGuard<'_> {
     fn drop(&mut self) {
-        let mut desk = self.bank.desk.lock();
+        let mut state = self.bank.state.lock();
         // In a rolling restart, hanging up is how an application reacts to SIGTERM.
-        if let Some(replica) = desk.hang_up(self.job).filter(|_| self.bank.trial != Trial::RollingRestart) {
+        if let Some(replica) = state.hang_up(self.job).filter(|_| self.bank.trial != Trial::RollingRestart) {
             let text = format!(
                 "The job of {replica} hung up while it waited for the bank. The scheduler may have cancelled it. If the \
                  HTTP client has a timeout, remove that."
             );
-            desk.mishap(Mishap::HungUp, text);
+            state.mishap(Mishap::HungUp, text);
         }
     }
 }
 
-fn parameters(uri: &Uri, headers: &HeaderMap) -> Result<Call, Refusal> {
-    let Query(mut call) = Query::<Call>::try_from_uri(uri).map_err(|error| Refusal::Request(error.body_text()))?;
+fn parameters(uri: &Uri, headers: &HeaderMap) -> Result<CallParameters, CallError> {
+    let Query(mut call) =
+        Query::<CallParameters>::try_from_uri(uri).map_err(|error| CallError::Request(error.body_text()))?;
     let header = headers.get("idempotency-key").map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
     call.idempotency_key = header.or(call.idempotency_key);
     let values = [&call.slot, &call.key, &call.idempotency_key];
     if values.into_iter().flatten().any(|value| value.is_empty() || value.len() > MAX_PARAMETER) {
         let text = format!("`slot`, `key` and the idempotency key must have 1 to {MAX_PARAMETER} bytes");
-        return Err(Refusal::Request(text));
+        return Err(CallError::Request(text));
     }
     Ok(call)
 }
@@ -211,26 +212,26 @@ async fn close_connection(response: Response) -> impl IntoResponse {
 }
 
 /// The body is read and ignored, because hyper notices a hang-up only after the body.
-async fn handle(State(bank): State<Arc<Bank>>, method: Method, uri: Uri, headers: HeaderMap, _: Bytes) -> Response {
-    let refusal = match bank.route(&method, &uri, &headers).await {
+async fn handle(State(bank): State<Arc<AppBank>>, method: Method, uri: Uri, headers: HeaderMap, _: Bytes) -> Response {
+    let call_error = match bank.route(&method, &uri, &headers).await {
         Ok(response) => return response,
-        Err(refusal) => refusal,
+        Err(call_error) => call_error,
     };
-    let status = match refusal {
-        Refusal::Over => StatusCode::GONE,
-        Refusal::Failed => StatusCode::INTERNAL_SERVER_ERROR,
-        Refusal::TooMany(_) => StatusCode::TOO_MANY_REQUESTS,
-        Refusal::Slot { .. } | Refusal::Request(_) => StatusCode::BAD_REQUEST,
+    let status = match call_error {
+        CallError::Over => StatusCode::GONE,
+        CallError::Failed => StatusCode::INTERNAL_SERVER_ERROR,
+        CallError::TooMany(_) => StatusCode::TOO_MANY_REQUESTS,
+        CallError::Slot { .. } | CallError::Request(_) => StatusCode::BAD_REQUEST,
     };
-    if let Some(mishap) = refusal.mishap() {
+    if let Some(mishap) = call_error.mishap() {
         let request = shortened(&format!("{method} {}", uri.path()), 100);
-        let blame = match refusal {
-            Refusal::Slot { error: SlotError::InFuture(_), .. } | Refusal::TooMany(_) => "",
+        let blame = match call_error {
+            CallError::Slot { error: SlotError::InFuture(_), .. } | CallError::TooMany(_) => "",
             _ => "The application calls the job wrongly. ",
         };
-        bank.desk.lock().mishap(mishap, format!("{blame}The bank refused {request}: {refusal}."));
+        bank.state.lock().mishap(mishap, format!("{blame}The bank refused {request}: {call_error}."));
     }
-    (status, format!("{refusal}\n")).into_response()
+    (status, format!("{call_error}\n")).into_response()
 }
 
 #[cfg(test)]
@@ -248,8 +249,8 @@ mod tests {
     async fn no_answer_leaves_its_connection_open() {
         let profile =
             Profile { store: StoreSet::of(Store::None), period_s: NonZeroU16::MIN, is_aligned: true, recover_s: 3 };
-        let (bank, _server) = Bank::start(Recorder::default(), profile, Trial::Healthy).await.unwrap();
-        bank.desk.lock().admit("A", 1);
+        let (bank, _server) = AppBank::start(Recorder::default(), profile, Trial::Healthy).await.unwrap();
+        bank.state.lock().register_replica("A", 1);
         for (path, status) in [("run", 303), ("jobs/0/effect/onward", 303), ("jobs/0/end", 200), ("wrong", 400)] {
             let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, bank.port)).await.unwrap();
             stream.write_all(format!("GET /A/{path} HTTP/1.1\r\nHost: bank\r\n\r\n").as_bytes()).await.unwrap();

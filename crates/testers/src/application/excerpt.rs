@@ -10,13 +10,13 @@ const ERROR_MARKS: [&str; 7] = ["error", "exception", "caused by", "fatal", "pan
 const PORT_MARKS: [&str; 3] = ["address already in use", "eaddrinuse", "was already in use"];
 
 #[derive(Default)]
-pub(super) struct Excerpt {
+pub(super) struct OutputExcerpt {
     last: VecDeque<String>,
     /// Of the lines before `last` that look like errors, the first and the newest.
     errors: Vec<String>,
 }
 
-impl Excerpt {
+impl OutputExcerpt {
     pub(super) fn push(&mut self, line: &str) {
         // The frames of a stack trace and the lines of a banner would push out the cause.
         let is_frame = ["at ", "... "].iter().any(|start| line.trim_start().starts_with(start));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use domain::ids::Slot;
 
 #[derive(Default)]
-pub(super) struct Keys {
+pub(super) struct IdempotencyKeys {
     numbers: BTreeMap<String, usize>,
     paid_for: BTreeMap<usize, Slot>,
 }
@@ -17,7 +17,7 @@ pub(super) enum EarlierUse {
     OtherItem,
 }
 
-impl Keys {
+impl IdempotencyKeys {
     /// Equal keys get equal numbers. The log has these, because a key can be long.
     pub(super) fn number(&mut self, key: &str) -> usize {
         let next = self.numbers.len();

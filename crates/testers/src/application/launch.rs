@@ -20,8 +20,8 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::unix::pipe;
 use tokio::time::sleep;
 
-use super::excerpt::Excerpt;
-use super::port::Port;
+use super::excerpt::OutputExcerpt;
+use super::port::ReservedPort;
 
 /// The application's own database. It belongs to the role of adapters, which has no rights on the lab's tables.
 pub(super) const DATABASE: &str = "application";
@@ -49,7 +49,7 @@ pub(super) fn variables(
     replica: &str,
     ports: BTreeMap<Endpoint, u16>,
     job_url: &str,
-    own: &Port,
+    own: &ReservedPort,
 ) -> Vec<(String, String)> {
     let other = ports.get(&Endpoint::Other).copied().unwrap_or_default();
     let port = ports.get(&Endpoint::Postgres).copied().unwrap_or_default();
@@ -98,7 +98,7 @@ pub(super) async fn launch(
     warden: &Warden,
     program: &Program,
     variables: &[(String, String)],
-) -> Result<(Process, Output), LaunchError> {
+) -> Result<(Process, ProcessOutput), LaunchError> {
     let command = &program.command;
     if let Some(mistake) = shebang::mistake(program) {
         return Err(LaunchError::Program(format!("{command} {mistake}.")));
@@ -116,7 +116,9 @@ pub(super) async fn launch(
         errors: File::from(OwnedFd::from(writer)),
     };
     match warden.spawn(spawn).await {
-        Ok(spawned) => Ok((spawned.process, Output { reader: BufReader::new(reader), so_far: SoFar::default() })),
+        Ok(spawned) => {
+            Ok((spawned.process, ProcessOutput { reader: BufReader::new(reader), excerpt: SharedExcerpt::default() }))
+        }
         Err(WardenError::Refused(why)) => Err(LaunchError::Program(format!(
             "{why}. Name a program on the PATH, or a file such as ./app in the folder of aegis.toml, made executable with \
              `chmod +x`. Each entry of `run` is a whole command, as in run = [\"python3 job.py\"]."
@@ -126,22 +128,22 @@ pub(super) async fn launch(
 }
 
 /// The standard output and standard error of a process.
-pub(super) struct Output {
+pub(super) struct ProcessOutput {
     reader: BufReader<pipe::Receiver>,
-    pub so_far: SoFar,
+    pub excerpt: SharedExcerpt,
 }
 
 /// The excerpt of an output that may still go on.
 #[derive(Clone, Default)]
-pub(super) struct SoFar(Arc<Mutex<Excerpt>>);
+pub(super) struct SharedExcerpt(Arc<Mutex<OutputExcerpt>>);
 
-impl SoFar {
+impl SharedExcerpt {
     pub(super) fn text(&self) -> String {
         self.0.lock().text()
     }
 }
 
-impl Output {
+impl ProcessOutput {
     /// Passes each line to `each` until the output ends. Returns the last lines, as the end of a message.
     pub(super) async fn read(mut self, mut each: impl FnMut(String)) -> String {
         let mut bytes = Vec::new();
@@ -151,12 +153,12 @@ impl Output {
                 break;
             }
             let line = shortened(String::from_utf8_lossy(&bytes).trim_end(), MAX_SHOWN_CHARS);
-            self.so_far.0.lock().push(&line);
+            self.excerpt.0.lock().push(&line);
             each(line);
             if count % LINES_PER_PAUSE == 0 {
                 sleep(PAUSE).await;
             }
         }
-        self.so_far.text()
+        self.excerpt.text()
     }
 }

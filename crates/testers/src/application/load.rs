@@ -10,17 +10,17 @@ use scheduler_rules::load::{NOTABLE_MS, SAMPLE_MS};
 use tokio::time::sleep;
 
 use super::millis;
-use super::probe::{self, Family};
-use super::replicas::Replicas;
+use super::probe::{self, ProcessTree};
+use super::replicas::AppReplicas;
 
-pub(super) async fn follow(replicas: &Replicas, names: &[String], recorder: &Recorder) -> Infallible {
+pub(super) async fn follow(replicas: &AppReplicas, names: &[String], recorder: &Recorder) -> Infallible {
     let mut so_far_ms = BTreeMap::new();
     loop {
         sleep(millis(SAMPLE_MS)).await;
         for name in names {
             // Threads wait side by side, so the longest wait counts, and not their sum.
             let mut waited_ms = 0;
-            for (thread, total_ms) in probe::look(replicas.pids(name), Family::waits_ms).await {
+            for (thread, total_ms) in probe::inspect(replicas.pids(name), ProcessTree::waits_ms).await {
                 waited_ms = waited_ms.max(total_ms - so_far_ms.insert(thread, total_ms).unwrap_or(0));
             }
             if waited_ms >= NOTABLE_MS {

@@ -5,13 +5,13 @@
 //! |---|---|
 //! | `launch`, `port`, `excerpt` | start one process with the addresses of its links and a free port, and read its output |
 //! | `setup` | runs the command `setup`, and gives each run a copy of the stores that it filled |
-//! | `desk`, `bank` | the calls of the job: what they mean, and how they arrive by HTTP |
+//! | `bank_state`, `bank` | the calls of the job: what they mean, and how they arrive by HTTP |
 //! | `keys` | the idempotency keys that the bank has seen |
 //! | `replicas` | starts, restarts, pauses and kills the copies |
 //! | `table` | the payments that a job inserts into Postgres |
 //! | `other_store` | runs a store that the application brings along |
 //! | `startup` | finds out when a replica is up |
-//! | `survey`, `probe` | measure what the healthy run needs, and what it uses outside the lab |
+//! | `resources`, `probe` | measure what the healthy run needs, and what it uses outside the lab |
 //! | `queue` | lets runs and their starts take turns |
 //! | `load` | logs when a replica is starved of CPU |
 //! | `watch` | waits for the application, and keeps time |
@@ -21,7 +21,7 @@
 //! The crate `scheduler-rules` judges the log.
 
 mod bank;
-mod desk;
+mod bank_state;
 mod excerpt;
 mod keys;
 mod launch;
@@ -31,10 +31,10 @@ mod port;
 mod probe;
 mod queue;
 mod replicas;
+mod resources;
 mod script;
 mod setup;
 mod startup;
-mod survey;
 mod table;
 mod waits;
 mod watch;
@@ -64,13 +64,13 @@ use scheduler_rules::version::RULES;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
-use self::bank::Bank;
-use self::queue::{Cpu, Place, Queue, Rank, Turn};
-use self::replicas::Replicas;
-use self::script::Script;
-use self::setup::Stores;
-use self::survey::{Seen, Survey};
-use self::waits::{Wait, Waits};
+use self::bank::AppBank;
+use self::queue::{AppQueueEntry, AppRunQueue, Cpu, CpuPermit, RunPriority};
+use self::replicas::AppReplicas;
+use self::resources::{ResourceMonitor, ResourceObservations};
+use self::script::FaultScript;
+use self::setup::PreparedStores;
+use self::waits::{WaitingFor, Waits};
 
 #[derive(Clone, Debug)]
 pub struct Application {
@@ -101,21 +101,21 @@ pub enum PrepareError {
 }
 
 /// An application whose `setup` has run.
-pub struct Prepared {
+pub struct PreparedApplication {
     lab: Arc<Lab>,
     application: Application,
-    stores: Stores,
-    queue: Arc<Queue>,
+    stores: PreparedStores,
+    queue: Arc<AppRunQueue>,
     waits: Waits,
     /// The run without a fault, which checks the set-up for all others.
-    healthy: OnceCell<Measured>,
+    healthy: OnceCell<FaultResult>,
     /// Cancelled when that run has ended.
     checked: CancellationToken,
 }
 
 /// The result of one fault.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct FaultResult {
     pub verdict: AppVerdict,
     /// What is wrong with the application's set-up, if anything.
     pub flaw: Option<String>,
@@ -123,13 +123,13 @@ pub struct Measured {
     pub events: Vec<Arc<Event>>,
 }
 
-impl Measured {
-    fn without_run(verdict: AppVerdict) -> Measured {
-        Measured { verdict, flaw: None, events: Vec::new() }
+impl FaultResult {
+    fn without_run(verdict: AppVerdict) -> FaultResult {
+        FaultResult { verdict, flaw: None, events: Vec::new() }
     }
 
     /// Whether the run did not come to its end, for a reason that need not come again.
-    fn was_unlucky(&self, trial: Trial) -> bool {
+    fn is_worth_retrying(&self, trial: Trial) -> bool {
         let has = |kind: Kind| self.events.iter().any(|event| event.kind == kind);
         if !self.verdict.has(FindingKind::Inconclusive) || has(Kind::Ended { why: EndReason::Done }) {
             return false;
@@ -146,13 +146,13 @@ impl Measured {
 impl Application {
     pub const MAX_REPLICAS: usize = 9;
 
-    pub async fn prepare(self, lab: Arc<Lab>) -> Result<Prepared, PrepareError> {
+    pub async fn prepare(self, lab: Arc<Lab>) -> Result<PreparedApplication, PrepareError> {
         if !lab.has_private_stores() {
             return Err(PrepareError::SharedStores);
         }
-        let stores = Box::pin(Stores::fill(&lab, &self)).await?;
-        let queue = Arc::new(Queue::new(lab.extension::<Cpu>(), self.replicas * self.run.len()));
-        Ok(Prepared {
+        let stores = Box::pin(PreparedStores::fill(&lab, &self)).await?;
+        let queue = Arc::new(AppRunQueue::new(lab.extension::<Cpu>(), self.replicas * self.run.len()));
+        Ok(PreparedApplication {
             lab,
             application: self,
             stores,
@@ -202,23 +202,23 @@ impl Application {
     }
 }
 
-impl Prepared {
+impl PreparedApplication {
     /// Runs one fault, once the run without a fault has started and the machine has room. The result counts only if that
     /// run shows no flaw in the set-up.
-    pub async fn measure(&self, trial: Trial, cancel: &CancellationToken) -> Measured {
+    pub async fn measure(&self, trial: Trial, cancel: &CancellationToken) -> FaultResult {
         if let Some(verdict) = self.application.not_applicable(trial) {
-            return Measured::without_run(verdict);
+            return FaultResult::without_run(verdict);
         }
         let healthy = self.healthy(cancel);
         if trial == Trial::Healthy {
             return healthy.await.clone();
         }
         let stop = cancel.child_token();
-        let has_failed = |healthy: &Measured| healthy.flaw.is_some() || self.queue.concurrency().is_none();
+        let has_failed = |healthy: &FaultResult| healthy.flaw.is_some() || self.queue.concurrency().is_none();
         let check = async { Some(healthy.await).filter(|healthy| has_failed(healthy)).inspect(|_| stop.cancel()) };
         let (flawed, measured) = tokio::join!(check, self.measure_with_retry(trial, &stop));
         match flawed {
-            Some(healthy) if healthy.verdict.is_measured() => Measured::without_run(AppVerdict::inconclusive(
+            Some(healthy) if healthy.verdict.is_measured() => FaultResult::without_run(AppVerdict::inconclusive(
                 "This was not tried, because the job did not even run without a fault.",
             )),
             Some(healthy) => healthy.clone(),
@@ -227,7 +227,7 @@ impl Prepared {
     }
 
     /// Says how these faults will be run, as soon as the start is measured. Returns `None` if it cannot be measured. Poll
-    /// this beside [`Prepared::measure`], which runs the application.
+    /// this beside [`PreparedApplication::measure`], which runs the application.
     pub async fn forecast(&self, trials: &[Trial], cancel: &CancellationToken) -> Option<Forecast> {
         let applies = |trial: &Trial| self.application.not_applicable(*trial).is_none();
         let mut trials: BTreeSet<Trial> = trials.iter().copied().filter(applies).collect();
@@ -247,56 +247,61 @@ impl Prepared {
         self.waits.in_words()
     }
 
-    async fn healthy(&self, cancel: &CancellationToken) -> &Measured {
+    async fn healthy(&self, cancel: &CancellationToken) -> &FaultResult {
         let healthy = self.healthy.get_or_init(|| self.measure_with_retry(Trial::Healthy, cancel)).await;
         self.checked.cancel();
         healthy
     }
 
     /// Repeats the run once if it was broken off, and once alone if load may have decided its result.
-    async fn measure_with_retry(&self, trial: Trial, cancel: &CancellationToken) -> Measured {
-        let rank = match trial {
-            Trial::Healthy => Rank::Healthy,
-            _ => Rank::Fault(Reverse(self.application.estimate(trial, self.application.profile.period_ms()).ms)),
+    async fn measure_with_retry(&self, trial: Trial, cancel: &CancellationToken) -> FaultResult {
+        let priority = match trial {
+            Trial::Healthy => RunPriority::Healthy,
+            _ => RunPriority::Fault(Reverse(self.application.estimate(trial, self.application.profile.period_ms()).ms)),
         };
-        let mut measured = self.measure_once(trial, rank, cancel).await;
-        if measured.was_unlucky(trial) && !cancel.is_cancelled() {
-            measured = self.measure_once(trial, rank, cancel).await;
+        let mut measured = self.measure_once(trial, priority, cancel).await;
+        if measured.is_worth_retrying(trial) && !cancel.is_cancelled() {
+            measured = self.measure_once(trial, priority, cancel).await;
         }
         if measured.verdict.has(FindingKind::Inconclusive) && measured.verdict.is_under_load && !cancel.is_cancelled() {
-            // Without a pace, only the healthy run is let in.
-            let rank = if self.queue.concurrency().is_some() { Rank::Alone } else { rank };
-            measured = self.measure_once(trial, rank, cancel).await;
+            // Until the concurrency is known, only the healthy run is let in.
+            let priority = if self.queue.concurrency().is_some() { RunPriority::Alone } else { priority };
+            measured = self.measure_once(trial, priority, cancel).await;
         }
         measured
     }
 
-    async fn measure_once(&self, trial: Trial, rank: Rank, cancel: &CancellationToken) -> Measured {
-        self.waits.set(trial, Wait::Turn);
-        let played = Box::pin(self.play(trial, rank, cancel)).await;
+    async fn measure_once(&self, trial: Trial, priority: RunPriority, cancel: &CancellationToken) -> FaultResult {
+        self.waits.set(trial, WaitingFor::OtherRuns);
+        let played = Box::pin(self.play(trial, priority, cancel)).await;
         self.waits.end(trial);
         let events = match played {
             Ok(events) => events,
-            Err(error) => return Measured::without_run(AppVerdict::inconclusive(error.to_string())),
+            Err(error) => return FaultResult::without_run(AppVerdict::inconclusive(error.to_string())),
         };
         match History::of(events.iter().map(|event| &**event)) {
-            Some(history) => Measured { verdict: AppVerdict::of(&history), flaw: check::flaw(&history), events },
-            None => Measured::without_run(AppVerdict::inconclusive("The run was broken off.")),
+            Some(history) => FaultResult { verdict: AppVerdict::of(&history), flaw: check::flaw(&history), events },
+            None => FaultResult::without_run(AppVerdict::inconclusive("The run was broken off.")),
         }
     }
 
     /// Plays a run to its end and returns its log, which is empty if the run was cancelled before it began.
-    async fn play(&self, trial: Trial, rank: Rank, cancel: &CancellationToken) -> Result<Vec<Arc<Event>>, ActError> {
-        let Some((place, turn)) = cancel.run_until_cancelled(self.queue.enter(rank)).await else {
+    async fn play(
+        &self,
+        trial: Trial,
+        priority: RunPriority,
+        cancel: &CancellationToken,
+    ) -> Result<Vec<Arc<Event>>, ActError> {
+        let Some((entry, permit)) = cancel.run_until_cancelled(self.queue.enter(priority)).await else {
             return Ok(Vec::new());
         };
-        self.waits.set(trial, Wait::Stores);
+        self.waits.set(trial, WaitingFor::Stores);
         let arena = Arc::new(Box::pin(self.stores.arena(&self.lab)).await.map_err(ActError::arena)?);
         let plan = self.application.plan(trial);
         let env = Box::pin(Environment::around(arena, plan, self.lab.new_reservation(), BTreeMap::new())).await?;
         env.recorder.note(Kind::Application { note: Note::Trial { trial } });
         env.recorder.note(Kind::Application { note: Note::Rules { version: RULES } });
-        let played = Box::pin(self.play_in(&env, trial, &place, turn, cancel)).await;
+        let played = Box::pin(self.play_in(&env, trial, &entry, permit, cancel)).await;
         Box::pin(env.end(played.unwrap_or_else(|error| note(&env, &error)))).await;
         Ok(env.recorder.log().after(0))
     }
@@ -305,34 +310,48 @@ impl Prepared {
         &self,
         env: &Environment,
         trial: Trial,
-        place: &Place<'_>,
-        turn: Turn,
+        entry: &AppQueueEntry<'_>,
+        permit: CpuPermit,
         cancel: &CancellationToken,
     ) -> Result<EndReason, ActError> {
-        let Prepared { lab, application, queue, .. } = self;
+        let PreparedApplication { lab, application, queue, .. } = self;
         self.stores.start_redis(env).await?;
         let other_store = match &application.other_store {
             Some(commands) => Some(self.stores.copy_other(lab, env, &commands.run).await?),
             None => None,
         };
         let (bank, _server) =
-            Bank::start(env.recorder.clone(), application.profile, trial).await.map_err(ActError::lab)?;
+            AppBank::start(env.recorder.clone(), application.profile, trial).await.map_err(ActError::lab)?;
         let warden = lab.warden().clone();
-        let replicas =
-            Replicas::new(env.clone(), warden, bank.clone(), application.clone(), other_store, queue.clone(), turn);
-        let script = Script::new(env, application, trial, bank.clone(), replicas.clone())?;
-        self.waits.set(trial, Wait::Application(script.watch.clone()));
-        let mut survey = Survey { env, application, bank: &bank, replicas: &replicas, queue, seen: Seen::default() };
+        let replicas = AppReplicas::new(
+            env.clone(),
+            warden,
+            bank.clone(),
+            application.clone(),
+            other_store,
+            queue.clone(),
+            permit,
+        );
+        let script = FaultScript::new(env, application, trial, bank.clone(), replicas.clone())?;
+        self.waits.set(trial, WaitingFor::Application(script.watch.clone()));
+        let mut monitor = ResourceMonitor {
+            env,
+            application,
+            bank: &bank,
+            replicas: &replicas,
+            queue,
+            seen: ResourceObservations::default(),
+        };
         let names = application.replica_names();
         let played = tokio::select! {
-            played = Box::pin(script.play(place)) => played,
+            played = Box::pin(script.play(entry)) => played,
             () = cancel.cancelled() => Ok(EndReason::Interrupted),
             never = replicas.startup().follow(&replicas, &bank) => match never {},
             never = load::follow(&replicas, &names, &env.recorder) => match never {},
-            never = survey.follow(), if trial == Trial::Healthy => match never {},
+            never = monitor.follow(), if trial == Trial::Healthy => match never {},
         };
         if trial == Trial::Healthy {
-            survey.finish().await;
+            monitor.finish().await;
         }
         replicas.end().await;
         played

@@ -20,7 +20,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::launch::{self, LaunchError};
-use super::port::Port;
+use super::port::ReservedPort;
 
 const START_LIMIT: Duration = Duration::from_secs(60);
 const GRACE: Duration = Duration::from_secs(30);
@@ -30,17 +30,17 @@ pub(super) struct OtherStore {
     warden: Warden,
     program: Program,
     folder: PathBuf,
-    port: Port,
+    port: ReservedPort,
     recorder: Recorder,
-    life: Mutex<Life>,
+    current: Mutex<StoreProcess>,
 }
 
 #[derive(Default)]
-struct Life {
+struct StoreProcess {
     incarnation: u32,
     process: Option<Process>,
     /// The task that logs a crash.
-    guard: Option<AbortOnDropHandle<()>>,
+    crash_logger: Option<AbortOnDropHandle<()>>,
 }
 
 impl OtherStore {
@@ -50,14 +50,14 @@ impl OtherStore {
         folder: &Path,
         recorder: Recorder,
     ) -> std::io::Result<OtherStore> {
-        let port = Port::free()?;
+        let port = ReservedPort::free()?;
         Ok(OtherStore {
             warden: warden.clone(),
             program: program.clone(),
             folder: folder.to_owned(),
             port,
             recorder,
-            life: Mutex::default(),
+            current: Mutex::default(),
         })
     }
 
@@ -70,7 +70,7 @@ impl OtherStore {
     }
 
     pub(super) fn pid(&self) -> Option<u32> {
-        self.life.lock().process.as_ref().map(Process::pid)
+        self.current.lock().process.as_ref().map(Process::pid)
     }
 
     /// The environment of the store's own commands.
@@ -94,7 +94,7 @@ impl OtherStore {
     /// Starts the store, and waits until it accepts connections.
     pub(super) async fn launch(&self) -> Result<(), LaunchError> {
         let (process, output) = launch::launch(&self.warden, &self.program, &self.variables()).await?;
-        self.life.lock().process = Some(process.clone());
+        self.current.lock().process = Some(process.clone());
         let reader = tokio::spawn(output.read(drop));
         let listens = async {
             while TcpStream::connect(self.address()).await.is_err() {
@@ -114,16 +114,16 @@ impl OtherStore {
                 reader.await.unwrap_or_default()
             )));
         }
-        self.life.lock().incarnation += 1;
+        self.current.lock().incarnation += 1;
         self.record(&process, ProcessState::Started);
         let recorder = self.recorder.clone();
-        let guard = tokio::spawn(async move {
+        let crash_logger = tokio::spawn(async move {
             let exit = process.exited().await;
             let lines = reader.await.unwrap_or_default();
             let text = format!("The application's store ended by itself, with {exit}. {lines}");
             recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
         });
-        self.life.lock().guard = Some(AbortOnDropHandle::new(guard));
+        self.current.lock().crash_logger = Some(AbortOnDropHandle::new(crash_logger));
         Ok(())
     }
 
@@ -136,7 +136,7 @@ impl OtherStore {
 
     /// Ends the store with SIGTERM, so that it can save its data.
     pub(super) async fn shut_down(&self) -> Result<(), LaunchError> {
-        let Some(process) = self.give_up() else { return Ok(()) };
+        let Some(process) = self.stop_supervising() else { return Ok(()) };
         let exit = process.end(Signal::SIGTERM, GRACE).await?;
         self.record(&process, ProcessState::Gone);
         if exit == Exit::Signal(Signal::SIGKILL as i32) {
@@ -150,21 +150,21 @@ impl OtherStore {
 
     /// Kills the store without an event.
     pub(super) async fn end(&self) {
-        if let Some(process) = self.give_up()
+        if let Some(process) = self.stop_supervising()
             && let Err(error) = process.kill().await
         {
             tracing::warn!(pid = process.pid(), %error, "the application's store could not be killed");
         }
     }
 
-    fn give_up(&self) -> Option<Process> {
-        let mut life = self.life.lock();
-        life.guard = None;
-        life.process.clone()
+    fn stop_supervising(&self) -> Option<Process> {
+        let mut current = self.current.lock();
+        current.crash_logger = None;
+        current.process.clone()
     }
 
     fn record(&self, process: &Process, state: ProcessState) {
-        let incarnation = self.life.lock().incarnation;
+        let incarnation = self.current.lock().incarnation;
         self.recorder.note(Kind::Process {
             process: ProcessName::Store(Endpoint::Other),
             pid: process.pid(),

@@ -16,21 +16,21 @@ const TICK_MS: i64 = 10;
 const LISTING_AGE: Duration = Duration::from_millis(400);
 
 /// Some processes, and all their descendants.
-pub(super) struct Family(Vec<u32>);
+pub(super) struct ProcessTree(Vec<u32>);
 
-/// Looks at the family of these processes, on a thread that may block.
-pub(super) async fn look<T: Default + Send + 'static>(roots: Vec<u32>, read: fn(&Family) -> T) -> T {
+/// Reads from the process trees below `roots`, on a thread that may block.
+pub(super) async fn inspect<T: Default + Send + 'static>(roots: Vec<u32>, read: fn(&ProcessTree) -> T) -> T {
     if Platform::current() == Platform::Portable {
         return T::default();
     }
     let task = tokio::task::spawn_blocking(move || {
         let descendants = roots.iter().flat_map(|root| processes::recent_descendants(*root, LISTING_AGE));
-        read(&Family(roots.iter().copied().chain(descendants).collect()))
+        read(&ProcessTree(roots.iter().copied().chain(descendants).collect()))
     });
     task.await.unwrap_or_default()
 }
 
-impl Family {
+impl ProcessTree {
     /// Includes the time of children that have ended.
     pub(super) fn cpu_ms(&self) -> Option<i64> {
         let ticks = |stat: String| -> Option<i64> {
@@ -78,7 +78,7 @@ impl Family {
         others.filter_map(|pid| Some((*pid, program(pid)?))).collect()
     }
 
-    /// The addresses outside of the family to which it has opened a TCP connection.
+    /// The addresses outside of the process tree to which it has opened a TCP connection.
     pub(super) fn peers(&self) -> BTreeSet<SocketAddr> {
         let files = self.0.iter().flat_map(|pid| fs::read_dir(format!("/proc/{pid}/fd"))).flatten().flatten();
         let inode = |file: fs::DirEntry| {
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_connections_that_the_family_opened_to_others_count() {
+    fn only_connections_from_the_process_tree_to_other_processes_count() {
         let mapped = "0000000000000000FFFF00000100007F";
         let table = format!(
             "sl local_address rem_address st tx_queue rx_queue tr tm->when retrnsmt uid timeout inode

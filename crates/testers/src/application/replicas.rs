@@ -20,12 +20,12 @@ use scheduler_rules::start::{self, StartTracker};
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::bank::Bank;
-use super::launch::{self, LaunchError, SoFar};
+use super::bank::AppBank;
+use super::launch::{self, LaunchError, SharedExcerpt};
 use super::other_store::OtherStore;
-use super::port::Port;
-use super::probe::{self, Family};
-use super::queue::{Queue, Turn};
+use super::port::ReservedPort;
+use super::probe::{self, ProcessTree};
+use super::queue::{AppRunQueue, CpuPermit};
 use super::startup::Startup;
 use super::{Application, millis};
 
@@ -42,51 +42,51 @@ pub(super) fn downtime(profile: &Profile) -> Duration {
     millis((profile.period_ms() * 3 / 10).min(3000))
 }
 
-pub(super) struct Replicas {
+pub(super) struct AppReplicas {
     env: Environment,
     warden: Warden,
-    bank: Arc<Bank>,
+    bank: Arc<AppBank>,
     application: Application,
-    queue: Arc<Queue>,
+    queue: Arc<AppRunQueue>,
     startup: Startup,
     other_store: Option<OtherStore>,
-    replicas: Mutex<BTreeMap<String, Replica>>,
+    replicas: Mutex<BTreeMap<String, AppReplica>>,
     lines: AtomicUsize,
 }
 
 #[derive(Default)]
-struct Replica {
+struct AppReplica {
     incarnation: u32,
     /// The newest process of each command.
     processes: BTreeMap<usize, Process>,
-    outputs: BTreeMap<usize, SoFar>,
+    outputs: BTreeMap<usize, SharedExcerpt>,
     /// The value of `PORT`.
-    port: Option<Port>,
+    port: Option<ReservedPort>,
     /// The tasks that start those processes again.
-    keepers: Vec<AbortOnDropHandle<()>>,
+    supervisors: Vec<AbortOnDropHandle<()>>,
 }
 
 /// A process, and the task that reads its output and returns the last lines.
 type Started = (Process, tokio::task::JoinHandle<String>);
 
-impl Replicas {
-    /// `turn` is for the first start.
+impl AppReplicas {
+    /// `permit` is for the first start.
     pub(super) fn new(
         env: Environment,
         warden: Warden,
-        bank: Arc<Bank>,
+        bank: Arc<AppBank>,
         application: Application,
         other_store: Option<OtherStore>,
-        queue: Arc<Queue>,
-        turn: Turn,
-    ) -> Arc<Replicas> {
+        queue: Arc<AppRunQueue>,
+        permit: CpuPermit,
+    ) -> Arc<AppReplicas> {
         let starts = StartTracker::new(
             application.profile,
             application.start_s,
             queue.concurrency().map(|concurrency| concurrency.needs.start),
         );
-        let startup = Startup::new(env.recorder.log(), starts, turn);
-        Arc::new(Replicas {
+        let startup = Startup::new(env.recorder.log(), starts, permit);
+        Arc::new(AppReplicas {
             env,
             warden,
             bank,
@@ -109,18 +109,20 @@ impl Replicas {
 
     /// How long a replica took to start in the healthy run.
     pub(super) fn start_took(&self) -> Duration {
-        millis(self.startup.look(|starts| starts.measured()).map_or(0, |start| start.took_ms))
+        millis(self.startup.inspect(|starts| starts.measured()).map_or(0, |start| start.took_ms))
     }
 
     /// How long to wait for a replica that is started again.
     pub(super) fn start_limit(&self) -> Duration {
-        millis(self.startup.look(|starts| starts.restart_limit_ms()))
+        millis(self.startup.inspect(|starts| starts.restart_limit_ms()))
     }
 
-    /// Waits until the machine can afford to start so many replicas. A fault takes its turn before it strikes, so that the
-    /// wait does not prolong an outage. It must not hold another turn.
-    pub(super) async fn turn(&self, count: usize) -> Turn {
-        self.queue.turn(self.queue.concurrency().map_or(0, |concurrency| concurrency.share_of_restart(count))).await
+    /// Waits until the machine can afford to start so many replicas. A fault gets its permit before it strikes, so that
+    /// the wait does not prolong an outage. It must not hold another permit.
+    pub(super) async fn reserve_cpu(&self, count: usize) -> CpuPermit {
+        self.queue
+            .reserve_cpu(self.queue.concurrency().map_or(0, |concurrency| concurrency.share_of_restart(count)))
+            .await
     }
 
     /// Starts the application's own store and these replicas. Returns one that has not come up, and what to tell the user.
@@ -133,7 +135,7 @@ impl Replicas {
             if nth > 0 && stagger_ms > 0 {
                 // A light start need not keep the other runs waiting meanwhile.
                 if self.queue.concurrency().is_some_and(|concurrency| !concurrency.runs_in_batches()) {
-                    self.startup.pass_turn();
+                    self.startup.release_cpu();
                 }
                 sleep(super::millis(stagger_ms)).await;
             }
@@ -142,28 +144,33 @@ impl Replicas {
         let cpu_ms = self.queue.concurrency().map_or(0, |concurrency| concurrency.needs.cpu_ms);
         let Some((name, why)) = self.startup.await_first(cpu_ms).await else { return Ok(None) };
         let outputs: Vec<String> =
-            self.replicas.lock().entry(name.clone()).or_default().outputs.values().map(SoFar::text).collect();
+            self.replicas.lock().entry(name.clone()).or_default().outputs.values().map(SharedExcerpt::text).collect();
         Ok(Some((name, format!("{why} {}", outputs.join("\n")))))
     }
 
     pub(super) async fn start(self: &Arc<Self>, name: &str) -> Result<(), ActError> {
-        self.begin_life(name);
+        self.begin_incarnation(name);
         for command in 0..self.application.run.len() {
             let Some(started) = self.launch(name, command).await? else { return Ok(()) };
-            let keeper = tokio::spawn(self.clone().keep(name.to_owned(), command, started));
-            self.replicas.lock().entry(name.to_owned()).or_default().keepers.push(AbortOnDropHandle::new(keeper));
+            let supervisor = tokio::spawn(self.clone().supervise(name.to_owned(), command, started));
+            self.replicas
+                .lock()
+                .entry(name.to_owned())
+                .or_default()
+                .supervisors
+                .push(AbortOnDropHandle::new(supervisor));
         }
         Ok(())
     }
 
-    fn begin_life(&self, name: &str) {
+    fn begin_incarnation(&self, name: &str) {
         let mut replicas = self.replicas.lock();
         let replica = replicas.entry(name.to_owned()).or_default();
         replica.incarnation += 1;
         replica.processes.clear();
         // Closed connections of the former process may block its port for a while.
         replica.port = None;
-        self.bank.desk.lock().admit(name, replica.incarnation);
+        self.bank.state.lock().register_replica(name, replica.incarnation);
     }
 
     fn variables(&self, name: &str) -> Result<Vec<(String, String)>, ActError> {
@@ -171,7 +178,7 @@ impl Replicas {
         let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
         let mut replicas = self.replicas.lock();
         let replica = replicas.entry(name.to_owned()).or_default();
-        let own = replica.port.take().map_or_else(Port::free, Ok).map_err(ActError::lab)?;
+        let own = replica.port.take().map_or_else(ReservedPort::free, Ok).map_err(ActError::lab)?;
         Ok(launch::variables(name, ports, &self.bank.url(name), replica.port.insert(own)))
     }
 
@@ -183,7 +190,7 @@ impl Replicas {
             Ok(launched) => launched,
             Err(LaunchError::Warden(error)) => return Err(ActError::lab(error)),
             Err(error) => {
-                self.bank.desk.lock().mishap(Mishap::CannotStart, format!("The application {error}"));
+                self.bank.state.lock().mishap(Mishap::CannotStart, format!("The application {error}"));
                 return Ok(None);
             }
         };
@@ -192,7 +199,7 @@ impl Replicas {
             let replica = replicas.entry(name.to_owned()).or_default();
             let is_first = replica.processes.is_empty();
             replica.processes.insert(command, process.clone());
-            replica.outputs.insert(command, output.so_far.clone());
+            replica.outputs.insert(command, output.excerpt.clone());
             (replica.incarnation, is_first)
         };
         if is_first {
@@ -216,18 +223,18 @@ impl Replicas {
                 "The application floods its output. The log keeps {MAX_LINES} lines of a process, and \
                  {MAX_LINES_OF_RUN} of a run."
             );
-            self.bank.desk.lock().mishap(Mishap::FloodsOutput, text);
+            self.bank.state.lock().mishap(Mishap::FloodsOutput, text);
         }
     }
 
     /// Starts one command of a replica again whenever its process exits.
-    async fn keep(self: Arc<Self>, name: String, command: usize, mut started: Started) {
+    async fn supervise(self: Arc<Self>, name: String, command: usize, mut started: Started) {
         let is_whole_replica = self.application.run.len() == 1;
         loop {
             let (process, reader) = started;
             let exit = self.exit_of(&name, &process).await;
             if is_whole_replica {
-                self.end_life(&name);
+                self.end_incarnation(&name);
             }
             let last_lines = launch::with_shell_hint(&self.application.run[command], reader.await.unwrap_or_default());
             let Program { command: program, .. } = &self.application.run[command];
@@ -235,7 +242,7 @@ impl Replicas {
             self.env.recorder.note(Kind::Application { note: Note::Mishap { mishap: Mishap::Exited, text } });
             sleep(downtime(&self.application.profile)).await;
             if is_whole_replica {
-                self.begin_life(&name);
+                self.begin_incarnation(&name);
             }
             started = match self.launch(&name, command).await {
                 Ok(Some(started)) => started,
@@ -259,20 +266,20 @@ impl Replicas {
                 tokio::task::spawn_blocking(move || processes::recent_descendants(pid, COUNT_INTERVAL / 2).len());
             if count.await.unwrap_or(0) > MAX_DESCENDANTS {
                 let text = format!("{name} forked more than {MAX_DESCENDANTS} processes, so the lab killed it.");
-                self.bank.desk.lock().mishap(Mishap::Forks, text);
+                self.bank.state.lock().mishap(Mishap::Forks, text);
                 _ = process.kill().await;
             }
         }
     }
 
-    fn end_life(&self, name: &str) {
-        self.bank.desk.lock().forget(name);
+    fn end_incarnation(&self, name: &str) {
+        self.bank.state.lock().remove_replica(name);
         self.record(name, ProcessState::Gone, now_us());
     }
 
     /// Stops restarting a replica's processes, and returns them.
-    fn give_up(&self, name: &str) -> Vec<Process> {
-        self.replicas.lock().get_mut(name).into_iter().for_each(|replica| replica.keepers.clear());
+    fn stop_supervising(&self, name: &str) -> Vec<Process> {
+        self.replicas.lock().get_mut(name).into_iter().for_each(|replica| replica.supervisors.clear());
         self.processes(name)
     }
 
@@ -287,32 +294,32 @@ impl Replicas {
     }
 
     pub(super) async fn kill(&self, name: &str) -> Result<(), ActError> {
-        let processes = self.give_up(name);
-        self.bank.desk.lock().forget(name);
+        let processes = self.stop_supervising(name);
+        self.bank.state.lock().remove_replica(name);
         // Stop them all first, so that none can react to the death of another.
         join_all(processes.iter().map(Process::stop)).await;
         for process in &processes {
             process.kill().await.map_err(ActError::lab)?;
         }
-        self.end_life(name);
+        self.end_incarnation(name);
         Ok(())
     }
 
     /// Sends SIGTERM, waits until the replica has ended, and kills it after the grace time.
     pub(super) async fn terminate(&self, name: &str) -> Result<(), ActError> {
-        let processes = self.give_up(name);
+        let processes = self.stop_supervising(name);
         try_join_all(processes.iter().map(|process| self.terminate_one(name, process))).await?;
-        self.end_life(name);
+        self.end_incarnation(name);
         Ok(())
     }
 
     /// As in a container, only the started process gets the signal, and its descendants die with it.
     async fn terminate_one(&self, name: &str, process: &Process) -> Result<(), ActError> {
-        let awaiting = probe::look(vec![process.pid()], Family::awaiting_sigterm).await;
+        let awaiting = probe::inspect(vec![process.pid()], ProcessTree::awaiting_sigterm).await;
         let exit = process.end(Signal::SIGTERM, GRACE).await.map_err(ActError::lab)?;
         if exit == Exit::Signal(Signal::SIGKILL as i32) {
             let text = format!("{name} was still running {} s after SIGTERM, and was killed.", GRACE.as_secs());
-            self.bank.desk.lock().mishap(Mishap::IgnoredSigterm, text);
+            self.bank.state.lock().mishap(Mishap::IgnoredSigterm, text);
         } else if let Some((_, child)) = awaiting.iter().find(|(pid, _)| self.warden.was_orphaned(*pid))
             && let Some(Program { command: launcher, .. }) = self.program_of(name, process)
         {
@@ -321,7 +328,7 @@ impl Replicas {
                  `{child}` was killed, as it would be in a container. Start `{child}` directly, or with `exec` in a \
                  script, both in `run` and in production."
             );
-            self.bank.desk.lock().mishap(Mishap::SigtermNotPassedOn, text);
+            self.bank.state.lock().mishap(Mishap::SigtermNotPassedOn, text);
         }
         Ok(())
     }
@@ -355,8 +362,8 @@ impl Replicas {
     /// Kills all processes without an event, as the run is over.
     pub(super) async fn end(&self) {
         let names = self.application.replica_names();
-        names.iter().for_each(|name| self.bank.desk.lock().forget(name));
-        let processes: Vec<Process> = names.iter().flat_map(|name| self.give_up(name)).collect();
+        names.iter().for_each(|name| self.bank.state.lock().remove_replica(name));
+        let processes: Vec<Process> = names.iter().flat_map(|name| self.stop_supervising(name)).collect();
         for process in processes {
             if let Err(error) = process.kill().await {
                 tracing::warn!(pid = process.pid(), %error, "a process of the application could not be killed");

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 
 use super::launch::{self, DATABASE, LaunchError};
 use super::other_store::OtherStore;
-use super::port::Port;
+use super::port::ReservedPort;
 use super::{Application, PrepareError};
 
 const LIMIT: Duration = Duration::from_secs(300);
@@ -35,13 +35,13 @@ const DUMP: &str = "dump.rdb";
 const OTHER: &str = "other";
 
 /// The data of the stores after `setup`.
-pub(super) struct Stores {
+pub(super) struct PreparedStores {
     folder: PathBuf,
 }
 
-impl Stores {
-    pub(super) async fn fill(lab: &Lab, application: &Application) -> Result<Stores, PrepareError> {
-        let stores = Stores { folder: lab.new_folder() };
+impl PreparedStores {
+    pub(super) async fn fill(lab: &Lab, application: &Application) -> Result<PreparedStores, PrepareError> {
+        let stores = PreparedStores { folder: lab.new_folder() };
         private_folder(&stores.folder, lab.store_user()).map_err(LabError::from)?;
         let other = stores.prepare_other(lab, application).await?;
         let arena = lab.arena_with_nodes(&BTreeMap::new(), vec![1]).await?;
@@ -95,7 +95,7 @@ impl Stores {
     }
 
     pub(super) async fn arena(&self, lab: &Lab) -> Result<Arena, LabError> {
-        let _turn = lab.starts.turn(Urgency::Background).await;
+        let _permit = lab.starts.turn(Urgency::Background).await;
         lab.arena_from(&self.folder).await
     }
 
@@ -113,7 +113,7 @@ impl Stores {
     }
 }
 
-impl Drop for Stores {
+impl Drop for PreparedStores {
     fn drop(&mut self) {
         // If this fails, the folder goes with the lab's.
         _ = fs::remove_dir_all(&self.folder);
@@ -163,7 +163,7 @@ async fn run(lab: &Lab, arena: &Arena, other: Option<&OtherStore>, setup: &Progr
     }
     let ports = links.add(NAME).map_err(failed)?;
     let job_url = format!("http://127.0.0.1:{}/{NAME}", ports[&Endpoint::Bank]);
-    let own = Port::free().map_err(failed)?;
+    let own = ReservedPort::free().map_err(failed)?;
     run_to_end(lab, setup, &launch::variables(NAME, ports, &job_url, &own)).await.map_err(failure_of(NAME))
 }
 

@@ -10,8 +10,8 @@ use engine::run::environment::Environment;
 use sqlx::{AssertSqlSafe, ConnectOptions, PgConnection};
 use tokio::time::{sleep, timeout};
 
-use super::bank::Bank;
-use super::desk::{MAX_CALLS_OF_RUN, Row};
+use super::bank::AppBank;
+use super::bank_state::{MAX_CALLS_OF_RUN, PaymentRow};
 use super::launch::DATABASE;
 
 const INTERVAL: Duration = Duration::from_millis(200);
@@ -32,13 +32,13 @@ pub(super) async fn create(connection: &mut PgConnection) -> Result<(), sqlx::Er
     sqlx::raw_sql(AssertSqlSafe(statements)).execute(connection).await.map(drop)
 }
 
-impl Bank {
+impl AppBank {
     /// Logs the rows as they are committed. While Postgres is away, the last reading stands.
     pub(super) async fn follow_table(&self, env: &Environment) -> Infallible {
         let mut connection = None;
         loop {
             sleep(INTERVAL).await;
-            let is_wanted = self.desk.lock().may_get_rows();
+            let is_wanted = self.state.lock().may_get_rows();
             if !is_wanted || self.read_table(env, &mut connection).await.is_err() {
                 connection = None;
             }
@@ -47,7 +47,7 @@ impl Bank {
 
     /// Makes the log agree with the rows on the final primary.
     pub(super) async fn read_table_finally(&self, env: &Environment) -> Result<(), ActError> {
-        let is_used = self.desk.lock().uses_table();
+        let is_used = self.state.lock().uses_table();
         if is_used { self.read_table(env, &mut None).await } else { Ok(()) }
     }
 
@@ -56,12 +56,12 @@ impl Bank {
         let _reading = self.reading.lock().await;
         let silent = |_| ActError::Inconclusive("Postgres did not answer when the lab read aegis.payments.".to_owned());
         let rows = timeout(READ_LIMIT, select(env, connection)).await.map_err(silent)?.map_err(ActError::lab)?;
-        self.desk.lock().settle_rows(rows);
+        self.state.lock().settle_rows(rows);
         Ok(())
     }
 }
 
-async fn select(env: &Environment, connection: &mut Option<PgConnection>) -> Result<Vec<Row>, sqlx::Error> {
+async fn select(env: &Environment, connection: &mut Option<PgConnection>) -> Result<Vec<PaymentRow>, sqlx::Error> {
     let connection = match connection {
         Some(connection) => connection,
         None => connection.insert(env.arena.postgres_options().database(DATABASE).connect().await?),
@@ -70,5 +70,5 @@ async fn select(env: &Environment, connection: &mut Option<PgConnection>) -> Res
         r"select id::text, substring(job from '([0-9]+)\s*$')::int, left(item, 1000) from aegis.payments limit $1";
     let rows: Vec<(String, i32, Option<String>)> =
         sqlx::query_as(query).bind(MAX_CALLS_OF_RUN as i64).fetch_all(connection).await?;
-    Ok(rows.into_iter().map(|(id, job, item)| Row { id, job: job.unsigned_abs() as usize, item }).collect())
+    Ok(rows.into_iter().map(|(id, job, item)| PaymentRow { id, job: job.unsigned_abs() as usize, item }).collect())
 }

@@ -7,20 +7,20 @@ use domain::application::Trial;
 use parking_lot::Mutex;
 use scheduler_rules::waiting;
 
-use super::watch::Watch;
+use super::watch::LogWatcher;
 
-pub(super) enum Wait {
-    Turn,
+pub(super) enum WaitingFor {
+    OtherRuns,
     Stores,
     /// The log tells.
-    Application(Arc<Watch>),
+    Application(Arc<LogWatcher>),
 }
 
 #[derive(Default)]
-pub(super) struct Waits(Mutex<BTreeMap<Trial, Wait>>);
+pub(super) struct Waits(Mutex<BTreeMap<Trial, WaitingFor>>);
 
 impl Waits {
-    pub(super) fn set(&self, trial: Trial, wait: Wait) {
+    pub(super) fn set(&self, trial: Trial, wait: WaitingFor) {
         self.0.lock().insert(trial, wait);
     }
 
@@ -33,9 +33,9 @@ impl Waits {
         let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for (trial, wait) in self.0.lock().iter() {
             let what = match wait {
-                Wait::Turn => "other runs to make room".to_owned(),
-                Wait::Stores => waiting::STORES.to_owned(),
-                Wait::Application(watch) => watch.look(waiting::of),
+                WaitingFor::OtherRuns => "other runs to make room".to_owned(),
+                WaitingFor::Stores => waiting::STORES.to_owned(),
+                WaitingFor::Application(watch) => watch.inspect(waiting::of),
             };
             groups.entry(what).or_default().push(trial.name());
         }

@@ -15,27 +15,27 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::now_ms;
 
-const BEAT: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A timer of the lab that is this late shows that the machine is too slow.
 const TOO_LATE: Duration = Duration::from_secs(1);
 
-pub(super) struct Watch {
+pub(super) struct LogWatcher {
     recorder: Recorder,
     log: Arc<Log>,
     /// The history up to an event, and that event's number.
     read: Mutex<(History, u64)>,
 }
 
-impl Watch {
-    pub(super) fn new(recorder: Recorder) -> Result<Watch, ActError> {
+impl LogWatcher {
+    pub(super) fn new(recorder: Recorder) -> Result<LogWatcher, ActError> {
         let log = recorder.log();
         let events = log.after(0);
         let history = History::of(events.iter().map(|event| &**event));
         let history = history.ok_or_else(|| ActError::lab("this is not the run of an application"))?;
-        Ok(Watch { recorder, log, read: Mutex::new((history, events.len() as u64)) })
+        Ok(LogWatcher { recorder, log, read: Mutex::new((history, events.len() as u64)) })
     }
 
-    pub(super) fn look<T>(&self, read: impl FnOnce(&History) -> T) -> T {
+    pub(super) fn inspect<T>(&self, read: impl FnOnce(&History) -> T) -> T {
         let mut state = self.read.lock();
         let (history, seq) = &mut *state;
         for event in self.log.after(*seq) {
@@ -50,7 +50,7 @@ impl Watch {
         let mut changed = self.log.changed();
         let found = async {
             loop {
-                if let Some(found) = self.look(&find) {
+                if let Some(found) = self.inspect(&find) {
                     return Some(found);
                 }
                 changed.changed().await.ok()?;
@@ -60,17 +60,17 @@ impl Watch {
     }
 
     pub(super) async fn until_spoiled(&self) {
-        while !self.look(History::is_spoiled) {
-            sleep(BEAT).await;
+        while !self.inspect(History::is_spoiled) {
+            sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Logs each tick that is due from now on. Returns only if the machine is too slow.
-    pub(super) async fn keep_time(&self, profile: &Profile) -> ActError {
+    pub(super) async fn log_due_ticks(&self, profile: &Profile) -> ActError {
         let mut newest = ticks::latest(profile, now_ms());
         loop {
-            let due = Instant::now() + BEAT;
-            sleep(BEAT).await;
+            let due = Instant::now() + POLL_INTERVAL;
+            sleep(POLL_INTERVAL).await;
             let late = due.elapsed();
             if late >= TOO_LATE {
                 let ms = late.as_millis();

@@ -16,9 +16,9 @@ use lock_rules::transcript::FaultKind;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::sighting::{Cause, Origin, Sighting};
-use super::tester::{Played, Tester};
-use super::{Phase, Replays, Source, Tested};
+use super::failing_run::{BreachCause, FailingRun, RunScript};
+use super::tester::{PlayedRun, Tester};
+use super::{LockTestPhase, LockTestResults, Replays, RunSource};
 
 /// How often a scenario is replayed, and in how many of these tries a reliable one shows its breach.
 const TRIES: usize = 4;
@@ -27,20 +27,21 @@ const RELIABLE: usize = 3;
 const SHRINK_LIMIT: Duration = Duration::from_secs(60);
 /// The most scripts in one round of shrinking.
 const SHRINK_WIDTH: usize = 10;
-/// How long a search runs alone between two turns of confirming.
-const TURN_INTERVAL: Duration = Duration::from_secs(60);
+/// How long a search runs alone between two rounds of confirming.
+const ROUND_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Confirmer {
-    /// The best scenario of each cause that has had a turn.
-    replayed: BTreeMap<Cause, Replayed>,
-    /// How many sightings each cause had at its latest turn. One that did not repeat gets another turn if it has more.
-    turns: BTreeMap<Cause, usize>,
+    /// The best scenario of each cause that has been replayed.
+    replayed: BTreeMap<BreachCause, Replayed>,
+    /// How many failing runs each cause had when it was last replayed. A cause that was not reproduced is replayed
+    /// again once it has more.
+    runs_at_last_round: BTreeMap<BreachCause, usize>,
 }
 
 /// A run with a breach, and what the replays of its steps showed.
 struct Replayed {
-    sighting: Sighting,
+    failing_run: FailingRun,
     replays: Replays,
 }
 
@@ -50,7 +51,7 @@ impl Replayed {
     }
 
     fn is_finding(&self) -> bool {
-        self.has_repeated() || self.sighting.breach.is_proved()
+        self.has_repeated() || self.failing_run.breach.is_proved()
     }
 
     fn strength(&self) -> (usize, bool) {
@@ -59,81 +60,86 @@ impl Replayed {
 }
 
 impl Confirmer {
-    /// The causes that are due for a turn.
-    fn open(&self, tester: &Tester<'_>) -> BTreeMap<Cause, Vec<Sighting>> {
-        let mut open = tester.sightings.lock().clone();
-        open.retain(|cause, alike| {
-            !self.replayed.get(cause).is_some_and(Replayed::has_repeated) && self.turns.get(cause) != Some(&alike.len())
+    /// The causes that are due for a replay.
+    fn due_causes(&self, tester: &Tester<'_>) -> BTreeMap<BreachCause, Vec<FailingRun>> {
+        let mut due = tester.failing_runs.lock().clone();
+        due.retain(|cause, similar| {
+            !self.replayed.get(cause).is_some_and(Replayed::has_repeated)
+                && self.runs_at_last_round.get(cause) != Some(&similar.len())
         });
-        open
+        due
     }
 
-    /// Gives every cause its turn, also one that only a replay shows.
-    pub async fn catch_up(&mut self, tester: &Tester<'_>) {
+    /// Replays every cause that is due, also one that only a replay shows.
+    pub async fn confirm_all(&mut self, tester: &Tester<'_>) {
         let mut shrink_limit = SHRINK_LIMIT;
-        while !tester.cancel.is_cancelled() && !self.open(tester).is_empty() {
-            tester.report(Phase::Confirming);
-            self.take_turn(tester, shrink_limit).await;
-            // What a replay shows is short already, and shrinking it would bring up yet more faces of the same bug.
+        while !tester.cancel.is_cancelled() && !self.due_causes(tester).is_empty() {
+            tester.report(LockTestPhase::Confirming);
+            self.confirm_due_causes(tester, shrink_limit).await;
+            // What a replay shows is short already, and shrinking it would bring up yet more symptoms of the same bug.
             shrink_limit = Duration::ZERO;
         }
     }
 
     /// Works beside a long search until that `is_over`, so that an interruption finds most causes confirmed.
-    pub async fn accompany(&mut self, tester: &Tester<'_>, is_over: &CancellationToken) {
-        while is_over.run_until_cancelled(sleep(TURN_INTERVAL)).await.is_some() {
-            self.take_turn(tester, SHRINK_LIMIT).await;
+    pub async fn confirm_during_search(&mut self, tester: &Tester<'_>, is_over: &CancellationToken) {
+        while is_over.run_until_cancelled(sleep(ROUND_INTERVAL)).await.is_some() {
+            self.confirm_due_causes(tester, SHRINK_LIMIT).await;
         }
     }
 
-    async fn take_turn(&mut self, tester: &Tester<'_>, shrink_limit: Duration) {
-        let open = self.open(tester);
-        self.turns.extend(open.iter().map(|(cause, alike)| (*cause, alike.len())));
-        let width = (tester.jobs / open.len().max(1)).clamp(1, SHRINK_WIDTH);
-        let cases = open.into_iter().map(|(cause, alike)| Case { tester, cause, width, shrink_limit }.repeat(alike));
+    async fn confirm_due_causes(&mut self, tester: &Tester<'_>, shrink_limit: Duration) {
+        let due = self.due_causes(tester);
+        self.runs_at_last_round.extend(due.iter().map(|(cause, similar)| (*cause, similar.len())));
+        let width = (tester.jobs / due.len().max(1)).clamp(1, SHRINK_WIDTH);
+        let cases = due
+            .into_iter()
+            .map(|(cause, similar)| CauseConfirmation { tester, cause, width, shrink_limit }.confirm(similar));
         let repeats = join_all(cases).await;
-        self.replayed.extend(repeats.into_iter().flatten().map(|best| (best.sighting.breach.cause(), best)));
+        self.replayed.extend(repeats.into_iter().flatten().map(|best| (best.failing_run.breach.cause(), best)));
     }
 
-    pub fn conclude(mut self, tester: &Tester<'_>) -> Tested {
-        let sightings = std::mem::take(&mut *tester.sightings.lock());
-        let mut tested = std::mem::take(&mut *tester.tested.lock());
-        for (cause, alike) in sightings {
-            let untried = alike.into_iter().map(|sighting| Replayed { sighting, replays: Replays::default() });
+    pub fn conclude(mut self, tester: &Tester<'_>) -> LockTestResults {
+        let failing_runs = std::mem::take(&mut *tester.failing_runs.lock());
+        let mut results = std::mem::take(&mut *tester.results.lock());
+        for (cause, similar) in failing_runs {
+            let untried = similar.into_iter().map(|failing_run| Replayed { failing_run, replays: Replays::default() });
             let Some(best) = strongest(self.replayed.remove(&cause).into_iter().chain(untried)) else { continue };
-            let list = if best.is_finding() { &mut tested.findings } else { &mut tested.unconfirmed };
-            let scenario = tester.scenario(&best.sighting.origin);
-            list.push(best.sighting.into_finding(scenario, best.replays));
+            let list = if best.is_finding() { &mut results.findings } else { &mut results.unconfirmed };
+            let scenario = tester.scenario(&best.failing_run.run_script);
+            list.push(best.failing_run.into_finding(scenario, best.replays));
         }
         // In a log, a restart looks like any other kill.
-        if let Some(kills) = tested.faults.get_mut(&FaultKind::Kill) {
-            *kills = kills.saturating_sub(tested.restarts);
+        if let Some(kills) = results.faults.get_mut(&FaultKind::Kill) {
+            *kills = kills.saturating_sub(results.restarts);
         }
-        tested.faults.retain(|_, count| *count > 0);
-        Tested { interrupted: tester.cancel.is_cancelled(), ..tested }
+        results.faults.retain(|_, count| *count > 0);
+        LockTestResults { interrupted: tester.cancel.is_cancelled(), ..results }
     }
 }
 
-/// The work on one cause.
-struct Case<'a> {
+/// Replays and shrinks the failing runs of one cause.
+struct CauseConfirmation<'a> {
     tester: &'a Tester<'a>,
-    cause: Cause,
+    cause: BreachCause,
     /// How many scripts a round of shrinking has.
     width: usize,
     shrink_limit: Duration,
 }
 
-impl Case<'_> {
+impl CauseConfirmation<'_> {
     /// The first candidate with a reliable scenario, or else the best of them.
-    async fn repeat(self, candidates: Vec<Sighting>) -> Option<Replayed> {
+    async fn confirm(self, candidates: Vec<FailingRun>) -> Option<Replayed> {
         let mut tried = Vec::new();
         for candidate in candidates {
-            let replayed = match &candidate.origin {
-                Origin::Strike(_) => self.replay(candidate.origin.clone(), &candidate).await,
-                Origin::Histories(histories) => self.reopen(&until_breach(histories, &candidate), &candidate).await,
+            let replayed = match &candidate.run_script {
+                RunScript::Strike(_) => self.replay(candidate.run_script.clone(), &candidate).await,
+                RunScript::Histories(histories) => {
+                    self.replay_session(&until_breach(histories, &candidate), &candidate).await
+                }
             };
-            // Reopening a further session would take long.
-            let needed = if candidate.source() == Source::History { 1 } else { RELIABLE };
+            // Replaying a further session would take long.
+            let needed = if candidate.source() == RunSource::History { 1 } else { RELIABLE };
             let is_enough = replayed.replays.reproduced >= needed;
             tried.push(replayed);
             if is_enough {
@@ -144,14 +150,14 @@ impl Case<'_> {
     }
 
     /// Repeats the last history of a session on new processes, with as few of the earlier ones as it needs.
-    async fn reopen(&self, histories: &[Vec<Action>], seen: &Sighting) -> Replayed {
+    async fn replay_session(&self, histories: &[Vec<Action>], seen: &FailingRun) -> Replayed {
         let mut replays = Replays::default();
         // Most breaches need only one of the two quickest starting points. The last is the whole session.
         for starting_points in shrink::starting_points(histories).chunks(2) {
             let tried = join_all(
                 starting_points
                     .iter()
-                    .map(|starting_point| self.replay(Origin::Histories(starting_point.clone()), seen)),
+                    .map(|starting_point| self.replay(RunScript::Histories(starting_point.clone()), seen)),
             )
             .await;
             replays = tried.last().map_or(replays, |last| last.replays);
@@ -161,11 +167,11 @@ impl Case<'_> {
                 return best;
             }
         }
-        Replayed { sighting: seen.clone(), replays }
+        Replayed { failing_run: seen.clone(), replays }
     }
 
     async fn shrink(&self, whole: Replayed) -> Replayed {
-        let Origin::Histories(histories) = &whole.sighting.origin else { return whole };
+        let RunScript::Histories(histories) = &whole.failing_run.run_script else { return whole };
         if !whole.has_repeated() {
             return whole;
         }
@@ -178,38 +184,40 @@ impl Case<'_> {
                 break;
             }
             let played =
-                join_all(scripts.into_iter().map(|steps| self.tester.play(Origin::Histories(vec![steps])))).await;
+                join_all(scripts.into_iter().map(|steps| self.tester.play(RunScript::Histories(vec![steps])))).await;
             let mut shown: Vec<_> = played.into_iter().map(|played| self.shown_by(played)).collect();
             let showed: Vec<bool> = shown.iter().map(Option::is_some).collect();
             stages.extend(shrinker.record_results(&showed).and_then(|best| shown.swap_remove(best)));
         }
         // A cut may have worked only by luck, so go back to the shortest script that is about as reliable as the whole.
         while let Some(stage) = stages.pop() {
-            let replayed = self.replay(stage.origin.clone(), &stage).await;
+            let replayed = self.replay(stage.run_script.clone(), &stage).await;
             if replayed.replays.reproduced >= whole.replays.reproduced.min(RELIABLE) {
                 return replayed;
             }
             if replayed.replays.tries == 0 {
                 // The test was stopped, so the script has been played only while shrinking.
-                return Replayed { sighting: stage, replays: Replays { tries: 1, reproduced: 1 } };
+                return Replayed { failing_run: stage, replays: Replays { tries: 1, reproduced: 1 } };
             }
             stages.truncate(stages.len().div_ceil(2));
         }
         whole
     }
 
-    /// Plays `origin` several times. The result has a replay that shows the cause, or else the run `seen`.
-    async fn replay(&self, origin: Origin, seen: &Sighting) -> Replayed {
-        let mut played = join_all((0..TRIES).map(|_| self.tester.play(origin.clone()))).await;
+    /// Plays `run_script` several times. The result has a replay that shows the cause, or else the run `seen`.
+    async fn replay(&self, run_script: RunScript, seen: &FailingRun) -> Replayed {
+        let mut played = join_all((0..TRIES).map(|_| self.tester.play(run_script.clone()))).await;
         played.retain(|played| played.outcome != Outcome::Interrupted);
         let tries = played.len();
-        let mut shown: Vec<Sighting> = played.into_iter().filter_map(|played| self.shown_by(played)).collect();
+        let mut shown: Vec<FailingRun> = played.into_iter().filter_map(|played| self.shown_by(played)).collect();
         let replays = Replays { tries, reproduced: shown.len() };
-        Replayed { sighting: shown.pop().unwrap_or_else(|| seen.clone()), replays }
+        Replayed { failing_run: shown.pop().unwrap_or_else(|| seen.clone()), replays }
     }
 
-    fn shown_by(&self, played: Played) -> Option<Sighting> {
-        played.sighting.filter(|sighting| sighting.breach.cause() == self.cause && sighting.breach.is_conclusive())
+    fn shown_by(&self, played: PlayedRun) -> Option<FailingRun> {
+        played
+            .failing_run
+            .filter(|failing_run| failing_run.breach.cause() == self.cause && failing_run.breach.is_conclusive())
     }
 }
 
@@ -218,10 +226,10 @@ fn strongest(all: impl IntoIterator<Item = Replayed>) -> Option<Replayed> {
     all.into_iter().min_by_key(|one| Reverse(one.strength()))
 }
 
-/// The histories of a sighting, without the steps after its breach.
-fn until_breach(histories: &[Vec<Action>], sighting: &Sighting) -> Vec<Vec<Action>> {
-    let events: Vec<_> = sighting.events.iter().map(Arc::as_ref).collect();
-    let mut left = shrink::steps_until(&events, &sighting.breach).unwrap_or(usize::MAX);
+/// The histories of a failing run, without the steps after its breach.
+fn until_breach(histories: &[Vec<Action>], failing_run: &FailingRun) -> Vec<Vec<Action>> {
+    let events: Vec<_> = failing_run.events.iter().map(Arc::as_ref).collect();
+    let mut left = shrink::steps_until(&events, &failing_run.breach).unwrap_or(usize::MAX);
     let needed = |history: &Vec<Action>| {
         let count = history.len().min(left);
         left -= count;

@@ -1,4 +1,4 @@
-//! Plays generated histories until the budget is used up. Several lanes run side by side, and each plays one session
+//! Plays generated histories until the budget is used up. Several workers run side by side, and each plays one session
 //! after the other. A session ends at its first breach, because whatever follows may only be a consequence.
 
 use std::sync::Arc;
@@ -17,19 +17,19 @@ use lock_rules::plan::LockBaseline;
 use lock_rules::transcript::Transcript;
 use tokio::task::spawn_blocking;
 
-use super::Phase;
-use super::sighting::Origin;
+use super::LockTestPhase;
+use super::failing_run::RunScript;
 use super::tester::Tester;
 
-/// Lanes open only during the first half of the budget, and for no longer than this. So an adapter that starts slowly,
-/// such as a JVM, gets fewer of them.
+/// Workers start only during the first half of the budget, and for no longer than this. So an adapter that starts
+/// slowly, such as a JVM, gets fewer of them.
 const RAMP_UP: Duration = Duration::from_secs(45);
 /// A session ends once its log has this many events. A much longer log would omit store requests.
 const MAX_EVENTS: u64 = 20_000;
-/// A lane gives up after the lab has failed in this many sessions in a row.
+/// A worker gives up after the lab has failed in this many sessions in a row.
 const TRIES: u32 = 3;
 
-struct Search<'a> {
+struct HistorySearch<'a> {
     tester: &'a Tester<'a>,
     baseline: &'a LockBaseline,
     began: Instant,
@@ -40,16 +40,16 @@ pub(super) async fn play(tester: &Tester<'_>, baseline: &LockBaseline) {
     if tester.cancel.is_cancelled() {
         return;
     }
-    tester.report(Phase::Histories { played: 0 });
-    let search = Search { tester, baseline, began: Instant::now(), sessions: AtomicU64::new(0) };
-    let lanes = join_all((0..tester.jobs).map(|_| search.lane())).await;
-    if let Some(why) = lanes.into_iter().find_map(Result::err) {
-        tester.tested.lock().inconclusive.push(format!("Some generated histories could not be played: {why}"));
+    tester.report(LockTestPhase::Histories { played: 0 });
+    let search = HistorySearch { tester, baseline, began: Instant::now(), sessions: AtomicU64::new(0) };
+    let workers = join_all((0..tester.jobs).map(|_| search.worker())).await;
+    if let Some(why) = workers.into_iter().find_map(Result::err) {
+        tester.results.lock().inconclusive.push(format!("Some generated histories could not be played: {why}"));
     }
 }
 
-impl Search<'_> {
-    async fn lane(&self) -> Result<(), ActError> {
+impl HistorySearch<'_> {
+    async fn worker(&self) -> Result<(), ActError> {
         let tester = self.tester;
         let mut latest_start = RAMP_UP.min(tester.options.budget / 2);
         let mut failures = 0;
@@ -96,10 +96,10 @@ impl Search<'_> {
         }
         let transcript = Transcript::of(events.iter().map(Arc::as_ref));
         self.tester.count(&transcript);
-        let sighting = self.tester.judge(Origin::Histories(session.histories().to_vec()), &transcript, events);
+        let failing_run = self.tester.judge(RunScript::Histories(session.histories().to_vec()), &transcript, events);
         self.report();
         // A step fails if the adapter has crashed, and that is a breach, not a failure of the lab.
-        played.filter(|_| sighting.is_none()).unwrap_or(Ok(()))
+        played.filter(|_| failing_run.is_none()).unwrap_or(Ok(()))
     }
 
     async fn histories(
@@ -112,7 +112,7 @@ impl Search<'_> {
         let mut next = Some(first);
         while let Some(steps) = next {
             play_steps(env, &steps, &mut step_count).await?;
-            self.tester.tested.lock().histories += 1;
+            self.tester.results.lock().histories += 1;
             self.report();
             if self.began.elapsed() >= self.tester.options.budget || env.recorder.log().newest() > MAX_EVENTS {
                 break;
@@ -120,7 +120,7 @@ impl Search<'_> {
             let Some(failing) = review(env).await? else { break };
             for replica in failing {
                 play_steps(env, &session.restart(replica), &mut step_count).await?;
-                self.tester.tested.lock().restarts += 1;
+                self.tester.results.lock().restarts += 1;
             }
             next = session.next_history();
         }
@@ -128,8 +128,8 @@ impl Search<'_> {
     }
 
     fn report(&self) {
-        let played = self.tester.tested.lock().histories as u64;
-        self.tester.report(Phase::Histories { played });
+        let played = self.tester.results.lock().histories as u64;
+        self.tester.report(LockTestPhase::Histories { played });
     }
 }
 
@@ -141,7 +141,7 @@ async fn play_steps(env: &Environment, steps: &[Action], step_count: &mut u32) -
     Ok(())
 }
 
-/// The processes to restart before the next history, or `None` if the session is over. All lanes share one task, so
+/// The processes to restart before the next history, or `None` if the session is over. All workers share one task, so
 /// the log is judged on another thread, where it cannot make their steps late.
 async fn review(env: &Environment) -> Result<Option<Vec<&'static str>>, ActError> {
     let events = env.recorder.log().after(0);

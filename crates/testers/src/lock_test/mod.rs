@@ -6,11 +6,11 @@
 //! | `strikes` | the scripted runs |
 //! | `histories` | the sessions of generated histories |
 //! | `confirm` | replays and shrinks a breach, and decides whether it is a finding |
-//! | `sighting` | a run with a breach, and the finding that it makes |
+//! | `failing_run` | a run with a breach, and the finding that it makes |
 
 mod confirm;
+mod failing_run;
 mod histories;
-mod sighting;
 mod strikes;
 mod tester;
 
@@ -44,8 +44,9 @@ pub struct Options {
     pub seed: u64,
     /// For how long new histories are begun.
     pub budget: Duration,
-    /// Leaves out the other source. The healthy runs are always played, because both sources aim by them.
-    pub only: Option<Source>,
+    /// Leaves out the other source. The baseline runs are always played, because both sources plan their faults from
+    /// them.
+    pub only: Option<RunSource>,
 }
 
 impl Default for Options {
@@ -55,7 +56,7 @@ impl Default for Options {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Source {
+pub enum RunSource {
     /// A scripted run.
     Strike,
     /// A generated history.
@@ -71,17 +72,17 @@ pub enum TestError {
     )]
     LeaseTooLong(LeaseTooLong),
     #[error("the lock cannot be tested, because a run without faults did not work: {0}")]
-    Rehearsal(String),
+    BaselineFailed(String),
     #[error("No fault was tried, because the release does not free the lock. Fix that, and test again.")]
     NeverFreed,
 }
 
 #[derive(Debug, Default)]
-pub struct Tested {
-    pub findings: Vec<Finding>,
-    /// Breaches that rest on a time limit, and that no punctual run has repeated.
-    pub unconfirmed: Vec<Finding>,
-    pub warnings: Vec<Warned>,
+pub struct LockTestResults {
+    pub findings: Vec<LockFinding>,
+    /// Breaches that rest on a time limit, and that no replay on a fast enough machine has repeated.
+    pub unconfirmed: Vec<LockFinding>,
+    pub warnings: Vec<WarningRun>,
     /// The lasting conditions that a log has shown.
     pub conditions: BTreeSet<LastingCondition>,
     /// What else could not be decided, and why.
@@ -105,14 +106,14 @@ pub struct Tested {
     pub interrupted: bool,
 }
 
-impl Tested {
+impl LockTestResults {
     pub fn most_strikes_missed(&self) -> bool {
         2 * self.missed > self.strikes
     }
 }
 
 #[derive(Debug)]
-pub struct Finding {
+pub struct LockFinding {
     pub promise: Promise,
     /// The other promises that its run breaks, which usually follows from the same bug.
     pub also_broken: Vec<Promise>,
@@ -126,7 +127,7 @@ pub struct Finding {
     pub events: Vec<Arc<Event>>,
     /// The event that shows the bug.
     pub at: u64,
-    pub source: Source,
+    pub source: RunSource,
     pub replays: Replays,
 }
 
@@ -139,27 +140,27 @@ pub struct Replays {
 
 /// A warning, with the first run that gave it.
 #[derive(Debug)]
-pub struct Warned {
+pub struct WarningRun {
     pub warning: LockWarning,
     pub scenario: Scenario,
     pub events: Vec<Arc<Event>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Progress {
-    pub phase: Phase,
+pub struct LockTestProgress {
+    pub phase: LockTestPhase,
     /// A sentence for each cause that has been seen so far, the oldest first.
     pub breaches: Vec<String>,
 }
 
-impl Progress {
-    pub const START: Progress = Progress { phase: Phase::Rehearsing, breaches: Vec::new() };
+impl LockTestProgress {
+    pub const START: LockTestProgress = LockTestProgress { phase: LockTestPhase::Baseline, breaches: Vec::new() };
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
-    /// The healthy runs are played. They decide how many strikes there are.
-    Rehearsing,
+pub enum LockTestPhase {
+    /// The baseline runs, which have no faults, are played. They decide how many strikes there are.
+    Baseline,
     Strikes {
         finished: u64,
         known: u64,
@@ -176,42 +177,42 @@ pub async fn test(
     lab: &Lab,
     lock: &OwnLock,
     options: &Options,
-    progress: &(dyn Fn(Progress) + Sync),
+    progress: &(dyn Fn(LockTestProgress) + Sync),
     cancel: &CancellationToken,
-) -> Result<Tested, TestError> {
+) -> Result<LockTestResults, TestError> {
     let tester = Tester::new(lab, lock, options, progress, cancel);
     let mut confirmer = Confirmer::default();
     match search(&tester, &mut confirmer).await {
         Ok(()) => {}
         Err(_) if cancel.is_cancelled() => {}
-        Err(error) if tester.sightings.lock().is_empty() => return Err(error),
-        Err(error) => tester.tested.lock().inconclusive.push(error.to_string()),
+        Err(error) if tester.failing_runs.lock().is_empty() => return Err(error),
+        Err(error) => tester.results.lock().inconclusive.push(error.to_string()),
     }
-    confirmer.catch_up(&tester).await;
+    confirmer.confirm_all(&tester).await;
     Ok(confirmer.conclude(&tester))
 }
 
 async fn search(tester: &Tester<'_>, confirmer: &mut Confirmer) -> Result<(), TestError> {
     let profile = &tester.lock.profile;
-    let rehearsed = strikes::rehearse(tester).await;
+    let baseline_transcripts = strikes::play_baseline(tester).await;
     // Every further run would only show what follows from this bug.
     if tester.lock.never_freed.is_some() {
         return Err(TestError::NeverFreed);
     }
-    let rehearsed = rehearsed?;
-    let rehearsed = std::array::from_fn(|index| &rehearsed[index]);
-    if tester.options.only != Some(Source::History) {
-        strikes::play(tester, &plan::strikes(profile, rehearsed).map_err(TestError::LeaseTooLong)?).await;
-        confirmer.catch_up(tester).await;
+    let baseline_transcripts = baseline_transcripts?;
+    let baseline_transcripts = std::array::from_fn(|index| &baseline_transcripts[index]);
+    if tester.options.only != Some(RunSource::History) {
+        strikes::play(tester, &plan::strikes(profile, baseline_transcripts).map_err(TestError::LeaseTooLong)?).await;
+        confirmer.confirm_all(tester).await;
     }
-    if tester.options.only != Some(Source::Strike) && !tester.options.budget.is_zero() {
-        let baseline = LockBaseline::of(profile, rehearsed).map_err(TestError::LeaseTooLong)?;
+    if tester.options.only != Some(RunSource::Strike) && !tester.options.budget.is_zero() {
+        let baseline = LockBaseline::of(profile, baseline_transcripts).map_err(TestError::LeaseTooLong)?;
         let is_over = CancellationToken::new();
         let play = async {
             histories::play(tester, &baseline).await;
             is_over.cancel();
         };
-        tokio::join!(play, confirmer.accompany(tester, &is_over));
+        tokio::join!(play, confirmer.confirm_during_search(tester, &is_over));
     }
     Ok(())
 }

@@ -5,16 +5,16 @@ use futures_util::{StreamExt, stream};
 use lock_rules::plan::{self, ScriptedRun};
 use lock_rules::transcript::Transcript;
 
-use super::sighting::Origin;
-use super::tester::{Played, Tester};
-use super::{Phase, TestError};
+use super::failing_run::RunScript;
+use super::tester::{PlayedRun, Tester};
+use super::{LockTestPhase, TestError};
 
 /// How often a run is tried. Each try has a quarter as many runs beside it as the one before.
 const TRIES: u32 = 3;
 
 /// Why a run does not count.
 #[derive(Debug, thiserror::Error)]
-enum Void {
+enum InconclusiveRun {
     #[error("it was not played to its end")]
     Unplayed,
     #[error("the fault missed its request")]
@@ -26,22 +26,22 @@ enum Void {
 }
 
 /// Plays the healthy runs, and returns their transcripts.
-pub(super) async fn rehearse(tester: &Tester<'_>) -> Result<Vec<Transcript>, TestError> {
-    let results = play_all(tester, &plan::baseline_runs(), |_, _| Phase::Rehearsing).await;
-    results.into_iter().collect::<Result<_, _>>().map_err(|void| TestError::Rehearsal(void.to_string()))
+pub(super) async fn play_baseline(tester: &Tester<'_>) -> Result<Vec<Transcript>, TestError> {
+    let results = play_all(tester, &plan::baseline_runs(), |_, _| LockTestPhase::Baseline).await;
+    results.into_iter().collect::<Result<_, _>>().map_err(|void| TestError::BaselineFailed(void.to_string()))
 }
 
 pub(super) async fn play(tester: &Tester<'_>, scripted_runs: &[ScriptedRun]) {
-    let results = play_all(tester, scripted_runs, |finished, known| Phase::Strikes { finished, known }).await;
-    let mut tested = tester.tested.lock();
+    let results = play_all(tester, scripted_runs, |finished, known| LockTestPhase::Strikes { finished, known }).await;
+    let mut results = tester.results.lock();
     for (scripted_run, result) in scripted_runs.iter().zip(results) {
         match result {
-            Err(Void::Unplayed) => continue,
-            Ok(transcript) => tested.conditions.extend(scripted_run.condition_in(&transcript)),
-            Err(Void::Missed) => tested.missed += 1,
-            Err(void) => tested.inconclusive.push(format!("{}: {void}", scripted_run.title())),
+            Err(InconclusiveRun::Unplayed) => continue,
+            Ok(transcript) => results.conditions.extend(scripted_run.condition_in(&transcript)),
+            Err(InconclusiveRun::Missed) => results.missed += 1,
+            Err(void) => results.inconclusive.push(format!("{}: {void}", scripted_run.title())),
         }
-        tested.strikes += usize::from(scripted_run.aims_at_a_request());
+        results.strikes += usize::from(scripted_run.aims_at_a_request());
     }
 }
 
@@ -49,21 +49,21 @@ pub(super) async fn play(tester: &Tester<'_>, scripted_runs: &[ScriptedRun]) {
 async fn play_all(
     tester: &Tester<'_>,
     scripted_runs: &[ScriptedRun],
-    phase: fn(u64, u64) -> Phase,
-) -> Vec<Result<Transcript, Void>> {
-    let mut results: Vec<_> = scripted_runs.iter().map(|_| Err(Void::Unplayed)).collect();
-    let mut finished = tester.tested.lock().runs as u64;
+    phase: fn(u64, u64) -> LockTestPhase,
+) -> Vec<Result<Transcript, InconclusiveRun>> {
+    let mut results: Vec<_> = scripted_runs.iter().map(|_| Err(InconclusiveRun::Unplayed)).collect();
+    let mut finished = tester.results.lock().runs as u64;
     for round in 0..TRIES {
         let is_open = |index: &usize| match results[*index] {
             Ok(_) => false,
             // A request that was missed twice is one that the library sends only now and then.
-            Err(Void::Missed) => round < 2,
+            Err(InconclusiveRun::Missed) => round < 2,
             Err(_) => true,
         };
         let open: Vec<usize> = (0..scripted_runs.len()).filter(is_open).collect();
         let known = finished + open.len() as u64;
         let play =
-            |index: usize| async move { (index, tester.play(Origin::Strike(scripted_runs[index].clone())).await) };
+            |index: usize| async move { (index, tester.play(RunScript::Strike(scripted_runs[index].clone())).await) };
         let mut plays = stream::iter(open).map(play).buffer_unordered((tester.jobs >> (2 * round)).max(1));
         while let Some((index, played)) = plays.next().await {
             if played.outcome != Outcome::Interrupted {
@@ -74,18 +74,24 @@ async fn play_all(
             }
         }
     }
-    tester.tested.lock().runs += results.iter().filter(|result| !matches!(result, Err(Void::Unplayed))).count();
+    tester.results.lock().runs +=
+        results.iter().filter(|result| !matches!(result, Err(InconclusiveRun::Unplayed))).count();
     results
 }
 
-fn result(scripted_run: &ScriptedRun, Played { outcome, transcript, sighting }: Played) -> Result<Transcript, Void> {
+fn result(
+    scripted_run: &ScriptedRun,
+    PlayedRun { outcome, transcript, failing_run }: PlayedRun,
+) -> Result<Transcript, InconclusiveRun> {
     match outcome {
-        Outcome::Interrupted => Err(Void::Unplayed),
-        Outcome::BadScenario(why) | Outcome::NotApplicable(why) | Outcome::LabFailed(why) => Err(Void::Failed(why)),
-        _ if sighting.is_some_and(|sighting| sighting.breach.is_conclusive()) => Ok(transcript),
-        _ if transcript.was_too_slow() => Err(Void::Slow),
-        _ if scripted_run.has_missed(&transcript) => Err(Void::Missed),
-        Outcome::Inconclusive(why) => Err(Void::Failed(why)),
+        Outcome::Interrupted => Err(InconclusiveRun::Unplayed),
+        Outcome::BadScenario(why) | Outcome::NotApplicable(why) | Outcome::LabFailed(why) => {
+            Err(InconclusiveRun::Failed(why))
+        }
+        _ if failing_run.is_some_and(|failing_run| failing_run.breach.is_conclusive()) => Ok(transcript),
+        _ if transcript.was_too_slow() => Err(InconclusiveRun::Slow),
+        _ if scripted_run.has_missed(&transcript) => Err(InconclusiveRun::Missed),
+        Outcome::Inconclusive(why) => Err(InconclusiveRun::Failed(why)),
         Outcome::Held | Outcome::Failed => Ok(transcript),
     }
 }

@@ -13,15 +13,15 @@ use engine::own::OwnLock;
 use scenario::{Problem, Scenario};
 use tokio_util::sync::CancellationToken;
 
-use super::expected::{self, Expected};
-use super::faults::{self, Fault};
-use super::timing::{SCRIPT_LEASE_MS, Timing};
-use super::trial::{CellError, Run, Trial, TrialResult};
+use super::expected::{self, ExpectedCoverage};
+use super::faults::{self, MatrixFault};
+use super::timing::{SCRIPT_LEASE_MS, TimingOptions};
+use super::trial::{CellError, MatrixTrial, RunWithLog, TrialResult};
 use super::{incidents, own};
 
 #[derive(Clone, Debug)]
 pub struct Cell {
-    pub fault: &'static Fault,
+    pub fault: &'static MatrixFault,
     /// The strategy to measure. It may be a deliberately broken variant, which has no expected results.
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
@@ -29,21 +29,21 @@ pub struct Cell {
     pub retry: bool,
     /// The user-supplied lock to measure. `None` for a built-in strategy.
     pub own: Option<Arc<OwnLock>>,
-    pub timing: Timing,
+    pub timing: TimingOptions,
 }
 
 /// The measured result of one cell of the failure matrix.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct MeasuredCell {
     pub cell: Cell,
     pub coverage: Coverage,
     /// Why the result is inconclusive or not applicable.
     pub why: Option<String>,
     /// The run's measurements. `None` if the fault does not apply to the strategy, so nothing was run.
     pub figures: Option<Figures>,
-    pub run: Option<Run>,
+    pub run: Option<RunWithLog>,
     /// A second run with a longer fault. It measures the timeout of a lock that has no lease.
-    pub longer_run: Option<Run>,
+    pub longer_run: Option<RunWithLog>,
     /// Whether the fault's script has changed since the cell was measured.
     pub outdated: bool,
 }
@@ -51,8 +51,8 @@ pub struct Measured {
 /// What the lab expects of a cell: the outcome of an incident, or whether another fault is covered.
 #[derive(Clone, Copy, Debug)]
 pub enum Expectation {
-    Outcome(&'static incidents::Expected),
-    Coverage(&'static Expected),
+    Outcome(&'static incidents::ExpectedOutcome),
+    Coverage(&'static ExpectedCoverage),
 }
 
 impl Expectation {
@@ -66,8 +66,8 @@ impl Expectation {
 }
 
 impl Cell {
-    pub fn new(fault: &'static Fault, strategy: StrategyName, guard: Option<Guard>) -> Cell {
-        Cell { fault, strategy, guard, retry: false, own: None, timing: Timing::default() }
+    pub fn new(fault: &'static MatrixFault, strategy: StrategyName, guard: Option<Guard>) -> Cell {
+        Cell { fault, strategy, guard, retry: false, own: None, timing: TimingOptions::default() }
     }
 
     /// Changes nothing if the fault's script decides what B does.
@@ -105,13 +105,13 @@ impl Cell {
     }
 
     /// The scenario that measures this cell. `None`: the fault cannot happen to the strategy.
-    pub fn trial(&self) -> Result<Option<Trial>, CellError> {
+    pub fn trial(&self) -> Result<Option<MatrixTrial>, CellError> {
         let name = self.fault.name;
         let script = |why| CellError::Script { script: name.to_owned(), strategy: self.strategy.clone(), why };
         let (info, _) = strategy::find(&self.strategy).map_err(|error| script(error.to_string()))?;
         let info = &self.own.as_ref().map_or(*info, |lock| lock.profile.info());
-        let lease_only = Timing { lease_ms: self.timing.lease_ms, ..Timing::default() };
-        let of_cell = |read: Result<Scenario, Vec<Problem>>, timing: Timing| -> Result<Scenario, CellError> {
+        let lease_only = TimingOptions { lease_ms: self.timing.lease_ms, ..TimingOptions::default() };
+        let of_cell = |read: Result<Scenario, Vec<Problem>>, timing: TimingOptions| -> Result<Scenario, CellError> {
             let mut scenario = read.map_err(|problems| script(Problem::render_all(&problems, name)))?;
             scenario.setup.strategy = self.strategy.clone();
             scenario.setup.guard = self.guard.into_iter().collect();
@@ -132,12 +132,13 @@ impl Cell {
         // A built-in strategy may keep B out because it remembers the slot. An own lock is not told the slot.
         let asks_again = self.retry || self.fault.incident.is_none();
         let expects_takeover = self.own.is_some() && asks_again && !self.timing.may_end_within_lease(name);
-        let premises = self.fault.premises.iter().filter(|premise| expects_takeover || !premise.needs_takeover());
-        Ok(Some(Trial {
+        let preconditions =
+            self.fault.preconditions.iter().filter(|precondition| expects_takeover || !precondition.needs_takeover());
+        Ok(Some(MatrixTrial {
             script: name.to_owned(),
             scenario,
             further: scenarios.collect::<Result<_, _>>()?,
-            premises: premises.copied().collect(),
+            preconditions: preconditions.copied().collect(),
             tag: self.tag(),
             disconnected: self.fault.disconnected,
             has_own_limit: faults::has_own_limit(info),
@@ -157,9 +158,9 @@ impl Cell {
         setup
     }
 
-    pub async fn measure(self, lab: &Lab, cancel: &CancellationToken) -> Result<Measured, CellError> {
+    pub async fn measure(self, lab: &Lab, cancel: &CancellationToken) -> Result<MeasuredCell, CellError> {
         let Some(trial) = self.trial()? else {
-            return Ok(Measured {
+            return Ok(MeasuredCell {
                 cell: self,
                 coverage: Coverage::NotApplicable,
                 why: None,
@@ -171,11 +172,11 @@ impl Cell {
         };
         let TrialResult { coverage, why, figures, scenario, events, longer_run } = trial.run(lab, cancel).await?;
         let run = (!events.is_empty()).then_some((scenario, events));
-        Ok(Measured { cell: self, coverage, why, figures: Some(figures), run, longer_run, outdated: false })
+        Ok(MeasuredCell { cell: self, coverage, why, figures: Some(figures), run, longer_run, outdated: false })
     }
 }
 
-impl Measured {
+impl MeasuredCell {
     /// How the ticks were paid. `None` if the run proves nothing.
     pub fn summary(&self) -> Option<&Summary> {
         self.figures.as_ref()?.summary.as_ref().filter(|_| self.coverage.is_conclusive())

@@ -15,7 +15,7 @@ use serde::Deserialize;
 /// The expected result of one fault under one strategy.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub struct Expected {
+pub struct ExpectedCoverage {
     without_guard: Coverage,
     /// The result with the guard `max-seen`. `None` means the same as `without_guard`, here and in the next two fields.
     max_seen: Option<Coverage>,
@@ -29,7 +29,7 @@ pub struct Expected {
     pub why: String,
 }
 
-impl Expected {
+impl ExpectedCoverage {
     /// The expected result if the sink checks writes with `guard`. `None` gives the result of the lock alone.
     pub fn with_guard(&self, guard: Option<Guard>) -> Coverage {
         let own = match guard {
@@ -50,11 +50,11 @@ impl Expected {
 }
 
 /// One strategy's expected results, keyed by fault name.
-type Column = BTreeMap<String, Expected>;
+type StrategyExpectations = BTreeMap<String, ExpectedCoverage>;
 
 /// The expected results, keyed by strategy name. A strategy with an invalid `expected.toml` gets no entries, which
 /// makes a test fail.
-static COLUMNS: LazyLock<BTreeMap<&'static str, Column>> = LazyLock::new(|| {
+static EXPECTATIONS: LazyLock<BTreeMap<&'static str, StrategyExpectations>> = LazyLock::new(|| {
     strategies::TEXTS
         .iter()
         .map(|texts| (texts.info.name, toml::from_str(texts.expected).unwrap_or_default()))
@@ -62,8 +62,8 @@ static COLUMNS: LazyLock<BTreeMap<&'static str, Column>> = LazyLock::new(|| {
 });
 
 /// The expected result of a fault under a strategy. `None` if the fault cannot happen to the strategy.
-pub fn of(fault: &str, strategy: &str) -> Option<&'static Expected> {
-    COLUMNS.get(strategy)?.get(fault)
+pub fn of(fault: &str, strategy: &str) -> Option<&'static ExpectedCoverage> {
+    EXPECTATIONS.get(strategy)?.get(fault)
 }
 
 #[cfg(test)]
@@ -74,14 +74,14 @@ mod tests {
     use super::*;
     use crate::matrix::{faults, incidents};
 
-    fn scripted() -> impl Iterator<Item = &'static faults::Fault> {
+    fn scripted() -> impl Iterator<Item = &'static faults::MatrixFault> {
         faults::ALL.iter().filter(|fault| fault.incident.is_none())
     }
 
     #[test]
     fn every_strategy_has_an_expectation_for_each_fault_that_concerns_it_and_for_no_other() {
         for strategies::Texts { info, expected, .. } in strategies::TEXTS {
-            let column: Column =
+            let column: StrategyExpectations =
                 toml::from_str(expected).unwrap_or_else(|error| panic!("expected.toml of {}: {error}", info.name));
             let mut concerned: Vec<_> =
                 scripted().filter(|fault| fault.concerns(info)).map(|fault| fault.name).collect();
@@ -101,7 +101,7 @@ mod tests {
     fn only_covered_cells_have_a_limit_and_a_guard_can_remove_it() {
         let text = "without-guard = 'covered'\nunique-slot = 'not-covered'\nlimit = { up-to-leases = 3 }\n\
                     no-limit-behind = ['current-epoch']\nwhy = 'x'";
-        let expected: Expected = toml::from_str(text).unwrap();
+        let expected: ExpectedCoverage = toml::from_str(text).unwrap();
         let limit = Some(Limit::UpToLeases(3));
         assert_eq!((expected.limit(None), expected.limit(Some(Guard::MaxSeen))), (limit, limit));
         assert_eq!((expected.limit(Some(Guard::CurrentEpoch)), expected.limit(Some(Guard::UniqueSlot))), (None, None));

@@ -10,7 +10,9 @@ use domain::setup::{Setup, StrategyName};
 use domain::strategy::{Info, LockAt};
 use scenario::{Problem, Scenario};
 
-use super::premise::Premise::{self, Holder, LeaseEnds, LeaseLasts, Rival, UnrenewedLeaseEnds};
+use super::precondition::Precondition::{
+    self, AGotTheLock, BReachedTheStore, LeaseExpired, NoLeaseExpired, UnrenewedLeaseExpired,
+};
 
 macro_rules! script {
     ($file:literal) => {
@@ -76,7 +78,7 @@ impl LockLocation {
 
 /// One row of the matrix.
 #[derive(Clone, Copy, Debug)]
-pub struct Fault {
+pub struct MatrixFault {
     /// The fault's name on the command line.
     pub name: &'static str,
     /// The title of the fault's row in the matrix.
@@ -92,7 +94,7 @@ pub struct Fault {
     /// The replica that the fault's script deliberately cuts off from the sink.
     pub disconnected: Option<&'static str>,
     /// What must hold in a run for its result to count.
-    pub premises: &'static [Premise],
+    pub preconditions: &'static [Precondition],
     /// The scenario scripts that inject the fault, each with the lock locations it supports. A strategy uses the first
     /// script that supports its location.
     scripts: &'static [(&'static [LockLocation], &'static str)],
@@ -108,30 +110,30 @@ pub fn has_own_limit(info: &Info) -> bool {
     !info.has_lease && LockLocation::of(info) != LockLocation::Nowhere
 }
 
-impl Fault {
+impl MatrixFault {
     /// Whether the fault can happen to a strategy.
     pub fn concerns(&self, info: &Info) -> bool {
-        let place = LockLocation::of(info);
+        let location = LockLocation::of(info);
         match self.incident {
-            Some(Incident::StoreFailsOver) if COORDINATORS.contains(&place) => false,
-            Some(incident) => place != LockLocation::Nowhere || !incident.needs_store(),
-            None => self.usual_script(place).is_some(),
+            Some(Incident::StoreFailsOver) if COORDINATORS.contains(&location) => false,
+            Some(incident) => location != LockLocation::Nowhere || !incident.needs_store(),
+            None => self.usual_script(location).is_some(),
         }
     }
 
-    fn usual_script(&self, place: LockLocation) -> Option<&'static &'static str> {
-        let (_, text) = self.scripts.iter().find(|(places, _)| places.contains(&place))?;
-        (place != LockLocation::Nowhere || self.without_lock).then_some(text)
+    fn usual_script(&self, location: LockLocation) -> Option<&'static &'static str> {
+        let (_, text) = self.scripts.iter().find(|(locations, _)| locations.contains(&location))?;
+        (location != LockLocation::Nowhere || self.without_lock).then_some(text)
     }
 
     /// Parses the fault's scripts for a strategy, or for one of its variants. The lock must withstand all of them.
     /// Returns none if the fault does not concern that strategy, or is an incident.
     pub fn scripts(&self, info: &Info, variant: Option<&str>) -> Vec<Result<Scenario, Vec<Problem>>> {
-        let place = LockLocation::of(info);
-        let Some(usual) = self.usual_script(place) else { return Vec::new() };
+        let location = LockLocation::of(info);
+        let Some(usual) = self.usual_script(location) else { return Vec::new() };
         let usual = self.with_delayed_restart.as_ref().filter(|_| delays_restarts(info, variant)).unwrap_or(usual);
         let texts = super::own::scripts(self.name, info).unwrap_or(std::slice::from_ref(usual));
-        texts.iter().map(|text| read(text, place)).collect()
+        texts.iter().map(|text| read(text, location)).collect()
     }
 
     /// Parses the variant of the script in which the fault lasts longer. It measures how long a lock without a lease is
@@ -146,8 +148,8 @@ fn delays_restarts(info: &Info, variant: Option<&str>) -> bool {
     domain::setup::restart_delay_ms(&Setup { strategy, ..Setup::default() }) > 0
 }
 
-fn read(text: &str, place: LockLocation) -> Result<Scenario, Vec<Problem>> {
-    Scenario::parse(&text.replace("@lock", place.endpoint()))
+fn read(text: &str, location: LockLocation) -> Result<Scenario, Vec<Problem>> {
+    Scenario::parse(&text.replace("@lock", location.endpoint()))
 }
 
 const ANY: &[LockLocation] = &[
@@ -167,19 +169,19 @@ const ANY_BUT_LEADER: &[LockLocation] = match ANY {
 };
 const COORDINATORS: &[LockLocation] = &[LockLocation::Etcd, LockLocation::Leader, LockLocation::ZooKeeper];
 
-/// The premises of a script in which B asks for the lock while A's lease lasts.
-const WITHIN_LEASE: &[Premise] = &[Holder, Rival, LeaseLasts];
+/// The preconditions of a script in which B asks for the lock while A's lease lasts.
+const WITHIN_LEASE: &[Precondition] = &[AGotTheLock, BReachedTheStore, NoLeaseExpired];
 /// A lock that waits for replication rightly refuses A, so a failover needs no holder.
-const FAILOVER: &[Premise] = &[Rival, LeaseLasts];
+const FAILOVER: &[Precondition] = &[BReachedTheStore, NoLeaseExpired];
 
 const fn fault(
     name: &'static str,
     title: &'static str,
     detail: &'static str,
-    premises: &'static [Premise],
+    preconditions: &'static [Precondition],
     scripts: &'static [(&'static [LockLocation], &'static str)],
-) -> Fault {
-    Fault {
+) -> MatrixFault {
+    MatrixFault {
         name,
         title,
         detail,
@@ -187,30 +189,33 @@ const fn fault(
         without_lock: false,
         heavy: false,
         disconnected: None,
-        premises,
+        preconditions,
         scripts,
         longer: None,
         with_delayed_restart: None,
     }
 }
 
-const fn everyday(incident: Incident, premises: &'static [Premise]) -> Fault {
-    Fault { incident: Some(incident), ..fault(incident.name(), incident.title(), incident.detail(), premises, &[]) }
+const fn everyday(incident: Incident, preconditions: &'static [Precondition]) -> MatrixFault {
+    MatrixFault {
+        incident: Some(incident),
+        ..fault(incident.name(), incident.title(), incident.detail(), preconditions, &[])
+    }
 }
 
 /// All faults, in the order of the matrix.
-pub const ALL: &[Fault] = &[
+pub const ALL: &[MatrixFault] = &[
     everyday(Incident::WakeTogether, WITHIN_LEASE),
-    everyday(Incident::LateTimer, &[Holder, Rival]),
-    everyday(Incident::LongJob, &[Holder, UnrenewedLeaseEnds]),
-    everyday(Incident::CrashBeforePaying, &[Holder]),
-    everyday(Incident::CrashAfterPaying, &[Holder, LeaseEnds]),
-    everyday(Incident::LongPause, &[Holder, LeaseEnds]),
+    everyday(Incident::LateTimer, &[AGotTheLock, BReachedTheStore]),
+    everyday(Incident::LongJob, &[AGotTheLock, UnrenewedLeaseExpired]),
+    everyday(Incident::CrashBeforePaying, &[AGotTheLock]),
+    everyday(Incident::CrashAfterPaying, &[AGotTheLock, LeaseExpired]),
+    everyday(Incident::LongPause, &[AGotTheLock, LeaseExpired]),
     everyday(Incident::LostReply, &[]),
-    everyday(Incident::NetworkPartition, &[Holder, LeaseEnds]),
+    everyday(Incident::NetworkPartition, &[AGotTheLock, LeaseExpired]),
     everyday(Incident::StoreRestarts, WITHIN_LEASE),
     everyday(Incident::StoreFailsOver, FAILOVER),
-    Fault {
+    MatrixFault {
         without_lock: true,
         ..fault(
             "two-at-once",
@@ -224,30 +229,30 @@ pub const ALL: &[Fault] = &[
         "crash-while-holding",
         "B waits, A dies",
         "B keeps asking; A has not paid",
-        &[Holder],
+        &[AGotTheLock],
         &[(ANY, script!("crash-while-holding"))],
     ),
     fault(
         "crash-behind-effect",
         "B waits, A pays and dies",
         "B keeps asking for the lock",
-        &[Holder, LeaseEnds],
+        &[AGotTheLock, LeaseExpired],
         &[(ANY, script!("crash-behind-effect"))],
     ),
     fault(
         "crash-behind-effect-ledger",
         "B waits, A pays into Postgres and dies",
         "The payment is a row in a table",
-        &[Holder, LeaseEnds],
+        &[AGotTheLock, LeaseExpired],
         &[(ANY, script!("crash-behind-effect-ledger"))],
     ),
-    Fault {
+    MatrixFault {
         longer: Some(script!("pause-past-lease.beyond")),
         ..fault(
             "pause-past-lease",
             "B waits, A freezes",
             "B keeps asking; A wakes before B pays",
-            &[Holder, LeaseEnds],
+            &[AGotTheLock, LeaseExpired],
             &[(&[LockLocation::Claim], script!("pause-past-lease.claim")), (ANY, script!("pause-past-lease"))],
         )
     },
@@ -255,26 +260,26 @@ pub const ALL: &[Fault] = &[
         "pause-while-acquiring",
         "Pause while acquiring",
         "A reads its “yes” late; B waits",
-        &[LeaseEnds],
+        &[LeaseExpired],
         &[(ANY, script!("pause-while-acquiring"))],
     ),
-    Fault {
+    MatrixFault {
         longer: Some(script!("work-longer-than-lease.beyond")),
         ..fault(
             "work-longer-than-lease",
             "B waits, A overruns its lease",
             "A neither renews nor stops",
-            &[Holder, UnrenewedLeaseEnds],
+            &[AGotTheLock, UnrenewedLeaseExpired],
             &[(ANY, script!("work-longer-than-lease"))],
         )
     },
-    Fault {
+    MatrixFault {
         disconnected: Some("A"),
         ..fault(
             "cut-off",
             "Cut off from store and bank",
             "A cannot renew; B waits",
-            &[Holder],
+            &[AGotTheLock],
             &[(ANY, script!("cut-off"))],
         )
     },
@@ -282,16 +287,16 @@ pub const ALL: &[Fault] = &[
         "cut-from-store-only",
         "Cut off from the store",
         "A cannot renew; B waits",
-        &[Holder, LeaseEnds],
+        &[AGotTheLock, LeaseExpired],
         &[(ANY, script!("cut-from-store-only"))],
     ),
-    Fault {
+    MatrixFault {
         disconnected: Some("A"),
         ..fault(
             "late-effect",
             "A payment arrives late",
             "The network holds it; B waits",
-            &[Holder],
+            &[AGotTheLock],
             &[(ANY, script!("late-effect"))],
         )
     },
@@ -306,10 +311,10 @@ pub const ALL: &[Fault] = &[
         "lost-reply-to-release",
         "A’s release gets no answer",
         "B waits with a second tick, which A then asks for too",
-        &[LeaseLasts],
+        &[NoLeaseExpired],
         &[(ANY_BUT_LEADER, script!("lost-reply-to-release"))],
     ),
-    Fault {
+    MatrixFault {
         with_delayed_restart: Some(script!("node-memory-loss.delayed")),
         ..fault(
             "node-memory-loss",
@@ -371,10 +376,10 @@ pub const ALL: &[Fault] = &[
         "clock-ahead",
         "A replica’s clock is ahead",
         "B gets the second tick early; nobody retries",
-        &[LeaseLasts],
+        &[NoLeaseExpired],
         &[(ANY, script!("clock-ahead"))],
     ),
-    Fault {
+    MatrixFault {
         without_lock: true,
         heavy: true,
         ..fault(
@@ -387,7 +392,7 @@ pub const ALL: &[Fault] = &[
     },
 ];
 
-pub fn find(name: &str) -> Option<&'static Fault> {
+pub fn find(name: &str) -> Option<&'static MatrixFault> {
     ALL.iter().find(|fault| fault.name == name)
 }
 

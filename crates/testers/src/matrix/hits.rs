@@ -27,7 +27,7 @@ impl Hits {
     pub fn of(events: &[Arc<Event>]) -> Hits {
         let mut sorted: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
         sorted.sort_by(|one, other| one.order().cmp(&other.order()));
-        let mut reader = Reader::default();
+        let mut reader = HitsReader::default();
         sorted.into_iter().for_each(|event| reader.push(event));
         reader.hits
     }
@@ -42,7 +42,7 @@ impl Hits {
 }
 
 #[derive(Default)]
-struct Reader {
+struct HitsReader {
     hits: Hits,
     roles: Roles,
     /// Whether the current strategy uses a lock.
@@ -56,7 +56,7 @@ struct Reader {
     stopped: Vec<(AttemptId, u64)>,
 }
 
-impl Reader {
+impl HitsReader {
     fn push(&mut self, event: &Event) {
         match &event.kind {
             Kind::Began { setup, .. } | Kind::Set { setup, .. } => {

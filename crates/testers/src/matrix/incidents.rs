@@ -15,7 +15,7 @@ pub(super) const MAX_WORDS: usize = 36;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Expected {
+pub struct ExpectedOutcome {
     locks: Vec<String>,
     /// `None` if the entry holds with and without Retry.
     retry: Option<bool>,
@@ -28,7 +28,7 @@ pub struct Expected {
     pub why: String,
 }
 
-impl Expected {
+impl ExpectedOutcome {
     pub fn outcome(&self, guard: Option<Guard>) -> TickOutcome {
         guard.and_then(|guard| self.with.get(&guard).copied()).unwrap_or(self.outcome)
     }
@@ -39,11 +39,11 @@ impl Expected {
 }
 
 /// A test rules out the error.
-static ENTRIES: LazyLock<Result<BTreeMap<Incident, Vec<Expected>>, toml::de::Error>> =
+static ENTRIES: LazyLock<Result<BTreeMap<Incident, Vec<ExpectedOutcome>>, toml::de::Error>> =
     LazyLock::new(|| toml::from_str(include_str!("../../matrix/incidents.toml")));
 
 /// `None` if the incident cannot happen to the strategy.
-pub fn expected(incident: Incident, strategy: &str, retry: bool) -> Option<&'static Expected> {
+pub fn expected(incident: Incident, strategy: &str, retry: bool) -> Option<&'static ExpectedOutcome> {
     ENTRIES.as_ref().ok()?.get(&incident)?.iter().find(|entry| entry.is_for(strategy, retry))
 }
 

@@ -12,7 +12,7 @@
 //! | [`timing`] | adapts the scripts to the lease, work and pause lengths of a user's job |
 //! | [`own`], [`advice`] | adapts the scripts to own locks, and explains their results |
 //! | `requests` | repeats a script for each store request of an own lock's call |
-//! | [`premise`] | detects runs in which the fault got no chance, or did not cause the result |
+//! | [`precondition`] | detects runs in which the fault got no chance, or did not cause the result |
 //! | [`limit`] | measures the timeout of locks that have no lease |
 //! | [`machine`] | detects runs that prove nothing because the machine was too busy |
 //! | [`hits`] | finds which replicas the faults hit in a strategy comparison |
@@ -27,7 +27,7 @@ pub mod incidents;
 pub mod limit;
 pub mod machine;
 pub mod own;
-pub mod premise;
+pub mod precondition;
 pub mod report;
 mod requests;
 pub mod timing;

@@ -14,8 +14,8 @@ use engine::lab::Lab;
 use engine::own::OwnLock;
 use serde_json::{Value, json};
 
-use crate::matrix::cell::{Expectation, Measured};
-use crate::matrix::faults::{self, Fault};
+use crate::matrix::cell::{Expectation, MeasuredCell};
+use crate::matrix::faults::{self, MatrixFault};
 
 /// Why a run is inconclusive if it gives no other reason.
 pub const UNKNOWN_ORDER: &str = "the event log does not show which of two events came first";
@@ -27,7 +27,7 @@ pub struct Matrix {
     pub strategies: Vec<StrategyName>,
     /// The guards. Each has its own table.
     pub guards: Vec<Option<Guard>>,
-    pub cells: Vec<Measured>,
+    pub cells: Vec<MeasuredCell>,
     pub own_locks: Vec<Arc<OwnLock>>,
     /// The faults given with `--require`. Every user-supplied lock must survive them. If the user supplied no lock, the
     /// requirement applies to every strategy.
@@ -37,14 +37,14 @@ pub struct Matrix {
 }
 
 impl Matrix {
-    pub fn is_required(&self, measured: &Measured) -> bool {
+    pub fn is_required(&self, measured: &MeasuredCell) -> bool {
         self.required.contains(&measured.cell.fault.name) && (measured.cell.own.is_some() || self.own_locks.is_empty())
     }
 
     /// Whether this cell fails `--require`: the fault is required, and the lock did not cover it or was not tested with
     /// it. If the fault cannot occur in this lock's store, the cell passes as long as another required lock was tested
     /// with that fault.
-    pub fn misses_requirement(&self, measured: &Measured) -> bool {
+    pub fn misses_requirement(&self, measured: &MeasuredCell) -> bool {
         let mut row = self.cells.iter().filter(|other| other.cell.fault.name == measured.cell.fault.name);
         let applies_to_any = row.any(|other| self.is_required(other) && other.coverage != Coverage::NotApplicable);
         let is_untested = measured.coverage == Coverage::NotApplicable && (measured.why.is_some() || !applies_to_any);
@@ -62,7 +62,7 @@ impl Matrix {
     }
 
     /// Explains the result of a user-supplied lock, as lines of text.
-    pub fn explanation(&self, measured: &Measured) -> Vec<String> {
+    pub fn explanation(&self, measured: &MeasuredCell) -> Vec<String> {
         let Some(figures) = &measured.figures else { return Vec::new() };
         let mut lines = figures.adapter_failures.clone();
         if let Some(advice) = &figures.advice {
@@ -82,7 +82,7 @@ impl Matrix {
         lines
     }
 
-    fn link_to(&self, measured: &Measured) -> Option<String> {
+    fn link_to(&self, measured: &MeasuredCell) -> Option<String> {
         let (before, after) = self.link.as_ref().filter(|_| measured.coverage != Coverage::NotApplicable)?;
         Some(format!("{before}{}{after}", measured.cell.file_stem()))
     }
@@ -97,7 +97,7 @@ impl Matrix {
         for (measured, lines) in
             cells().map(|measured| (measured, self.explanation(measured))).filter(|(_, lines)| !lines.is_empty())
         {
-            let Fault { title, name, .. } = measured.cell.fault;
+            let MatrixFault { title, name, .. } = measured.cell.fault;
             writeln!(
                 out,
                 "- **{title}** (`{name}`, bank’s check `{}`): {}",
@@ -114,7 +114,7 @@ impl Matrix {
         }
         writeln!(out)
     }
-    fn cell(&self, fault: &Fault, strategy: &StrategyName, guard: Option<Guard>) -> Option<&Measured> {
+    fn cell(&self, fault: &MatrixFault, strategy: &StrategyName, guard: Option<Guard>) -> Option<&MeasuredCell> {
         self.cells.iter().find(|measured| {
             let cell = &measured.cell;
             cell.fault.name == fault.name && cell.strategy == *strategy && cell.guard == guard
@@ -189,7 +189,7 @@ impl Matrix {
     }
 }
 
-fn cell_json(measured: &Measured) -> Value {
+fn cell_json(measured: &MeasuredCell) -> Value {
     let cell = &measured.cell;
     let (expected, outcome) = match cell.expected() {
         Some(Expectation::Coverage(expected)) => (Some(expected), None),
@@ -217,7 +217,7 @@ fn cell_json(measured: &Measured) -> Value {
 }
 
 /// The text of a cell in a table. Marks unexpected and outdated results.
-fn short(measured: &Measured) -> String {
+fn short(measured: &MeasuredCell) -> String {
     let mark = match (measured.outdated, measured.differs()) {
         (true, _) => "outdated: ",
         (false, true) => "≠ ",
@@ -232,7 +232,7 @@ pub fn notes_of(summary: Option<&Summary>) -> Vec<TickNote> {
 }
 
 /// A cell's outcome with its notes, its limit and its takeover time, or why it has no outcome.
-pub fn describe(measured: &Measured) -> String {
+pub fn describe(measured: &MeasuredCell) -> String {
     let mut parts = vec![measured.summary().map_or_else(|| without_outcome(measured).to_owned(), Summary::to_string)];
     parts.extend(measured.limit().map(|limit| limit.to_string()));
     match (&measured.figures, measured.coverage) {
@@ -248,7 +248,7 @@ pub fn describe(measured: &Measured) -> String {
     parts.join(", ")
 }
 
-fn without_outcome(measured: &Measured) -> &'static str {
+fn without_outcome(measured: &MeasuredCell) -> &'static str {
     match measured.coverage {
         Coverage::NotApplicable if measured.why.is_some() && measured.cell.strategy.own().is_some() => "not tested",
         Coverage::NotApplicable | Coverage::Inconclusive => measured.coverage.name(),
@@ -257,7 +257,7 @@ fn without_outcome(measured: &Measured) -> &'static str {
 }
 
 /// Names the outcome or the notes by which a cell fails `--require`.
-pub fn shortfall(measured: &Measured) -> String {
+pub fn shortfall(measured: &MeasuredCell) -> String {
     let is_harm = |note: &TickNote| match note {
         TickNote::ByFormerHolder | TickNote::TicksSkipped => true,
         TickNote::BothRan | TickNote::TicksOverlap => measured.cell.guard.is_none(),
@@ -281,7 +281,7 @@ fn wanted(expected: Expectation, guard: Option<Guard>) -> String {
 }
 
 /// Counts cells by outcome, as in "3 paid once, 1 paid twice, 2 n/a".
-pub fn tally<'a>(cells: impl Iterator<Item = &'a Measured>) -> String {
+pub fn tally<'a>(cells: impl Iterator<Item = &'a MeasuredCell>) -> String {
     let mut counts: BTreeMap<Result<TickOutcome, &str>, usize> = BTreeMap::new();
     for measured in cells {
         let outcome = measured.summary().map(|summary| summary.outcome);

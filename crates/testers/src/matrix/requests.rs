@@ -13,7 +13,7 @@ use domain::strategy::own;
 use scenario::{Scenario, Step};
 
 /// The most requests of one call at which the matrix strikes.
-pub(super) const MOST: u64 = 20;
+pub(super) const MAX_REQUESTS: u64 = 20;
 const LIMIT_MS: u64 = 35_000;
 
 fn is_numbered_hold(step: &Step) -> bool {
@@ -25,7 +25,7 @@ pub(super) fn strikes_at_each(scenario: &Scenario) -> bool {
 }
 
 /// The script up to its fault, followed by the undisturbed rest of A's attempt.
-pub(super) fn rehearsal(scenario: &Scenario) -> Scenario {
+pub(super) fn baseline_scenario(scenario: &Scenario) -> Scenario {
     let mut steps: Vec<Step> = scenario.steps.iter().take_while(|step| !is_numbered_hold(step)).cloned().collect();
     let limit_ms = LIMIT_MS + scenario.setup.of_replica("A").work_ms;
     let finish = Advance { replica: vec!["A".to_owned()], until: Some(Gate::Done), limit_ms };
@@ -33,7 +33,7 @@ pub(super) fn rehearsal(scenario: &Scenario) -> Scenario {
     Scenario { steps, ..scenario.clone() }
 }
 
-/// Counts the requests of the first call in a rehearsal's last step. With several nodes, the busiest one counts.
+/// Counts the requests of the first call in a baseline run's last step. With several nodes, the busiest one counts.
 pub(super) fn count(events: &[Arc<Event>]) -> u64 {
     let mut sorted: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
     sorted.sort_by(|one, other| one.order().cmp(&other.order()));

@@ -12,7 +12,7 @@ const MAX_MS: u64 = 600_000;
 const WORK_MARGIN_MS: u64 = 700;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::Args)]
-pub struct Timing {
+pub struct TimingOptions {
     /// The lease in milliseconds, from 1000 to 600000 (default: 3000).
     #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1000..=MAX_MS))]
     pub lease_ms: Option<u64>,
@@ -27,9 +27,9 @@ pub struct Timing {
     pub renew: bool,
 }
 
-impl Timing {
+impl TimingOptions {
     pub fn is_default(self) -> bool {
-        self == Timing::default()
+        self == TimingOptions::default()
     }
 
     /// A note for the report that lists the custom timing settings. `None` for the default timing.

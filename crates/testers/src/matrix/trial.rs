@@ -12,14 +12,14 @@ use engine::run::runner::{Finished, Outcome, run_cancellable, script_hash};
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
-use super::premise::{Expiry, Facts, Premise};
+use super::precondition::{Expiry, Precondition, PreconditionFacts};
 use super::{advice, faults, limit, machine, own, requests};
 
 /// Raise this when the same log can get another [`Coverage`]. All stored results are then outdated.
 const COVERAGE_VERSION: u32 = 3;
 
 /// A scenario with the complete event log of its run.
-pub type Run = (Scenario, Vec<Arc<Event>>);
+pub type RunWithLog = (Scenario, Vec<Arc<Event>>);
 
 /// Why a cell could not be measured. The cause is the lab or a script, never a strategy.
 #[derive(Debug, thiserror::Error)]
@@ -39,14 +39,14 @@ pub enum CellError {
 
 /// A scenario to be measured.
 #[derive(Clone, Debug)]
-pub struct Trial {
+pub struct MatrixTrial {
     /// Where the scenario comes from: a fault's name, or the id of the earlier run that is being repeated.
     pub script: String,
     pub scenario: Scenario,
     /// Other forms of the same fault. The lock must withstand these too.
     pub further: Vec<Scenario>,
     /// What must hold in a run for its result to count.
-    pub premises: Vec<Premise>,
+    pub preconditions: Vec<Precondition>,
     /// Stored with the run, to identify the matrix cell or strategy comparison that it belongs to.
     pub tag: String,
     /// The replica that the scenario deliberately cuts off from the sink. Its effects are expected to time out.
@@ -71,7 +71,7 @@ pub struct TrialResult {
     pub events: Vec<Arc<Event>>,
     /// A second run in which the fault lasts longer, to measure the lock's timeout. Set only if the lock did not
     /// withstand the longer fault.
-    pub longer_run: Option<Run>,
+    pub longer_run: Option<RunWithLog>,
 }
 
 impl TrialResult {
@@ -102,14 +102,14 @@ impl TrialResult {
     }
 }
 
-impl Trial {
+impl MatrixTrial {
     /// A trial of one scenario that is not a fault's script.
-    pub fn of_scenario(script: String, scenario: Scenario, tag: String, own: Option<Arc<OwnLock>>) -> Trial {
-        Trial {
+    pub fn of_scenario(script: String, scenario: Scenario, tag: String, own: Option<Arc<OwnLock>>) -> MatrixTrial {
+        MatrixTrial {
             script,
             scenario,
             further: Vec::new(),
-            premises: Vec::new(),
+            preconditions: Vec::new(),
             tag,
             disconnected: None,
             has_own_limit: false,
@@ -148,7 +148,7 @@ impl Trial {
             result.figures.limit = limit::taken_over_after(&result.figures, result.scenario.setup.lease_ms);
             return Ok(result);
         };
-        let longer = self.run_with_retry(longer, &self.premises, lab, cancel).await?;
+        let longer = self.run_with_retry(longer, &self.preconditions, lab, cancel).await?;
         match longer.coverage {
             Coverage::NotCovered => {
                 let leases = limit::held_for(&longer.events, longer.scenario.setup.lease_ms);
@@ -175,29 +175,33 @@ impl Trial {
         cancel: &CancellationToken,
     ) -> Result<TrialResult, CellError> {
         if !requests::strikes_at_each(scenario) {
-            return self.run_with_retry(scenario, &self.premises, lab, cancel).await;
+            return self.run_with_retry(scenario, &self.preconditions, lab, cancel).await;
         }
-        let rehearsal = self.run_with_retry(&requests::rehearsal(scenario), &[], lab, cancel).await?;
-        if rehearsal.coverage != Coverage::Covered {
-            return Ok(rehearsal);
+        let baseline = self.run_with_retry(&requests::baseline_scenario(scenario), &[], lab, cancel).await?;
+        if baseline.coverage != Coverage::Covered {
+            return Ok(baseline);
         }
-        let count = requests::count(&rehearsal.events);
-        let mut result = if count > requests::MOST {
+        let count = requests::count(&baseline.events);
+        let mut result = if count > requests::MAX_REQUESTS {
             let why = format!(
                 "one call sends {count} store requests, and the lab strikes at the first {} only",
-                requests::MOST
+                requests::MAX_REQUESTS
             );
-            TrialResult { coverage: Coverage::Inconclusive, why: Some(why), ..rehearsal }
+            TrialResult { coverage: Coverage::Inconclusive, why: Some(why), ..baseline }
         } else {
             let why = "the adapter's call sends no request to the store, so the fault has nothing to strike";
             TrialResult::without_run(scenario, Coverage::NotApplicable, why.to_owned())
         };
         // In the middle of a call, it is open who holds the lock and who has to wait.
-        let premises: Vec<Premise> =
-            self.premises.iter().copied().filter(|premise| *premise == Premise::LeaseLasts).collect();
-        for number in 1..=count.min(requests::MOST) {
+        let preconditions: Vec<Precondition> = self
+            .preconditions
+            .iter()
+            .copied()
+            .filter(|precondition| *precondition == Precondition::NoLeaseExpired)
+            .collect();
+        for number in 1..=count.min(requests::MAX_REQUESTS) {
             let struck = requests::striking_at(scenario, number);
-            let struck = self.run_with_retry(&struck, &premises, lab, cancel).await?;
+            let struck = self.run_with_retry(&struck, &preconditions, lab, cancel).await?;
             if number > 1 && struck.coverage == Coverage::Inconclusive && requests::call_was_shorter(&struck.events) {
                 break;
             }
@@ -213,22 +217,22 @@ impl Trial {
     async fn run_with_retry(
         &self,
         scenario: &Scenario,
-        premises: &[Premise],
+        preconditions: &[Precondition],
         lab: &Lab,
         cancel: &CancellationToken,
     ) -> Result<TrialResult, CellError> {
-        let first = self.run_once(scenario, premises, lab, cancel).await?;
+        let first = self.run_once(scenario, preconditions, lab, cancel).await?;
         if first.coverage != Coverage::Inconclusive {
             return Ok(first);
         }
         tracing::info!(script = %self.script, why = first.why, "the run is inconclusive; repeating it once");
-        self.run_once(scenario, premises, lab, cancel).await
+        self.run_once(scenario, preconditions, lab, cancel).await
     }
 
     async fn run_once(
         &self,
         scenario: &Scenario,
-        premises: &[Premise],
+        preconditions: &[Precondition],
         lab: &Lab,
         cancel: &CancellationToken,
     ) -> Result<TrialResult, CellError> {
@@ -246,7 +250,7 @@ impl Trial {
                 (Coverage::Inconclusive, Some(why.to_owned()))
             }
             Outcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
-            Outcome::Held | Outcome::Failed => self.judged(&finished, &figures, premises),
+            Outcome::Held | Outcome::Failed => self.judged(&finished, &figures, preconditions),
             Outcome::Inconclusive(why) => (Coverage::Inconclusive, Some(why)),
             Outcome::NotApplicable(why) => (Coverage::NotApplicable, Some(why)),
             Outcome::BadScenario(why) => return Err(CellError::Script { script, strategy, why }),
@@ -268,7 +272,12 @@ impl Trial {
     }
 
     /// The result of a run that reached its end, or why it proves nothing.
-    fn judged(&self, finished: &Finished, figures: &Figures, premises: &[Premise]) -> (Coverage, Option<String>) {
+    fn judged(
+        &self,
+        finished: &Finished,
+        figures: &Figures,
+        preconditions: &[Precondition],
+    ) -> (Coverage, Option<String>) {
         let setup = &finished.scenario.setup;
         let coverage = figures.coverage(!setup.guard.is_empty());
         let expiry = match &self.own {
@@ -276,8 +285,10 @@ impl Trial {
             _ if self.has_own_limit => Expiry::WithSession,
             _ => Expiry::AfterMs(setup.lease_ms),
         };
-        let facts = Facts::of(&finished.events, expiry);
-        let unmet = || premises.iter().find_map(|premise| facts.against(*premise, coverage == Coverage::Covered));
+        let facts = PreconditionFacts::of(&finished.events, expiry);
+        let unmet = || {
+            preconditions.iter().find_map(|precondition| facts.why_unmet(*precondition, coverage == Coverage::Covered))
+        };
         match machine::too_busy(&finished.events, figures, self.disconnected).or_else(unmet) {
             Some(why) => (Coverage::Inconclusive, Some(why)),
             None => (coverage, None),

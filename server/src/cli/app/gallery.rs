@@ -17,7 +17,7 @@ use scheduler_rules::gallery::{Gallery, GalleryResults, RecordedVerdict};
 use scheduler_rules::history::History;
 use scheduler_rules::manifest::{self, Manifest};
 use scheduler_rules::verdict::FindingKind;
-use testers::application::{Application, Measured, Prepared};
+use testers::application::{Application, FaultResult, PreparedApplication};
 use testers::matrix::report::default_folder;
 use tokio_util::sync::CancellationToken;
 
@@ -175,7 +175,7 @@ impl Session {
         ends.into_iter().collect()
     }
 
-    async fn measure(&self, task: &Task, prepared: &Prepared, trial: Trial) -> Result<(), String> {
+    async fn measure(&self, task: &Task, prepared: &PreparedApplication, trial: Trial) -> Result<(), String> {
         let name = &task.application.name;
         let measured = prepared.measure(trial, &self.cancel).await;
         let is_inconclusive = measured.verdict.has(FindingKind::Inconclusive);
@@ -197,7 +197,7 @@ impl Session {
     }
 
     /// Compresses and waits for the file on another thread, because the other runs must keep time meanwhile.
-    async fn record(&self, task: &Task, trial: Trial, measured: &Measured, file: &Path) -> Result<(), String> {
+    async fn record(&self, task: &Task, trial: Trial, measured: &FaultResult, file: &Path) -> Result<(), String> {
         let name = task.application.name.clone();
         let measured = measured.clone();
         let file = file.to_owned();
@@ -223,7 +223,7 @@ fn add(
     results: &mut GalleryResults,
     trial: Trial,
     profile: &Profile,
-    measured: &Measured,
+    measured: &FaultResult,
     run: &Path,
     share: Option<usize>,
     folders: &[PathBuf],

@@ -21,7 +21,7 @@ use engine::lab::{Lab, LabConfig};
 use engine::output;
 use scheduler_rules::verdict::{FailureCause, FindingKind};
 use scheduler_rules::{advice, check};
-use testers::application::{Application, PrepareError, Prepared};
+use testers::application::{Application, PrepareError, PreparedApplication};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
@@ -109,7 +109,7 @@ async fn prepare(
     application: Application,
     lab: &Arc<Lab>,
     cancel: &CancellationToken,
-) -> Option<Result<Prepared, PrepareError>> {
+) -> Option<Result<PreparedApplication, PrepareError>> {
     let what = if application.setup.is_some() {
         "the stores to start and `setup` to end"
     } else {

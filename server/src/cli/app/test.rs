@@ -13,7 +13,7 @@ use engine::run::script;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use scheduler_rules::{advice, check};
-use testers::application::{Application, Measured, PrepareError, Prepared};
+use testers::application::{Application, FaultResult, PrepareError, PreparedApplication};
 use tokio_util::sync::CancellationToken;
 
 use super::file;
@@ -110,7 +110,7 @@ async fn measure<'a>(
     args: &'a Args,
     application: &'a Application,
     lab: &Lab,
-    prepared: &Prepared,
+    prepared: &PreparedApplication,
     cancel: &CancellationToken,
 ) -> Report<'a> {
     let trials = args.trials();
@@ -206,7 +206,7 @@ fn mark_start(folder: &Path, application: &Application) -> std::io::Result<()> {
 }
 
 /// Writes a run into `folder`, and returns its file. Returns `None` if no run has begun.
-pub(super) fn save(measured: &Measured, folder: &Path, stem: &str) -> Result<Option<PathBuf>, String> {
+pub(super) fn save(measured: &FaultResult, folder: &Path, stem: &str) -> Result<Option<PathBuf>, String> {
     if measured.events.is_empty() {
         return Ok(None);
     }

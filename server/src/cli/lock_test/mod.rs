@@ -23,7 +23,9 @@ use engine::output;
 use engine::own::{self, OwnLock};
 use engine::protocol::adapter::Program;
 use engine::run::export::Export;
-use testers::lock_test::{self, DEFAULT_BUDGET_S, DEFAULT_SEED, Finding, Options, Source, Tested, Warned};
+use testers::lock_test::{
+    self, DEFAULT_BUDGET_S, DEFAULT_SEED, LockFinding, LockTestResults, Options, RunSource, WarningRun,
+};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -127,11 +129,11 @@ impl Args {
     fn options(&self) -> Result<Options, String> {
         let (only, seconds) = match self.only {
             None => (None, self.budget),
-            Some(Part::Strikes) => (Some(Source::Strike), 0),
+            Some(Part::Strikes) => (Some(RunSource::Strike), 0),
             Some(Part::Histories) if self.budget == 0 => {
                 return Err("--only histories with --budget 0 would try nothing; raise the budget".to_owned());
             }
-            Some(Part::Histories) => (Some(Source::History), self.budget),
+            Some(Part::Histories) => (Some(RunSource::History), self.budget),
         };
         Ok(Options { jobs: self.tester.jobs, seed: self.seed, budget: Duration::from_secs(seconds), only })
     }
@@ -161,16 +163,16 @@ async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, can
             return failed.and_then(Result::err).map_or(EXIT_INCONCLUSIVE, |error| super::lock::print_error(&error));
         }
     };
-    let (sender, receiver) = watch::channel(lock_test::Progress::START);
-    let (tested, ()) = tokio::join!(play(&lab, &lock, &options, sender, &cancel), progress::show(receiver));
+    let (sender, receiver) = watch::channel(lock_test::LockTestProgress::START);
+    let (results, ()) = tokio::join!(play(&lab, &lock, &options, sender, &cancel), progress::show(receiver));
     let recordings = args.tester.recordings(&lab);
     // A finding whose files cannot be written is still reported.
-    let saved = tested.findings.iter().chain(&tested.unconfirmed).filter_map(|finding| {
+    let saved = results.findings.iter().chain(&results.unconfirmed).filter_map(|finding| {
         let saved = save(finding, name, &recordings).map_err(output::error).ok()?;
         Some((finding.scenario.name.clone(), saved))
     });
-    let warning_runs = (1..).zip(&tested.warnings).map(|(number, warned)| {
-        save_warning(warned, &format!("warning-{number}--own.{name}"), &recordings).map_err(output::error).ok()
+    let warning_runs = (1..).zip(&results.warnings).map(|(number, warning_run)| {
+        save_warning(warning_run, &format!("warning-{number}--own.{name}"), &recordings).map_err(output::error).ok()
     });
     let status = args.tester.publish(&Report {
         profile: &lock.profile,
@@ -181,7 +183,7 @@ async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, can
         lab_url: lab_url(lab.data_dir().root()),
         options: &options,
         allowed: &args.allow,
-        tested: &tested,
+        results: &results,
         saved: saved.collect(),
         warning_runs: warning_runs.collect(),
         how_to_open: recordings.how_to_open(),
@@ -195,9 +197,9 @@ async fn play(
     lab: &Lab,
     lock: &OwnLock,
     options: &Options,
-    progress: watch::Sender<lock_test::Progress>,
+    progress: watch::Sender<lock_test::LockTestProgress>,
     cancel: &CancellationToken,
-) -> Tested {
+) -> LockTestResults {
     let progress = move |now| _ = progress.send_replace(now);
     let mut test = Box::pin(lock_test::test(lab, lock, options, &progress, cancel));
     let mut result = cancel.run_until_cancelled(&mut test).await;
@@ -205,14 +207,14 @@ async fn play(
         lab.finish_or_kill(async { result = Some(test.await) }).await;
     }
     match result {
-        Some(Ok(tested)) => tested,
-        Some(Err(error)) => Tested { inconclusive: vec![error.to_string()], ..Tested::default() },
-        None => Tested { interrupted: true, ..Tested::default() },
+        Some(Ok(results)) => results,
+        Some(Err(error)) => LockTestResults { inconclusive: vec![error.to_string()], ..LockTestResults::default() },
+        None => LockTestResults { interrupted: true, ..LockTestResults::default() },
     }
 }
 
 /// Writes a finding's run and its scenario file, replacing those of an earlier test.
-fn save(finding: &Finding, lock: &str, recordings: &Recordings) -> Result<Saved, String> {
+fn save(finding: &LockFinding, lock: &str, recordings: &Recordings) -> Result<Saved, String> {
     let stem = format!("{}--own.{lock}", finding.scenario.name);
     let run = Export::new(finding.scenario.clone(), finding.events.clone());
     let file = tester::save_run(&recordings.folder, &stem, &run)?.with_extension("toml");
@@ -222,7 +224,7 @@ fn save(finding: &Finding, lock: &str, recordings: &Recordings) -> Result<Saved,
 }
 
 /// Writes the run that gave a warning, and returns its link or file.
-fn save_warning(warned: &Warned, stem: &str, recordings: &Recordings) -> Result<String, String> {
-    tester::save_run(&recordings.folder, stem, &Export::new(warned.scenario.clone(), warned.events.clone()))?;
-    Ok(recordings.locate_event(stem, warned.warning.seq))
+fn save_warning(warning_run: &WarningRun, stem: &str, recordings: &Recordings) -> Result<String, String> {
+    tester::save_run(&recordings.folder, stem, &Export::new(warning_run.scenario.clone(), warning_run.events.clone()))?;
+    Ok(recordings.locate_event(stem, warning_run.warning.seq))
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use engine::output;
 use indicatif::ProgressBar;
-use testers::lock_test::{Phase, Progress};
+use testers::lock_test::{LockTestPhase, LockTestProgress};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -15,7 +15,7 @@ const SILENCE: Duration = Duration::from_secs(15);
 const REDRAW: Duration = Duration::from_millis(250);
 
 /// Ends when the sender is dropped.
-pub(super) async fn show(mut progress: watch::Receiver<Progress>) {
+pub(super) async fn show(mut progress: watch::Receiver<LockTestProgress>) {
     let spinner = ProgressBar::new_spinner();
     let began = Instant::now();
     let mut printed_at = began;
@@ -41,12 +41,12 @@ pub(super) async fn show(mut progress: watch::Receiver<Progress>) {
     spinner.finish_and_clear();
 }
 
-fn describe(phase: Phase, breaches: usize) -> String {
+fn describe(phase: LockTestPhase, breaches: usize) -> String {
     let doing = match phase {
-        Phase::Rehearsing => "watching the lock's requests to plan the scripted runs".to_owned(),
-        Phase::Strikes { finished, known } => format!("scripted runs: {finished} of {known}"),
-        Phase::Histories { played } => format!("generated histories: {played}"),
-        Phase::Confirming => "shrinking and replaying".to_owned(),
+        LockTestPhase::Baseline => "watching the lock's requests to plan the scripted runs".to_owned(),
+        LockTestPhase::Strikes { finished, known } => format!("scripted runs: {finished} of {known}"),
+        LockTestPhase::Histories { played } => format!("generated histories: {played}"),
+        LockTestPhase::Confirming => "shrinking and replaying".to_owned(),
     };
     if breaches == 0 { doing } else { format!("{doing}; breaches seen: {breaches}") }
 }

@@ -9,7 +9,7 @@ use lock_rules::judge::BreachHarm;
 use lock_rules::warning::LockWarning;
 use serde::Serialize;
 use serde_json::{Value, json};
-use testers::lock_test::{Finding, Options, Replays, Source, Tested};
+use testers::lock_test::{LockFinding, LockTestResults, Options, Replays, RunSource};
 
 use super::scope;
 use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
@@ -29,7 +29,7 @@ pub(super) struct Report<'a> {
     pub options: &'a Options,
     /// The promises whose findings do not fail the test.
     pub allowed: &'a [Promise],
-    pub tested: &'a Tested,
+    pub results: &'a LockTestResults,
     /// The files of the findings, by the name of their scenario.
     pub saved: BTreeMap<String, Saved>,
     /// The link or file of each warning's run.
@@ -59,12 +59,12 @@ impl Report<'_> {
 
     /// The promise of a finding whose run has broken this one too.
     fn broken_along_with(&self, promise: Promise) -> Option<Promise> {
-        Some(self.tested.findings.iter().find(|finding| finding.also_broken.contains(&promise))?.promise)
+        Some(self.results.findings.iter().find(|finding| finding.also_broken.contains(&promise))?.promise)
     }
 
     /// The protocol check's proof that a promise is broken, unless a finding has a better one.
     fn broken_in_check(&self, promise: Promise) -> Option<String> {
-        let has_finding = self.tested.findings.iter().any(|finding| finding.promise == promise);
+        let has_finding = self.results.findings.iter().any(|finding| finding.promise == promise);
         self.never_freed.filter(|_| promise == Promise::Freed && !has_finding).map(str::to_owned)
     }
 
@@ -74,10 +74,10 @@ impl Report<'_> {
 
     /// Leaves out the breaches that count as part of another promise's finding.
     fn own_standing(&self, promise: Promise) -> Standing {
-        let is_among = |findings: &[Finding]| findings.iter().any(|finding| finding.promise == promise);
-        if is_among(&self.tested.findings) || self.broken_in_check(promise).is_some() {
+        let is_among = |findings: &[LockFinding]| findings.iter().any(|finding| finding.promise == promise);
+        if is_among(&self.results.findings) || self.broken_in_check(promise).is_some() {
             Standing::Broken
-        } else if is_among(&self.tested.unconfirmed) || !self.gaps().is_empty() {
+        } else if is_among(&self.results.unconfirmed) || !self.gaps().is_empty() {
             Standing::Inconclusive
         } else {
             Standing::Ok
@@ -105,33 +105,33 @@ impl Report<'_> {
     }
 
     /// The findings as the text numbers them, the most important first.
-    fn ranked_findings(&self) -> Vec<&Finding> {
-        let mut findings = Vec::from_iter(&self.tested.findings);
+    fn ranked_findings(&self) -> Vec<&LockFinding> {
+        let mut findings = Vec::from_iter(&self.results.findings);
         findings.sort_by_key(|finding| (self.allowed.contains(&finding.promise), finding.harm));
         findings
     }
 
     /// Why the test is incomplete. What was not played could have broken any promise.
     fn gaps(&self) -> Vec<String> {
-        let Tested { missed, strikes, .. } = self.tested;
-        let mut gaps = self.tested.inconclusive.clone();
-        if self.tested.most_strikes_missed() {
+        let LockTestResults { missed, strikes, .. } = self.results;
+        let mut gaps = self.results.inconclusive.clone();
+        if self.results.most_strikes_missed() {
             gaps.push(format!(
                 "{missed} of {strikes} strikes missed, because the library did not send the requests of its healthy \
                  runs again. Switch off what makes its traffic vary, such as a cache or health checks."
             ));
         }
-        if self.tested.interrupted {
+        if self.results.interrupted {
             gaps.push("The test was stopped before its end.".to_owned());
         }
-        if gaps.is_empty() && self.options.only == Some(Source::History) && self.tested.histories == 0 {
+        if gaps.is_empty() && self.options.only == Some(RunSource::History) && self.results.histories == 0 {
             gaps.push("No history was played to its end. Raise --budget.".to_owned());
         }
         gaps
     }
 
     /// The lines that follow a finding's sentence.
-    fn details(&self, finding: &Finding) -> Vec<String> {
+    fn details(&self, finding: &LockFinding) -> Vec<String> {
         let mut lines: Vec<String> = finding.excerpt.iter().map(|line| format!("    {line}")).collect();
         if !finding.also_broken.is_empty() {
             let names = Vec::from_iter(finding.also_broken.iter().map(|promise| promise.name())).join(", ");
@@ -147,14 +147,14 @@ impl Report<'_> {
         lines
     }
 
-    fn remedy_line(&self, label: &str, finding: &Finding) -> String {
+    fn remedy_line(&self, label: &str, finding: &LockFinding) -> String {
         match &finding.remedy {
             Some(remedy) => format!("{label}: {remedy}"),
             None => finding.harm.without_remedy(&self.lab_url),
         }
     }
 
-    fn finding_lines(&self, finding: &Finding) -> Vec<String> {
+    fn finding_lines(&self, finding: &LockFinding) -> Vec<String> {
         let mut lines = vec![finding.sentence.clone()];
         lines.extend(self.details(finding));
         if finding.replays.reproduced == 0 {
@@ -163,7 +163,7 @@ impl Report<'_> {
         lines
     }
 
-    fn unconfirmed_lines(&self, finding: &Finding) -> Vec<String> {
+    fn unconfirmed_lines(&self, finding: &LockFinding) -> Vec<String> {
         let mut lines = vec![unconfirmed_sentence(finding)];
         lines.extend(self.details(finding));
         lines.push("This rests on a time limit, so it counts only if a punctual replay repeats it.".to_owned());
@@ -171,7 +171,7 @@ impl Report<'_> {
     }
 
     fn warnings(&self) -> impl Iterator<Item = (&LockWarning, &Option<String>)> {
-        self.tested.warnings.iter().map(|warned| &warned.warning).zip(&self.warning_runs)
+        self.results.warnings.iter().map(|warning_run| &warning_run.warning).zip(&self.warning_runs)
     }
 
     fn warning_paragraphs(&self) -> Vec<String> {
@@ -186,11 +186,11 @@ impl Report<'_> {
     }
 
     fn tried(&self) -> Vec<String> {
-        scope::tried(self.options, self.tested)
+        scope::tried(self.options, self.results)
     }
 
     fn not_tried(&self) -> Vec<String> {
-        scope::not_tried(self.profile, self.options, self.tested)
+        scope::not_tried(self.profile, self.options, self.results)
     }
 
     fn scope(&self) -> String {
@@ -231,15 +231,15 @@ impl Report<'_> {
                 sentences.push(format!("{label}: {}.", names.join(", ")));
             }
         }
-        if !self.tested.warnings.is_empty() {
-            sentences.push(format!("Warnings: {}.", self.tested.warnings.len()));
+        if !self.results.warnings.is_empty() {
+            sentences.push(format!("Warnings: {}.", self.results.warnings.len()));
         }
         sentences.join(" ")
     }
 
     /// Explains the verdict, so an allowed finding leads only if the lock has passed.
     fn most_important(&self) -> Vec<String> {
-        if self.never_freed.is_some() && self.tested.findings.is_empty() {
+        if self.never_freed.is_some() && self.results.findings.is_empty() {
             let seen = "Most important: The lock stayed held after its release, without any fault.";
             return vec![seen.to_owned(), BreachHarm::DoesNotRun.without_remedy(&self.lab_url)];
         }
@@ -248,7 +248,7 @@ impl Report<'_> {
             return vec![format!("Most important: {}", mistake.lines().next().unwrap_or_default())];
         }
         if self.overall() == Standing::Inconclusive {
-            let open = self.tested.unconfirmed.iter().filter(|finding| !self.allowed.contains(&finding.promise));
+            let open = self.results.unconfirmed.iter().filter(|finding| !self.allowed.contains(&finding.promise));
             let advice = "Test again with a smaller --jobs, or on a machine that is less busy.";
             return match open.min_by_key(|finding| finding.harm) {
                 Some(finding) => vec![unconfirmed_sentence(finding), advice.to_owned()],
@@ -279,11 +279,11 @@ impl Report<'_> {
         paragraphs
     }
 
-    fn finding_json(&self, finding: &Finding) -> Value {
+    fn finding_json(&self, finding: &LockFinding) -> Value {
         let saved = self.saved.get(&finding.scenario.name);
         let source = match finding.source {
-            Source::Strike => "strike",
-            Source::History => "history",
+            RunSource::Strike => "strike",
+            RunSource::History => "history",
         };
         json!({
             "promise": finding.promise,
@@ -301,9 +301,9 @@ impl Report<'_> {
     }
 
     fn promise_case(&self, promise: Promise) -> Case {
-        let is_ours = |finding: &&Finding| finding.promise == promise;
-        let findings = self.tested.findings.iter().filter(is_ours).flat_map(|one| self.finding_lines(one));
-        let unconfirmed = self.tested.unconfirmed.iter().filter(is_ours).flat_map(|one| self.unconfirmed_lines(one));
+        let is_ours = |finding: &&LockFinding| finding.promise == promise;
+        let findings = self.results.findings.iter().filter(is_ours).flat_map(|one| self.finding_lines(one));
+        let unconfirmed = self.results.unconfirmed.iter().filter(is_ours).flat_map(|one| self.unconfirmed_lines(one));
         let (verdict, lines) = match self.counted_standing(promise) {
             Standing::Broken => {
                 (Verdict::Failure, findings.chain(self.broken_in_check(promise)).chain(unconfirmed).collect())
@@ -347,7 +347,7 @@ fn warning_json((warning, run): (&LockWarning, &Option<String>)) -> Value {
     json!({ "kind": warning.topic.name(), "sentence": warning.sentence, "lines": warning.lines, "run": run })
 }
 
-fn unconfirmed_sentence(finding: &Finding) -> String {
+fn unconfirmed_sentence(finding: &LockFinding) -> String {
     format!("Seen, but not reproduced reliably: {}", finding.sentence)
 }
 
@@ -360,7 +360,7 @@ impl tester::Report for Report<'_> {
             let lines = self.finding_lines(finding).join("\n   ");
             paragraphs.push(format!("{number}. {}: {lines}", self.marked(finding.promise.name(), finding.promise)));
         }
-        for finding in &self.tested.unconfirmed {
+        for finding in &self.results.unconfirmed {
             let lines = self.unconfirmed_lines(finding).join("\n   ");
             paragraphs.push(format!("INCONCLUSIVE  {}: {lines}", finding.promise.name()));
         }
@@ -373,32 +373,32 @@ impl tester::Report for Report<'_> {
     }
 
     fn json(&self) -> Value {
-        let tested = self.tested;
+        let results = self.results;
         let promises = Promise::ALL.map(|promise| {
             let standing = self.standing(promise);
             json!({ "promise": promise, "broken": standing == Standing::Broken, "result": standing })
         });
-        let list = |findings: &[Finding]| Value::from_iter(findings.iter().map(|one| self.finding_json(one)));
+        let list = |findings: &[LockFinding]| Value::from_iter(findings.iter().map(|one| self.finding_json(one)));
         json!({
             "lock": self.profile,
             "result": self.overall(),
             "promises": promises,
-            "findings": list(&tested.findings),
-            "unconfirmed": list(&tested.unconfirmed),
-            "inconclusive": Value::from_iter(tested.unconfirmed.iter().map(unconfirmed_sentence).chain(self.gaps())),
+            "findings": list(&results.findings),
+            "unconfirmed": list(&results.unconfirmed),
+            "inconclusive": Value::from_iter(results.unconfirmed.iter().map(unconfirmed_sentence).chain(self.gaps())),
             "warnings": Value::from_iter(self.warnings().map(warning_json)),
-            "conditions": Value::from_iter(tested.conditions.iter().map(|condition| condition.name())),
+            "conditions": Value::from_iter(results.conditions.iter().map(|condition| condition.name())),
             "check_problems": self.check_problems(),
-            "interrupted": tested.interrupted,
+            "interrupted": results.interrupted,
             "seed": self.options.seed,
             "budget_s": self.options.budget.as_secs(),
-            "runs": tested.runs,
-            "strikes": tested.strikes,
-            "missed": tested.missed,
-            "histories": tested.histories,
-            "calls": tested.calls,
-            "restarts": tested.restarts,
-            "faults": BTreeMap::from_iter(tested.faults.iter().map(|(kind, count)| (kind.name(), count))),
+            "runs": results.runs,
+            "strikes": results.strikes,
+            "missed": results.missed,
+            "histories": results.histories,
+            "calls": results.calls,
+            "restarts": results.restarts,
+            "faults": BTreeMap::from_iter(results.faults.iter().map(|(kind, count)| (kind.name(), count))),
             "tried": self.tried(),
             "not_tried": self.not_tried(),
         })
@@ -409,7 +409,7 @@ impl tester::Report for Report<'_> {
         if !self.mistakes.is_empty() {
             cases.push(self.case("protocol check", Verdict::Failure, self.mistakes));
         }
-        if !self.tested.warnings.is_empty() {
+        if !self.results.warnings.is_empty() {
             cases.push(self.case("warnings", Verdict::Passed, &self.warning_paragraphs()));
         }
         cases

@@ -5,7 +5,7 @@ use domain::ids::Endpoint;
 use domain::strategy::own::Profile;
 use lock_rules::lasting::LastingCondition;
 use lock_rules::transcript::FaultKind;
-use testers::lock_test::{Options, Source, Tested};
+use testers::lock_test::{LockTestResults, Options, RunSource};
 
 /// What the protocol has no words for, and the faults that the test never plays.
 const NEVER: [&str; 4] = [
@@ -15,47 +15,47 @@ const NEVER: [&str; 4] = [
     "a paused process, and a store that restarts or fails over; `aegis matrix` tries these",
 ];
 
-pub(super) fn tried(options: &Options, tested: &Tested) -> Vec<String> {
-    let mut lines = vec![counted(tested.runs, "scripted run", "scripted runs")];
-    if tested.histories > 0 {
-        let histories = counted(tested.histories, "generated history", "generated histories");
+pub(super) fn tried(options: &Options, results: &LockTestResults) -> Vec<String> {
+    let mut lines = vec![counted(results.runs, "scripted run", "scripted runs")];
+    if results.histories > 0 {
+        let histories = counted(results.histories, "generated history", "generated histories");
         lines.push(format!("{histories} (--seed {} --budget {})", options.seed, options.budget.as_secs()));
     }
-    let names = counted(tested.names, "lock name", "lock names");
-    lines.push(format!("{} in all, on up to {names} in one run", counted(tested.calls, "call", "calls")));
-    if !tested.faults.is_empty() {
-        let faults = tested.faults.iter().map(|(kind, count)| format!("{} {count}", kind.name()));
+    let names = counted(results.names, "lock name", "lock names");
+    lines.push(format!("{} in all, on up to {names} in one run", counted(results.calls, "call", "calls")));
+    if !results.faults.is_empty() {
+        let faults = results.faults.iter().map(|(kind, count)| format!("{} {count}", kind.name()));
         lines.push(format!("faults that struck: {}", Vec::from_iter(faults).join(", ")));
     }
-    if !tested.conditions.is_empty() {
-        let names: Vec<_> = tested.conditions.iter().map(|condition| condition.name()).collect();
+    if !results.conditions.is_empty() {
+        let names: Vec<_> = results.conditions.iter().map(|condition| condition.name()).collect();
         lines.push(format!("conditions of ten leases: {}", names.join(", ")));
     }
-    if tested.restarts > 0 {
-        let restarts = counted(tested.restarts, "restart", "restarts");
+    if results.restarts > 0 {
+        let restarts = counted(results.restarts, "restart", "restarts");
         lines.push(format!("{restarts} of an adapter that did not reconnect after a reset; a lock need not reconnect"));
     }
     lines
 }
 
-pub(super) fn not_tried(profile: &Profile, options: &Options, tested: &Tested) -> Vec<String> {
+pub(super) fn not_tried(profile: &Profile, options: &Options, results: &LockTestResults) -> Vec<String> {
     let mut lines = Vec::new();
-    if options.only == Some(Source::History) {
+    if options.only == Some(RunSource::History) {
         lines.push("a scripted strike at each request".to_owned());
     }
-    if tested.histories == 0 {
+    if results.histories == 0 {
         lines.push("generated histories".to_owned());
     }
-    if tested.missed > 0 {
-        lines.push(format!("{} whose request the library did not send", counted(tested.missed, "strike", "strikes")));
+    if results.missed > 0 {
+        lines.push(format!("{} whose request the library did not send", counted(results.missed, "strike", "strikes")));
     }
-    let is_left = |kind: &FaultKind| can_strike(*kind, profile) && !tested.faults.contains_key(kind);
+    let is_left = |kind: &FaultKind| can_strike(*kind, profile) && !results.faults.contains_key(kind);
     let left: Vec<_> = FaultKind::ALL.into_iter().filter(is_left).map(name_with_condition).collect();
     if !left.is_empty() {
         lines.push(format!("faults that never struck: {}", left.join(", ")));
     }
     let is_missing =
-        |one: &LastingCondition| one.is_possible_on(profile.info().uses) && !tested.conditions.contains(one);
+        |one: &LastingCondition| one.is_possible_on(profile.info().uses) && !results.conditions.contains(one);
     let missing: Vec<_> = LastingCondition::ALL.into_iter().filter(is_missing).map(LastingCondition::name).collect();
     if !missing.is_empty() {
         lines.push(format!("conditions of ten leases: {}", missing.join(", ")));

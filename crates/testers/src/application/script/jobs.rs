@@ -6,20 +6,20 @@ use scheduler_rules::history::{History, JobExecution};
 use scheduler_rules::strikes::{JobFailure, StrikeTry, witness};
 use tokio::time::sleep;
 
-use super::Script;
+use super::FaultScript;
 use super::moments::{sleep_until_ms, time_until};
-use crate::application::desk::{Held, HoldAt};
+use crate::application::bank_state::{HeldJob, HoldPoint};
 use crate::application::millis;
 use crate::application::replicas::downtime;
 
 /// How long before the next tick a replica is stopped for a late kill, so that it does not begin that tick too.
 const KILL_LEAD_MS: i64 = 300;
 
-fn hold_at(failure: JobFailure) -> HoldAt {
+fn hold_at(failure: JobFailure) -> HoldPoint {
     match failure {
-        JobFailure::KillBeforePaying => HoldAt::Begin,
-        JobFailure::ErrorBeforePaying => HoldAt::Payment,
-        JobFailure::KillAfterPaying | JobFailure::ErrorAfterPaying => HoldAt::Effect,
+        JobFailure::KillBeforePaying => HoldPoint::Begin,
+        JobFailure::ErrorBeforePaying => HoldPoint::Payment,
+        JobFailure::KillAfterPaying | JobFailure::ErrorAfterPaying => HoldPoint::Effect,
     }
 }
 
@@ -27,9 +27,9 @@ fn kills(failure: JobFailure) -> bool {
     matches!(failure, JobFailure::KillBeforePaying | JobFailure::KillAfterPaying)
 }
 
-impl Script {
+impl FaultScript {
     pub(super) async fn break_job(&self, failure: JobFailure) -> Result<(), ActError> {
-        let _turn = self.replicas.turn(usize::from(kills(failure))).await;
+        let _permit = self.replicas.reserve_cpu(usize::from(kills(failure))).await;
         let held = self.strike_job(hold_at(failure), Strike::InJob).await?;
         self.break_off(held, failure, &[]).await
     }
@@ -37,7 +37,7 @@ impl Script {
     /// Holds a job until its period is over, and only then breaks it off. If its lease runs out meanwhile, the retry
     /// comes too early, so the next try stops all replicas for that time.
     pub(super) async fn break_job_late(&self, failure: JobFailure, strike_try: StrikeTry) -> Result<(), ActError> {
-        let turn = self.replicas.turn(usize::from(kills(failure))).await;
+        let permit = self.replicas.reserve_cpu(usize::from(kills(failure))).await;
         let held = self.strike_job(hold_at(failure), Strike::LateRetry).await?;
         let tick_ms = held.tick;
         let next_tick_ms = tick_ms + self.profile.period_ms();
@@ -53,7 +53,7 @@ impl Script {
             self.break_off(held, failure, stopped).await
         };
         tokio::join!(broken, self.let_retry_go_first(tick_ms)).0?;
-        drop(turn);
+        drop(permit);
         self.watch
             .until(millis(self.profile.recover_ms()), |history| witness::retries_ms(history, tick_ms).pop())
             .await;
@@ -61,7 +61,7 @@ impl Script {
     }
 
     /// The replicas in `stopped` go on as soon as the job has failed.
-    async fn break_off(&self, held: Held, failure: JobFailure, stopped: &[String]) -> Result<(), ActError> {
+    async fn break_off(&self, held: HeldJob, failure: JobFailure, stopped: &[String]) -> Result<(), ActError> {
         if !kills(failure) {
             held.fail();
             self.resume_all(stopped).await;
@@ -81,8 +81,8 @@ impl Script {
             let jobs = history.jobs().into_iter().filter(|job| job.tick == tick_ms);
             jobs.map(|job| job.paid_ms.len() + usize::from(job.is_refused)).sum()
         };
-        let before = self.watch.look(answers);
-        let _next_job = self.bank.desk.lock().set_trap(HoldAt::Begin, tick_ms);
+        let before = self.watch.inspect(answers);
+        let _next_job = self.bank.state.lock().set_breakpoint(HoldPoint::Begin, tick_ms);
         let limit = time_until(tick_ms + self.profile.period_ms() * 3 / 2);
         self.watch.until(limit, |history| (answers(history) > before).then_some(())).await;
     }
@@ -91,7 +91,7 @@ impl Script {
     /// something new, and be told from the job of the next tick.
     pub(super) fn retries_promptly(&self) -> bool {
         let struck = self.progress.lock().ticks.clone();
-        self.watch.look(|history| {
+        self.watch.inspect(|history| {
             let mut jobs = history.jobs();
             jobs.retain(|job| struck.contains(&job.tick) && job.naming != Naming::Arrival);
             jobs.retain(|job| job.began_ms < job.tick + self.profile.period_ms());
@@ -109,7 +109,7 @@ impl Script {
     }
 
     pub(super) async fn prolong_job(&self) -> Result<(), ActError> {
-        let _held = self.strike_job(HoldAt::Begin, Strike::InJob).await?;
+        let _held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
         sleep(self.period() * 5 / if self.profile.period_s.get() >= 60 { 4 } else { 2 }).await;
         Ok(())
     }

@@ -35,15 +35,15 @@ use parking_lot::Mutex;
 use scheduler_rules::load;
 use scheduler_rules::strikes::{self, StrikePlan, StrikeTry, witness};
 
-use self::recovery::Progress;
-use super::bank::Bank;
-use super::queue::Place;
-use super::replicas::Replicas;
-use super::watch::Watch;
+use self::recovery::StrikeProgress;
+use super::bank::AppBank;
+use super::queue::AppQueueEntry;
+use super::replicas::AppReplicas;
+use super::watch::LogWatcher;
 use super::{Application, millis, now_ms};
 
 /// How many periods the application gets to do what it should do in one.
-const PATIENCE: u32 = 3;
+const MAX_WAIT_PERIODS: u32 = 3;
 const REDIS: Endpoint = Endpoint::Redis(1);
 
 /// How long a run takes once judging has begun, and how often it starts a replica. One start takes `start`.
@@ -52,47 +52,47 @@ pub(super) fn expected(trial: Trial, profile: &Profile, replicas: usize, start: 
     (millis(estimate.ms), estimate.starts as u32)
 }
 
-pub(super) struct Script {
+pub(super) struct FaultScript {
     env: Environment,
     profile: Profile,
     trial: Trial,
     names: Vec<String>,
-    bank: Arc<Bank>,
-    replicas: Arc<Replicas>,
-    pub(super) watch: Arc<Watch>,
-    progress: Mutex<Progress>,
+    bank: Arc<AppBank>,
+    replicas: Arc<AppReplicas>,
+    pub(super) watch: Arc<LogWatcher>,
+    progress: Mutex<StrikeProgress>,
 }
 
-impl Script {
+impl FaultScript {
     pub(super) fn new(
         env: &Environment,
         application: &Application,
         trial: Trial,
-        bank: Arc<Bank>,
-        replicas: Arc<Replicas>,
-    ) -> Result<Script, ActError> {
-        Ok(Script {
+        bank: Arc<AppBank>,
+        replicas: Arc<AppReplicas>,
+    ) -> Result<FaultScript, ActError> {
+        Ok(FaultScript {
             env: env.clone(),
             profile: application.profile,
             trial,
             names: application.replica_names(),
             bank,
             replicas,
-            watch: Arc::new(Watch::new(env.recorder.clone())?),
+            watch: Arc::new(LogWatcher::new(env.recorder.clone())?),
             progress: Mutex::default(),
         })
     }
 
     /// Plays the run. If the application spoils it, the log says how, and this returns `Inconclusive` as the reason.
-    pub(super) async fn play(&self, place: &Place<'_>) -> Result<EndReason, ActError> {
+    pub(super) async fn play(&self, entry: &AppQueueEntry<'_>) -> Result<EndReason, ActError> {
         let steps = Box::pin(async {
-            if !Box::pin(self.start(place)).await? {
+            if !Box::pin(self.start(entry)).await? {
                 return Ok(EndReason::Inconclusive);
             }
             self.note(Note::Watching);
             tokio::select! {
                 done = self.strike_in_turn() => done?,
-                too_slow = self.watch.keep_time(&self.profile) => return Err(too_slow),
+                too_slow = self.watch.log_due_ticks(&self.profile) => return Err(too_slow),
             }
             Box::pin(self.bank.read_table_finally(&self.env)).await.map(|()| EndReason::Done)
         });
@@ -105,14 +105,14 @@ impl Script {
     }
 
     /// Starts the replicas. Returns whether a job has run while all of them were up.
-    async fn start(&self, place: &Place<'_>) -> Result<bool, ActError> {
+    async fn start(&self, entry: &AppQueueEntry<'_>) -> Result<bool, ActError> {
         if self.trial == Trial::Failover {
             self.start_standbys().await?;
         }
         let late = usize::from(self.trial == Trial::SlowStart);
         let launched_ms = now_ms();
         if let Some((name, why)) = self.replicas.start_first(&self.names[..self.names.len() - late]).await? {
-            let waited_ms = self.watch.look(|history| history.waited_ms(&name, launched_ms));
+            let waited_ms = self.watch.inspect(|history| history.waited_ms(&name, launched_ms));
             if load::is_start_starved(now_ms() - launched_ms, waited_ms) {
                 return Err(ActError::Inconclusive(format!(
                     "The machine was under load: {name} had to wait {} s for a core, and did not come up in time. Test on \
@@ -120,20 +120,20 @@ impl Script {
                     waited_ms / 1000
                 )));
             }
-            self.bank.desk.lock().mishap(Mishap::NotStarted, why);
+            self.bank.state.lock().mishap(Mishap::NotStarted, why);
             return Ok(false);
         }
-        place.await_calm().await;
+        entry.wait_for_batch().await;
         let up_ms = now_ms();
         loop {
             let since_ms = now_ms();
-            let has_run = self.watch.until(self.patience(), |history| {
+            let has_run = self.watch.until(self.wait_limit(), |history| {
                 // An application that bypasses the links may be writing to a real store, so it is stopped at once.
                 if history.bypasses_links() { Some(false) } else { history.completed_since(up_ms).map(|_| true) }
             });
             let has_run = has_run.await;
-            if has_run.is_some() || !self.watch.look(|history| history.is_catching_up(since_ms)) {
-                return Ok(has_run.unwrap_or_else(|| self.watch.look(|history| history.runs_behind())));
+            if has_run.is_some() || !self.watch.inspect(|history| history.is_catching_up(since_ms)) {
+                return Ok(has_run.unwrap_or_else(|| self.watch.inspect(|history| history.runs_behind())));
             }
         }
     }
@@ -175,7 +175,7 @@ impl Script {
             play(strike_try).await?;
             self.end_strike();
             let has_recovered = self.recover().await;
-            let Some(witness) = self.watch.look(|history| witness::of(history, planned, strike_try)) else {
+            let Some(witness) = self.watch.inspect(|history| witness::of(history, planned, strike_try)) else {
                 return Ok(());
             };
             let next = match witness {
@@ -200,8 +200,8 @@ impl Script {
             StrikePlan::OutageAcrossTick(outage, replica) => Box::pin(self.outage_across_tick(outage, &names[replica])),
             StrikePlan::KillAcrossTick(replica) => Box::pin(self.kill_across_tick(&names[replica..=replica])),
             StrikePlan::AllDown => Box::pin(self.kill_across_tick(names)),
-            StrikePlan::RollingRestart => Box::pin(self.roll()),
-            StrikePlan::LateRollingRestart => Box::pin(self.roll_late()),
+            StrikePlan::RollingRestart => Box::pin(self.rolling_restart()),
+            StrikePlan::LateRollingRestart => Box::pin(self.late_rolling_restart()),
             StrikePlan::RestartAtTick(replica, moment) => Box::pin(self.restart_at_tick(&names[replica], moment)),
             StrikePlan::SlowStart => Box::pin(self.start_slowly()),
             StrikePlan::LongJob => Box::pin(self.prolong_job()),
@@ -219,12 +219,12 @@ impl Script {
     fn begin_strike(&self, strike: Strike, replica: Option<&str>, tick_ms: i64) {
         self.note(Note::Strike { strike, replica: replica.map(str::to_owned), tick_ms });
         self.progress.lock().begin(tick_ms);
-        self.bank.desk.lock().begin_strike();
+        self.bank.state.lock().begin_strike();
     }
 
     fn end_strike(&self) {
         if self.progress.lock().end(now_ms()) {
-            self.bank.desk.lock().end_strike();
+            self.bank.state.lock().end_strike();
             self.note(Note::Healed);
         }
     }
@@ -239,8 +239,8 @@ impl Script {
         millis(self.profile.period_ms())
     }
 
-    fn patience(&self) -> Duration {
-        self.period() * PATIENCE + Duration::from_secs(5)
+    fn wait_limit(&self) -> Duration {
+        self.period() * MAX_WAIT_PERIODS + Duration::from_secs(5)
     }
 
     fn note(&self, note: Note) {

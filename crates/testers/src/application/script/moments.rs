@@ -9,22 +9,22 @@ use scheduler_rules::history::History;
 use scheduler_rules::strikes;
 use tokio::time::{sleep, timeout};
 
-use super::{PATIENCE, Script};
-use crate::application::desk::{Held, HoldAt};
+use super::{FaultScript, MAX_WAIT_PERIODS};
+use crate::application::bank_state::{HeldJob, HoldPoint};
 use crate::application::{millis, now_ms};
 
-impl Script {
+impl FaultScript {
     /// Waits for the job of a new tick, and holds it. A schedule that `setup` has stored may still be catching up.
-    pub(super) async fn hold(&self, at: HoldAt) -> Result<Held, ActError> {
+    pub(super) async fn hold(&self, at: HoldPoint) -> Result<HeldJob, ActError> {
         let newest_ms = self.newest_tick();
-        let caught = self.bank.desk.lock().set_trap(at, newest_ms);
-        let held = timeout(self.patience(), caught).await.ok().and_then(Result::ok);
-        let held = held.filter(|held| self.bank.desk.lock().is_running(held.job));
+        let on_hit = self.bank.state.lock().set_breakpoint(at, newest_ms);
+        let held = timeout(self.wait_limit(), on_hit).await.ok().and_then(Result::ok);
+        let held = held.filter(|held| self.bank.state.lock().is_running(held.job));
         held.ok_or_else(|| missed_moment("no job was running that it could hit"))
     }
 
     /// Holds a job, and begins a strike on its replica.
-    pub(super) async fn strike_job(&self, at: HoldAt, strike: Strike) -> Result<Held, ActError> {
+    pub(super) async fn strike_job(&self, at: HoldPoint, strike: Strike) -> Result<HeldJob, ActError> {
         let held = self.hold(at).await?;
         self.begin_strike(strike, Some(&held.replica), held.tick);
         Ok(held)
@@ -32,10 +32,10 @@ impl Script {
 
     /// Waits until `lead_ms` before a tick, and returns that tick. If a job is running then, a later tick is tried.
     pub(super) async fn before_tick(&self, lead_ms: i64) -> Result<i64, ActError> {
-        for tries_left in (0..=PATIENCE).rev() {
+        for tries_left in (0..=MAX_WAIT_PERIODS).rev() {
             let tick_ms = self.tick_from(now_ms() + lead_ms);
             sleep_until_ms(tick_ms - lead_ms).await;
-            if (tries_left == 0 || self.watch.look(is_idle)) && now_ms() < tick_ms - lead_ms / 2 {
+            if (tries_left == 0 || self.watch.inspect(is_idle)) && now_ms() < tick_ms - lead_ms / 2 {
                 return Ok(tick_ms);
             }
             sleep_until_ms(tick_ms).await;
@@ -68,7 +68,7 @@ impl Script {
     }
 
     fn newest_tick(&self) -> i64 {
-        self.watch.look(|history| history.jobs().iter().map(|job| job.tick).max()).unwrap_or_default()
+        self.watch.inspect(|history| history.jobs().iter().map(|job| job.tick).max()).unwrap_or_default()
     }
 }
 

@@ -14,10 +14,10 @@ use scheduler_rules::strikes::{self, ReplicaOutage, StrikeTry, witness};
 use tokio::time::sleep;
 
 use super::moments::{missed_moment, sleep_until_ms, time_until};
-use super::{PATIENCE, REDIS, Script};
-use crate::application::desk::HoldAt;
+use super::{FaultScript, MAX_WAIT_PERIODS, REDIS};
+use crate::application::bank_state::HoldPoint;
 use crate::application::now_ms;
-use crate::application::probe::{self, Family};
+use crate::application::probe::{self, ProcessTree};
 
 /// A late timer fires in another second than its tick, if the period allows. Claims are often named after the second.
 const LEAST_LATE_MS: i64 = 1100;
@@ -26,19 +26,19 @@ const RELEASE_MS: i64 = 300;
 /// How long the lab may take to resume a replica and to hear that it has.
 const RESUME_MS: i64 = 400;
 
-impl Script {
+impl FaultScript {
     pub(super) async fn outage_in_job(&self, outage: ReplicaOutage) -> Result<(), ActError> {
-        let held = self.strike_job(HoldAt::Begin, Strike::InJob).await?;
-        self.keep_away(outage, &held.replica, now_ms()).await
+        let held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
+        self.keep_unavailable(outage, &held.replica, now_ms()).await
     }
 
     pub(super) async fn outage_across_tick(&self, outage: ReplicaOutage, name: &str) -> Result<(), ActError> {
         let tick_ms = self.just_before_tick().await?;
         self.begin_strike(Strike::AcrossTick, Some(name), tick_ms);
-        self.keep_away(outage, name, tick_ms).await
+        self.keep_unavailable(outage, name, tick_ms).await
     }
 
-    async fn keep_away(&self, outage: ReplicaOutage, name: &str, tick_ms: i64) -> Result<(), ActError> {
+    async fn keep_unavailable(&self, outage: ReplicaOutage, name: &str, tick_ms: i64) -> Result<(), ActError> {
         let until_ms = strikes::halfway(&self.profile, tick_ms, tick_ms + self.profile.recover_ms());
         match outage {
             ReplicaOutage::Paused => {
@@ -71,7 +71,7 @@ impl Script {
         let mut latest_ms = tick_ms + period_ms / 4;
         if strike_try != StrikeTry::First {
             let longest_ms = period_ms * 17 / 20;
-            let begin_ms = self.watch.look(witness::usual_delay_ms) + period_ms / 4;
+            let begin_ms = self.watch.inspect(witness::usual_delay_ms) + period_ms / 4;
             latest_ms = tick_ms + begin_ms.clamp(period_ms / 2, longest_ms);
             let begun = |history: &History| history.jobs().iter().any(|job| job.tick == tick_ms).then_some(());
             if self.watch.until(time_until(latest_ms), begun).await.is_some() {
@@ -91,7 +91,7 @@ impl Script {
             }
             sleep_until_ms(due_ms).await;
         }
-        let is_after_job = self.watch.look(|history| witness::finished(history, tick_ms).is_some());
+        let is_after_job = self.watch.inspect(|history| witness::finished(history, tick_ms).is_some());
         self.note(Note::TimerLate { replica: name.to_owned(), late_ms: now_ms() - tick_ms, is_after_job });
         self.resume_timer(name, tick_ms, latest_ms).await
     }
@@ -103,7 +103,7 @@ impl Script {
             return Ok(());
         }
         sleep(self.period() / 2).await;
-        let ran_once = self.watch.look(|history| {
+        let ran_once = self.watch.inspect(|history| {
             let mut jobs = history.jobs();
             jobs.retain(|job| job.tick == tick_ms);
             !jobs.is_empty() && jobs.iter().map(|job| job.item).collect::<BTreeSet<_>>().len() == jobs.len()
@@ -112,7 +112,7 @@ impl Script {
     }
 
     async fn pause_before_tick(&self, name: &str) -> Result<i64, ActError> {
-        for _ in 0..PATIENCE {
+        for _ in 0..MAX_WAIT_PERIODS {
             let tick_ms = self.before_tick((self.profile.period_ms() / 5).min(1000)).await?;
             self.replicas.pause(name).await?;
             if now_ms() < tick_ms {
@@ -128,7 +128,7 @@ impl Script {
         let tick_ms = self.between_ticks().await?;
         self.begin_strike(Strike::BetweenTicks, Some(name), tick_ms);
         let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
-        let peers = probe::look(self.replicas.pids(name), Family::peers).await;
+        let peers = probe::inspect(self.replicas.pids(name), ProcessTree::peers).await;
         self.reachable_stores().for_each(|store| self.env.links.clear_faults(name, store));
         let is_connected = peers.iter().any(|peer| ports.values().any(|port| *port == peer.port()));
         // Other systems do not show connections. The link resets all that there are in any case.

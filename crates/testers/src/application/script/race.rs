@@ -17,7 +17,7 @@ use scheduler_rules::requests::{is_housekeeping, is_unconditional_write};
 use scheduler_rules::strikes::{EARLY_MS, StrikeTry};
 use tokio::time::{Instant, timeout_at};
 
-use super::Script;
+use super::FaultScript;
 use super::moments::{sleep_until_ms, time_until};
 use super::requests::pattern_of;
 
@@ -30,7 +30,7 @@ const LAST_HOLD_LIMIT: Duration = Duration::from_secs(3);
 /// Replicas that have met get at least this long to meet again, at their next write.
 const NEXT_ROUND: Duration = Duration::from_millis(150);
 
-impl Script {
+impl FaultScript {
     /// The replica `first` has the first turn in each round.
     pub(super) async fn race(&self, first: &str, strike_try: StrikeTry) -> Result<(), ActError> {
         let period_ms = self.profile.period_ms();
@@ -54,7 +54,7 @@ impl Script {
         let opens = Instant::now() + time_until(tick_ms - EARLY_MS);
         let closes = opens + self.period() * 9 / 10;
         let is_racing = |request: &WaitingRequest| request.may_write && request.since >= opens;
-        let has_begun = || self.watch.look(|history| history.jobs().iter().any(|job| job.tick == tick_ms));
+        let has_begun = || self.watch.inspect(|history| history.jobs().iter().any(|job| job.tick == tick_ms));
         let mut checkpoint = self.env.links.checkpoint(&self.names);
         let mut left = match strike_try {
             StrikeTry::First | StrikeTry::Second => HOLD_LIMIT.min(self.period() / 4),

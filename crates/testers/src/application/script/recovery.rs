@@ -4,13 +4,13 @@ use domain::application::Witness;
 use scheduler_rules::history::{History, JobExecution};
 use scheduler_rules::strikes::StrikeTry;
 
-use super::Script;
+use super::FaultScript;
 use super::moments::{is_idle, sleep_until_ms, time_until};
 use crate::application::now_ms;
 
 /// The strikes of a run so far.
 #[derive(Default)]
-pub(super) struct Progress {
+pub(super) struct StrikeProgress {
     /// The tick that each has aimed at.
     pub(super) ticks: Vec<i64>,
     /// When the newest has ended.
@@ -22,7 +22,7 @@ pub(super) struct Progress {
     pub(super) witness: Option<Witness>,
 }
 
-impl Progress {
+impl StrikeProgress {
     pub(super) fn begin(&mut self, tick_ms: i64) {
         self.ticks.push(tick_ms);
         self.healed_ms = None;
@@ -41,16 +41,16 @@ impl Progress {
     }
 }
 
-impl Script {
+impl FaultScript {
     /// Waits for retries that may still come, and for an undisturbed tick. Returns whether another strike may follow.
     pub(super) async fn recover(&self) -> bool {
         let Some((tick_ms, healed_ms)) = self.progress.lock().newest() else { return true };
         let expired_ms = healed_ms + self.profile.recover_ms();
-        self.watch.until(time_until(expired_ms), |history| owes_nothing(history, tick_ms).then_some(())).await;
+        self.watch.until(time_until(expired_ms), |history| is_all_paid(history, tick_ms).then_some(())).await;
         let is_normal = |job: &JobExecution| {
             job.has_paid() && job.tick >= healed_ms && job.began_ms < job.tick + self.profile.period_ms()
         };
-        let limit = time_until(expired_ms + self.patience().as_millis() as i64);
+        let limit = time_until(expired_ms + self.wait_limit().as_millis() as i64);
         let recovered = self.watch.until(limit, |history| {
             (history.down().is_empty() && is_idle(history) && history.jobs().iter().any(is_normal)).then_some(())
         });
@@ -63,14 +63,14 @@ impl Script {
         let newest = self.progress.lock().newest();
         let expired_ms = newest.map_or(now_ms(), |(_, healed_ms)| healed_ms + self.profile.recover_ms());
         sleep_until_ms(expired_ms).await;
-        let limit = self.period() * self.watch.look(History::ticks_to_see) as u32 + self.patience();
+        let limit = self.period() * self.watch.inspect(History::ticks_to_see) as u32 + self.wait_limit();
         let limit = time_until(expired_ms + limit.as_millis() as i64);
         self.watch.until(limit, |history| history.has_recovered(now_ms()).then_some(())).await;
     }
 }
 
 /// Whether all that was begun for this tick and the later ones has been paid.
-fn owes_nothing(history: &History, tick_ms: i64) -> bool {
+fn is_all_paid(history: &History, tick_ms: i64) -> bool {
     let jobs = history.jobs();
     let is_paid = |job: &JobExecution| {
         jobs.iter().any(|other| other.has_paid() && other.tick == job.tick && other.item == job.item)

@@ -15,8 +15,8 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::Script;
-use crate::application::desk::HoldAt;
+use super::FaultScript;
+use crate::application::bank_state::HoldPoint;
 use crate::application::replicas::downtime;
 use crate::application::{millis, now_ms};
 
@@ -25,14 +25,14 @@ const MAX_SHOWN_CHARS: usize = 100;
 
 /// The request that one strike disturbs.
 #[derive(Clone, Copy)]
-struct Aim<'a> {
+struct RequestTarget<'a> {
     phase: Phase,
     pattern: &'a RequestPattern,
     sender: Option<&'a str>,
     if_unsent: Target,
 }
 
-impl Script {
+impl FaultScript {
     pub(super) async fn strike_single_requests(&self) -> Result<(), ActError> {
         let mut known = BTreeSet::new();
         let nothing = BTreeSet::new();
@@ -55,16 +55,21 @@ impl Script {
                     && !is_housekeeping(pattern.store, &pattern.text)
                     && !known.contains(pattern);
                 let if_unsent = if is_needed { Target::Overdue } else { Target::Absent };
-                strikes.extend(seen.targets().into_iter().map(|sender| Aim { phase, pattern, sender, if_unsent }));
+                strikes.extend(seen.targets().into_iter().map(|sender| RequestTarget {
+                    phase,
+                    pattern,
+                    sender,
+                    if_unsent,
+                }));
             }
             known.extend(baseline.into_patterns().map(|pattern| RequestPattern { is_after_job: false, ..pattern }));
-            for (done, aim) in strikes.iter().enumerate() {
+            for (done, request_target) in strikes.iter().enumerate() {
                 if !self.recover().await {
                     self.leave_out(strikes.len() - done, Untried::NotRecovered);
                     return Ok(());
                 }
                 self.until_witnessed(StrikePlan::SingleRequests, |strike_try| {
-                    Box::pin(self.strike_request(*aim, strike_try))
+                    Box::pin(self.strike_request(*request_target, strike_try))
                 })
                 .await?;
             }
@@ -90,9 +95,9 @@ impl Script {
     }
 
     /// The second try takes the request from any replica, and waits `recover_s` longer for it.
-    async fn strike_request(&self, aim: Aim<'_>, strike_try: StrikeTry) -> Result<(), ActError> {
-        let Aim { phase, pattern, .. } = aim;
-        let sender = aim.sender.filter(|_| strike_try == StrikeTry::First);
+    async fn strike_request(&self, request_target: RequestTarget<'_>, strike_try: StrikeTry) -> Result<(), ActError> {
+        let RequestTarget { phase, pattern, .. } = request_target;
+        let sender = request_target.sender.filter(|_| strike_try == StrikeTry::First);
         let (opened, checkpoint) = oneshot::channel::<Checkpoint>();
         let is_wanted = |request: &WaitingRequest| {
             sender.is_none_or(|name| name == request.replica) && self.pattern_in(phase, request) == *pattern
@@ -110,7 +115,7 @@ impl Script {
                 found = find => found,
                 () = give_up => None,
             };
-            let Some(request) = found else { return self.note(Note::Target { target: aim.if_unsent }) };
+            let Some(request) = found else { return self.note(Note::Target { target: request_target.if_unsent }) };
             self.note(Note::Target { target: Target::Struck });
             if self.trial == Trial::RequestFails {
                 return request.fail();
@@ -133,7 +138,7 @@ impl Script {
             let since_ms = self.tick_from(now_ms() - period_ms + self.lead_ms() + 1) - period_ms / 2;
             // A job that has caught up on the tick before may end just as this one begins.
             let is_recent = |job: &JobExecution| job.tick >= since_ms || job.ended_ms > Some(now_ms() - self.lead_ms());
-            pattern.is_after_job = self.watch.look(|history| {
+            pattern.is_after_job = self.watch.inspect(|history| {
                 history.jobs().iter().any(|job| job.replica == request.replica && is_recent(job) && job.has_paid())
             });
         }
@@ -160,7 +165,7 @@ impl Script {
             }
             Phase::Start => {
                 let name = &self.names[0];
-                let _turn = self.replicas.turn(1).await;
+                let _permit = self.replicas.reserve_cpu(1).await;
                 let tick_ms = self.between_ticks().await?;
                 self.begin_strike(strike, Some(name), tick_ms);
                 self.terminate(name).await?;
@@ -170,14 +175,14 @@ impl Script {
                 sleep(self.period() / 5).await;
             }
             Phase::Takeover => {
-                let turn = self.replicas.turn(1).await;
-                let held = self.hold(HoldAt::Begin).await?;
+                let permit = self.replicas.reserve_cpu(1).await;
+                let held = self.hold(HoldPoint::Begin).await?;
                 self.begin_strike(strike, sender, held.tick);
                 open(&self.names);
                 self.kill(&held.replica).await?;
                 sleep(downtime(&self.profile)).await;
                 self.start_again(&held.replica).await?;
-                drop(turn);
+                drop(permit);
                 sleep(millis(self.profile.recover_ms())).await;
             }
         }

@@ -11,18 +11,18 @@ use scheduler_rules::load::Restart;
 use scheduler_rules::strikes::BeforeTick;
 use tokio::time::sleep;
 
-use super::Script;
+use super::FaultScript;
 use super::moments::{missed_moment, sleep_until_ms};
-use crate::application::desk::HoldAt;
+use crate::application::bank_state::HoldPoint;
 use crate::application::now_ms;
 use crate::application::replicas::downtime;
 
 /// How long before a tick a deployment sends SIGTERM. A follower that polls has hardly a chance to take over in time.
 const STOP_LEAD_MS: i64 = 100;
 
-impl Script {
+impl FaultScript {
     pub(super) async fn kill_across_tick(&self, names: &[String]) -> Result<(), ActError> {
-        let _turn = self.replicas.turn(names.len()).await;
+        let _permit = self.replicas.reserve_cpu(names.len()).await;
         let tick_ms = self.just_before_tick().await?;
         let only = names.first().filter(|_| names.len() == 1);
         self.begin_strike(Strike::AcrossTick, only.map(String::as_str), tick_ms);
@@ -32,9 +32,9 @@ impl Script {
     }
 
     /// The replica with the job is replaced first. Its job still needs a moment when SIGTERM arrives.
-    pub(super) async fn roll(&self) -> Result<(), ActError> {
-        let _turn = self.replicas.turn(1).await;
-        let held = self.strike_job(HoldAt::Begin, Strike::InJob).await?;
+    pub(super) async fn rolling_restart(&self) -> Result<(), ActError> {
+        let _permit = self.replicas.reserve_cpu(1).await;
+        let held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
         let began_ms = now_ms();
         let first = held.replica.clone();
         let release = async {
@@ -50,8 +50,8 @@ impl Script {
     }
 
     /// A job whose interval counts from the start of its process loses most of one in this deployment.
-    pub(super) async fn roll_late(&self) -> Result<(), ActError> {
-        let _turn = self.replicas.turn(1).await;
+    pub(super) async fn late_rolling_restart(&self) -> Result<(), ActError> {
+        let _permit = self.replicas.reserve_cpu(1).await;
         let tick_ms = self.before_tick(self.profile.period_ms() / 10).await?;
         self.begin_strike(Strike::LateInInterval, None, tick_ms);
         for name in &self.names {
@@ -69,7 +69,7 @@ impl Script {
         let tick_ms = self.before_tick(STOP_LEAD_MS).await?;
         self.begin_strike(Strike::RestartAtTick, Some(name), tick_ms);
         self.terminate(name).await?;
-        let _turn = self.replicas.turn(1).await;
+        let _permit = self.replicas.reserve_cpu(1).await;
         // The first start is often the slowest, because all replicas share the CPU in it.
         let first_ms = self.replicas.start_took().as_millis() as i64;
         let start_ms = match moment {
@@ -84,7 +84,7 @@ impl Script {
     /// Starts the last replica behind cut links, and heals them after the others have run a tick that it has seen too.
     pub(super) async fn start_slowly(&self) -> Result<(), ActError> {
         let Some(name) = self.names.last() else { return Ok(()) };
-        let _turn = self.replicas.turn(1).await;
+        let _permit = self.replicas.reserve_cpu(1).await;
         let start_took = self.replicas.start_took();
         self.begin_strike(Strike::AcrossTick, Some(name), self.tick_from(now_ms()));
         self.cut_off(name)?;
@@ -93,7 +93,7 @@ impl Script {
         let was_up = self.all_up(start_took).await;
         self.let_a_tick_pass().await?;
         // If its start took longer than that of the others, it may have come up too late for this tick.
-        if !was_up && self.watch.look(|history| history.down().is_empty()) {
+        if !was_up && self.watch.inspect(|history| history.down().is_empty()) {
             self.let_a_tick_pass().await?;
         }
         self.heal(name)?;
@@ -104,7 +104,7 @@ impl Script {
     /// Waits until a new job has run, and then until halfway to the next tick.
     async fn let_a_tick_pass(&self) -> Result<(), ActError> {
         let since_ms = now_ms();
-        let began = self.watch.until(self.patience(), |history| {
+        let began = self.watch.until(self.wait_limit(), |history| {
             let tick_ms = history.completed_since(since_ms)?;
             history.jobs().iter().find(|job| job.tick == tick_ms).map(|job| job.began_ms)
         });
@@ -134,8 +134,8 @@ impl Script {
         let is_up = self.all_up(self.replicas.start_limit()).await;
         let took_ms = now_ms() - since_ms;
         self.progress.lock().restart_ms = Some(took_ms);
-        let usual = self.replicas.startup().look(|starts| starts.measured());
-        let overrun = self.watch.look(|history| {
+        let usual = self.replicas.startup().inspect(|starts| starts.measured());
+        let overrun = self.watch.inspect(|history| {
             Restart { took_ms, waited_ms: history.waited_ms(name, since_ms), is_up }.overrun(usual?, history)
         });
         if let Some(planned_ms) = overrun {

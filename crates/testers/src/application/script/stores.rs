@@ -9,12 +9,12 @@ use scheduler_rules::strikes::{StrikeTry, witness};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::moments::sleep_until_ms;
-use super::{REDIS, Script};
-use crate::application::desk::{Held, HoldAt};
+use super::{FaultScript, REDIS};
+use crate::application::bank_state::{HeldJob, HoldPoint};
 use crate::application::replicas::downtime;
 use crate::application::{millis, now_ms};
 
-impl Script {
+impl FaultScript {
     pub(super) async fn restart_store(&self, store: Endpoint) -> Result<(), ActError> {
         let (_held, until) = self.strike_store(Strike::InJob).await?;
         self.take_store_away(store, async { sleep(downtime(&self.profile)).await }).await?;
@@ -29,7 +29,7 @@ impl Script {
         let tick_ms =
             self.before_tick(if strike_try == StrikeTry::First { period_ms / 5 } else { period_ms * 3 / 5 }).await?;
         self.begin_strike(Strike::AcrossTick, None, tick_ms);
-        let after_ms = self.watch.look(witness::usual_delay_ms) + downtime(&self.profile).as_millis() as i64;
+        let after_ms = self.watch.inspect(witness::usual_delay_ms) + downtime(&self.profile).as_millis() as i64;
         self.take_store_away(store, sleep_until_ms(tick_ms + after_ms)).await
     }
 
@@ -61,7 +61,7 @@ impl Script {
 
     pub(super) async fn flush_redis(&self) -> Result<(), ActError> {
         let (_held, until) = self.strike_store(Strike::Flush).await?;
-        self.let_the_losers_hear().await;
+        self.wait_for_pending_replies().await;
         outsider::redis(&self.env, REDIS, &["FLUSHALL"]).await?;
         sleep_until(until).await;
         Ok(())
@@ -85,7 +85,7 @@ impl Script {
         self.between_ticks().await?;
         Box::pin(actions::step(&self.env, steps_before + 1, &Action::Cut(replication))).await?;
         let (_held, until) = self.strike_store(Strike::InJob).await?;
-        self.let_the_losers_hear().await;
+        self.wait_for_pending_replies().await;
         Box::pin(actions::step(&self.env, steps_before + 2, &Action::Failover(store))).await?;
         sleep_until(until).await;
         Ok(())
@@ -93,14 +93,14 @@ impl Script {
 
     /// Holds a job, and returns until when to keep it. The other replicas need that time to reconnect, or chance would
     /// decide whether they notice what the store has lost.
-    async fn strike_store(&self, strike: Strike) -> Result<(Held, Instant), ActError> {
-        let held = self.hold(HoldAt::Begin).await?;
+    async fn strike_store(&self, strike: Strike) -> Result<(HeldJob, Instant), ActError> {
+        let held = self.hold(HoldPoint::Begin).await?;
         self.begin_strike(strike, None, held.tick);
         Ok((held, Instant::now() + self.period() * 3 / 4))
     }
 
     /// Replicas that asked for the tick at about the same time get their answer before the store forgets it.
-    async fn let_the_losers_hear(&self) {
+    async fn wait_for_pending_replies(&self) {
         sleep(millis(self.profile.work_ms())).await;
     }
 }

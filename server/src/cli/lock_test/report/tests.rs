@@ -1,12 +1,12 @@
 use engine::run::script;
 use lock_rules::warning::WarningTopic;
-use testers::lock_test::Warned;
+use testers::lock_test::WarningRun;
 
 use super::*;
 use crate::cli::tester::Report as _;
 
-fn seen_once(promise: Promise) -> Vec<Finding> {
-    vec![Finding {
+fn seen_once(promise: Promise) -> Vec<LockFinding> {
+    vec![LockFinding {
         promise,
         also_broken: Vec::new(),
         harm: BreachHarm::RunsTwice,
@@ -16,12 +16,12 @@ fn seen_once(promise: Promise) -> Vec<Finding> {
         scenario: script::of_log(&[]),
         events: Vec::new(),
         at: 0,
-        source: Source::History,
+        source: RunSource::History,
         replays: Replays::default(),
     }]
 }
 
-fn report<'a>(profile: &'a Profile, options: &'a Options, tested: &'a Tested) -> Report<'a> {
+fn report<'a>(profile: &'a Profile, options: &'a Options, results: &'a LockTestResults) -> Report<'a> {
     Report {
         profile,
         strategy: "own/mine".into(),
@@ -31,18 +31,18 @@ fn report<'a>(profile: &'a Profile, options: &'a Options, tested: &'a Tested) ->
         lab_url: String::new(),
         options,
         allowed: &[],
-        tested,
+        results,
         saved: BTreeMap::new(),
-        warning_runs: vec![None; tested.warnings.len()],
+        warning_runs: vec![None; results.warnings.len()],
         how_to_open: "",
     }
 }
 
 /// Checks that all forms agree. Returns the exit code, and the numbers of failed and of undecided test cases.
-fn result(tested: &Tested, mistakes: &[String]) -> (u8, usize, usize) {
+fn result(results: &LockTestResults, mistakes: &[String]) -> (u8, usize, usize) {
     let profile = Profile::default();
     let options = Options::default();
-    let report = Report { mistakes, ..report(&profile, &options, tested) };
+    let report = Report { mistakes, ..report(&profile, &options, results) };
     let text = report.text();
     let json = report.json();
     let cases = report.cases();
@@ -66,38 +66,45 @@ fn result(tested: &Tested, mistakes: &[String]) -> (u8, usize, usize) {
 
 #[test]
 fn a_test_with_gaps_vouches_for_no_promise() {
-    assert_eq!(result(&Tested { strikes: 10, missed: 4, ..Tested::default() }, &[]), (0, 0, 0));
-    for tested in [
-        Tested { strikes: 10, missed: 6, ..Tested::default() },
-        Tested { interrupted: true, ..Tested::default() },
-        Tested { inconclusive: vec!["too slow".to_owned()], ..Tested::default() },
+    assert_eq!(result(&LockTestResults { strikes: 10, missed: 4, ..LockTestResults::default() }, &[]), (0, 0, 0));
+    for results in [
+        LockTestResults { strikes: 10, missed: 6, ..LockTestResults::default() },
+        LockTestResults { interrupted: true, ..LockTestResults::default() },
+        LockTestResults { inconclusive: vec!["too slow".to_owned()], ..LockTestResults::default() },
     ] {
-        assert_eq!(result(&tested, &[]), (3, 0, 7));
-        assert_eq!(result(&tested, &["wrong".to_owned()]), (1, 1, 7));
-        assert_eq!(result(&Tested { findings: seen_once(Promise::OneHolder), ..tested }, &[]), (1, 1, 6));
+        assert_eq!(result(&results, &[]), (3, 0, 7));
+        assert_eq!(result(&results, &["wrong".to_owned()]), (1, 1, 7));
+        assert_eq!(result(&LockTestResults { findings: seen_once(Promise::OneHolder), ..results }, &[]), (1, 1, 6));
     }
 }
 
 #[test]
 fn an_unconfirmed_breach_leaves_only_its_own_promise_open() {
-    assert_eq!(result(&Tested { unconfirmed: seen_once(Promise::Freed), ..Tested::default() }, &[]), (3, 0, 1));
+    assert_eq!(
+        result(&LockTestResults { unconfirmed: seen_once(Promise::Freed), ..LockTestResults::default() }, &[]),
+        (3, 0, 1)
+    );
 }
 
 #[test]
 fn an_allowed_finding_is_reported_but_excuses_nothing_else() {
     let profile = Profile::default();
     let options = Options::default();
-    let known = || Tested { findings: seen_once(Promise::OneHolder), ..Tested::default() };
-    for (tested, code, verdict) in [
+    let known = || LockTestResults { findings: seen_once(Promise::OneHolder), ..LockTestResults::default() };
+    for (results, code, verdict) in [
         (known(), 0, Verdict::Skipped),
-        (Tested { unconfirmed: seen_once(Promise::OneHolder), ..Tested::default() }, 0, Verdict::Skipped),
-        (Tested { unconfirmed: seen_once(Promise::Freed), ..known() }, 3, Verdict::Skipped),
-        (Tested { interrupted: true, ..known() }, 3, Verdict::Error),
+        (
+            LockTestResults { unconfirmed: seen_once(Promise::OneHolder), ..LockTestResults::default() },
+            0,
+            Verdict::Skipped,
+        ),
+        (LockTestResults { unconfirmed: seen_once(Promise::Freed), ..known() }, 3, Verdict::Skipped),
+        (LockTestResults { interrupted: true, ..known() }, 3, Verdict::Error),
     ] {
-        let report = Report { allowed: &[Promise::OneHolder], ..report(&profile, &options, &tested) };
+        let report = Report { allowed: &[Promise::OneHolder], ..report(&profile, &options, &results) };
         assert_eq!(report.exit_code(), code);
         assert_eq!(report.json()["result"] == "ok", code == 0);
-        assert_eq!(report.json()["promises"][0]["broken"], !tested.findings.is_empty());
+        assert_eq!(report.json()["promises"][0]["broken"], !results.findings.is_empty());
         assert!(report.text().contains("one-holder (allowed)"), "{}", report.text());
         let case = &report.cases()[0];
         assert!(case.verdict == verdict && case.lines.concat().contains("B got the lock."));
@@ -107,7 +114,7 @@ fn an_allowed_finding_is_reported_but_excuses_nothing_else() {
 
 #[test]
 fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
-    let finding = |promise: Promise, harm| Finding {
+    let finding = |promise: Promise, harm| LockFinding {
         harm,
         remedy: Some(format!("Mend {}.", promise.name())),
         ..seen_once(promise).remove(0)
@@ -117,9 +124,9 @@ fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
         finding(Promise::Quiet, BreachHarm::Noise),
         finding(Promise::Recovers, BreachHarm::DoesNotRun),
     ];
-    let tested = Tested { findings, ..Tested::default() };
+    let results = LockTestResults { findings, ..LockTestResults::default() };
     let profile = Profile { title: "Mine".to_owned(), ..Profile::default() };
-    let text = Report { allowed: &[Promise::OneHolder], ..report(&profile, &Options::default(), &tested) }.text();
+    let text = Report { allowed: &[Promise::OneHolder], ..report(&profile, &Options::default(), &results) }.text();
     assert_eq!(
         Vec::from_iter(text.lines().take(3)),
         [
@@ -133,22 +140,22 @@ fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
 
 #[test]
 fn a_finding_names_what_else_its_run_breaks() {
-    let finding = Finding { also_broken: vec![Promise::Truthful], ..seen_once(Promise::HandsOff).remove(0) };
-    let tested = Tested { findings: vec![finding], ..Tested::default() };
-    let text = report(&Profile::default(), &Options::default(), &tested).text();
+    let finding = LockFinding { also_broken: vec![Promise::Truthful], ..seen_once(Promise::HandsOff).remove(0) };
+    let results = LockTestResults { findings: vec![finding], ..LockTestResults::default() };
+    let text = report(&Profile::default(), &Options::default(), &results).text();
     assert!(text.contains("counted as part of this finding: truthful."), "{text}");
     assert!(text.contains("BROKEN truthful") && text.contains("/diagnose?symptom=twice"), "{text}");
     let profile = Profile::default();
     let options = Options::default();
-    assert_eq!(Report { allowed: &[Promise::HandsOff], ..report(&profile, &options, &tested) }.exit_code(), EXIT_OK);
+    assert_eq!(Report { allowed: &[Promise::HandsOff], ..report(&profile, &options, &results) }.exit_code(), EXIT_OK);
 }
 
 #[test]
 fn a_lock_that_only_the_check_saw_kept_breaks_its_promise() {
     let profile = Profile::default();
     let options = Options::default();
-    let tested = Tested::default();
-    let report = Report { never_freed: Some("B was refused."), ..report(&profile, &options, &tested) };
+    let results = LockTestResults::default();
+    let report = Report { never_freed: Some("B was refused."), ..report(&profile, &options, &results) };
     assert!(report.text().contains("BROKEN freed") && report.text().contains("B was refused."));
     assert_eq!(report.exit_code(), EXIT_MISMATCH);
 }
@@ -161,8 +168,8 @@ fn a_warning_changes_no_result() {
         lines: Vec::new(),
         seq: 0,
     };
-    let warnings = vec![Warned { warning, scenario: script::of_log(&[]), events: Vec::new() }];
-    assert_eq!(result(&Tested { warnings, ..Tested::default() }, &[]), (0, 0, 0));
+    let warnings = vec![WarningRun { warning, scenario: script::of_log(&[]), events: Vec::new() }];
+    assert_eq!(result(&LockTestResults { warnings, ..LockTestResults::default() }, &[]), (0, 0, 0));
 }
 
 #[test]
@@ -174,16 +181,16 @@ fn only_a_file_that_always_failed_is_offered_without_a_caution() {
 
 #[test]
 fn a_mistake_in_the_protocol_check_fails_by_itself() {
-    assert_eq!(result(&Tested::default(), &["wrong".to_owned()]), (1, 1, 0));
+    assert_eq!(result(&LockTestResults::default(), &["wrong".to_owned()]), (1, 1, 0));
 }
 
 #[test]
 fn what_the_check_saw_of_the_lock_is_not_blamed_on_the_protocol() {
     let profile = Profile::default();
     let options = Options::default();
-    let tested = Tested::default();
+    let results = LockTestResults::default();
     let mistakes = ["B got the lock.\n    replica:  B".to_owned()];
-    let text = Report { mistakes: &mistakes, ..report(&profile, &options, &tested) }.text();
+    let text = Report { mistakes: &mistakes, ..report(&profile, &options, &results) }.text();
     assert_eq!(Vec::from_iter(text.lines().skip(1).take(2)), ["Most important: B got the lock.", ""]);
     assert!(text.contains("WRONG  B got the lock.\n    replica:  B") && !text.contains("protocol"), "{text}");
 }

@@ -17,8 +17,8 @@ use engine::run::log::Recorder;
 use scheduler_rules::ticks::{SlotError, TickAssigner};
 use tokio::sync::oneshot;
 
-use super::keys::Keys;
-pub(super) use rows::Row;
+use super::keys::IdempotencyKeys;
+pub(super) use rows::PaymentRow;
 
 /// The most effects and jobs, counted together, that one item may have. Calls that name none count as one item.
 const MAX_CALLS: usize = 1000;
@@ -30,21 +30,21 @@ const SILENT_PERIODS: i64 = 2;
 
 /// Where a job is held: before its work, when it asks for its effect, or before it learns that the effect is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum HoldAt {
+pub(super) enum HoldPoint {
     Begin,
     Payment,
     Effect,
 }
 
 /// A job whose answer the bank keeps back until this is dropped.
-pub(super) struct Held {
+pub(super) struct HeldJob {
     pub replica: String,
     pub job: usize,
     pub tick: i64,
     fails: oneshot::Sender<()>,
 }
 
-impl Held {
+impl HeldJob {
     /// Answers the held call with 500.
     pub(super) fn fail(self) {
         // The client may have hung up.
@@ -52,16 +52,16 @@ impl Held {
     }
 }
 
-struct Trap {
-    at: HoldAt,
+struct Breakpoint {
+    at: HoldPoint,
     /// Only a job of a later tick is held.
     after_tick: i64,
-    caught: oneshot::Sender<Held>,
+    on_hit: oneshot::Sender<HeldJob>,
 }
 
 /// The parameters of a job's first call.
 #[derive(Debug, Default, serde::Deserialize)]
-pub(super) struct Call {
+pub(super) struct CallParameters {
     pub slot: Option<String>,
     pub key: Option<String>,
     pub item: Option<String>,
@@ -69,7 +69,7 @@ pub(super) struct Call {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Refusal {
+pub(super) enum CallError {
     /// The caller is being killed, or the run is over. That is no mistake of the application.
     #[error("this job is over")]
     Over,
@@ -84,18 +84,18 @@ pub(super) enum Refusal {
     Request(String),
 }
 
-impl Refusal {
+impl CallError {
     /// `None` if the application has made no mistake.
     pub(super) fn mishap(&self) -> Option<Mishap> {
         match self {
-            Refusal::Over | Refusal::Failed => None,
-            Refusal::TooMany(_) => Some(Mishap::FloodsCalls),
-            Refusal::Slot { .. } | Refusal::Request(_) => Some(Mishap::WrongCall),
+            CallError::Over | CallError::Failed => None,
+            CallError::TooMany(_) => Some(Mishap::FloodsCalls),
+            CallError::Slot { .. } | CallError::Request(_) => Some(Mishap::WrongCall),
         }
     }
 }
 
-struct Job {
+struct TrackedJob {
     began_ms: i64,
     /// Since when the job runs its own code between two calls.
     silent_since_ms: Option<i64>,
@@ -121,7 +121,7 @@ enum JobState {
     Dropped,
 }
 
-pub(super) struct Desk {
+pub(super) struct BankState {
     recorder: Recorder,
     profile: Profile,
     /// Without alignment, each item has ticks of its own.
@@ -129,23 +129,23 @@ pub(super) struct Desk {
     /// The incarnation of each replica that is alive.
     alive: BTreeMap<String, u32>,
     ready: BTreeSet<String>,
-    jobs: Vec<Job>,
+    jobs: Vec<TrackedJob>,
     attempts: u32,
     /// The number of calls of each schedule.
     calls: BTreeMap<String, usize>,
     /// The rows of the last reading, by their id. `None` until the table has had one.
     rows: Option<BTreeMap<String, (AttemptId, Slot)>>,
     effects: BTreeMap<Slot, u32>,
-    keys: Keys,
-    trap: Option<Trap>,
+    keys: IdempotencyKeys,
+    breakpoint: Option<Breakpoint>,
     /// Whether a strike has ended, and the next has not begun.
     is_recovering: bool,
-    named: BTreeSet<Mishap>,
+    logged_mishaps: BTreeSet<Mishap>,
 }
 
-impl Desk {
-    pub(super) fn new(recorder: Recorder, profile: Profile) -> Desk {
-        Desk {
+impl BankState {
+    pub(super) fn new(recorder: Recorder, profile: Profile) -> BankState {
+        BankState {
             recorder,
             profile,
             ticks: BTreeMap::new(),
@@ -156,27 +156,27 @@ impl Desk {
             calls: BTreeMap::new(),
             rows: None,
             effects: BTreeMap::new(),
-            keys: Keys::default(),
-            trap: None,
+            keys: IdempotencyKeys::default(),
+            breakpoint: None,
             is_recovering: false,
-            named: BTreeSet::new(),
+            logged_mishaps: BTreeSet::new(),
         }
     }
 
-    pub(super) fn admit(&mut self, replica: &str, incarnation: u32) {
+    pub(super) fn register_replica(&mut self, replica: &str, incarnation: u32) {
         self.alive.insert(replica.to_owned(), incarnation);
     }
 
-    /// Ends a replica's jobs without an event, and refuses its calls until it is admitted again.
-    pub(super) fn forget(&mut self, replica: &str) {
+    /// Ends a replica's jobs without an event, and refuses its calls until it is registered again.
+    pub(super) fn remove_replica(&mut self, replica: &str) {
         self.alive.remove(replica);
         self.ready.remove(replica);
         self.jobs.iter_mut().filter(|job| job.attempt.replica == replica).for_each(|job| job.state = JobState::Dropped);
     }
 
     /// Logs that a replica is up, unless that is known.
-    pub(super) fn ready(&mut self, replica: &str) -> Result<u32, Refusal> {
-        let incarnation = *self.alive.get(replica).ok_or(Refusal::Over)?;
+    pub(super) fn ready(&mut self, replica: &str) -> Result<u32, CallError> {
+        let incarnation = *self.alive.get(replica).ok_or(CallError::Over)?;
         if self.ready.insert(replica.to_owned()) {
             self.recorder.record(
                 now_us(),
@@ -189,7 +189,7 @@ impl Desk {
     }
 
     /// Begins a job, and returns its number.
-    pub(super) fn begin(&mut self, replica: &str, call: Call, now_ms: i64) -> Result<usize, Refusal> {
+    pub(super) fn begin(&mut self, replica: &str, call: CallParameters, now_ms: i64) -> Result<usize, CallError> {
         let incarnation = self.ready(replica)?;
         let schedule = schedule_of(call.item.as_deref())?;
         self.count_call(&schedule)?;
@@ -200,9 +200,9 @@ impl Desk {
         ticks.newest_may_be_late = newest_may_be_late;
         let assigned = ticks.assign(call.slot.as_deref(), call.key.as_deref(), now_ms);
         let text = engine::text::shortened(&call.slot.unwrap_or_default(), 60);
-        let (fire_ms, naming) = assigned.map_err(|error| Refusal::Slot { text, error })?;
+        let (fire_ms, naming) = assigned.map_err(|error| CallError::Slot { text, error })?;
         self.attempts += 1;
-        let job = Job {
+        let job = TrackedJob {
             began_ms: now_ms,
             silent_since_ms: None,
             is_redirected: false,
@@ -264,9 +264,9 @@ impl Desk {
     }
 
     /// Accepts a job's effect, unless its idempotency key has been paid before.
-    pub(super) fn effect(&mut self, number: usize, call: Call) -> Result<EffectAnswer, Refusal> {
+    pub(super) fn effect(&mut self, number: usize, call: CallParameters) -> Result<EffectAnswer, CallError> {
         if self.job(number)?.state == JobState::Ended {
-            return Err(Refusal::Request("it called /effect after /end. Begin a new job for each run".to_owned()));
+            return Err(CallError::Request("it called /effect after /end. Begin a new job for each run".to_owned()));
         }
         self.running(number)?;
         let job = &self.jobs[number];
@@ -317,7 +317,7 @@ impl Desk {
         }
     }
 
-    pub(super) fn end(&mut self, number: usize) -> Result<(), Refusal> {
+    pub(super) fn end(&mut self, number: usize) -> Result<(), CallError> {
         if self.job(number)?.state == JobState::Failed {
             return Ok(());
         }
@@ -341,11 +341,11 @@ impl Desk {
     }
 
     /// Ends the attempt of a job whose call is answered with 500.
-    pub(super) fn fail(&mut self, number: usize, at: HoldAt) {
+    pub(super) fn fail(&mut self, number: usize, at: HoldPoint) {
         if self.is_running(number) {
-            let error = if at == HoldAt::Effect { BankError::AfterPaying } else { BankError::BeforePaying };
+            let error = if at == HoldPoint::Effect { BankError::AfterPaying } else { BankError::BeforePaying };
             self.report(number, |attempt| Kind::Application { note: Note::BankFailed { attempt, error } });
-            self.finish(number, Outcome::Failed, LoggedWhy::Other(Refusal::Failed.to_string()));
+            self.finish(number, Outcome::Failed, LoggedWhy::Other(CallError::Failed.to_string()));
             self.jobs[number].state = JobState::Failed;
         }
     }
@@ -403,31 +403,32 @@ impl Desk {
         self.running(number).is_ok()
     }
 
-    fn job(&self, number: usize) -> Result<&Job, Refusal> {
-        self.jobs.get(number).ok_or_else(|| Refusal::Request("no such job has begun".to_owned()))
+    fn job(&self, number: usize) -> Result<&TrackedJob, CallError> {
+        self.jobs.get(number).ok_or_else(|| CallError::Request("no such job has begun".to_owned()))
     }
 
-    fn running(&self, number: usize) -> Result<&Job, Refusal> {
+    fn running(&self, number: usize) -> Result<&TrackedJob, CallError> {
         let job = self.job(number)?;
-        if job.state == JobState::Running { Ok(job) } else { Err(Refusal::Over) }
+        if job.state == JobState::Running { Ok(job) } else { Err(CallError::Over) }
     }
 
-    /// Holds the next job of a tick after `after_tick`.
-    pub(super) fn set_trap(&mut self, at: HoldAt, after_tick: i64) -> oneshot::Receiver<Held> {
-        let (caught, receiver) = oneshot::channel();
-        self.trap = Some(Trap { at, after_tick, caught });
+    /// Makes the bank hold the next job that reaches `at`, if its tick is after `after_tick`.
+    pub(super) fn set_breakpoint(&mut self, at: HoldPoint, after_tick: i64) -> oneshot::Receiver<HeldJob> {
+        let (on_hit, receiver) = oneshot::channel();
+        self.breakpoint = Some(Breakpoint { at, after_tick, on_hit });
         receiver
     }
 
-    /// If the trap catches this job, returns what completes when the job may go on. It gets a value if the call must fail.
-    pub(super) fn catch(&mut self, number: usize, at: HoldAt) -> Option<oneshot::Receiver<()>> {
+    /// If this job has reached the breakpoint, holds it and returns what completes when the job may go on. It gets a
+    /// value if the call must fail.
+    pub(super) fn hold_at_breakpoint(&mut self, number: usize, at: HoldPoint) -> Option<oneshot::Receiver<()>> {
         let job = self.running(number).ok()?;
         let replica = job.attempt.replica.clone();
         let tick = job.slot.fire_ms;
-        let trap = self.trap.take_if(|trap| trap.at == at && tick > trap.after_tick)?;
+        let breakpoint = self.breakpoint.take_if(|breakpoint| breakpoint.at == at && tick > breakpoint.after_tick)?;
         self.jobs[number].silent_since_ms = None;
         let (fails, released) = oneshot::channel();
-        trap.caught.send(Held { replica, job: number, tick, fails }).ok()?;
+        breakpoint.on_hit.send(HeldJob { replica, job: number, tick, fails }).ok()?;
         self.report(number, |attempt| Kind::GateReached {
             attempt,
             gate: at.gate(),
@@ -439,36 +440,36 @@ impl Desk {
 
     /// Logs the first mishap of each kind.
     pub(super) fn mishap(&mut self, mishap: Mishap, text: String) {
-        if self.named.insert(mishap) {
+        if self.logged_mishaps.insert(mishap) {
             self.recorder.note(Kind::Application { note: Note::Mishap { mishap, text } });
         }
     }
 
-    fn count_call(&mut self, schedule: &str) -> Result<(), Refusal> {
+    fn count_call(&mut self, schedule: &str) -> Result<(), CallError> {
         if self.calls.values().sum::<usize>() >= MAX_CALLS_OF_RUN {
-            return Err(Refusal::TooMany(MAX_CALLS_OF_RUN));
+            return Err(CallError::TooMany(MAX_CALLS_OF_RUN));
         }
         let calls = self.calls.entry(schedule.to_owned()).or_default();
         *calls += 1;
-        if *calls > MAX_CALLS { Err(Refusal::TooMany(MAX_CALLS)) } else { Ok(()) }
+        if *calls > MAX_CALLS { Err(CallError::TooMany(MAX_CALLS)) } else { Ok(()) }
     }
 
-    fn log(&self, job: &Job, kind: Kind) {
+    fn log(&self, job: &TrackedJob, kind: Kind) {
         let source = Source::Replica { name: job.attempt.replica.clone(), incarnation: job.attempt.incarnation };
         self.recorder.record(now_us(), None, source, kind);
     }
 }
 
-impl Job {
+impl TrackedJob {
     fn called(&self, key_number: Option<usize>) -> Note {
         let has_idempotency_key = key_number.is_some();
         Note::Called { attempt: self.attempt.clone(), naming: self.naming, has_idempotency_key, key_number }
     }
 
     /// What a payment of this job is for, if it names `item`.
-    fn slot_of(&self, item: Option<&str>) -> Result<Slot, Refusal> {
+    fn slot_of(&self, item: Option<&str>) -> Result<Slot, CallError> {
         match (item::of(&self.slot), item) {
-            (Some(own), Some(item)) if own != item => Err(Refusal::Request(
+            (Some(own), Some(item)) if own != item => Err(CallError::Request(
                 "the job began with another `item`. To pay several items in one job, name none in /begin".to_owned(),
             )),
             (own, item) => Ok(Slot { schedule: schedule_of(own.or(item))?, fire_ms: self.slot.fire_ms }),
@@ -476,20 +477,20 @@ impl Job {
     }
 }
 
-fn schedule_of(item: Option<&str>) -> Result<String, Refusal> {
+fn schedule_of(item: Option<&str>) -> Result<String, CallError> {
     if item.is_some_and(|item| !item::is_valid(item)) {
         let text = format!("`item` must have 1 to {} bytes, and no control character", item::MAX_BYTES);
-        return Err(Refusal::Request(text));
+        return Err(CallError::Request(text));
     }
     Ok(item::schedule(item))
 }
 
-impl HoldAt {
+impl HoldPoint {
     /// The gate of the lab's replicas that is at the same place.
     pub(super) fn gate(self) -> Gate {
         match self {
-            HoldAt::Begin | HoldAt::Payment => Gate::Effect,
-            HoldAt::Effect => Gate::Leave,
+            HoldPoint::Begin | HoldPoint::Payment => Gate::Effect,
+            HoldPoint::Effect => Gate::Leave,
         }
     }
 }

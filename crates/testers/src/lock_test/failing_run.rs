@@ -12,62 +12,62 @@ use lock_rules::plan::ScriptedRun;
 use lock_rules::transcript::Transcript;
 use scenario::Scenario;
 
-use super::{Finding, Replays, Source};
+use super::{LockFinding, Replays, RunSource};
 
 /// A run with a longer title than this, plus an ellipsis, could not be imported.
 const MAX_TITLE: usize = 199;
 
 /// Breaches with the same cause are reported once.
-pub(super) type Cause = (Promise, Option<LockOperation>);
+pub(super) type BreachCause = (Promise, Option<LockOperation>);
 
 /// What a run plays.
 #[derive(Clone)]
-pub(super) enum Origin {
+pub(super) enum RunScript {
     Strike(ScriptedRun),
     /// The steps of each history.
     Histories(Vec<Vec<Action>>),
 }
 
 #[derive(Clone)]
-pub(super) struct Sighting {
-    pub origin: Origin,
+pub(super) struct FailingRun {
+    pub run_script: RunScript,
     pub breach: Breach,
     pub events: Vec<Arc<Event>>,
 }
 
-impl Origin {
+impl RunScript {
     pub fn sentence(&self, breach: &Breach, transcript: &Transcript) -> String {
         match self {
-            Origin::Strike(scripted_run) => scripted_run.sentence(breach, transcript),
-            Origin::Histories(_) => breach.sentence(transcript),
+            RunScript::Strike(scripted_run) => scripted_run.sentence(breach, transcript),
+            RunScript::Histories(_) => breach.sentence(transcript),
         }
     }
 }
 
-impl Sighting {
-    pub fn source(&self) -> Source {
-        match self.origin {
-            Origin::Strike(_) => Source::Strike,
-            Origin::Histories(_) => Source::History,
+impl FailingRun {
+    pub fn source(&self) -> RunSource {
+        match self.run_script {
+            RunScript::Strike(_) => RunSource::Strike,
+            RunScript::Histories(_) => RunSource::History,
         }
     }
 
-    /// Orders the sightings of one cause from one source. The first is likely to explain it best.
+    /// Orders the failing runs of one cause from one source. The first is likely to explain it best.
     pub fn rank(&self) -> impl Ord + use<> {
         let is_late = !self.breach.is_conclusive();
-        match &self.origin {
-            Origin::Strike(scripted_run) => (is_late, Some(scripted_run.rank(&self.breach)), 0),
-            Origin::Histories(histories) => (is_late, None, histories.iter().map(Vec::len).sum::<usize>()),
+        match &self.run_script {
+            RunScript::Strike(scripted_run) => (is_late, Some(scripted_run.rank(&self.breach)), 0),
+            RunScript::Histories(histories) => (is_late, None, histories.iter().map(Vec::len).sum::<usize>()),
         }
     }
 
-    /// The finding for a single sighting. `scenario` has the steps of its run.
-    pub fn into_finding(self, mut scenario: Scenario, replays: Replays) -> Finding {
+    /// The finding for a single failing run. `scenario` has the steps of its run.
+    pub fn into_finding(self, mut scenario: Scenario, replays: Replays) -> LockFinding {
         let source = self.source();
-        let Sighting { origin, breach, events } = self;
+        let FailingRun { run_script, breach, events } = self;
         let transcript = Transcript::of(events.iter().map(Arc::as_ref));
         let promise = breach.symptom.promise();
-        let sentence = origin.sentence(&breach, &transcript);
+        let sentence = run_script.sentence(&breach, &transcript);
         scenario.name = format!("{}-{}", promise.name(), breach.operation.name());
         scenario.title = shortened(sentence.replace('`', "").trim_end_matches('.'), MAX_TITLE);
         scenario.expect.promises = vec![promise];
@@ -75,7 +75,7 @@ impl Sighting {
         let breaches = judge::breaches(&transcript);
         let is_broken =
             |other| breaches.iter().any(|breach| breach.is_conclusive() && breach.symptom.promise() == other);
-        Finding {
+        LockFinding {
             promise,
             also_broken: Promise::ALL.into_iter().filter(|other| *other != promise && is_broken(*other)).collect(),
             harm: breach.symptom.harm(),

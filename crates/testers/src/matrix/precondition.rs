@@ -1,5 +1,5 @@
-//! Checks that a fault got its chance, and that the result is the fault's doing. Each script rests on premises, such as
-//! "A held the lock when the fault struck". If the log shows that one did not hold, the cell is inconclusive.
+//! Checks that a fault got its chance, and that the result is the fault's doing. Each script rests on preconditions,
+//! such as "A held the lock when the fault struck". If the log shows that one did not hold, the cell is inconclusive.
 //!
 //! In all scripts, the fault strikes A, and B competes with it.
 
@@ -12,23 +12,23 @@ use domain::log_model::Attempt;
 use domain::strategy::own::protocol::AdapterReply;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Premise {
+pub enum Precondition {
     /// A got the lock that the fault is meant to strike.
-    Holder,
+    AGotTheLock,
     /// B put its question to the store, and was not stopped by an error of its own.
-    Rival,
+    BReachedTheStore,
     /// No lease ran out while the script kept its holder waiting. That would be a pause, which is another fault.
-    LeaseLasts,
+    NoLeaseExpired,
     /// The fault outlasted A's lease, so that B got the lock.
-    LeaseEnds,
-    /// Like `LeaseEnds`, except if the library renews by itself.
-    UnrenewedLeaseEnds,
+    LeaseExpired,
+    /// Like `LeaseExpired`, except if the library renews by itself.
+    UnrenewedLeaseExpired,
 }
 
-impl Premise {
-    /// Whether the premise is about the end of a lease, which a lock may keep from B for good reasons of its own.
+impl Precondition {
+    /// Whether the precondition is about the end of a lease, which a lock may keep from B for good reasons of its own.
     pub(super) fn needs_takeover(self) -> bool {
-        matches!(self, Premise::LeaseEnds | Premise::UnrenewedLeaseEnds)
+        matches!(self, Precondition::LeaseExpired | Precondition::UnrenewedLeaseExpired)
     }
 }
 
@@ -42,8 +42,8 @@ pub(super) enum Expiry {
     Never,
 }
 
-/// What the premises need to know about a run.
-pub(super) struct Facts {
+/// What the preconditions need to know about a run.
+pub(super) struct PreconditionFacts {
     attempts: BTreeMap<AttemptId, Attempt>,
     /// Whether B's latest attempt ended with an error, or never ended.
     rival_failed: bool,
@@ -51,9 +51,10 @@ pub(super) struct Facts {
     expiry: Expiry,
 }
 
-impl Facts {
-    pub(super) fn of(events: &[Arc<Event>], expiry: Expiry) -> Facts {
-        let mut facts = Facts { attempts: BTreeMap::new(), rival_failed: false, renews_by_itself: false, expiry };
+impl PreconditionFacts {
+    pub(super) fn of(events: &[Arc<Event>], expiry: Expiry) -> PreconditionFacts {
+        let mut facts =
+            PreconditionFacts { attempts: BTreeMap::new(), rival_failed: false, renews_by_itself: false, expiry };
         for event in events {
             match &event.kind {
                 Kind::SlotDue { attempt, .. } if attempt.replica == "B" => facts.rival_failed = true,
@@ -74,31 +75,34 @@ impl Facts {
         facts
     }
 
-    /// Explains why the run proves nothing, if `premise` did not hold. `is_harmless` says whether the job was unharmed.
-    pub(super) fn against(&self, premise: Premise, is_harmless: bool) -> Option<String> {
+    /// Explains why the run proves nothing, if `precondition` did not hold. `is_harmless` says whether the job was
+    /// unharmed.
+    pub(super) fn why_unmet(&self, precondition: Precondition, is_harmless: bool) -> Option<String> {
         let is_kept_out = is_harmless && !self.got_the_lock("B");
-        match premise {
-            Premise::Holder if !self.got_the_lock("A") => {
+        match precondition {
+            Precondition::AGotTheLock if !self.got_the_lock("A") => {
                 Some("A did not get the lock, so the fault struck no holder".to_owned())
             }
-            Premise::Rival if is_kept_out && self.rival_failed => {
+            Precondition::BReachedTheStore if is_kept_out && self.rival_failed => {
                 Some("B got no proper answer from the store, so it is unknown whether the lock kept B out".to_owned())
             }
-            Premise::LeaseLasts if self.was_taken_after_expiry() => Some(
+            Precondition::NoLeaseExpired if self.was_taken_after_expiry() => Some(
                 "a lease ran out while its holder waited for the script, so the run shows a pause instead".to_owned(),
             ),
-            Premise::LeaseEnds | Premise::UnrenewedLeaseEnds if is_kept_out && self.got_the_lock("A") => {
-                self.why_no_takeover(premise)
+            Precondition::LeaseExpired | Precondition::UnrenewedLeaseExpired
+                if is_kept_out && self.got_the_lock("A") =>
+            {
+                self.why_no_takeover(precondition)
             }
             _ => None,
         }
     }
 
     /// Explains what is wrong if A kept the lock through the fault. `None` if the lock may do that.
-    fn why_no_takeover(&self, premise: Premise) -> Option<String> {
+    fn why_no_takeover(&self, precondition: Precondition) -> Option<String> {
         match self.expiry {
             Expiry::WithSession => None,
-            Expiry::AfterMs(_) if premise == Premise::UnrenewedLeaseEnds && self.renews_by_itself => None,
+            Expiry::AfterMs(_) if precondition == Precondition::UnrenewedLeaseExpired && self.renews_by_itself => None,
             Expiry::AfterMs(lease_ms) => Some(format!(
                 "B never got the lock, although A's lease of {lease_ms} ms should have ended. Check the expiry that \
                  acquire sets, and its unit. If the library has a longer lease, give that with --lease-ms"
@@ -165,50 +169,50 @@ mod tests {
         vec![at(9000, Kind::Finished { attempt: id(replica), slot, outcome: Outcome::Skipped, why: why.into() })]
     }
 
-    fn is_met(premise: Premise, parts: &[Vec<Arc<Event>>]) -> bool {
-        Facts::of(&parts.concat(), Expiry::AfterMs(3000)).against(premise, true).is_none()
+    fn is_met(precondition: Precondition, parts: &[Vec<Arc<Event>>]) -> bool {
+        PreconditionFacts::of(&parts.concat(), Expiry::AfterMs(3000)).why_unmet(precondition, true).is_none()
     }
 
     #[test]
     fn fault_needs_a_holder() {
-        assert!(is_met(Premise::Holder, &[holds(0, "A")]));
-        assert!(!is_met(Premise::Holder, &[skips("A", Why::NoAnswer), holds(0, "B")]));
+        assert!(is_met(Precondition::AGotTheLock, &[holds(0, "A")]));
+        assert!(!is_met(Precondition::AGotTheLock, &[skips("A", Why::NoAnswer), holds(0, "B")]));
     }
 
     #[test]
     fn rival_with_an_error_was_not_kept_out_by_the_lock() {
-        assert!(is_met(Premise::Rival, &[holds(0, "A"), skips("B", Why::Busy)]));
-        assert!(!is_met(Premise::Rival, &[holds(0, "A"), skips("B", Why::AdapterError)]));
+        assert!(is_met(Precondition::BReachedTheStore, &[holds(0, "A"), skips("B", Why::Busy)]));
+        assert!(!is_met(Precondition::BReachedTheStore, &[holds(0, "A"), skips("B", Why::AdapterError)]));
     }
 
     #[test]
     fn lock_that_is_taken_after_the_lease_says_nothing_about_a_store_fault() {
-        assert!(is_met(Premise::LeaseLasts, &[holds(0, "A"), holds(2900, "B")]));
-        assert!(!is_met(Premise::LeaseLasts, &[holds(0, "A"), holds(3100, "B")]));
+        assert!(is_met(Precondition::NoLeaseExpired, &[holds(0, "A"), holds(2900, "B")]));
+        assert!(!is_met(Precondition::NoLeaseExpired, &[holds(0, "A"), holds(3100, "B")]));
         let left = at(3000, Kind::Left { attempt: id("A"), lock: String::new(), why: Why::GrantExpired.into() });
-        assert!(is_met(Premise::LeaseLasts, &[holds(0, "A"), vec![left], holds(3100, "B")]));
+        assert!(is_met(Precondition::NoLeaseExpired, &[holds(0, "A"), vec![left], holds(3100, "B")]));
     }
 
     #[test]
-    fn lock_that_outlives_its_holder_gets_no_credit_for_keeping_the_rival_out() {
-        let kept = Facts::of(&[holds(0, "A"), skips("B", Why::Busy)].concat(), Expiry::Never);
-        assert!(kept.against(Premise::LeaseEnds, true).is_some());
-        assert!(kept.against(Premise::UnrenewedLeaseEnds, true).is_some());
-        assert_eq!(kept.against(Premise::LeaseEnds, false), None, "a missed slot is a result");
+    fn run_is_inconclusive_if_a_lock_that_never_expires_keeps_b_out() {
+        let kept = PreconditionFacts::of(&[holds(0, "A"), skips("B", Why::Busy)].concat(), Expiry::Never);
+        assert!(kept.why_unmet(Precondition::LeaseExpired, true).is_some());
+        assert!(kept.why_unmet(Precondition::UnrenewedLeaseExpired, true).is_some());
+        assert_eq!(kept.why_unmet(Precondition::LeaseExpired, false), None, "a missed slot is a result");
     }
 
     #[test]
-    fn lease_that_never_ends_gives_a_pause_no_chance() {
-        assert!(is_met(Premise::LeaseEnds, &[holds(0, "A"), holds(3100, "B")]));
+    fn pause_is_inconclusive_if_the_lease_never_ends() {
+        assert!(is_met(Precondition::LeaseExpired, &[holds(0, "A"), holds(3100, "B")]));
         let kept = [holds(0, "A"), skips("B", Why::Busy)].concat();
-        assert!(!is_met(Premise::UnrenewedLeaseEnds, std::slice::from_ref(&kept)));
+        assert!(!is_met(Precondition::UnrenewedLeaseExpired, std::slice::from_ref(&kept)));
         assert_eq!(
-            Facts::of(&kept, Expiry::WithSession).against(Premise::LeaseEnds, true),
+            PreconditionFacts::of(&kept, Expiry::WithSession).why_unmet(Precondition::LeaseExpired, true),
             None,
             "the lock has no lease"
         );
         assert_eq!(
-            Facts::of(&kept, Expiry::AfterMs(3000)).against(Premise::LeaseEnds, false),
+            PreconditionFacts::of(&kept, Expiry::AfterMs(3000)).why_unmet(Precondition::LeaseExpired, false),
             None,
             "a missed slot is a result"
         );
@@ -221,6 +225,6 @@ mod tests {
             took_us: 1,
         };
         let renewed = [kept, vec![at(0, renews)]];
-        assert!(is_met(Premise::UnrenewedLeaseEnds, &renewed) && !is_met(Premise::LeaseEnds, &renewed));
+        assert!(is_met(Precondition::UnrenewedLeaseExpired, &renewed) && !is_met(Precondition::LeaseExpired, &renewed));
     }
 }

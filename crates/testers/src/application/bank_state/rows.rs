@@ -6,16 +6,16 @@ use domain::application::Note;
 use domain::event::{EffectAnswer, Kind};
 use domain::ids::SinkName;
 
-use super::{Desk, JobState, Refusal};
+use super::{BankState, CallError, JobState};
 
 /// A row of the table `aegis.payments`.
-pub(in crate::application) struct Row {
+pub(in crate::application) struct PaymentRow {
     pub id: String,
     pub job: usize,
     pub item: Option<String>,
 }
 
-impl Desk {
+impl BankState {
     pub(in crate::application) fn uses_table(&self) -> bool {
         self.rows.is_some()
     }
@@ -32,7 +32,7 @@ impl Desk {
     }
 
     /// Takes all rows of the table. A new one is a payment, and one that is gone takes its payment back.
-    pub(in crate::application) fn settle_rows(&mut self, rows: Vec<Row>) {
+    pub(in crate::application) fn settle_rows(&mut self, rows: Vec<PaymentRow>) {
         let ids: BTreeSet<&String> = rows.iter().map(|row| &row.id).collect();
         if let Some(known) = &mut self.rows {
             for (_, (attempt, slot)) in known.extract_if(.., |id, _| !ids.contains(id)) {
@@ -40,14 +40,14 @@ impl Desk {
                 self.recorder.note(Kind::Application { note: Note::RowLost { attempt, slot } });
             }
         }
-        if let Err(refusal) = rows.into_iter().try_for_each(|row| self.settle_row(row))
-            && let Some(mishap) = refusal.mishap()
+        if let Err(call_error) = rows.into_iter().try_for_each(|row| self.settle_row(row))
+            && let Some(mishap) = call_error.mishap()
         {
-            self.mishap(mishap, format!("The bank refused a row of aegis.payments: {refusal}."));
+            self.mishap(mishap, format!("The bank refused a row of aegis.payments: {call_error}."));
         }
     }
 
-    fn settle_row(&mut self, row: Row) -> Result<(), Refusal> {
+    fn settle_row(&mut self, row: PaymentRow) -> Result<(), CallError> {
         if self.rows.as_ref().is_some_and(|known| known.contains_key(&row.id)) {
             return Ok(());
         }

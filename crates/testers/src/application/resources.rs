@@ -1,5 +1,5 @@
-//! Looks at the replicas of the healthy run from outside. It finds out what a run needs, which sets the pace of all
-//! others, and whether the replicas use something that the lab does not control.
+//! Looks at the replicas of the healthy run from outside. It finds out what a run needs, which decides how many others
+//! go on at once, and whether the replicas use something that the lab does not control.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use scheduler_rules::history::History;
 use tokio::time::sleep;
 
 use super::Application;
-use super::bank::Bank;
+use super::bank::AppBank;
 use super::other_store::OtherStore;
-use super::probe::{self, Family};
-use super::queue::{Queue, cores};
-use super::replicas::Replicas;
+use super::probe::{self, ProcessTree};
+use super::queue::{AppRunQueue, cores};
+use super::replicas::AppReplicas;
 use super::startup::monotonic_ms;
 
 /// No divisor of a period, so that the looks do not always miss the same moment.
@@ -24,17 +24,17 @@ const INTERVAL: Duration = Duration::from_millis(430);
 /// A connection to one of these ports is unlikely to carry a lock.
 const WEB_PORTS: [u16; 2] = [80, 443];
 
-pub(super) struct Survey<'a> {
+pub(super) struct ResourceMonitor<'a> {
     pub env: &'a Environment,
     pub application: &'a Application,
-    pub bank: &'a Bank,
-    pub replicas: &'a Replicas,
-    pub queue: &'a Queue,
-    pub seen: Seen,
+    pub bank: &'a AppBank,
+    pub replicas: &'a AppReplicas,
+    pub queue: &'a AppRunQueue,
+    pub seen: ResourceObservations,
 }
 
 #[derive(Default)]
-pub(super) struct Seen {
+pub(super) struct ResourceObservations {
     /// When all replicas were up, and the CPU time that they had used by then.
     up: Option<(i64, Option<i64>)>,
     /// Whether a replica was connected to a store at the newest look. A session can hold a lock without any traffic.
@@ -42,20 +42,20 @@ pub(super) struct Seen {
     shares_state: bool,
 }
 
-impl Survey<'_> {
+impl ResourceMonitor<'_> {
     pub(super) async fn follow(&mut self) -> Infallible {
         loop {
             sleep(INTERVAL).await;
             self.look_at_connections().await;
-            let starts = self.replicas.startup().look(|starts| starts.clone());
+            let starts = self.replicas.startup().inspect(|starts| starts.clone());
             if self.seen.up.is_none() && starts.count() == self.application.replicas && starts.measured().is_some() {
-                self.seen.up = Some((monotonic_ms(), probe::look(self.pids(), Family::cpu_ms).await));
+                self.seen.up = Some((monotonic_ms(), probe::inspect(self.pids(), ProcessTree::cpu_ms).await));
             }
             // One tick is too little to tell. So the other runs wait for as long as the suspicion lasts.
             if let Some((up_ms, _)) = self.seen.up
                 && starts.judging_began_ms.is_some()
                 && self.queue.concurrency().is_none()
-                && !self.agree_unseen(up_ms)
+                && !self.agree_without_store(up_ms)
             {
                 self.set_concurrency().await;
             }
@@ -64,13 +64,13 @@ impl Survey<'_> {
 
     /// Call this when the script has ended, while the replicas still run.
     pub(super) async fn finish(&mut self) {
-        let Some(judging_began_ms) = self.replicas.startup().look(|starts| starts.judging_began_ms) else { return };
-        if self.agree_unseen(judging_began_ms) {
+        let Some(judging_began_ms) = self.replicas.startup().inspect(|starts| starts.judging_began_ms) else { return };
+        if self.agree_without_store(judging_began_ms) {
             self.seen.shares_state = true;
             let has_seen_enough = monotonic_ms() - judging_began_ms > self.application.profile.period_ms() * 3 / 2;
             if has_seen_enough {
                 let text = check::shares_something(&self.application.profile);
-                self.bank.desk.lock().mishap(Mishap::SharesSomething, text);
+                self.bank.state.lock().mishap(Mishap::SharesSomething, text);
             }
         }
         if self.queue.concurrency().is_none() {
@@ -83,13 +83,13 @@ impl Survey<'_> {
         for name in self.application.replica_names() {
             let links = self.env.links.add_adapter_ports(&name).unwrap_or_default();
             let job_url = self.bank.url(&name).parse::<hyper::Uri>().unwrap_or_default();
-            for peer in probe::look(self.replicas.pids(&name), Family::peers).await {
+            for peer in probe::inspect(self.replicas.pids(&name), ProcessTree::peers).await {
                 let is_at = |port: u16| peer.ip().is_loopback() && peer.port() == port;
                 if links.values().copied().any(is_at) {
                     has_session = true;
                 } else if !job_url.port_u16().is_some_and(is_at) {
                     self.seen.shares_state |= !WEB_PORTS.contains(&peer.port());
-                    self.bank.desk.lock().mishap(Mishap::OutsideConnection, check::outside_connection(&name, peer));
+                    self.bank.state.lock().mishap(Mishap::OutsideConnection, check::outside_connection(&name, peer));
                 }
             }
         }
@@ -97,8 +97,8 @@ impl Survey<'_> {
     }
 
     /// Whether each tick has had one replica, although none of them has had to do with a store since `since_ms`.
-    fn agree_unseen(&self, since_ms: i64) -> bool {
-        let has_traffic = self.replicas.startup().look(|starts| starts.traffic_ms >= Some(since_ms));
+    fn agree_without_store(&self, since_ms: i64) -> bool {
+        let has_traffic = self.replicas.startup().inspect(|starts| starts.traffic_ms >= Some(since_ms));
         if self.application.replicas < 2 || has_traffic || self.seen.has_session {
             return false;
         }
@@ -107,12 +107,12 @@ impl Survey<'_> {
     }
 
     async fn set_concurrency(&self) {
-        let Some(start) = self.replicas.startup().look(|starts| starts.measured()) else { return };
+        let Some(start) = self.replicas.startup().inspect(|starts| starts.measured()) else { return };
         let replicas = self.application.replicas;
         let cpu_ms = self.seen.up.and_then(|(_, cpu_ms)| cpu_ms).map_or(start.took_ms, |all| all / replicas as i64);
         let mut pids = self.pids();
         pids.extend(self.replicas.other_store().and_then(OtherStore::pid));
-        let bytes = probe::look(pids, Family::bytes).await;
+        let bytes = probe::inspect(pids, ProcessTree::bytes).await;
         let needs = ResourceNeeds { start, replicas, cpu_ms, bytes, shares_state: self.seen.shares_state };
         let machine = MachineResources { cores: cores(), free_bytes: probe::free_bytes() };
         tracing::debug!(?needs, ?machine, "the application's start is measured");
