@@ -28,11 +28,11 @@ use tokio_util::task::TaskTracker;
 
 use crate::control::archive::RunArchive;
 
-pub struct Table {
+pub struct AppResultsTable {
     lab: Arc<Lab>,
     archive: RunArchive,
     application: Application,
-    state: Mutex<State>,
+    state: Mutex<TableState>,
     /// The time and size of each recorded run's file when it was last read.
     read_files: Mutex<BTreeMap<Trial, Option<(SystemTime, u64)>>>,
     closing: CancellationToken,
@@ -40,7 +40,7 @@ pub struct Table {
 }
 
 #[derive(Default)]
-struct State {
+struct TableState {
     verdicts: BTreeMap<Trial, AppVerdict>,
     runs: BTreeMap<Trial, String>,
     recorded: BTreeMap<Trial, Recorded>,
@@ -53,7 +53,7 @@ struct State {
     problem: Option<String>,
 }
 
-impl State {
+impl TableState {
     fn add(&mut self, trial: Trial, verdict: AppVerdict) {
         self.verdicts.insert(trial, verdict);
         advice::compare_with_healthy(&mut self.verdicts);
@@ -67,7 +67,7 @@ impl State {
     }
 
     /// The lab cannot tell whether the application has changed between two tests, so it names the older results.
-    fn caution(&self) -> Option<String> {
+    fn outdated_notice(&self) -> Option<String> {
         let earlier = self.ended.iter().filter(|(_, ended)| Some(**ended) < self.latest_test);
         let names = Vec::from_iter(earlier.map(|(trial, _)| trial.name())).join(", ");
         if names.is_empty() || !self.running.is_empty() {
@@ -95,12 +95,12 @@ pub fn describe(application: &Application) -> String {
 }
 
 /// The name under which `aegis app test` records a run, without its extension.
-pub fn stem(application: &Application, trial: Trial) -> String {
+pub fn run_name(application: &Application, trial: Trial) -> String {
     format!("{}--app.{}", trial.name(), ascii_name(application))
 }
 
 /// The file that `aegis app test` writes beside its runs when it begins. Only its time matters.
-pub fn start_mark(folder: &Path, application: &Application) -> PathBuf {
+pub fn start_marker_file(folder: &Path, application: &Application) -> PathBuf {
     folder.join(format!("latest-test--app.{}.txt", ascii_name(application)))
 }
 
@@ -117,7 +117,7 @@ fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
 
 /// Reads the recorded run of a fault, unless the application had other settings then.
 fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(AppVerdict, Recorded)> {
-    let stem = stem(application, trial);
+    let stem = run_name(application, trial);
     let json = fs::read(file).ok()?;
     let events = Export::read(&json).ok()?.events;
     let history = History::of(events.iter().map(|event| &**event))?;
@@ -136,15 +136,15 @@ fn with_caveats(mut verdict: AppVerdict, history: &History) -> AppVerdict {
     verdict
 }
 
-impl Table {
-    pub fn new(lab: Arc<Lab>, archive: RunArchive, application: Application) -> Arc<Table> {
-        let mut state = State::default();
+impl AppResultsTable {
+    pub fn new(lab: Arc<Lab>, archive: RunArchive, application: Application) -> Arc<AppResultsTable> {
+        let mut state = TableState::default();
         for trial in Trial::every() {
             if let Some(verdict) = application.not_applicable(trial) {
                 state.verdicts.insert(trial, verdict);
             }
         }
-        Arc::new(Table {
+        Arc::new(AppResultsTable {
             lab,
             archive,
             application,
@@ -218,7 +218,7 @@ impl Table {
         let mut read_files = self.read_files.lock();
         let folder = default_folder(&self.lab);
         for trial in Trial::every().filter(|trial| self.application.not_applicable(*trial).is_none()) {
-            let file = folder.join(format!("{}.json", stem(&self.application, trial)));
+            let file = folder.join(format!("{}.json", run_name(&self.application, trial)));
             let version = time_and_size(&file);
             if read_files.insert(trial, version) == Some(version) {
                 continue;
@@ -237,7 +237,7 @@ impl Table {
                 state.ended.insert(trial, ended);
             }
         }
-        let began = time_and_size(&start_mark(&folder, &self.application)).map(|(time, _)| time);
+        let began = time_and_size(&start_marker_file(&folder, &self.application)).map(|(time, _)| time);
         let mut state = self.state.lock();
         state.latest_test = state.latest_test.max(began);
     }
@@ -263,13 +263,13 @@ impl Table {
                 || state.recorded.contains_key(trial)
         };
         let advice = AppAdvice::of(&state.verdicts, &self.application.profile, self.application.replicas, "");
-        let caution = state.caution();
+        let outdated_notice = state.outdated_notice();
         ApplicationPage {
             name: self.application.name.clone(),
             settings: describe(&self.application),
             rows: Trial::every().filter(is_shown).map(row).collect(),
-            answer: caution.iter().chain(&advice.opening).cloned().collect(),
-            advice: caution.into_iter().chain(advice.sentences()).collect(),
+            answer: outdated_notice.iter().chain(&advice.opening).cloned().collect(),
+            advice: outdated_notice.into_iter().chain(advice.sentences()).collect(),
             problem: state.problem.clone(),
         }
     }

@@ -20,18 +20,18 @@ use sha2::{Digest, Sha256};
 /// The source of each application, in a folder with its name.
 pub static APPLICATIONS: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/schedulers");
 static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/recorded");
-/// More commands and lines of output than this never fit into a run's share.
+/// More commands and lines of output than this never fit into the bytes that a recorded run may take.
 const MAX_DETAILS: usize = 1000;
 
 pub static TESTED: LazyLock<Vec<Tested>> = LazyLock::new(|| {
-    Set::Gallery.tested(APPLICATIONS.dirs().filter_map(|folder| {
+    ExampleSet::Gallery.tested(APPLICATIONS.dirs().filter_map(|folder| {
         let manifest = folder.get_file(folder.path().join(manifest::FILE))?.contents_utf8()?;
         Some((folder.path().to_str()?.to_owned(), Manifest::parse(manifest).ok()?))
     }))
 });
 
 static RECIPES: LazyLock<Vec<Tested>> = LazyLock::new(|| {
-    Set::Recipes.tested(Form::all().filter(|form| form.is_measured()).filter_map(|form| {
+    ExampleSet::Recipes.tested(Form::all().filter(|form| form.is_measured()).filter_map(|form| {
         let manifest = form.files().into_iter().find(|file| file.path == manifest::FILE)?;
         Some((form.name(), Manifest::parse(&manifest.text).ok()?))
     }))
@@ -39,26 +39,26 @@ static RECIPES: LazyLock<Vec<Tested>> = LazyLock::new(|| {
 
 /// The applications whose results share a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Set {
+pub enum ExampleSet {
     Gallery,
     Recipes,
 }
 
-impl Set {
+impl ExampleSet {
     fn file(self) -> &'static Path {
         Path::new(match self {
-            Set::Gallery => "measured.json",
-            Set::Recipes => "recipes.json",
+            ExampleSet::Gallery => "measured.json",
+            ExampleSet::Recipes => "recipes.json",
         })
     }
 
     /// How many bytes the run of a fault may take, or `None` if only its result is kept. All runs must fit into 3 MB,
     /// so a recipe keeps those of the finale's nights, and those in which its store loses data.
-    pub fn share(self, trial: Trial) -> Option<usize> {
+    pub fn max_run_bytes(self, trial: Trial) -> Option<usize> {
         let loses_data = trial.loses_data();
         match self {
-            Set::Gallery => Some(12_000),
-            Set::Recipes => (nights::is_night(trial) || loses_data).then_some(7_000),
+            ExampleSet::Gallery => Some(12_000),
+            ExampleSet::Recipes => (nights::is_night(trial) || loses_data).then_some(7_000),
         }
     }
 
@@ -95,12 +95,12 @@ pub fn run_file(results: &Path, name: &str, trial: Trial) -> PathBuf {
 }
 
 pub fn packed(name: &str, trial: Trial) -> Option<&'static [u8]> {
-    let file = |set: Set| RECORDED.get_file(run_file(set.file(), name, trial));
-    Some(file(Set::Gallery).or_else(|| file(Set::Recipes))?.contents())
+    let file = |set: ExampleSet| RECORDED.get_file(run_file(set.file(), name, trial));
+    Some(file(ExampleSet::Gallery).or_else(|| file(ExampleSet::Recipes))?.contents())
 }
 
-/// Compresses the longest excerpt of a run that fits into `share` bytes. `redact` gets its JSON first.
-pub fn pack(events: &[Arc<Event>], share: usize, redact: impl Fn(String) -> String) -> io::Result<Vec<u8>> {
+/// Compresses the longest excerpt of a run that fits into `max_bytes` bytes. `redact` gets its JSON first.
+pub fn pack(events: &[Arc<Event>], max_bytes: usize, redact: impl Fn(String) -> String) -> io::Result<Vec<u8>> {
     let log: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
     let mut details = MAX_DETAILS;
     loop {
@@ -110,7 +110,7 @@ pub fn pack(events: &[Arc<Event>], share: usize, redact: impl Fn(String) -> Stri
         let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
         encoder.write_all(redact(serde_json::to_string(&kept)?).as_bytes())?;
         let bytes = encoder.finish()?;
-        if bytes.len() <= share || details == 0 {
+        if bytes.len() <= max_bytes || details == 0 {
             return Ok(bytes);
         }
         details = details * 2 / 3;
@@ -152,8 +152,8 @@ mod tests {
     #[test]
     fn each_application_has_a_column_and_each_result_an_application() {
         assert_eq!(systems::grid(&TESTED, None).columns.len(), APPLICATIONS.dirs().count());
-        assert!(Set::Gallery.results().unwrap().keys().all(|name| APPLICATIONS.contains(name)));
-        assert!(Set::Recipes.results().unwrap().keys().all(|name| find(name).is_some()));
+        assert!(ExampleSet::Gallery.results().unwrap().keys().all(|name| APPLICATIONS.contains(name)));
+        assert!(ExampleSet::Recipes.results().unwrap().keys().all(|name| find(name).is_some()));
     }
 
     #[test]
@@ -238,10 +238,12 @@ mod tests {
 
     #[test]
     fn no_recorded_result_is_missing_outdated_or_inconclusive() {
-        for (set, command, all) in [(Set::Gallery, "gallery", &*TESTED), (Set::Recipes, "recipes", &*RECIPES)] {
+        for (set, command, all) in
+            [(ExampleSet::Gallery, "gallery", &*TESTED), (ExampleSet::Recipes, "recipes", &*RECIPES)]
+        {
             let mut open = Vec::new();
             for tested in all {
-                let lacks_run = |trial: Trial| set.share(trial).is_some() && !tested.runs.contains(&trial);
+                let lacks_run = |trial: Trial| set.max_run_bytes(trial).is_some() && !tested.runs.contains(&trial);
                 let applicable = Trial::ALL.into_iter().filter(|trial| tested.not_applicable(*trial).is_none());
                 let unsettled = applicable
                     .filter(|trial| !tested.results.has_current_result(*trial, &tested.profile) || lacks_run(*trial));

@@ -42,15 +42,15 @@ pub struct Args {
     pub lab: LabConfig,
 }
 
-struct Finding {
+struct DoctorFinding {
     what: &'static str,
-    state: State,
+    state: DoctorStatus,
     /// The result of the check, or advice on how to fix the problem.
     text: String,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum State {
+enum DoctorStatus {
     Good,
     /// The lab can start, but some features will not work.
     Warning,
@@ -58,21 +58,21 @@ enum State {
     Problem,
 }
 
-impl State {
+impl DoctorStatus {
     fn name(self) -> &'static str {
         match self {
-            State::Good => "ok",
-            State::Warning => "lacking",
-            State::Problem => "problem",
+            DoctorStatus::Good => "ok",
+            DoctorStatus::Warning => "lacking",
+            DoctorStatus::Problem => "problem",
         }
     }
 }
 
-impl Finding {
-    fn new(what: &'static str, result: Result<String, String>) -> Finding {
+impl DoctorFinding {
+    fn new(what: &'static str, result: Result<String, String>) -> DoctorFinding {
         match result {
-            Ok(text) => Finding { what, state: State::Good, text },
-            Err(text) => Finding { what, state: State::Problem, text },
+            Ok(text) => DoctorFinding { what, state: DoctorStatus::Good, text },
+            Err(text) => DoctorFinding { what, state: DoctorStatus::Problem, text },
         }
     }
 }
@@ -81,15 +81,15 @@ impl Finding {
 pub fn main(args: Args, version: &str) -> ExitCode {
     let findings = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime.block_on(check(&args, version)),
-        Err(error) => vec![Finding::new("runtime", Err(error.to_string()))],
+        Err(error) => vec![DoctorFinding::new("runtime", Err(error.to_string()))],
     };
-    for Finding { what, state, text } in &findings {
+    for DoctorFinding { what, state, text } in &findings {
         output::line(format_args!("{:<8} {what:<16} {text}", state.name()));
     }
     let count = |state| findings.iter().filter(|finding| finding.state == state).count();
-    match count(State::Problem) {
+    match count(DoctorStatus::Problem) {
         0 => {
-            output::line(match count(State::Warning) {
+            output::line(match count(DoctorStatus::Warning) {
                 0 => "The lab can start.",
                 _ => "The lab can start, but some features will not work: see above.",
             });
@@ -106,16 +106,16 @@ fn fail(text: &str) -> ExitCode {
 }
 
 #[derive(Default)]
-struct Findings(Vec<Finding>);
+struct DoctorFindings(Vec<DoctorFinding>);
 
-impl Findings {
+impl DoctorFindings {
     fn add(&mut self, what: &'static str, result: Result<String, String>) {
-        self.0.push(Finding::new(what, result));
+        self.0.push(DoctorFinding::new(what, result));
     }
 }
 
-async fn check(args: &Args, version: &str) -> Vec<Finding> {
-    let mut all = Findings::default();
+async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
+    let mut all = DoctorFindings::default();
     all.add("aegis", Ok(format!("{version}, {}", own_path())));
     match (&args.lab.postgres_url, args.lab.redis_urls.as_slice()) {
         (None, []) => {
@@ -126,8 +126,10 @@ async fn check(args: &Args, version: &str) -> Vec<Finding> {
             all.add("redis", with_message(find_redis().map(|redis| redis.to_string())));
             for (what, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
                 all.0.push(match Installed::find(store) {
-                    Ok(found) => Finding::new(what, Ok(format!("starts on demand ({})", found.program().display()))),
-                    Err(lack) => Finding { what, state: State::Warning, text: lack.text().to_owned() },
+                    Ok(found) => {
+                        DoctorFinding::new(what, Ok(format!("starts on demand ({})", found.program().display())))
+                    }
+                    Err(lack) => DoctorFinding { what, state: DoctorStatus::Warning, text: lack.text().to_owned() },
                 });
             }
         }
@@ -139,7 +141,7 @@ async fn check(args: &Args, version: &str) -> Vec<Finding> {
                 format!("Postgres and five Redis nodes respond; Postgres has {connections} connections for runs")
             });
             all.add("shared stores", with_message(text));
-            let lacking = |text| Finding { what: "shared stores", state: State::Warning, text };
+            let lacking = |text| DoctorFinding { what: "shared stores", state: DoctorStatus::Warning, text };
             all.0.extend(advice.into_iter().map(lacking));
         }
         _ => all.add("shared stores", Err("set both AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS, or neither".to_owned())),
@@ -172,14 +174,14 @@ async fn check(args: &Args, version: &str) -> Vec<Finding> {
         .map(|_| "127.0.0.1 has free ports for the connections of replicas".to_owned());
     all.add("loopback", with_message(links));
     all.0.push(match open_files::raise_limit() {
-        Ok(limit) => Finding::new("open files", Ok(format!("up to {limit}"))),
-        Err(error) => Finding { what: "open files", state: State::Warning, text: error.to_string() },
+        Ok(limit) => DoctorFinding::new("open files", Ok(format!("up to {limit}"))),
+        Err(error) => DoctorFinding { what: "open files", state: DoctorStatus::Warning, text: error.to_string() },
     });
     let site = Site::find(args.site_root.as_deref());
     // Missing web page files are not fatal, because scenarios can run without a browser.
     all.0.push(match site.problem() {
-        None => Finding::new("page", Ok(site.to_string())),
-        Some(text) => Finding { what: "page", state: State::Warning, text },
+        None => DoctorFinding::new("page", Ok(site.to_string())),
+        Some(text) => DoctorFinding { what: "page", state: DoctorStatus::Warning, text },
     });
     all.0
 }

@@ -6,17 +6,17 @@ use std::path::PathBuf;
 use engine::protocol::adapter::Program;
 use include_dir::{Dir, include_dir};
 
-use super::language::Language;
 use super::lock_options;
+use super::toolchain::Toolchain;
 
 static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/locks");
 
 /// The file that lists the installed packages. It is written last, so it marks a complete installation.
 const STAMP: &str = "installed.txt";
 
-pub struct Entry {
+pub struct GalleryAdapter {
     pub name: &'static str,
-    language: Language,
+    toolchain: Toolchain,
     /// The adapter's file in `gallery/locks`, followed by its arguments.
     script: &'static [&'static str],
     /// The pinned packages, as pip, npm, Maven or Go names them. The first is the lock library.
@@ -30,108 +30,108 @@ const GSON: &str = "com.google.code.gson:gson:2.15.0";
 const JDBC: &str = "org.postgresql:postgresql:42.7.15";
 const HIKARI: &str = "com.zaxxer:HikariCP:7.1.0";
 
-pub const ALL: &[Entry] = &[
-    Entry {
+pub const ALL: &[GalleryAdapter] = &[
+    GalleryAdapter {
         name: "redis-py",
-        language: Language::Python,
+        toolchain: Toolchain::Python,
         script: &["redis_py.py"],
         packages: &[REDIS_PY],
         settings: "defaults",
     },
-    Entry {
+    GalleryAdapter {
         name: "redis-py-asyncio",
-        language: Language::Python,
+        toolchain: Toolchain::Python,
         script: &["redis_py_asyncio.py"],
         packages: &[REDIS_PY],
         settings: "defaults",
     },
-    Entry {
+    GalleryAdapter {
         name: "redlock-py",
-        language: Language::Python,
+        toolchain: Toolchain::Python,
         script: &["redlock_py.py"],
         packages: &["redlock-py==1.0.8", REDIS_PY],
         settings: "defaults",
     },
-    Entry {
+    GalleryAdapter {
         name: "node-redlock",
-        language: Language::Node,
+        toolchain: Toolchain::Node,
         script: &["node_redlock.js"],
         packages: &["redlock@4.2.0", IOREDIS],
         settings: "defaults",
     },
-    Entry {
+    GalleryAdapter {
         name: "node-redlock-timeout",
-        language: Language::Node,
+        toolchain: Toolchain::Node,
         script: &["node_redlock.js", "500"],
         packages: &["redlock@4.2.0", IOREDIS],
         settings: "commandTimeout: 500",
     },
-    Entry {
+    GalleryAdapter {
         name: "redis-semaphore",
-        language: Language::Node,
+        toolchain: Toolchain::Node,
         script: &["redis_semaphore.js"],
         packages: &["redis-semaphore@5.8.0", IOREDIS],
         settings: "Mutex with onLockLost",
     },
-    Entry {
+    GalleryAdapter {
         name: "postgres-advisory",
-        language: Language::Python,
+        toolchain: Toolchain::Python,
         script: &["postgres_advisory.py"],
         packages: &["psycopg[binary]==3.3.10"],
         settings: "one session per lock",
     },
-    Entry {
+    GalleryAdapter {
         name: "kazoo",
-        language: Language::Python,
+        toolchain: Toolchain::Python,
         script: &["kazoo_lock.py"],
         packages: &["kazoo==2.11.0"],
         settings: "one session per lock",
     },
-    Entry {
+    GalleryAdapter {
         name: "redisson",
-        language: Language::Java,
+        toolchain: Toolchain::Java,
         script: &["RedissonAdapter.java"],
         packages: &["org.redisson:redisson:4.8.0", GSON],
         settings: "RLock, watchdog of 3 s",
     },
-    Entry {
+    GalleryAdapter {
         name: "curator",
-        language: Language::Java,
+        toolchain: Toolchain::Java,
         script: &["CuratorAdapter.java"],
         packages: &["org.apache.curator:curator-recipes:5.9.0", GSON],
         settings: "InterProcessMutex",
     },
-    Entry {
+    GalleryAdapter {
         name: "spring-jdbc",
-        language: Language::Java,
+        toolchain: Toolchain::Java,
         script: &["SpringJdbcAdapter.java"],
         packages: &["org.springframework.integration:spring-integration-jdbc:7.2.0", JDBC, HIKARI, GSON],
         settings: "JdbcLockRegistry",
     },
-    Entry {
+    GalleryAdapter {
         name: "shedlock",
-        language: Language::Java,
+        toolchain: Toolchain::Java,
         script: &["ShedLockAdapter.java"],
         packages: &["net.javacrumbs.shedlock:shedlock-provider-jdbc-template:7.10.1", JDBC, HIKARI, GSON],
         settings: "JdbcTemplate, usingDbTime",
     },
-    Entry {
+    GalleryAdapter {
         name: "redsync",
-        language: Language::Go,
+        toolchain: Toolchain::Go,
         script: &["redsync.go"],
         packages: &["github.com/go-redsync/redsync/v4@v4.18.1", "github.com/redis/go-redis/v9@v9.24.0"],
         settings: "five nodes",
     },
-    Entry {
+    GalleryAdapter {
         name: "etcd-mutex",
-        language: Language::Go,
+        toolchain: Toolchain::Go,
         script: &["etcd_mutex.go"],
         packages: &["go.etcd.io/etcd/client/v3@v3.7.4"],
         settings: "one session per lock",
     },
 ];
 
-pub fn find(name: &str) -> Result<&'static Entry, String> {
+pub fn find(name: &str) -> Result<&'static GalleryAdapter, String> {
     ALL.iter().find(|entry| entry.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
         let names: Vec<_> = ALL.iter().map(|entry| entry.name).collect();
         format!("no ready-made adapter is called {name:?}; choose from {}", names.join(", "))
@@ -145,7 +145,7 @@ pub(super) fn cache() -> Result<PathBuf, String> {
     Ok(folders.cache_dir().join("aegis"))
 }
 
-impl Entry {
+impl GalleryAdapter {
     pub fn source(&self) -> &'static str {
         FILES.get_file(self.script[0]).and_then(|file| file.contents_utf8()).unwrap_or_default()
     }
@@ -163,7 +163,7 @@ impl Entry {
 
     /// What the installation needs and this machine lacks.
     pub fn missing_tools(&self) -> Option<&'static str> {
-        Some(self.language.tools()).filter(|_| !self.language.is_installed())
+        Some(self.toolchain.tools()).filter(|_| !self.toolchain.is_installed())
     }
 
     /// Installs the packages next to the adapter, and compiles it if its language needs that.
@@ -176,11 +176,11 @@ impl Entry {
         _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).map_err(failed)?;
         fs::write(folder.join(self.script[0]), self.source()).map_err(failed)?;
-        if let Some((file, text)) = self.language.manifest(self.packages) {
+        if let Some((file, text)) = self.toolchain.manifest(self.packages) {
             fs::write(folder.join(file), text).map_err(failed)?;
         }
-        for words in self.language.installation(self.script[0], self.packages) {
-            self.language.install(self.name, &words, &folder)?;
+        for words in self.toolchain.installation(self.script[0], self.packages) {
+            self.toolchain.install(self.name, &words, &folder)?;
         }
         fs::write(folder.join(STAMP), self.packages.join("\n")).map_err(failed)
     }
@@ -189,7 +189,7 @@ impl Entry {
         if !self.is_installed() {
             return Err(format!("{0} is not installed; run `aegis lock install {0}`", self.name));
         }
-        let start = self.language.start(self.script[0]);
+        let start = self.toolchain.start(self.script[0]);
         let words: Vec<String> = start.iter().chain(&self.script[1..]).map(|word| (*word).to_owned()).collect();
         lock_options::program(&words, &self.folder()?)
     }

@@ -54,7 +54,7 @@ pub struct Args {
     lab: LabConfig,
 }
 
-struct Request {
+struct GradeRequest {
     exercise: &'static Exercise,
     submission: Vec<u8>,
     program: Option<Program>,
@@ -78,7 +78,7 @@ fn by_number(text: &str) -> Option<&'static Exercise> {
     exercise(NUMBERED.get(index)?)
 }
 
-fn read(args: &Args) -> Result<Request, Vec<String>> {
+fn read(args: &Args) -> Result<GradeRequest, Vec<String>> {
     let name = args.exercise.as_deref().unwrap_or_default();
     let Some(exercise) = exercise(name).or_else(|| by_number(name)) else {
         let names: Vec<_> = EXERCISES.iter().map(|exercise| exercise.slug).collect();
@@ -88,7 +88,7 @@ fn read(args: &Args) -> Result<Request, Vec<String>> {
     if exercise.language == Language::Program {
         let words = [&[file.to_string_lossy().into_owned()], &args.arguments[..]].concat();
         let program = Some(super::lock_options::program(&words, Path::new(".")).map_err(|error| vec![error])?);
-        return Ok(Request { exercise, submission: Vec::new(), program, json: args.json });
+        return Ok(GradeRequest { exercise, submission: Vec::new(), program, json: args.json });
     }
     if let Some(extra) = args.arguments.first() {
         return Err(vec![format!("exercise {} takes one file; remove {extra:?}", exercise.slug)]);
@@ -98,10 +98,10 @@ fn read(args: &Args) -> Result<Request, Vec<String>> {
     // If decoding fails, pass on the original bytes, so that the grader can report the first invalid one.
     let decoded = text::decode(&submission).ok().map(|text| text.into_owned().into_bytes());
     let submission = decoded.unwrap_or(submission);
-    Ok(Request { exercise, submission, program: None, json: args.json })
+    Ok(GradeRequest { exercise, submission, program: None, json: args.json })
 }
 
-async fn grade(request: Request, lab: Arc<Lab>, shutdown: CancellationToken) -> u8 {
+async fn grade(request: GradeRequest, lab: Arc<Lab>, shutdown: CancellationToken) -> u8 {
     let grading = async {
         match &request.program {
             Some(program) => grade_program(&lab, program).await,
@@ -140,7 +140,7 @@ fn record(lab: &Lab, failure: &Failure) -> Result<String, Box<dyn std::error::Er
     Ok(recorded_url(lab.data_dir().root()) + &name)
 }
 
-fn show(request: &Request, graded: &Graded) -> u8 {
+fn show(request: &GradeRequest, graded: &Graded) -> u8 {
     if request.json {
         match serde_json::to_string(graded) {
             Ok(text) => output::line(text),

@@ -14,17 +14,17 @@ pub(super) const NOT_MEASURED: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
 </testsuite>
 "#;
 
-pub(super) struct Case {
+pub(super) struct JunitCase {
     pub class: String,
     pub name: String,
-    pub verdict: Verdict,
+    pub verdict: JunitStatus,
     /// The first line is the message.
     pub lines: Vec<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-pub(super) enum Verdict {
+pub(super) enum JunitStatus {
     #[strum(serialize = "system-out")]
     Passed,
     Failure,
@@ -37,19 +37,19 @@ fn xml_text(text: &str) -> String {
     escape(&shortened(text, 2000)).into_owned()
 }
 
-pub(super) fn suite(cases: &[Case]) -> String {
+pub(super) fn suite(cases: &[JunitCase]) -> String {
     let count = |verdict| cases.iter().filter(|case| case.verdict == verdict).count();
-    let [failures, errors, skipped] = [Verdict::Failure, Verdict::Error, Verdict::Skipped].map(count);
+    let [failures, errors, skipped] = [JunitStatus::Failure, JunitStatus::Error, JunitStatus::Skipped].map(count);
     let tests = cases.len();
     let mut xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n".to_owned();
     xml += &format!(
         r#"<testsuite name="aegis" tests="{tests}" failures="{failures}" errors="{errors}" skipped="{skipped}">"#
     );
-    for Case { class, name, verdict, lines } in cases {
+    for JunitCase { class, name, verdict, lines } in cases {
         let element: &str = verdict.into();
         let [class, name] = [class, name].map(|text| xml_text(text));
         let lines: Vec<String> = lines.iter().map(|line| xml_text(line)).collect();
-        let first = lines.first().filter(|_| *verdict != Verdict::Passed);
+        let first = lines.first().filter(|_| *verdict != JunitStatus::Passed);
         let message = first.map(|line| format!(" message=\"{line}\"")).unwrap_or_default();
         xml += &format!("\n  <testcase classname=\"{class}\" name=\"{name}\">");
         xml += &format!("<{element}{message}>{}</{element}></testcase>", lines.join("\n"));
@@ -57,23 +57,23 @@ pub(super) fn suite(cases: &[Case]) -> String {
     xml + "\n</testsuite>\n"
 }
 
-pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<Case> {
+pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<JunitCase> {
     let cells = matrix.cells.iter().map(|measured| {
         let cell = &measured.cell;
         let result = if matrix.misses_requirement(measured) { shortfall(measured) } else { describe(measured) };
         let retry = if cell.retry { ", retry" } else { "" };
         let lines = [result].into_iter().chain(measured.why.clone()).chain(cell.timing.note());
-        Case {
+        JunitCase {
             class: cell.strategy.to_string(),
             name: format!("{}, guard {}{retry}", cell.fault.name, guard_name(cell.guard)),
             verdict: verdict(matrix, measured),
             lines: lines.chain(matrix.explanation(measured)).collect(),
         }
     });
-    let rejected = matrix.rejected_locks().map(|lock| Case {
+    let rejected = matrix.rejected_locks().map(|lock| JunitCase {
         class: lock.strategy().to_string(),
         name: "protocol check".to_owned(),
-        verdict: Verdict::Failure,
+        verdict: JunitStatus::Failure,
         lines: vec![lock.problems.join(" ")],
     });
     cells.chain(rejected).collect()
@@ -81,11 +81,11 @@ pub(super) fn matrix_cases(matrix: &Matrix) -> Vec<Case> {
 
 /// An uncovered fault that is not in `--require` is reported as skipped, so that it neither fails the build nor looks
 /// like a pass.
-fn verdict(matrix: &Matrix, measured: &MeasuredCell) -> Verdict {
+fn verdict(matrix: &Matrix, measured: &MeasuredCell) -> JunitStatus {
     match measured.coverage {
-        _ if measured.differs() || matrix.misses_requirement(measured) => Verdict::Failure,
-        Coverage::Inconclusive => Verdict::Error,
-        Coverage::NotApplicable | Coverage::NotCovered => Verdict::Skipped,
-        Coverage::Covered => Verdict::Passed,
+        _ if measured.differs() || matrix.misses_requirement(measured) => JunitStatus::Failure,
+        Coverage::Inconclusive => JunitStatus::Error,
+        Coverage::NotApplicable | Coverage::NotCovered => JunitStatus::Skipped,
+        Coverage::Covered => JunitStatus::Passed,
     }
 }

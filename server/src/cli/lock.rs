@@ -107,7 +107,7 @@ async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8
 }
 
 pub(super) fn await_check<T>(check: impl Future<Output = T>) -> impl Future<Output = T> {
-    waiting::tell(|| "the protocol check to end".to_owned(), Box::pin(check))
+    waiting::with_status(|| "the protocol check to end".to_owned(), Box::pin(check))
 }
 
 /// The value of `--lock` that gives a command the name `mine`, quoted for a shell.

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_may_be_saved_and_typed_like_a_scenario() {
+    fn the_locks_file_forgives_the_same_encodings_and_typos_as_a_scenario() {
         let plain = "[locks]\nmine = \"python3 'my lock.py' -u\"\n";
         let typed = [
             plain.to_owned(),

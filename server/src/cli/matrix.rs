@@ -30,7 +30,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
-use super::junit::{self, Case};
+use super::junit::{self, JunitCase};
 use super::lock_options::{LockOptions, Programs};
 use super::tester::{self, Recordings, TesterOptions};
 
@@ -72,7 +72,7 @@ pub struct Args {
 const CELLS_PER_CORE: usize = 4;
 
 pub fn main(args: Args) -> ExitCode {
-    let (selection, lab) = (Selection::read(&args), args.lab.clone());
+    let (selection, lab) = (MatrixSelection::read(&args), args.lab.clone());
     command::run(selection, lab, |selection, lab, cancel| measure(args, selection, lab, cancel))
 }
 
@@ -90,7 +90,7 @@ fn named(name: &str) -> impl Iterator<Item = &'static MatrixFault> {
 }
 
 /// The part of the matrix to measure.
-struct Selection {
+struct MatrixSelection {
     strategies: Vec<StrategyName>,
     faults: Vec<&'static MatrixFault>,
     guards: Vec<Option<Guard>>,
@@ -99,8 +99,8 @@ struct Selection {
     timing: TimingOptions,
 }
 
-impl Selection {
-    fn read(args: &Args) -> Result<Selection, Vec<String>> {
+impl MatrixSelection {
+    fn read(args: &Args) -> Result<MatrixSelection, Vec<String>> {
         let mut problems = Vec::new();
         let programs = args.locks.programs().map_err(|error| vec![error])?;
         let mut strategies: Vec<StrategyName> = args
@@ -169,7 +169,7 @@ impl Selection {
         guards.dedup();
         if problems.is_empty() {
             args.tester.check().map_err(|error| vec![error])?;
-            Ok(Selection { strategies, faults, guards, retry: args.retry, programs, timing: args.timing })
+            Ok(MatrixSelection { strategies, faults, guards, retry: args.retry, programs, timing: args.timing })
         } else {
             Err(problems)
         }
@@ -192,7 +192,7 @@ impl Selection {
     }
 }
 
-async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
+async fn measure(args: Args, selection: MatrixSelection, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     if let Err(status) = super::lock::load_or_close(&lab, &selection.programs, &cancel).await {
         return status;
     }
@@ -200,7 +200,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     let jobs = args.tester.jobs.map_or(cores * CELLS_PER_CORE, NonZeroUsize::get);
     let cells = selection.cells(&lab);
     let recordings = args.tester.recordings(&lab);
-    let mut results = Results {
+    let mut results = CellCollector {
         folder: recordings.folder.clone(),
         bar: tester::progress(cells.len(), "cells"),
         status: EXIT_OK,
@@ -211,7 +211,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     {
         let bar = results.bar.clone();
         let open = || format!("{} of {count} cells", count - bar.position());
-        let mut collect = pin!(super::waiting::tell_above(&bar, open, async {
+        let mut collect = pin!(super::waiting::with_status_above(&bar, open, async {
             while let Some(joined) = running.join_next().await {
                 results.add(joined);
             }
@@ -222,7 +222,7 @@ async fn measure(args: Args, selection: Selection, lab: Arc<Lab>, cancel: Cancel
     }
     lab.close().await;
     results.bar.finish_and_clear();
-    let Results { status, mut measured, .. } = results;
+    let CellCollector { status, mut measured, .. } = results;
     let row = |fault: &MatrixFault| faults::ALL.iter().position(|other| other.name == fault.name);
     let column = |cell: &Cell| selection.strategies.iter().position(|name| *name == cell.strategy);
     measured.sort_by_key(|measured| (measured.cell.guard, row(measured.cell.fault), column(&measured.cell)));
@@ -244,7 +244,7 @@ struct Report {
     status: u8,
 }
 
-impl tester::Report for Report {
+impl tester::TestReport for Report {
     fn text(&self) -> String {
         let matrix = &self.matrix;
         let mut paragraphs = vec![matrix.markdown().trim_end().to_owned()];
@@ -267,7 +267,7 @@ impl tester::Report for Report {
         self.matrix.json()
     }
 
-    fn cases(&self) -> Vec<Case> {
+    fn cases(&self) -> Vec<JunitCase> {
         junit::matrix_cases(&self.matrix)
     }
 
@@ -300,7 +300,7 @@ fn summary(cells: &[MeasuredCell]) -> String {
 }
 
 /// Collects the results of the cells as they finish.
-struct Results {
+struct CellCollector {
     folder: PathBuf,
     bar: ProgressBar,
     /// The highest exit code of all cells.
@@ -308,7 +308,7 @@ struct Results {
     measured: Vec<MeasuredCell>,
 }
 
-impl Results {
+impl CellCollector {
     fn add(&mut self, joined: Result<Result<MeasuredCell, CellError>, JoinError>) {
         self.bar.inc(1);
         let cell = match joined {
@@ -385,7 +385,7 @@ mod tests {
 
     fn selected(line: &str) -> Vec<&'static str> {
         let matches = Args::augment_args(Command::new("matrix")).try_get_matches_from(line.split(' ')).unwrap();
-        let selection = Selection::read(&Args::from_arg_matches(&matches).unwrap()).unwrap();
+        let selection = MatrixSelection::read(&Args::from_arg_matches(&matches).unwrap()).unwrap();
         selection.faults.iter().map(|fault| fault.name).collect()
     }
 

@@ -7,7 +7,6 @@ mod doctor;
 pub mod gallery;
 mod grade;
 mod junit;
-mod language;
 mod lock;
 mod lock_options;
 mod lock_test;
@@ -19,6 +18,7 @@ pub mod run_report;
 mod schedule;
 mod serve;
 mod tester;
+mod toolchain;
 mod waiting;
 
 use std::io::IsTerminal;

@@ -159,8 +159,14 @@ async fn run_all(
 ) -> u8 {
     let jobs = args.jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, NonZeroUsize::get);
     let planned = runs.len();
-    let mut results =
-        Results { args: &args, status: EXIT_OK, next: 0, early: BTreeMap::new(), shown: 0, others: Vec::new() };
+    let mut results = RunCollector {
+        args: &args,
+        status: EXIT_OK,
+        next: 0,
+        out_of_order: BTreeMap::new(),
+        shown: 0,
+        not_passed: Vec::new(),
+    };
     let (mut waiting, mut running) = (runs.into_iter().enumerate(), JoinSet::new());
     let run_in_order = async {
         loop {
@@ -193,28 +199,28 @@ async fn run_all(
 }
 
 /// Collects the results of parallel runs and prints them in command-line order, as early as possible.
-struct Results<'a> {
+struct RunCollector<'a> {
     args: &'a Args,
     status: u8,
     /// The number of the run to print next.
     next: usize,
     /// Runs that finished out of order, buffered until all earlier runs are printed.
-    early: BTreeMap<usize, (String, Finished)>,
+    out_of_order: BTreeMap<usize, (String, Finished)>,
     shown: usize,
     /// One summary entry for each run that did not pass, with its file name and outcome.
-    others: Vec<String>,
+    not_passed: Vec<String>,
 }
 
-impl Results<'_> {
+impl RunCollector<'_> {
     fn take(&mut self, joined: Result<(usize, String, Finished), JoinError>) {
         match joined {
-            Ok((nth, file, finished)) => drop(self.early.insert(nth, (file, finished))),
+            Ok((nth, file, finished)) => drop(self.out_of_order.insert(nth, (file, finished))),
             Err(error) => {
                 output::error(format_args!("a run ended with an internal error: {error}"));
                 self.status = EXIT_INCONCLUSIVE;
             }
         }
-        while let Some((file, finished)) = self.early.remove(&self.next) {
+        while let Some((file, finished)) = self.out_of_order.remove(&self.next) {
             self.show(&file, finished);
             self.next += 1;
         }
@@ -222,25 +228,25 @@ impl Results<'_> {
 
     /// Prints any buffered results and the summary. Returns the exit status and the number of runs printed.
     fn rest(mut self) -> (u8, usize) {
-        for (file, finished) in std::mem::take(&mut self.early).into_values() {
+        for (file, finished) in std::mem::take(&mut self.out_of_order).into_values() {
             self.show(&file, finished);
         }
         if self.shown > 1 && !self.args.json {
-            output::line(run_report::sum(self.shown, self.shown - self.others.len(), &self.others));
+            output::line(run_report::sum(self.shown, self.shown - self.not_passed.len(), &self.not_passed));
         }
         (self.status, self.shown)
     }
 
     fn show(&mut self, file: &str, finished: Finished) {
         if finished.outcome != Outcome::Interrupted {
-            let label = run_report::Label::of(&finished);
-            if !matches!(label, run_report::Label::Held) {
+            let label = run_report::OutcomeLabel::of(&finished);
+            if !matches!(label, run_report::OutcomeLabel::Held) {
                 // Name the strategy and guard, because the same file may run with several of them.
                 let conditions = match self.args.strategy.is_empty() && self.args.guard.is_empty() {
                     true => String::new(),
                     false => run_report::conditions(&finished.scenario),
                 };
-                self.others.push(format!("{file}{conditions} ({})", label.words()));
+                self.not_passed.push(format!("{file}{conditions} ({})", label.words()));
             }
             self.status = self.status.max(show(self.args, file, finished));
             self.shown += 1;

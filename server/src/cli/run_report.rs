@@ -27,7 +27,7 @@ pub fn text(file: &str, run: &Finished) -> String {
 }
 
 fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
-    let label = Label::of(run).words().to_uppercase();
+    let label = OutcomeLabel::of(run).words().to_uppercase();
     writeln!(out, "{label:12}  {file}  {}{}", run.scenario.name, conditions(&run.scenario))?;
     if let Some(why) = reason(run) {
         writeln!(out, "    {why}")?;
@@ -142,7 +142,7 @@ pub fn json(file: &str, run: &Finished) -> Value {
         "name": run.scenario.name,
         "strategy": run.scenario.setup.strategy,
         "guard": run.scenario.setup.guard,
-        "outcome": Label::of(run).in_json(),
+        "outcome": OutcomeLabel::of(run).in_json(),
         "why": reason(run),
         "verdict": run.verdict,
         "adapter_failures": engine::run::adapters::failures(&run.events),
@@ -179,7 +179,7 @@ pub fn sum(runs: usize, held: usize, others: &[String]) -> String {
 /// The result of a run, as the reports name it.
 #[derive(Clone, Copy, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Label {
+pub enum OutcomeLabel {
     Ran,
     Held,
     Failed,
@@ -189,16 +189,16 @@ pub enum Label {
     Interrupted,
 }
 
-impl Label {
-    pub fn of(run: &Finished) -> Label {
+impl OutcomeLabel {
+    pub fn of(run: &Finished) -> OutcomeLabel {
         match run.outcome {
-            Outcome::Held if !run.scenario.expects_something() => Label::Ran,
-            Outcome::Held => Label::Held,
-            Outcome::Failed => Label::Failed,
-            Outcome::BadScenario(_) => Label::BadScenario,
-            Outcome::Inconclusive(_) | Outcome::NotApplicable(_) => Label::Inconclusive,
-            Outcome::LabFailed(_) => Label::LabFailed,
-            Outcome::Interrupted => Label::Interrupted,
+            Outcome::Held if !run.scenario.expects_something() => OutcomeLabel::Ran,
+            Outcome::Held => OutcomeLabel::Held,
+            Outcome::Failed => OutcomeLabel::Failed,
+            Outcome::BadScenario(_) => OutcomeLabel::BadScenario,
+            Outcome::Inconclusive(_) | Outcome::NotApplicable(_) => OutcomeLabel::Inconclusive,
+            Outcome::LabFailed(_) => OutcomeLabel::LabFailed,
+            Outcome::Interrupted => OutcomeLabel::Interrupted,
         }
     }
 

@@ -22,7 +22,7 @@ use testers::application::Application;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::application::Table;
+use crate::application::AppResultsTable;
 use crate::cli::app::file as app_file;
 use crate::cli::schedule::file::CatalogFile;
 use crate::control::Control;
@@ -31,7 +31,7 @@ use crate::control::cluster_folder::ClusterFolder;
 use crate::http::problem::Causes;
 use crate::http::{App, homework, listen, metrics, origin, router, sse};
 use crate::live::{Limits, Sessions, starts_at_once};
-use crate::matrix::board::Board;
+use crate::matrix::board::MatrixBoard;
 use crate::matrix::queue::MatrixQueue;
 use crate::shutdown::Shutdown;
 use crate::site::Site;
@@ -178,9 +178,9 @@ async fn serve_lab(
     let sessions = Arc::new(sessions(archive.clone()));
     sessions.recover().await;
     let matrix_queue = Arc::new(MatrixQueue::new(lab.clone(), archive.clone()));
-    let board = Arc::new(Board::new(lab.clone(), archive.clone(), sessions.clone(), matrix_queue.clone()));
+    let board = Arc::new(MatrixBoard::new(lab.clone(), archive.clone(), sessions.clone(), matrix_queue.clone()));
     let tutor = Tutor::new(lab.clone(), archive.clone(), sessions.clone());
-    let application = application.map(|application| Table::new(lab.clone(), archive.clone(), application));
+    let application = application.map(|application| AppResultsTable::new(lab.clone(), archive.clone(), application));
     if let Some(problem) = site.problem() {
         output::error(problem);
     }
@@ -224,7 +224,7 @@ async fn serve_lab(
         () = ended => {}
     }
     lab.finish_or_kill(async {
-        let application = OptionFuture::from(application.as_deref().map(Table::close));
+        let application = OptionFuture::from(application.as_deref().map(AppResultsTable::close));
         tokio::join!(sessions.close_all(), matrix_queue.close(), tutor.close(), application);
     })
     .await;

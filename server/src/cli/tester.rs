@@ -14,7 +14,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use testers::matrix::report::default_folder;
 
 use super::command::EXIT_INCONCLUSIVE;
-use super::junit::{self, Case};
+use super::junit::{self, JunitCase};
 use crate::matrix::address::recorded_url;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -42,10 +42,10 @@ fn jobs(text: &str) -> Result<NonZeroUsize, &'static str> {
 }
 
 /// The result of a test, in each form in which a user can get it.
-pub(super) trait Report {
+pub(super) trait TestReport {
     fn text(&self) -> String;
     fn json(&self) -> serde_json::Value;
-    fn cases(&self) -> Vec<Case>;
+    fn cases(&self) -> Vec<JunitCase>;
     fn exit_code(&self) -> u8;
 }
 
@@ -89,7 +89,7 @@ impl TesterOptions {
     }
 
     /// Prints the report, writes it for JUnit, and returns the exit code.
-    pub fn publish(&self, report: &dyn Report) -> u8 {
+    pub fn publish(&self, report: &dyn TestReport) -> u8 {
         output::line(if self.json { report.json().to_string() } else { report.text() });
         if let Some(file) = &self.junit
             && let Err(error) = fs::write(file, junit::suite(&report.cases()))

@@ -11,12 +11,16 @@ use tokio::time::{Instant, timeout};
 const INTERVAL: Duration = Duration::from_secs(15);
 
 /// Awaits `work`, and prints a line at each interval. `what` completes the words "waiting for".
-pub(super) async fn tell<T>(what: impl Fn() -> String, work: impl Future<Output = T>) -> T {
-    tell_above(&ProgressBar::hidden(), what, work).await
+pub(super) async fn with_status<T>(what: impl Fn() -> String, work: impl Future<Output = T>) -> T {
+    with_status_above(&ProgressBar::hidden(), what, work).await
 }
 
-/// Like [`tell`], for a command that draws a progress bar in a terminal.
-pub(super) async fn tell_above<T>(bar: &ProgressBar, what: impl Fn() -> String, work: impl Future<Output = T>) -> T {
+/// Like [`with_status`], for a command that draws a progress bar in a terminal.
+pub(super) async fn with_status_above<T>(
+    bar: &ProgressBar,
+    what: impl Fn() -> String,
+    work: impl Future<Output = T>,
+) -> T {
     let began = Instant::now();
     let mut work = pin!(work);
     loop {

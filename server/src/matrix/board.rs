@@ -24,10 +24,10 @@ use testers::matrix::faults::{self, MatrixFault};
 use testers::matrix::report::{Matrix, notes_of};
 
 use super::explanation::explain;
-use super::job::{Job, Script, refusal};
+use super::job::{JobScript, MatrixJob, refusal};
 use super::queue::MatrixQueue;
-use super::race::{self, Lane};
-use super::results::Results;
+use super::race::{self, RaceLane};
+use super::results::LearnerResults;
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::live::Sessions;
@@ -56,20 +56,21 @@ fn fault_names() -> String {
     faults::ALL.iter().map(|fault| fault.name).collect::<Vec<_>>().join(", ")
 }
 
-pub struct Board {
+pub struct MatrixBoard {
     lab: Arc<Lab>,
     archive: RunArchive,
     sessions: Arc<Sessions>,
     queue: Arc<MatrixQueue>,
-    /// Snapshots of the scenarios in recent strategy comparisons, keyed by run id. See [`Board::pin_race_scenario`].
+    /// Snapshots of the scenarios in recent strategy comparisons, keyed by run id. See
+    /// [`MatrixBoard::pin_race_scenario`].
     race_scenarios: Mutex<VecDeque<(String, Arc<Scenario>)>>,
     /// What shared stores lack for each fault and strategy. Finding that out means parsing a script.
     shared_lacks: Mutex<BTreeMap<(&'static str, String), Option<Lack>>>,
 }
 
-impl Board {
-    pub fn new(lab: Arc<Lab>, archive: RunArchive, sessions: Arc<Sessions>, queue: Arc<MatrixQueue>) -> Board {
-        Board { lab, archive, sessions, queue, race_scenarios: Mutex::default(), shared_lacks: Mutex::default() }
+impl MatrixBoard {
+    pub fn new(lab: Arc<Lab>, archive: RunArchive, sessions: Arc<Sessions>, queue: Arc<MatrixQueue>) -> MatrixBoard {
+        MatrixBoard { lab, archive, sessions, queue, race_scenarios: Mutex::default(), shared_lacks: Mutex::default() }
     }
 
     pub fn fault(name: &str) -> Result<&'static MatrixFault, BoardError> {
@@ -86,13 +87,13 @@ impl Board {
         columns
     }
 
-    async fn results(&self, learner: &str) -> Result<Results, LabError> {
-        Results::load(&self.lab, &self.archive, &self.queue, learner).await
+    async fn results(&self, learner: &str) -> Result<LearnerResults, LabError> {
+        LearnerResults::load(&self.lab, &self.archive, &self.queue, learner).await
     }
 
-    fn row(&self, results: &Results, script: &Script, place: &MatrixQuery) -> Row {
+    fn row(&self, results: &LearnerResults, script: &JobScript, place: &MatrixQuery) -> Row {
         let cell = |(strategy, info): (String, Info)| {
-            let job = Job::new(script, &strategy, place);
+            let job = MatrixJob::new(script, &strategy, place);
             let key = job.key();
             ShownCell {
                 name: CellName::new(&strategy, script.name()),
@@ -106,7 +107,7 @@ impl Board {
         Row { heading: heading(script), cells: self.columns(place.columns).into_iter().map(cell).collect() }
     }
 
-    fn lack(&self, lacks: &Lacks, job: &Job) -> Option<Lack> {
+    fn lack(&self, lacks: &Lacks, job: &MatrixJob) -> Option<Lack> {
         if self.lab.has_private_stores() {
             return lacks.of_setup(&Setup { strategy: job.strategy.clone(), ..Setup::default() });
         }
@@ -114,15 +115,15 @@ impl Board {
             let scenario = job.trial(None).ok()??.scenario;
             lacks.of_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action))
         };
-        let Script::Fault(fault) = job.script else { return of_script() };
+        let JobScript::Fault(fault) = job.script else { return of_script() };
         let mut known = self.shared_lacks.lock();
         *known.entry((fault.name, job.strategy.to_string())).or_insert_with(of_script)
     }
 
     /// The rows that `place` shows. A fault that can happen to none of its locks has no row.
-    fn rows(&self, results: &Results, place: &MatrixQuery) -> Vec<Row> {
+    fn rows(&self, results: &LearnerResults, place: &MatrixQuery) -> Vec<Row> {
         let shown = faults::ALL.iter().filter(|fault| place.rows == Extent::All || fault.incident.is_some());
-        let rows = shown.map(|fault| self.row(results, &Script::Fault(fault), place));
+        let rows = shown.map(|fault| self.row(results, &JobScript::Fault(fault), place));
         rows.filter(|row| row.cells.iter().any(|cell| cell.obstacle.is_none())).collect()
     }
 
@@ -133,15 +134,15 @@ impl Board {
     }
 
     /// Builds the queue job that measures the matrix cell `name`.
-    pub fn job(&self, name: &CellName, place: &MatrixQuery) -> Result<Job, BoardError> {
-        let fault = Board::fault(&name.fault)?;
+    pub fn job(&self, name: &CellName, place: &MatrixQuery) -> Result<MatrixJob, BoardError> {
+        let fault = MatrixBoard::fault(&name.fault)?;
         if !self.columns(Extent::All).iter().any(|(column, info)| *column == name.strategy && fault.concerns(info)) {
             return Err(BoardError::NotApplicable { fault: fault.name, strategy: name.strategy.clone() });
         }
-        Ok(Job::new(&Script::Fault(fault), &name.strategy, place))
+        Ok(MatrixJob::new(&JobScript::Fault(fault), &name.strategy, place))
     }
 
-    pub async fn guess(&self, learner: &str, job: &Job, guess: Guess) -> Result<(), BoardError> {
+    pub async fn guess(&self, learner: &str, job: &MatrixJob, guess: Guess) -> Result<(), BoardError> {
         let key = job.key();
         let is_shown = self.results(learner).await?.measured.get(&key).and_then(Measured::summary).is_some();
         if is_shown || !Control::of(&self.lab).await?.save_guess(learner, &key, guess).await? {
@@ -156,7 +157,7 @@ impl Board {
         learner: &str,
         place: &MatrixQuery,
         filter: impl Fn(&CellName) -> bool,
-    ) -> Result<Vec<Job>, BoardError> {
+    ) -> Result<Vec<MatrixJob>, BoardError> {
         let cells = self.cells(learner, place).await?;
         cells
             .iter()
@@ -166,7 +167,12 @@ impl Board {
     }
 
     /// Returns the jobs of a race, one per strategy that has no result yet. If every strategy has one, all are rerun.
-    pub async fn race_jobs(&self, learner: &str, name: &str, place: &MatrixQuery) -> Result<Vec<Job>, BoardError> {
+    pub async fn race_jobs(
+        &self,
+        learner: &str,
+        name: &str,
+        place: &MatrixQuery,
+    ) -> Result<Vec<MatrixJob>, BoardError> {
         let mut script = self.script(learner, name).await?;
         let mut cells = self.row(&self.results(learner).await?, &script, place).cells;
         cells.retain(|cell| cell.obstacle.is_none() && cell.lack.is_none());
@@ -174,10 +180,10 @@ impl Board {
         if cells.iter().any(ShownCell::needs_run) {
             cells.retain(ShownCell::needs_run);
         }
-        if let Script::Run { id, scenario } = &mut script {
+        if let JobScript::Run { id, scenario } = &mut script {
             self.pin_race_scenario(id, scenario, cells.len() == lanes);
         }
-        Ok(cells.iter().map(|cell| Job::new(&script, &cell.name.strategy, place)).collect())
+        Ok(cells.iter().map(|cell| MatrixJob::new(&script, &cell.name.strategy, place)).collect())
     }
 
     /// Saves a snapshot of the scenario for a strategy comparison. All strategies then run the same steps, even if the
@@ -194,9 +200,9 @@ impl Board {
     }
 
     /// Looks up the script for a strategy comparison. `name` comes from the URL, and is a fault name or a run id.
-    async fn script(&self, learner: &str, name: &str) -> Result<Script, BoardError> {
+    async fn script(&self, learner: &str, name: &str) -> Result<JobScript, BoardError> {
         if let Some(fault) = faults::find(name) {
-            return Ok(Script::Fault(fault));
+            return Ok(JobScript::Fault(fault));
         }
         if name.len() != 32 {
             return Err(BoardError::NoFault { name: name.to_owned() });
@@ -208,7 +214,7 @@ impl Board {
         };
         match refusal(&scenario) {
             Some(why) => Err(BoardError::NoRace(why)),
-            None => Ok(Script::Run { id: name.to_owned(), scenario: Arc::new(scenario) }),
+            None => Ok(JobScript::Run { id: name.to_owned(), scenario: Arc::new(scenario) }),
         }
     }
 
@@ -250,19 +256,19 @@ impl Board {
         Ok(page)
     }
 
-    async fn race(&self, script: &Script, row: &Row, place: &MatrixQuery) -> Result<Race, LabError> {
+    async fn race(&self, script: &JobScript, row: &Row, place: &MatrixQuery) -> Result<Race, LabError> {
         // The lanes start together, so none plays while a run is unfinished.
         let is_running = row.cells.iter().any(|cell| cell.pending_run.is_some());
         let mut lanes = Vec::new();
         for cell in &row.cells {
-            let job = Job::new(script, &cell.name.strategy, place);
+            let job = MatrixJob::new(script, &cell.name.strategy, place);
             let trial = job.trial(own::find(&self.lab, &job.strategy)).ok().flatten();
             let events = if is_running { Vec::new() } else { self.events(cell).await };
-            lanes.push(Lane { setup: trial.map(|trial| trial.scenario.setup).unwrap_or_default(), events });
+            lanes.push(RaceLane { setup: trial.map(|trial| trial.scenario.setup).unwrap_or_default(), events });
         }
         let show = tokio::task::spawn_blocking(move || race::show(&lanes)).await;
         let show = show.map_err(|error| LabError::Lab(error.to_string()))?;
-        Ok(Race { show, others: faults::ALL.iter().map(|fault| heading(&Script::Fault(fault))).collect() })
+        Ok(Race { show, others: faults::ALL.iter().map(|fault| heading(&JobScript::Fault(fault))).collect() })
     }
 
     /// The log behind the cell's result. Empty if the run is missing or unreadable.
@@ -325,20 +331,20 @@ pub fn as_reported(shown: &ShownCell, place: &MatrixQuery) -> Option<cell::Measu
     Some(cell::MeasuredCell { cell, coverage, why, figures, run: None, longer_run: None, outdated })
 }
 
-fn heading(script: &Script) -> Heading {
+fn heading(script: &JobScript) -> Heading {
     let (title, detail, kind) = match script {
-        Script::Fault(fault) if fault.incident.is_some() => (fault.title, fault.detail, RowKind::Incident),
-        Script::Fault(fault) => (fault.title, fault.detail, RowKind::Scripted),
-        Script::Run { scenario, .. } if scenario.setup.retry => {
+        JobScript::Fault(fault) if fault.incident.is_some() => (fault.title, fault.detail, RowKind::Incident),
+        JobScript::Fault(fault) => (fault.title, fault.detail, RowKind::Scripted),
+        JobScript::Run { scenario, .. } if scenario.setup.retry => {
             ("your run", "The same moves, with Retry on", RowKind::Run)
         }
-        Script::Run { .. } => ("your run", "The same moves, with Retry off", RowKind::Run),
+        JobScript::Run { .. } => ("your run", "The same moves, with Retry off", RowKind::Run),
     };
     Heading { fault: script.name().to_owned(), title: title.to_owned(), detail: detail.to_owned(), kind }
 }
 
-fn obstacle(script: &Script, info: &Info) -> Option<Obstacle> {
-    let Script::Fault(fault) = script else { return None };
+fn obstacle(script: &JobScript, info: &Info) -> Option<Obstacle> {
+    let JobScript::Fault(fault) = script else { return None };
     (!fault.concerns(info)).then_some(match (info.lock_at, fault.incident) {
         (LockAt::Nowhere, Some(_)) => Obstacle::NeedsStore,
         (LockAt::Nowhere, None) => Obstacle::NeedsLock,

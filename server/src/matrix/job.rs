@@ -22,7 +22,7 @@ const MAX_STEPS: usize = 2_000;
 const MAX_REPLICAS: usize = 9;
 
 #[derive(Clone, Debug)]
-pub enum Script {
+pub enum JobScript {
     Fault(&'static MatrixFault),
     /// The scenario of a live or stored run.
     Run {
@@ -31,34 +31,34 @@ pub enum Script {
     },
 }
 
-impl Script {
+impl JobScript {
     /// The fault's name, or the run's id.
     pub fn name(&self) -> &str {
         match self {
-            Script::Fault(fault) => fault.name,
-            Script::Run { id, .. } => id,
+            JobScript::Fault(fault) => fault.name,
+            JobScript::Run { id, .. } => id,
         }
     }
 
     /// Whether the job must run alone, because it starts many processes.
     pub fn is_heavy(&self) -> bool {
-        matches!(self, Script::Fault(fault) if fault.heavy)
+        matches!(self, JobScript::Fault(fault) if fault.heavy)
     }
 }
 
 #[derive(Clone, Debug)]
-pub struct Job {
-    pub script: Script,
+pub struct MatrixJob {
+    pub script: JobScript,
     pub strategy: StrategyName,
     pub guard: Option<Guard>,
     pub retry: bool,
 }
 
-impl Job {
+impl MatrixJob {
     /// The job under the set-up that `place` selects.
-    pub fn new(script: &Script, strategy: &str, place: &MatrixQuery) -> Job {
-        let retry = place.retry == Retry::On && matches!(script, Script::Fault(fault) if fault.incident.is_some());
-        Job { script: script.clone(), strategy: strategy.into(), guard: place.guard, retry }
+    pub fn new(script: &JobScript, strategy: &str, place: &MatrixQuery) -> MatrixJob {
+        let retry = place.retry == Retry::On && matches!(script, JobScript::Fault(fault) if fault.incident.is_some());
+        MatrixJob { script: script.clone(), strategy: strategy.into(), guard: place.guard, retry }
     }
 
     pub fn key(&self) -> CellKey {
@@ -70,10 +70,10 @@ impl Job {
     /// the strategy is not built in.
     pub fn trial(&self, own: Option<Arc<engine::own::OwnLock>>) -> Result<Option<MatrixTrial>, CellError> {
         match &self.script {
-            Script::Fault(fault) => {
+            JobScript::Fault(fault) => {
                 Cell { own, ..Cell::new(fault, self.strategy.clone(), self.guard) }.with_retry(self.retry).trial()
             }
-            Script::Run { id, scenario } => {
+            JobScript::Run { id, scenario } => {
                 let tag = RunKind::Race.tag(format!("{id}/{}", self.strategy));
                 let scenario = with_strategy(scenario, &self.strategy, self.guard);
                 Ok(Some(MatrixTrial::of_scenario(id.clone(), scenario, tag, own)))

@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::job::{Job, Script};
+use super::job::{JobScript, MatrixJob};
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::matrix::{CellKey, MeasuredRow};
@@ -35,7 +35,7 @@ const MAX_ATTEMPTS: usize = 3;
 
 /// Identifies one learner's job in the matrix queue.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Key {
+struct JobKey {
     learner: String,
     cell: CellKey,
 }
@@ -49,19 +49,19 @@ pub enum StartError {
     Closed,
 }
 
-struct Pending {
+struct PendingJob {
     pending_run: PendingRun,
     ticket: Arc<Ticket>,
     cancel: CancellationToken,
 }
 
-pub struct MatrixQueue(Arc<Shared>);
+pub struct MatrixQueue(Arc<MatrixQueueInner>);
 
-struct Shared {
+struct MatrixQueueInner {
     lab: Arc<Lab>,
     archive: RunArchive,
     turns: Turns,
-    pending: Mutex<BTreeMap<Key, Pending>>,
+    pending: Mutex<BTreeMap<JobKey, PendingJob>>,
     /// Incremented with each change of the pending jobs or the results.
     changed: watch::Sender<u64>,
     closing: CancellationToken,
@@ -75,7 +75,7 @@ impl MatrixQueue {
     }
 
     pub fn with_jobs(lab: Arc<Lab>, archive: RunArchive, jobs: usize) -> MatrixQueue {
-        MatrixQueue(Arc::new(Shared {
+        MatrixQueue(Arc::new(MatrixQueueInner {
             lab,
             archive,
             turns: Turns::new(jobs),
@@ -87,14 +87,14 @@ impl MatrixQueue {
     }
 
     /// Add jobs for a learner, except those that are already waiting or running. Returns how many were added.
-    pub fn start(&self, learner: &str, jobs: Vec<Job>) -> Result<usize, StartError> {
+    pub fn start(&self, learner: &str, jobs: Vec<MatrixJob>) -> Result<usize, StartError> {
         let shared = &self.0;
         if shared.closing.is_cancelled() {
             return Err(StartError::Closed);
         }
         let mut pending = shared.pending.lock();
-        let keyed = jobs.into_iter().map(|job| (Key { learner: learner.to_owned(), cell: job.key() }, job));
-        let mut new_jobs: Vec<(Key, Job)> = keyed.filter(|(key, _)| !pending.contains_key(key)).collect();
+        let keyed = jobs.into_iter().map(|job| (JobKey { learner: learner.to_owned(), cell: job.key() }, job));
+        let mut new_jobs: Vec<(JobKey, MatrixJob)> = keyed.filter(|(key, _)| !pending.contains_key(key)).collect();
         if pending.keys().filter(|key| key.learner == learner).count() + new_jobs.len() > MAX_JOBS {
             return Err(StartError::TooMany);
         }
@@ -105,7 +105,7 @@ impl MatrixQueue {
             let cancel = shared.closing.child_token();
             let needs = if job.script.is_heavy() { Needs::AllPlaces } else { Needs::OnePlace };
             let ticket = Arc::new(shared.turns.join(learner, needs));
-            let entry = Pending { pending_run: PendingRun::Waits, ticket: ticket.clone(), cancel: cancel.clone() };
+            let entry = PendingJob { pending_run: PendingRun::Waits, ticket: ticket.clone(), cancel: cancel.clone() };
             pending.insert(key.clone(), entry);
             shared.tasks.spawn(shared.clone().run_job(key, job, ticket, cancel));
         }
@@ -130,7 +130,7 @@ impl MatrixQueue {
 
     /// The position of a learner's job among all that wait, from 1.
     pub fn position(&self, learner: &str, cell: CellKey) -> Option<usize> {
-        self.0.pending.lock().get(&Key { learner: learner.to_owned(), cell })?.ticket.position()
+        self.0.pending.lock().get(&JobKey { learner: learner.to_owned(), cell })?.ticket.position()
     }
 
     /// Notifies whenever a job is added, starts or ends.
@@ -146,12 +146,12 @@ impl MatrixQueue {
     }
 }
 
-impl Shared {
+impl MatrixQueueInner {
     fn changed(&self) {
         self.changed.send_modify(|n| *n += 1);
     }
 
-    async fn run_job(self: Arc<Self>, key: Key, job: Job, ticket: Arc<Ticket>, cancel: CancellationToken) {
+    async fn run_job(self: Arc<Self>, key: JobKey, job: MatrixJob, ticket: Arc<Ticket>, cancel: CancellationToken) {
         if cancel.run_until_cancelled(ticket.turn()).await.is_some() && !cancel.is_cancelled() {
             if let Some(pending) = self.pending.lock().get_mut(&key) {
                 pending.pending_run = PendingRun::Runs;
@@ -166,7 +166,7 @@ impl Shared {
         self.changed();
     }
 
-    async fn measure(&self, key: &Key, job: &Job, cancel: &CancellationToken) -> Result<(), RunArchiveError> {
+    async fn measure(&self, key: &JobKey, job: &MatrixJob, cancel: &CancellationToken) -> Result<(), RunArchiveError> {
         let trial = match own::find(&self.lab, &job.strategy) {
             None => job.trial(None),
             Some(lock) => match own::refreshed(&self.lab, &lock).await {
@@ -187,10 +187,11 @@ impl Shared {
         };
         let result = match trial {
             Ok(Some(trial)) => match &job.script {
-                Script::Fault(_) => trial.run(&self.lab, cancel).await,
-                Script::Run { .. } => run_race_line(&self.lab, &trial, cancel).await,
+                JobScript::Fault(_) => trial.run(&self.lab, cancel).await,
+                JobScript::Run { .. } => run_race_lane(&self.lab, &trial, cancel).await,
             },
-            // The fault does not apply to the strategy, so there is nothing to run. `Board` never queues such a job.
+            // The fault does not apply to the strategy, so there is nothing to run. `MatrixBoard` never queues such a
+            // job.
             Ok(None) => return Ok(()),
             Err(error) => Err(error),
         };
@@ -221,7 +222,7 @@ impl Shared {
 
 /// Replays an earlier run's script with one strategy. Retries if the lock holder released the lock just before a fault
 /// could hit it, because such a run is not comparable with the others.
-async fn run_race_line(lab: &Lab, trial: &MatrixTrial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
+async fn run_race_lane(lab: &Lab, trial: &MatrixTrial, cancel: &CancellationToken) -> Result<TrialResult, CellError> {
     let mut attempts = 1;
     loop {
         let result = trial.run(lab, cancel).await?;

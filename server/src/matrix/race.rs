@@ -13,20 +13,20 @@ const LOOKAHEAD: usize = 8;
 /// The page gets all lanes at once, so a lane's frames times its replicas are limited.
 const MAX_CARDS: usize = 600;
 
-pub(super) struct Lane {
+pub(super) struct RaceLane {
     pub setup: Setup,
     /// Empty if the lane has no run to show.
     pub events: Vec<Arc<Event>>,
 }
 
-pub(super) fn show(lanes: &[Lane]) -> Show {
+pub(super) fn show(lanes: &[RaceLane]) -> Show {
     let reels: Vec<Reel> = lanes.iter().map(reel).collect();
     let titles: Vec<String> = lanes.iter().map(|lane| film::lock_title(&lane.setup.strategy)).collect();
     let cuts = cuts(&reels, &titles);
     Show { reels, cuts }
 }
 
-fn reel(lane: &Lane) -> Reel {
+fn reel(lane: &RaceLane) -> Reel {
     let mut film = Film::of(lane.events.iter().map(Arc::as_ref)).unwrap_or_else(|| Film::before(&lane.setup, 0));
     film.keep_frames(|_, frame| !is_detail(frame));
     if film.frames.len() * lane.setup.replicas.len() > MAX_CARDS {

@@ -30,20 +30,20 @@ static LESSON_CELLS: LazyLock<BTreeMap<String, CellKey>> = LazyLock::new(|| {
     scripts::incidents().into_iter().map(cell).collect()
 });
 
-pub(super) struct Results {
+pub(super) struct LearnerResults {
     pub guesses: BTreeMap<CellKey, Guess>,
     pub measured: BTreeMap<CellKey, Measured>,
     pub pending: BTreeMap<CellKey, PendingRun>,
     pub lacks: Lacks,
 }
 
-impl Results {
+impl LearnerResults {
     pub async fn load(
         lab: &Lab,
         archive: &RunArchive,
         queue: &MatrixQueue,
         learner: &str,
-    ) -> Result<Results, LabError> {
+    ) -> Result<LearnerResults, LabError> {
         let control = Control::of(lab).await?;
         // Read the jobs before the results: a job that ends in between is then shown as running, not as missing.
         let pending = queue.pending_runs(learner);
@@ -60,7 +60,7 @@ impl Results {
             }
             measured.insert(key, result);
         }
-        Ok(Results { guesses, measured, pending, lacks: lab.lacks() })
+        Ok(LearnerResults { guesses, measured, pending, lacks: lab.lacks() })
     }
 
     pub fn score(&self) -> Score {

@@ -9,7 +9,7 @@ use engine::output;
 use include_dir::{Dir, File};
 
 use crate::application::recorded::{self, APPLICATIONS};
-use crate::cli::language::Language;
+use crate::cli::toolchain::Toolchain;
 
 pub(super) const DEFAULT: &str = "shell";
 
@@ -65,10 +65,11 @@ impl Example {
                 fs::create_dir_all(place.parent().unwrap_or(folder)).and_then(|()| fs::write(&place, content));
             written.map_err(|error| format!("{}: {error}; choose a writable folder", place.display()))?;
         }
-        let is_used = |language: &Language| self.files.iter().any(|(path, _)| path == Path::new(language.project().0));
-        let Some(language) = Language::ALL.into_iter().find(is_used) else { return Ok(()) };
-        let (_, command) = language.project();
+        let is_used =
+            |toolchain: &Toolchain| self.files.iter().any(|(path, _)| path == Path::new(toolchain.project().0));
+        let Some(toolchain) = Toolchain::ALL.into_iter().find(is_used) else { return Ok(()) };
+        let (_, command) = toolchain.project();
         output::error(format_args!("installing {}: {command}", self.name));
-        language.install(&self.name, &command.split(' ').collect::<Vec<_>>(), folder)
+        toolchain.install(&self.name, &command.split(' ').collect::<Vec<_>>(), folder)
     }
 }

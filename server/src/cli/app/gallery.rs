@@ -23,8 +23,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::examples::{self, Example};
 use super::{file, test};
-use crate::application::recorded::{self, Set};
-use crate::application::stem;
+use crate::application::recorded::{self, ExampleSet};
+use crate::application::run_name;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_OK};
 use crate::cli::{gallery, waiting};
 
@@ -51,31 +51,31 @@ pub struct Args {
 }
 
 /// An installed application, and the faults to try.
-struct Task {
+struct GalleryTask {
     application: Application,
     folder: PathBuf,
     digest: Option<String>,
     trials: Vec<Trial>,
 }
 
-struct Session {
+struct GalleryTest {
     args: Args,
-    set: Set,
+    set: ExampleSet,
     lab: Arc<Lab>,
     cancel: CancellationToken,
 }
 
-pub(super) fn main(args: Args, set: Set) -> ExitCode {
+pub(super) fn main(args: Args, set: ExampleSet) -> ExitCode {
     let tasks = plan(&args, set).map_err(|error| vec![error]);
     let config = LabConfig { no_spare_arena: true, ..args.lab.clone() };
-    command::run(tasks, config, |tasks, lab, cancel| Session { args, set, lab, cancel }.run(tasks))
+    command::run(tasks, config, |tasks, lab, cancel| GalleryTest { args, set, lab, cancel }.run(tasks))
 }
 
 /// An application that cannot be installed does not keep the others from being tested.
-fn plan(args: &Args, set: Set) -> Result<Vec<Result<Task, String>>, String> {
+fn plan(args: &Args, set: ExampleSet) -> Result<Vec<Result<GalleryTask, String>>, String> {
     let all = match set {
-        Set::Gallery => examples::gallery(),
-        Set::Recipes => examples::recipes(),
+        ExampleSet::Gallery => examples::gallery(),
+        ExampleSet::Recipes => examples::recipes(),
     };
     let named = args.names.iter().map(|name| examples::find(&all, name)).collect::<Result<Vec<_>, _>>()?;
     let mut earlier = args.update.as_deref().map(results_file::open).transpose()?.unwrap_or_default();
@@ -88,7 +88,7 @@ fn plan(args: &Args, set: Set) -> Result<Vec<Result<Task, String>>, String> {
         earlier = results_file::read(file)?;
     }
     let task = |example: &Example| {
-        let trials = open_trials(args, set, &earlier, example);
+        let trials = faults_to_test(args, set, &earlier, example);
         if trials.is_empty() {
             output::line(format_args!("{}: all results are up to date", example.name));
             return None;
@@ -111,13 +111,14 @@ fn judge_again(file: &Path, name: &str) -> Result<(), String> {
     })
 }
 
-fn open_trials(args: &Args, set: Set, earlier: &Gallery, example: &Example) -> Vec<Trial> {
+fn faults_to_test(args: &Args, set: ExampleSet, earlier: &Gallery, example: &Example) -> Vec<Trial> {
     let name = &example.name;
     let results = earlier.get(name).filter(|results| results.digest == example.digest);
     let resumed = args.update.as_deref().filter(|_| args.resume).zip(results);
     let profile = profile_of(example);
     let is_done = |trial: Trial| {
-        let lacks_run = |file: &Path| set.share(trial).is_some() && !recorded::run_file(file, name, trial).exists();
+        let lacks_run =
+            |file: &Path| set.max_run_bytes(trial).is_some() && !recorded::run_file(file, name, trial).exists();
         let is_recorded = |(file, results): (&Path, &GalleryResults)| {
             profile.is_some_and(|profile| results.has_current_result(trial, &profile))
                 && (!lacks_run(file) || results.faults[&trial].verdict.has(FindingKind::NotApplicable))
@@ -134,7 +135,7 @@ fn profile_of(example: &Example) -> Option<Profile> {
 }
 
 /// Keeps an earlier installation of the same files.
-fn install(example: &Example, trials: Vec<Trial>) -> Result<Task, String> {
+fn install(example: &Example, trials: Vec<Trial>) -> Result<GalleryTask, String> {
     let folder = gallery::cache()?.join("applications").join(&example.name);
     let is_same = |(path, content): &(PathBuf, Vec<u8>)| fs::read(folder.join(path)).is_ok_and(|old| old == *content);
     if !folder.join(INSTALLED).exists() || !example.files.iter().all(is_same) {
@@ -142,11 +143,16 @@ fn install(example: &Example, trials: Vec<Trial>) -> Result<Task, String> {
         example.install(&folder)?;
         fs::write(folder.join(INSTALLED), "").map_err(|error| format!("{}: {error}", folder.display()))?;
     }
-    Ok(Task { application: file::read(&folder, file::REPLICAS)?, folder, digest: example.digest.clone(), trials })
+    Ok(GalleryTask {
+        application: file::read(&folder, file::REPLICAS)?,
+        folder,
+        digest: example.digest.clone(),
+        trials,
+    })
 }
 
-impl Session {
-    async fn run(self, tasks: Vec<Result<Task, String>>) -> u8 {
+impl GalleryTest {
+    async fn run(self, tasks: Vec<Result<GalleryTask, String>>) -> u8 {
         let tests = tasks.into_iter().map(|task| self.test(task));
         let tested: Vec<_> = stream::iter(tests).buffer_unordered(self.args.jobs.get()).collect().await;
         self.lab.close().await;
@@ -155,13 +161,13 @@ impl Session {
         if errors.is_empty() { EXIT_OK } else { EXIT_INCONCLUSIVE }
     }
 
-    async fn test(&self, task: Result<Task, String>) -> Result<(), String> {
+    async fn test(&self, task: Result<GalleryTask, String>) -> Result<(), String> {
         let task = task?;
         self.measure_all(&task).await.map_err(|error| format!("{}: {error}", task.application.name))
     }
 
     /// Fails if a run is inconclusive.
-    async fn measure_all(&self, task: &Task) -> Result<(), String> {
+    async fn measure_all(&self, task: &GalleryTask) -> Result<(), String> {
         let name = &task.application.name;
         let prepared = super::prepare(task.application.clone(), &self.lab, &self.cancel).await.ok_or(STOPPED)?;
         let prepared = prepared.map_err(|error| error.to_string())?;
@@ -171,18 +177,19 @@ impl Session {
             }
         };
         let runs = join_all(task.trials.iter().map(|trial| self.measure(task, &prepared, *trial)));
-        let (ends, ()) = tokio::join!(waiting::tell(|| format!("{name}: {}", prepared.awaited()), runs), forecast);
+        let (ends, ()) =
+            tokio::join!(waiting::with_status(|| format!("{name}: {}", prepared.awaited()), runs), forecast);
         ends.into_iter().collect()
     }
 
-    async fn measure(&self, task: &Task, prepared: &PreparedApplication, trial: Trial) -> Result<(), String> {
+    async fn measure(&self, task: &GalleryTask, prepared: &PreparedApplication, trial: Trial) -> Result<(), String> {
         let name = &task.application.name;
         let measured = prepared.measure(trial, &self.cancel).await;
         let is_inconclusive = measured.verdict.has(FindingKind::Inconclusive);
         if is_inconclusive && self.cancel.is_cancelled() {
             return Err(STOPPED.to_owned());
         }
-        test::save(&measured, &default_folder(&self.lab), &stem(&task.application, trial))?;
+        test::save(&measured, &default_folder(&self.lab), &run_name(&task.application, trial))?;
         if let Some(flaw) = measured.flaw {
             return Err(flaw);
         }
@@ -197,7 +204,13 @@ impl Session {
     }
 
     /// Compresses and waits for the file on another thread, because the other runs must keep time meanwhile.
-    async fn record(&self, task: &Task, trial: Trial, measured: &FaultResult, file: &Path) -> Result<(), String> {
+    async fn record(
+        &self,
+        task: &GalleryTask,
+        trial: Trial,
+        measured: &FaultResult,
+        file: &Path,
+    ) -> Result<(), String> {
         let name = task.application.name.clone();
         let measured = measured.clone();
         let file = file.to_owned();
@@ -207,17 +220,17 @@ impl Session {
         folders.extend(std::env::home_dir().filter(|home| home.parent().is_some()));
         let digest = task.digest.clone();
         let profile = task.application.profile;
-        let share = self.set.share(trial).filter(|_| !measured.events.is_empty());
+        let max_bytes = self.set.max_run_bytes(trial).filter(|_| !measured.events.is_empty());
         let change = move |results: &mut GalleryResults| {
             results.keep_only(digest);
-            add(results, trial, &profile, &measured, &run, share, &folders)
+            add(results, trial, &profile, &measured, &run, max_bytes, &folders)
         };
         let written = tokio::task::spawn_blocking(move || results_file::update(&file, &name, change));
         written.await.map_err(|error| error.to_string())?
     }
 }
 
-/// Records a result, and writes its run to the file `run` if that has a `share`. Neither names the `folders` of this
+/// Records a result, and writes its run to the file `run` if `max_bytes` is set. Neither names the `folders` of this
 /// machine.
 fn add(
     results: &mut GalleryResults,
@@ -225,13 +238,13 @@ fn add(
     profile: &Profile,
     measured: &FaultResult,
     run: &Path,
-    share: Option<usize>,
+    max_bytes: Option<usize>,
     folders: &[PathBuf],
 ) -> io::Result<()> {
     let redact = |text: String| folders.iter().fold(text, |text, folder| text.replace(&*folder.to_string_lossy(), "."));
     let verdict = serde_json::from_str(&redact(serde_json::to_string(&measured.verdict)?))?;
-    match (results.record(trial, profile, RecordedVerdict::new(&verdict, today())), share) {
-        (true, Some(share)) => results_file::replace(run, &recorded::pack(&measured.events, share, redact)?),
+    match (results.record(trial, profile, RecordedVerdict::new(&verdict, today())), max_bytes) {
+        (true, Some(max_bytes)) => results_file::replace(run, &recorded::pack(&measured.events, max_bytes, redact)?),
         (true, None) if run.exists() => fs::remove_file(run),
         _ => Ok(()),
     }

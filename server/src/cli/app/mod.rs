@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
 use super::waiting;
-use crate::application::recorded::Set;
+use crate::application::recorded::ExampleSet;
 use crate::matrix::address::lab_url;
 
 #[derive(Debug, clap::Subcommand)]
@@ -72,8 +72,8 @@ pub fn main(command: Command) -> ExitCode {
             })
         }
         Command::Test(args) => test::main(*args),
-        Command::Gallery(args) => gallery::main(*args, Set::Gallery),
-        Command::Recipes(args) => gallery::main(*args, Set::Recipes),
+        Command::Gallery(args) => gallery::main(*args, ExampleSet::Gallery),
+        Command::Recipes(args) => gallery::main(*args, ExampleSet::Recipes),
     }
 }
 
@@ -115,13 +115,15 @@ async fn prepare(
     } else {
         scheduler_rules::waiting::STORES
     };
-    cancel.run_until_cancelled(waiting::tell(|| what.to_owned(), application.prepare(lab.clone()))).await
+    cancel.run_until_cancelled(waiting::with_status(|| what.to_owned(), application.prepare(lab.clone()))).await
 }
 
 async fn check(application: Application, file: &Path, lab: &Arc<Lab>, cancel: &CancellationToken) -> u8 {
     output::error(format_args!("starting {} replicas, and watching a few ticks ...", application.replicas));
     let measured = match prepare(application, lab, cancel).await {
-        Some(Ok(prepared)) => waiting::tell(|| prepared.awaited(), prepared.measure(Trial::Healthy, cancel)).await,
+        Some(Ok(prepared)) => {
+            waiting::with_status(|| prepared.awaited(), prepared.measure(Trial::Healthy, cancel)).await
+        }
         Some(Err(error @ PrepareError::Setup(_))) => {
             output::line(format_args!("WRONG  {error}"));
             return EXIT_MISMATCH;

@@ -12,7 +12,7 @@ use testers::application::Application;
 
 use crate::application::describe;
 use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
-use crate::cli::junit::{self, Case};
+use crate::cli::junit::{self, JunitCase};
 use crate::cli::tester;
 
 pub(super) struct Report<'a> {
@@ -119,7 +119,7 @@ impl<'a> Report<'a> {
     }
 }
 
-impl tester::Report for Report<'_> {
+impl tester::TestReport for Report<'_> {
     fn text(&self) -> String {
         let mut lines = vec![format!("{}: {}\n", self.application.name, describe(self.application))];
         if let Some(flaw) = &self.flaw {
@@ -187,11 +187,11 @@ impl tester::Report for Report<'_> {
 
     /// A bad result that is not required is reported as skipped, so that it neither fails the build nor looks like a
     /// pass.
-    fn cases(&self) -> Vec<Case> {
+    fn cases(&self) -> Vec<JunitCase> {
         let class = format!("app/{}", self.application.name);
         if let Some(flaw) = &self.flaw {
             let lines = flaw.lines().map(str::to_owned).chain(self.warning_lines()).collect();
-            return vec![Case { class, name: "set-up".to_owned(), verdict: junit::Verdict::Error, lines }];
+            return vec![JunitCase { class, name: "set-up".to_owned(), verdict: junit::JunitStatus::Error, lines }];
         }
         let case = |(trial, verdict): (&Trial, &AppVerdict)| {
             let first = format!("{}: {}", verdict.label(), verdict.sentences.join(" "));
@@ -201,14 +201,14 @@ impl tester::Report for Report<'_> {
                 .cloned()
                 .chain(verdict.early.map(|early| early.to_string()))
                 .chain(self.warning_lines());
-            Case {
+            JunitCase {
                 class: class.clone(),
                 name: trial.name().to_owned(),
                 verdict: match verdict.result() {
-                    _ if self.misses_requirement(*trial) => junit::Verdict::Failure,
-                    AppRunResult::Inconclusive => junit::Verdict::Error,
-                    AppRunResult::Passed(_) => junit::Verdict::Passed,
-                    AppRunResult::Failed(_) | AppRunResult::NotApplicable => junit::Verdict::Skipped,
+                    _ if self.misses_requirement(*trial) => junit::JunitStatus::Failure,
+                    AppRunResult::Inconclusive => junit::JunitStatus::Error,
+                    AppRunResult::Passed(_) => junit::JunitStatus::Passed,
+                    AppRunResult::Failed(_) | AppRunResult::NotApplicable => junit::JunitStatus::Skipped,
                 },
                 lines: [first]
                     .into_iter()
@@ -244,16 +244,16 @@ mod tests {
     use scheduler_rules::verdict::FindingKind;
 
     use super::*;
-    use crate::cli::tester::Report as _;
+    use crate::cli::tester::TestReport as _;
 
     fn shell() -> Application {
         crate::cli::app::file::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../gallery/schedulers/shell"), 2)
             .unwrap()
     }
 
-    fn report<'a>(application: &'a Application, words: &[(Trial, FindingKind)]) -> Report<'a> {
+    fn report<'a>(application: &'a Application, kinds: &[(Trial, FindingKind)]) -> Report<'a> {
         let verdicts =
-            words.iter().map(|(trial, word)| (*trial, AppVerdict { kinds: [*word].into(), ..AppVerdict::default() }));
+            kinds.iter().map(|(trial, kind)| (*trial, AppVerdict { kinds: [*kind].into(), ..AppVerdict::default() }));
         Report { verdicts: verdicts.collect(), ..Report::new(application) }
     }
 
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_comes_first_then_a_stop_and_what_was_not_tried_last() {
+    fn the_report_lists_the_summary_then_a_stopped_schedule_then_untried_faults() {
         let rows = [
             (Trial::ConnectionReset, FindingKind::Stopped),
             (Trial::Race, FindingKind::Once),

@@ -154,7 +154,7 @@ async fn measure<'a>(
                 report.warnings = measured.history().iter().flat_map(check::warnings).collect();
             }
             let is_asked = applicable.contains(&trial);
-            let stem = crate::application::stem(application, trial);
+            let stem = crate::application::run_name(application, trial);
             if !is_asked && measured.verdict.is_good() {
                 // The report leaves this run out, but `/app` must not go on showing an earlier one that failed.
                 if recordings.are_served()
@@ -194,7 +194,7 @@ async fn measure<'a>(
             report.flaw = flaws.into_iter().flatten().next();
         }
     };
-    tokio::join!(forecast, waiting::tell_above(&bar, || prepared.awaited(), results));
+    tokio::join!(forecast, waiting::with_status_above(&bar, || prepared.awaited(), results));
     bar.finish_and_clear();
     report
 }
@@ -202,7 +202,7 @@ async fn measure<'a>(
 fn mark_start(folder: &Path, application: &Application) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     let text = "The latest test of this application began when this file was written.\n";
-    std::fs::write(crate::application::start_mark(folder, application), text)
+    std::fs::write(crate::application::start_marker_file(folder, application), text)
 }
 
 /// Writes a run into `folder`, and returns its file. Returns `None` if no run has begun.

@@ -64,7 +64,7 @@ pub struct Args {
     budget: u64,
     /// Play only the scripted strikes, or only the generated histories.
     #[arg(long, value_name = "PART", ignore_case = true)]
-    only: Option<Part>,
+    only: Option<TestPart>,
     /// Report the findings of this promise, such as wakes-up, but do not fail for them. Can be repeated, or list several
     /// with commas.
     #[arg(long, value_name = "PROMISE", value_delimiter = ',', value_parser = promise)]
@@ -76,7 +76,7 @@ pub struct Args {
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Part {
+enum TestPart {
     Strikes,
     Histories,
 }
@@ -129,11 +129,11 @@ impl Args {
     fn options(&self) -> Result<Options, String> {
         let (only, seconds) = match self.only {
             None => (None, self.budget),
-            Some(Part::Strikes) => (Some(RunSource::Strike), 0),
-            Some(Part::Histories) if self.budget == 0 => {
+            Some(TestPart::Strikes) => (Some(RunSource::Strike), 0),
+            Some(TestPart::Histories) if self.budget == 0 => {
                 return Err("--only histories with --budget 0 would try nothing; raise the budget".to_owned());
             }
-            Some(Part::Histories) => (Some(RunSource::History), self.budget),
+            Some(TestPart::Histories) => (Some(RunSource::History), self.budget),
         };
         Ok(Options { jobs: self.tester.jobs, seed: self.seed, budget: Duration::from_secs(seconds), only })
     }
@@ -178,7 +178,7 @@ async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, can
         profile: &lock.profile,
         strategy: lock.strategy(),
         lock_option: args.lock_option(),
-        mistakes: &lock.problems,
+        protocol_problems: &lock.problems,
         never_freed: lock.never_freed.as_deref(),
         lab_url: lab_url(lab.data_dir().root()),
         options: &options,

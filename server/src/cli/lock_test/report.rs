@@ -13,7 +13,7 @@ use testers::lock_test::{LockFinding, LockTestResults, Options, Replays, RunSour
 
 use super::scope;
 use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
-use crate::cli::junit::{Case, Verdict};
+use crate::cli::junit::{JunitCase, JunitStatus};
 use crate::cli::tester;
 
 pub(super) struct Report<'a> {
@@ -22,7 +22,7 @@ pub(super) struct Report<'a> {
     /// The value of `--lock` that names this lock.
     pub lock_option: String,
     /// What the protocol check has found.
-    pub mistakes: &'a [String],
+    pub protocol_problems: &'a [String],
     /// What it has seen of a release that does not free the lock.
     pub never_freed: Option<&'a str>,
     pub lab_url: String,
@@ -69,7 +69,7 @@ impl Report<'_> {
     }
 
     fn check_problems(&self) -> Vec<String> {
-        self.mistakes.iter().cloned().chain(self.broken_in_check(Promise::Freed)).collect()
+        self.protocol_problems.iter().cloned().chain(self.broken_in_check(Promise::Freed)).collect()
     }
 
     /// Leaves out the breaches that count as part of another promise's finding.
@@ -100,7 +100,7 @@ impl Report<'_> {
     }
 
     fn overall(&self) -> Standing {
-        let protocol = if self.mistakes.is_empty() { Standing::Ok } else { Standing::Broken };
+        let protocol = if self.protocol_problems.is_empty() { Standing::Ok } else { Standing::Broken };
         Promise::ALL.into_iter().map(|promise| self.counted_standing(promise)).fold(protocol, Standing::max)
     }
 
@@ -244,8 +244,8 @@ impl Report<'_> {
             return vec![seen.to_owned(), BreachHarm::DoesNotRun.without_remedy(&self.lab_url)];
         }
         // A release that fails is a mistake in the check too, but its finding says more.
-        if let Some(mistake) = self.mistakes.first().filter(|_| self.never_freed.is_none()) {
-            return vec![format!("Most important: {}", mistake.lines().next().unwrap_or_default())];
+        if let Some(problem) = self.protocol_problems.first().filter(|_| self.never_freed.is_none()) {
+            return vec![format!("Most important: {}", problem.lines().next().unwrap_or_default())];
         }
         if self.overall() == Standing::Inconclusive {
             let open = self.results.unconfirmed.iter().filter(|finding| !self.allowed.contains(&finding.promise));
@@ -300,32 +300,33 @@ impl Report<'_> {
         })
     }
 
-    fn promise_case(&self, promise: Promise) -> Case {
+    fn promise_case(&self, promise: Promise) -> JunitCase {
         let is_ours = |finding: &&LockFinding| finding.promise == promise;
         let findings = self.results.findings.iter().filter(is_ours).flat_map(|one| self.finding_lines(one));
         let unconfirmed = self.results.unconfirmed.iter().filter(is_ours).flat_map(|one| self.unconfirmed_lines(one));
         let (verdict, lines) = match self.counted_standing(promise) {
             Standing::Broken => {
-                (Verdict::Failure, findings.chain(self.broken_in_check(promise)).chain(unconfirmed).collect())
+                (JunitStatus::Failure, findings.chain(self.broken_in_check(promise)).chain(unconfirmed).collect())
             }
-            Standing::Inconclusive => (Verdict::Error, unconfirmed.chain(self.gaps()).chain(findings).collect()),
+            Standing::Inconclusive => (JunitStatus::Error, unconfirmed.chain(self.gaps()).chain(findings).collect()),
             Standing::Ok if self.is_excused(promise) => {
                 let reason = format!("Skipped because of --allow {}.", promise.name());
-                (Verdict::Skipped, findings.chain(unconfirmed).chain([reason]).collect())
+                (JunitStatus::Skipped, findings.chain(unconfirmed).chain([reason]).collect())
             }
             Standing::Ok => match self.broken_along_with(promise) {
-                Some(other) => {
-                    (Verdict::Skipped, vec![format!("Broken, and counted as part of a finding of {}.", other.name())])
-                }
-                None => (Verdict::Passed, vec![promise.meaning().to_owned(), self.scope()]),
+                Some(other) => (
+                    JunitStatus::Skipped,
+                    vec![format!("Broken, and counted as part of a finding of {}.", other.name())],
+                ),
+                None => (JunitStatus::Passed, vec![promise.meaning().to_owned(), self.scope()]),
             },
         };
         self.case(promise.name(), verdict, &lines)
     }
 
-    fn case(&self, name: &str, verdict: Verdict, texts: &[String]) -> Case {
+    fn case(&self, name: &str, verdict: JunitStatus, texts: &[String]) -> JunitCase {
         let lines = texts.iter().flat_map(|text| text.lines()).map(str::to_owned).collect();
-        Case { class: self.strategy.to_string(), name: name.to_owned(), verdict, lines }
+        JunitCase { class: self.strategy.to_string(), name: name.to_owned(), verdict, lines }
     }
 }
 
@@ -351,11 +352,11 @@ fn unconfirmed_sentence(finding: &LockFinding) -> String {
     format!("Seen, but not reproduced reliably: {}", finding.sentence)
 }
 
-impl tester::Report for Report<'_> {
+impl tester::TestReport for Report<'_> {
     fn text(&self) -> String {
         let promises = Promise::ALL.map(|promise| self.promise_line(promise));
         let mut paragraphs = vec![self.answer(), promises.join("\n")];
-        paragraphs.extend(self.check_problems().iter().map(|mistake| format!("WRONG  {mistake}")));
+        paragraphs.extend(self.check_problems().iter().map(|problem| format!("WRONG  {problem}")));
         for (number, finding) in (1..).zip(self.ranked_findings()) {
             let lines = self.finding_lines(finding).join("\n   ");
             paragraphs.push(format!("{number}. {}: {lines}", self.marked(finding.promise.name(), finding.promise)));
@@ -404,13 +405,13 @@ impl tester::Report for Report<'_> {
         })
     }
 
-    fn cases(&self) -> Vec<Case> {
+    fn cases(&self) -> Vec<JunitCase> {
         let mut cases = Vec::from(Promise::ALL.map(|promise| self.promise_case(promise)));
-        if !self.mistakes.is_empty() {
-            cases.push(self.case("protocol check", Verdict::Failure, self.mistakes));
+        if !self.protocol_problems.is_empty() {
+            cases.push(self.case("protocol check", JunitStatus::Failure, self.protocol_problems));
         }
         if !self.results.warnings.is_empty() {
-            cases.push(self.case("warnings", Verdict::Passed, &self.warning_paragraphs()));
+            cases.push(self.case("warnings", JunitStatus::Passed, &self.warning_paragraphs()));
         }
         cases
     }

@@ -43,15 +43,15 @@ pub enum Command {
         file: PathBuf,
     },
     /// Add a schedule. Creates the file if it is missing.
-    Add(Settings),
+    Add(ScheduleSettings),
     /// Change settings of a schedule.
-    Edit(Settings),
+    Edit(ScheduleSettings),
     /// Stop a schedule's timer.
-    Pause(Target),
+    Pause(ScheduleInFile),
     /// Start a paused schedule's timer again.
-    Resume(Target),
+    Resume(ScheduleInFile),
     /// Remove a schedule.
-    Delete(Target),
+    Delete(ScheduleInFile),
     /// Add the jobs of a crontab. Exits with 1 if some lines could not be imported.
     Import {
         /// The catalog or scenario file to extend or create.
@@ -65,7 +65,7 @@ pub enum Command {
 }
 
 #[derive(Debug, ClapArgs)]
-pub struct Target {
+pub struct ScheduleInFile {
     /// A catalog or scenario file.
     file: PathBuf,
     /// The schedule's name.
@@ -73,9 +73,9 @@ pub struct Target {
 }
 
 #[derive(Debug, ClapArgs)]
-pub struct Settings {
+pub struct ScheduleSettings {
     #[command(flatten)]
-    target: Target,
+    target: ScheduleInFile,
     /// The cron expression, in quotes.
     #[arg(long, value_name = "EXPRESSION")]
     cron: Option<String>,
@@ -117,7 +117,7 @@ pub fn main(command: Command) -> ExitCode {
     ExitCode::from(status.inspect_err(|error| output::error(error)).unwrap_or(EXIT_USAGE))
 }
 
-impl Settings {
+impl ScheduleSettings {
     /// Converts the command-line options to the JSON fields of a `schedule` action.
     fn json(&self) -> Value {
         let number = |text: &String| text.parse::<i64>().map_or_else(|_| json!(text), Value::from);
@@ -180,7 +180,7 @@ pub(crate) fn warn(schedules: &[Schedule], start_time: Option<&str>) {
 }
 
 /// Parses the change as a `schedule` action, so that the command line accepts the same values as files and pages.
-fn change(verb: &str, target: &Target, mut settings: Value) -> Result<u8, String> {
+fn change(verb: &str, target: &ScheduleInFile, mut settings: Value) -> Result<u8, String> {
     settings[verb] = json!(target.name);
     let action =
         scenario::action::read_json(&json!({ "schedule": settings })).map_err(|problem| problem.to_string())?;

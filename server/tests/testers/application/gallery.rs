@@ -7,7 +7,7 @@ use domain::application::Trial;
 use scheduler_rules::gallery::{Gallery, GalleryResults, RecordedVerdict};
 use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
-use super::{Folder, assert_says};
+use super::{TestFolder, assert_says};
 use crate::common;
 use crate::common::learner::Learner;
 use crate::common::served::{Served, serve};
@@ -15,7 +15,7 @@ use crate::common::served::{Served, serve};
 #[test]
 #[ignore = "scripts/test --all"]
 fn resuming_measures_only_what_is_outdated_or_inconclusive() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let runs = folder.0.path().join("results.runs/shell");
     fs::create_dir_all(&runs).unwrap();
     let run = |trial: Trial| runs.join(format!("{}.json.gz", trial.name()));
@@ -44,7 +44,7 @@ fn resuming_measures_only_what_is_outdated_or_inconclusive() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn resuming_skips_a_recipe_only_if_its_files_are_the_measured_ones() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let recorded: Gallery = serde_json::from_str(include_str!("../../../../gallery/recorded/recipes.json")).unwrap();
     let runs = folder.0.path().join("results.runs/redis-claim-go");
     fs::create_dir_all(&runs).unwrap();
@@ -76,7 +76,7 @@ fn manual_has_the_recorded_outcomes() {
 
 #[test]
 fn a_file_with_other_content_is_left_alone() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let other = r#"{"scripts": {"start": "node app.js"}}"#;
     folder.write("package.json", other);
     assert_says(&folder.run(2, "app gallery shell --update package.json"), &["has no results of the gallery"]);

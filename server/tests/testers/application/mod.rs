@@ -18,12 +18,12 @@ use tempfile::TempDir;
 use crate::common;
 
 /// A temporary folder with an application. Commands use it as both their data folder and their working directory.
-struct Folder(TempDir);
+struct TestFolder(TempDir);
 
-impl Folder {
+impl TestFolder {
     /// The default example, with a shorter period.
-    fn example() -> Folder {
-        let folder = Folder(common::data_dir());
+    fn example() -> TestFolder {
+        let folder = TestFolder(common::data_dir());
         folder.run(0, "app example .");
         folder.edit("app.sh", "PERIOD=10", "PERIOD=4");
         folder.edit("aegis.toml", "period_s = 10", "period_s = 4");
@@ -32,8 +32,8 @@ impl Folder {
     }
 
     /// The application `retry.sh`, which gets these arguments.
-    fn retrying(arguments: &str) -> Folder {
-        let folder = Folder(common::data_dir());
+    fn retrying(arguments: &str) -> TestFolder {
+        let folder = TestFolder(common::data_dir());
         folder.write("retry.sh", include_str!("retry.sh"));
         let commands = format!("setup = 'sh retry.sh setup'\nrun = 'sh retry.sh {arguments}'");
         folder.write("aegis.toml", &format!("store = 'postgres'\n{commands}\nperiod_s = 4\nrecover_s = 6"));
@@ -48,7 +48,7 @@ impl Folder {
         fs::read_to_string(self.0.path().join(file)).unwrap()
     }
 
-    fn edit(&self, file: &str, old: &str, new: &str) -> &Folder {
+    fn edit(&self, file: &str, old: &str, new: &str) -> &TestFolder {
         let text = self.read(file);
         assert!(text.contains(old), "{file} lacks {old:?}");
         self.write(file, &text.replace(old, new));

@@ -1,10 +1,10 @@
 //! The ways to pay: several items, a repeated call, and rows in the lab's table.
 
-use super::{Folder, assert_says, assert_verdicts};
+use super::{TestFolder, assert_says, assert_verdicts};
 
 /// The example, with these commands as its job.
-fn calling(commands: &str) -> Folder {
-    let folder = Folder::example();
+fn calling(commands: &str) -> TestFolder {
+    let folder = TestFolder::example();
     folder.edit("app.sh", "curl -fsSL", &format!("{commands} #"));
     folder
 }
@@ -54,8 +54,8 @@ fn a_job_may_repeat_its_effect_with_a_key_and_after_an_error() {
     assert_eq!(report["faults"][0]["verdict"], "once, a repeat was refused");
 }
 
-fn writing_rows(argument: &str) -> Folder {
-    let folder = Folder::example();
+fn writing_rows(argument: &str) -> TestFolder {
+    let folder = TestFolder::example();
     folder.write("rows.sh", include_str!("rows.sh"));
     let commands = format!("setup = 'sh rows.sh setup'\nrun = 'sh rows.sh {argument}'");
     folder.write("aegis.toml", &format!("store = 'postgres'\n{commands}\nperiod_s = 4\nrecover_s = 2"));

@@ -7,11 +7,11 @@ use domain::application::Trial;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::{Folder, assert_says};
+use super::{TestFolder, assert_says};
 
 #[test]
 fn help_and_manual_list_every_fault() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     let help = folder.run(0, "app test --help");
     let manual = include_str!("../../../../docs/reference/scheduler-faults.md");
     for trial in Trial::every() {
@@ -25,7 +25,7 @@ fn help_and_manual_list_every_fault() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_result_is_printed_as_it_arrives_and_kept_after_ctrl_c() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("aegis.toml", "recover_s = 2", "recover_s = 600");
     let mut command = folder.command("app test --faults healthy,pause --junit report.xml --record runs");
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -46,7 +46,7 @@ fn a_result_is_printed_as_it_arrives_and_kept_after_ctrl_c() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_replica_that_never_comes_back_fails_its_requirement() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     let stale = r#"mark=$(echo "$AEGIS_JOB_URL" | tr -d /); [ -e "$mark" ] && exec sleep 600; touch "$mark"; trap "#;
     folder.edit("app.sh", "trap ", stale).edit("aegis.toml", "period_s", "start_s = 5\nperiod_s");
     let text = folder.run(1, "app test --require kill-after-effect");

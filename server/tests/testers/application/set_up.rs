@@ -1,15 +1,15 @@
 //! An application that is set up wrongly, or misbehaves, is told so and does no harm.
 
-use super::{Folder, assert_says};
+use super::{TestFolder, assert_says};
 
 /// Checks the example after one change to its script.
 fn check(old: &str, new: &str) -> String {
-    Folder::example().edit("app.sh", old, new).run(1, "app check")
+    TestFolder::example().edit("app.sh", old, new).run(1, "app check")
 }
 
 #[test]
 fn a_faulty_file_or_option_is_refused_at_once() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     assert_says(&folder.run(2, "app example ."), &["exists already"]);
     assert_says(&folder.run(2, "app example cron there"), &["choose from", "shell"]);
     assert_says(&folder.run(2, "app check there"), &["there does not exist", "aegis app example"]);
@@ -20,7 +20,7 @@ fn a_faulty_file_or_option_is_refused_at_once() {
 
 #[test]
 fn an_application_that_does_not_start_gets_its_last_lines() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("app.sh", "PERIOD=4", "echo \"no driver, secret=$AEGIS_TEST_SECRET.\" >&2; exit 7");
     assert_says(
         &folder.run(2, "app test"),
@@ -36,7 +36,7 @@ fn an_application_that_does_not_start_gets_its_last_lines() {
 
 #[test]
 fn a_pattern_that_no_shell_has_expanded_is_named() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("aegis.toml", "sh app.sh", "sh ./*.sh");
     assert_says(&folder.run(1, "app check"), &["No shell runs the command, so `./*.sh`"]);
 }
@@ -70,7 +70,7 @@ fn another_period_is_named() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn floods_and_forks_are_named_and_end_with_the_run() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("app.sh", "PERIOD=4", "PERIOD=4; yes & (setsid sleep 600 &)");
     assert_says(&folder.run(0, "app check"), &["note   The application floods its output", "Without a fault: once"]);
     folder.edit("app.sh", "yes &", "for _ in $(seq 210); do sleep 600 & done;");

@@ -1,12 +1,12 @@
 //! How replicas start and end: slowly, with a port, behind a launcher, and in turns.
 
-use super::{Folder, assert_says};
+use super::{TestFolder, assert_says};
 
 const READY: &str = r#"curl -fsS "$AEGIS_JOB_URL/ready""#;
 
 /// The example, which first sends a query, then needs so many seconds, and never calls `ready`.
-fn migrating(seconds: u32) -> Folder {
-    let folder = Folder::example();
+fn migrating(seconds: u32) -> TestFolder {
+    let folder = TestFolder::example();
     folder.edit("app.sh", READY, &format!(r#"redis-cli -u "$REDIS_URL" GET version; echo migrated; sleep {seconds}"#));
     folder
 }
@@ -29,7 +29,7 @@ fn a_deployment_waits_for_a_replica_that_has_only_migrated() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn each_replica_gets_a_port_and_a_fixed_one_is_named() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     folder.write("web.sh", r#"exec redis-server --bind 127.0.0.1 --save '' --port "$PORT""#);
     folder.edit("aegis.toml", r#""sh app.sh""#, r#""sh app.sh", "sh web.sh""#);
@@ -42,7 +42,7 @@ fn each_replica_gets_a_port_and_a_fixed_one_is_named() {
 
 #[test]
 fn a_crash_shows_its_error_although_other_lines_follow() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("app.sh", "PERIOD=4", "echo Welcome; echo 'Caused by: no driver'; seq -f 'closing pool %g' 30; exit 1");
     let text = folder.run(1, "app check");
     assert_says(&text, &["Caused by: no driver", "closing pool 30"]);
@@ -52,7 +52,7 @@ fn a_crash_shows_its_error_although_other_lines_follow() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_launcher_that_keeps_sigterm_to_itself_is_named() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.write("start.sh", "sh app.sh\nexit");
     folder.edit("aegis.toml", "sh app.sh", "bash start.sh");
     assert_says(&folder.run(1, "app test --require rolling-restart"), &["SIGTERM went to `bash` and did not reach"]);
@@ -65,7 +65,7 @@ fn a_launcher_that_keeps_sigterm_to_itself_is_named() {
 #[ignore = "scripts/test --all"]
 fn jobs_limits_the_runs_at_once() {
     for (jobs, do_meet) in [(1, false), (2, true)] {
-        let folder = Folder::example();
+        let folder = TestFolder::example();
         // A replica holds this file for as long as it lives, so it notices its namesake of another run.
         folder.edit("app.sh", "PERIOD=4", r#"PERIOD=4; exec 9>"alive-$AEGIS_REPLICA"; flock -n 9 || touch met"#);
         folder.run(0, &format!("app test --faults long-job --jobs {jobs}"));

@@ -1,12 +1,12 @@
 //! Applications with several stores, with a store of their own, or with something that the lab does not control.
 
-use super::{Folder, assert_says};
+use super::{TestFolder, assert_says};
 
 const CLAIM: &str = "claim=$(redis-cli";
 
 /// The example with a Redis as its other store. The job runs only if the store has what `setup` wrote.
-fn with_other_store() -> Folder {
-    let folder = Folder::example();
+fn with_other_store() -> TestFolder {
+    let folder = TestFolder::example();
     folder.edit("app.sh", r#"-u "$REDIS_URL""#, r#"-p "$AEGIS_STORE_PORT""#);
     folder.edit("app.sh", CLAIM, &format!(r#"redis-cli -p "$AEGIS_STORE_PORT" GET schema | grep -q v1 && {CLAIM}"#));
     folder.write("store.conf", "bind 127.0.0.1\nsave 3600 1\n");
@@ -25,15 +25,15 @@ fn with_other_store() -> Folder {
 }
 
 /// The example with a folder in place of its store.
-fn with_file_lock() -> Folder {
-    let folder = Folder::example();
+fn with_file_lock() -> TestFolder {
+    let folder = TestFolder::example();
     folder.edit("app.sh", CLAIM, r#"claim=$(mkdir "claimed-$1" && echo OK) #"#);
     folder.edit("aegis.toml", r#"store = "redis""#, r#"store = "none""#);
     folder
 }
 
-fn with_postgres_too() -> Folder {
-    let folder = Folder::example();
+fn with_postgres_too() -> TestFolder {
+    let folder = TestFolder::example();
     folder.edit("app.sh", "PERIOD=4", "PERIOD=4; psql -c 'select 1'");
     folder
 }
@@ -92,7 +92,7 @@ fn each_run_has_its_own_copy_of_another_store_and_faults_hit_it() {
 fn a_connection_that_bypasses_the_links_gets_a_warning() {
     let outside = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = outside.local_addr().unwrap();
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("app.sh", "PERIOD=4", &format!("PERIOD=4; redis-cli -u redis://{address} PING &"));
     assert_says(&folder.run(0, "app check"), &[&format!("a connection to {address} that bypasses the lab's links")]);
 }

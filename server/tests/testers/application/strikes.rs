@@ -3,14 +3,14 @@
 
 use serde_json::Value;
 
-use super::{Folder, assert_says};
+use super::{TestFolder, assert_says};
 use crate::common;
 
 const REDIS: &str = "store = 'redis'";
 const POSTGRES: &str = "store = 'postgres'\nsetup = 'psql -c \"create table ticks (tick bigint primary key)\"'";
 
-fn application(store: &str, design: &str) -> Folder {
-    let folder = Folder(common::data_dir());
+fn application(store: &str, design: &str) -> TestFolder {
+    let folder = TestFolder(common::data_dir());
     folder.write("designs.sh", include_str!("designs.sh"));
     folder.write("aegis.toml", &format!("{store}\nrun = 'bash designs.sh {design}'\nperiod_s = 3\nrecover_s = 2"));
     folder
@@ -169,7 +169,7 @@ fn an_outage_across_a_tick_finds_a_timer_that_an_error_ends() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_late_deployment_finds_an_interval_that_counts_from_the_start() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let script = r#"trap exit TERM; curl -fsS "$AEGIS_JOB_URL/ready"
         while sleep 6 & wait $!; do curl -fsSL "$AEGIS_JOB_URL/run"; done"#;
     folder.write("app.sh", script);
@@ -184,7 +184,7 @@ fn a_late_deployment_finds_an_interval_that_counts_from_the_start() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_job_that_gives_up_between_two_steps_does_not_hold_up_the_next_strike() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let script = r#"curl -fsS "$AEGIS_JOB_URL/ready"
         [ $AEGIS_REPLICA = A ] || exec sleep 999
         while tick=$(( $(date +%s) / 4 * 4 + 4 )) && sleep $(( tick - $(date +%s) )); do

@@ -4,21 +4,21 @@ use app::run::data::RunPage;
 use engine::run::export::Export;
 use serde_json::Value;
 
-use super::{Folder, assert_says, assert_verdicts};
+use super::{TestFolder, assert_says, assert_verdicts};
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::{self, until_some};
 
 #[test]
 fn example_loses_the_tick_of_a_crash_and_fails_that_requirement() {
-    let report = Folder::example().test(1, "--faults kill-in-job --require kill-in-job");
+    let report = TestFolder::example().test(1, "--faults kill-in-job --require kill-in-job");
     assert_verdicts(&report, &["kill-in-job: lost"]);
 }
 
 /// If only the outer script were killed, the application would go on and pay.
 #[test]
 fn example_behind_a_shell_script_loses_the_tick_of_a_crash_too() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.write("start.sh", "sh app.sh &\nwait\n");
     folder.edit("aegis.toml", "run = [\"sh app.sh", "run = [\"sh start.sh");
     assert_verdicts(&folder.test(0, "--faults kill-in-job"), &["kill-in-job: lost"]);
@@ -26,7 +26,7 @@ fn example_behind_a_shell_script_loses_the_tick_of_a_crash_too() {
 
 #[test]
 fn example_runs_at_most_once() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     let report = folder.test(0, "--junit report.xml");
     assert_verdicts(
         &report,
@@ -58,7 +58,7 @@ fn example_runs_at_most_once() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn only_an_emptied_redis_loses_what_setup_wrote() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("aegis.toml", "period_s", "setup = \"sh -c 'redis-cli -u $REDIS_URL SET schedule on'\"\nperiod_s");
     folder.edit(
         "app.sh",
@@ -75,7 +75,7 @@ fn only_an_emptied_redis_loses_what_setup_wrote() {
 #[ignore = "scripts/test --all"]
 fn retries_on_postgres_run_at_least_once() {
     let report =
-        Folder::retrying("").test(0, "--require kill-in-job --faults kill-after-effect,store-emptied,failover");
+        TestFolder::retrying("").test(0, "--require kill-in-job --faults kill-after-effect,store-emptied,failover");
     // A slow failover also makes the next tick late, so only the worst word is certain.
     let worst = report["faults"].as_array().unwrap().iter().map(|cell| cell["words"][0].as_str().unwrap());
     assert_eq!(Vec::from_iter(worst), ["late", "twice", "not_applicable", "twice"], "{report:#}");
@@ -85,7 +85,7 @@ fn retries_on_postgres_run_at_least_once() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn page_runs_a_fault_and_a_key_makes_the_bank_ignore_the_repeat() {
-    let folder = Folder::retrying("key");
+    let folder = TestFolder::retrying("key");
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), folder.0);
     let learner = Learner::new(&lab);
     assert_says(&learner.page("/app"), &["not run yet", "Postgres keeps its data"]);
@@ -106,7 +106,7 @@ fn page_runs_a_fault_and_a_key_makes_the_bank_ignore_the_repeat() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.test(0, "--faults kill-in-job");
     let row = |lab: &Served| Learner::new(lab).json::<Value>("/api/app")["rows"][1].clone();
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), common::data_dir());
@@ -129,7 +129,7 @@ fn page_begins_with_the_last_test_and_a_run_opens_at_its_fault() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn page_follows_later_tests_and_names_the_results_of_earlier_ones() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     let lab = Served::spawn(&mut folder.command("serve --port 0 --app aegis.toml"), common::data_dir());
     let page = || Learner::new(&lab).json::<Value>("/api/app");
     let test = |fault: &str| common::output_with_status(&mut folder.command(&format!("app test --faults {fault}")), 0);
@@ -154,7 +154,7 @@ fn page_follows_later_tests_and_names_the_results_of_earlier_ones() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_bad_run_without_a_fault_is_shown_unasked() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     let calls = r#"job=$(curl -fsS "$AEGIS_JOB_URL/begin?slot=$1")
         curl -fsS -H "Idempotency-Key: $AEGIS_REPLICA$1" "$job/effect" "$job/end" #"#;
     folder.edit("app.sh", " NX ", " ").edit("app.sh", "curl -fsSL", calls);
@@ -167,7 +167,7 @@ fn a_bad_run_without_a_fault_is_shown_unasked() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn slow_start_waits_for_a_tick_that_the_new_replica_has_seen() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     let gate = r#"ticked=ticked.$(echo "$AEGIS_JOB_URL" | cut -d/ -f3)
         if [ "$AEGIS_REPLICA" = B ]; then rm -f "$ticked"; until [ -e "$ticked" ]; do sleep 0.05; done; fi
         trap "#;
@@ -179,7 +179,7 @@ fn slow_start_waits_for_a_tick_that_the_new_replica_has_seen() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn replicas_without_a_store_pay_twice() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("aegis.toml", "store = \"redis\"", "store = \"none\"");
     folder.edit("app.sh", "claim=$(redis-cli", "claim=OK #").edit("app.sh", "?slot=$1", "");
     let text = folder.run(1, "app test --replicas 3 --require healthy --record runs");
@@ -196,7 +196,7 @@ fn replicas_without_a_store_pay_twice() {
 
 #[test]
 fn replicas_that_count_their_own_intervals_pay_twice_despite_a_lock() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let script = r#"curl -fsS "$AEGIS_JOB_URL/ready"
         redis() { redis-cli -u "$REDIS_URL" "$@"; }
         while sleep 6; do [ "$(redis SET lock 1 NX)" = OK ] && curl -fsSL "$AEGIS_JOB_URL/run" && redis DEL lock & done"#;
@@ -208,7 +208,7 @@ fn replicas_that_count_their_own_intervals_pay_twice_despite_a_lock() {
 /// The job runs at a fixed rate, and its first run needs 2 s to reach the bank.
 #[test]
 fn a_slow_first_run_is_no_double_payment() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let script = r#"curl -fsS "$AEGIS_JOB_URL/ready"
         pay() { curl -fsSL "$AEGIS_JOB_URL/run"; }
         { sleep 2 && pay; } &
@@ -222,7 +222,7 @@ fn a_slow_first_run_is_no_double_payment() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn slow_first_runs_after_a_deployment_are_no_double_payment() {
-    let folder = Folder(common::data_dir());
+    let folder = TestFolder(common::data_dir());
     let script = r#"curl -fsS "$AEGIS_JOB_URL/ready"
         trap 'wait; exit 0' TERM
         warm_up=2
@@ -243,7 +243,7 @@ fn slow_first_runs_after_a_deployment_are_no_double_payment() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_refusal_is_shown_whether_the_job_ignores_it_or_never_gets_past_it() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.edit("app.sh", "= OK", "!= NEVER");
     assert_says(&folder.run(1, "app test --require healthy"), &["ran the job after the store had refused it"]);
 
@@ -257,7 +257,7 @@ fn a_refusal_is_shown_whether_the_job_ignores_it_or_never_gets_past_it() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn what_python_prints_is_in_the_run_although_it_never_flushes() {
-    let folder = Folder::example();
+    let folder = TestFolder::example();
     folder.write("start.py", "import os\nprint('Printed and not flushed')\nos.execvp('sh', ['sh', 'app.sh'])\n");
     folder.write("aegis.toml", "store = 'redis'\nrun = 'python3 start.py'\nperiod_s = 4");
     let report = folder.test(0, "--faults healthy --record runs");

@@ -1,9 +1,9 @@
 //! The protocol check names a cause only if further tries bear it out. The bugs are planted in `watchdog.py`.
 
-use super::Folder;
+use super::TestFolder;
 
 fn check(status: i32, bug: &str) -> String {
-    Folder::with_watchdog().run(status, &format!("lock check -- python3 -S watchdog.py {bug}"))
+    TestFolder::with_watchdog().run(status, &format!("lock check -- python3 -S watchdog.py {bug}"))
 }
 
 #[test]
@@ -15,7 +15,7 @@ fn a_token_may_be_random_bytes() {
 #[ignore = "scripts/test --all"]
 fn a_minimum_time_is_named_only_if_the_release_shows_one() {
     for (flag, seen) in [("minimum", "has only set a new end"), ("frees-later", "came free later")] {
-        let text = Folder::new().run(2, &format!("lock test -- python3 lock.py {flag}"));
+        let text = TestFolder::new().run(2, &format!("lock test -- python3 lock.py {flag}"));
         assert!(text.contains(seen) && text.contains("lockAtLeastFor"), "{text}");
     }
     let text = check(1, "keeps");
@@ -25,7 +25,7 @@ fn a_minimum_time_is_named_only_if_the_release_shows_one() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn a_release_that_frees_nothing_breaks_a_promise() {
-    let report = Folder::new().lock_test(1, "-- python3 lock.py other-token");
+    let report = TestFolder::new().lock_test(1, "-- python3 lock.py other-token");
     let remedy = super::finding(&report, "freed")["remedy"].as_str().unwrap();
     assert!(remedy.contains("answered `0`") && remedy.contains("same token"), "{report:#}");
 }
@@ -43,7 +43,7 @@ fn several_locks_is_named_only_if_two_names_always_fail() {
 #[test]
 fn a_finding_says_whose_request_it_quotes() {
     for (bug, replica) in [("plain-del", "A"), ("seconds", "B")] {
-        let text = Folder::new().run(1, &format!("lock check -- python3 lock.py {bug}"));
+        let text = TestFolder::new().run(1, &format!("lock check -- python3 lock.py {bug}"));
         let quoted = text.lines().find_map(|line| line.strip_prefix("    replica:  "));
         assert_eq!(quoted, Some(replica), "{text}");
     }
@@ -51,7 +51,7 @@ fn a_finding_says_whose_request_it_quotes() {
 
 #[test]
 fn a_second_holder_is_not_followed_by_false_causes() {
-    let text = Folder::new().run(1, "lock check -- python3 lock.py same-owner");
+    let text = TestFolder::new().run(1, "lock check -- python3 lock.py same-owner");
     let wrong = Vec::from_iter(text.lines().filter(|line| line.starts_with("WRONG")));
     assert_eq!(wrong, ["WRONG  The lock had two holders: replica B got it while replica A held it."], "{text}");
 }

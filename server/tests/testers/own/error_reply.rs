@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::Folder;
+use super::TestFolder;
 
 const SCENARIO: &str = r#"name = "x"
     title = "Redis fails one release"
@@ -22,7 +22,7 @@ const SCENARIO: &str = r#"name = "x"
 
 #[test]
 fn only_the_numbered_request_fails_and_let_go_withdraws_the_fault() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("mine.py"), folder.run(0, "lock example")).unwrap();
     fs::write(folder.0.path().join("x.toml"), SCENARIO).unwrap();
     folder.run(0, "run x.toml --lock x='python3 mine.py'");
@@ -48,7 +48,7 @@ step = [
     { assert = { redis = "EXISTS mail", node = "redis-1", is = 1 } },
 ]
 expect = { event = { kind = "fault_began", min = 1, max = 1 } }"#;
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("mine.py"), folder.run(0, "lock example")).unwrap();
     fs::write(folder.0.path().join("x.toml"), scenario).unwrap();
     folder.run(0, "run x.toml --lock x='python3 mine.py'");

@@ -9,17 +9,17 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use scenario::Scenario;
 
-use super::{Folder, finding};
+use super::{TestFolder, finding};
 use crate::common;
 
-fn folder() -> Folder {
-    let folder = Folder::new();
+fn folder() -> TestFolder {
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("several.py"), include_str!("several.py")).unwrap();
     folder
 }
 
 /// Runs a test without a terminal, and presses Ctrl-C when its progress shows `cue`. Returns the exit code and the report.
-fn stop_at(folder: &Folder, cue: &str, args: &str) -> (Option<i32>, String) {
+fn stop_at(folder: &TestFolder, cue: &str, args: &str) -> (Option<i32>, String) {
     let mut command = folder.command(&format!("lock test --jobs 4 --junit report.xml {args}"));
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut progress = BufReader::new(child.stderr.take().unwrap()).lines();

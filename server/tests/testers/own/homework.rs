@@ -4,14 +4,14 @@ use std::fs;
 
 use course::homework::own_lock::EXERCISE;
 
-use super::Folder;
+use super::TestFolder;
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn model_answer_passes() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("model.py"), EXERCISE.model).unwrap();
     assert!(folder.run(0, "grade own-lock -- python3 -u model.py").contains("no violation in 9 test cases"));
 }
@@ -19,7 +19,7 @@ fn model_answer_passes() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn example_fails_with_a_run_that_opens() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("mine.py"), folder.run(0, "lock example")).unwrap();
     let text = folder.run(1, "grade own-lock -- python3 mine.py");
     assert!(text.contains("test case 3: Pause while acquiring"), "{text}");
@@ -30,7 +30,7 @@ fn example_fails_with_a_run_that_opens() {
 
 #[test]
 fn page_grades_a_named_lock_and_never_starts_a_command() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let lab = Served::spawn(&mut folder.command("serve --port 0 --lock x='python3 lock.py'"), folder.0);
     let learner = Learner::new(&lab);
     let grade = |text| {

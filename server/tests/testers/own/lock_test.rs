@@ -5,18 +5,18 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::Folder;
+use super::TestFolder;
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 
-fn folder() -> Folder {
-    let folder = Folder::new();
+fn folder() -> TestFolder {
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("planted.py"), include_str!("planted.py")).unwrap();
     folder
 }
 
 /// Tests a lock with one bug, and returns the only finding.
-fn finding(folder: &Folder, options: &str, lock: &str) -> Value {
+fn finding(folder: &TestFolder, options: &str, lock: &str) -> Value {
     let report = folder.lock_test(1, &format!("--only strikes {options} -- python3 -S planted.py {lock}"));
     assert_eq!(report["findings"].as_array().unwrap().len(), 1, "{report:#}");
     report["findings"][0].clone()
@@ -104,14 +104,14 @@ fn look_and_write_in_etcd_is_found() {
 }
 
 /// Tests `watchdog.py` with these bugs.
-fn watchdog_report(folder: &Folder, status: i32, bugs: &str) -> Value {
+fn watchdog_report(folder: &TestFolder, status: i32, bugs: &str) -> Value {
     folder.lock_test(status, &format!("--only strikes --record runs -- python3 -S watchdog.py {bugs}"))
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn bugs_that_need_a_lasting_condition_are_found() {
-    let report = watchdog_report(&Folder::with_watchdog(), 1, "grows no-timeout retries-for-ever");
+    let report = watchdog_report(&TestFolder::with_watchdog(), 1, "grows no-timeout retries-for-ever");
     assert_says(super::finding(&report, "freed"), &["must not add", r#""tries":4"#]);
     assert_says(super::finding(&report, "truthful"), &["cut off for ten leases", "No renewal got through"]);
     assert_says(super::finding(&report, "wakes-up"), &["kept answering A with errors", "after every try"]);
@@ -120,7 +120,7 @@ fn bugs_that_need_a_lasting_condition_are_found() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn watchdog_that_renews_a_grant_which_its_waiter_gave_up_is_found() {
-    let report = watchdog_report(&Folder::with_watchdog(), 1, "forgets-late-grant");
+    let report = watchdog_report(&TestFolder::with_watchdog(), 1, "forgets-late-grant");
     assert_says(
         super::finding(&report, "freed"),
         &["of A's wait for the lock", "went on renewing", "report the grant"],
@@ -130,14 +130,14 @@ fn watchdog_that_renews_a_grant_which_its_waiter_gave_up_is_found() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn renewal_that_falls_behind_on_a_slow_link_is_found() {
-    let report = watchdog_report(&Folder::with_watchdog(), 1, "falls-behind");
+    let report = watchdog_report(&TestFolder::with_watchdog(), 1, "falls-behind");
     assert_says(super::finding(&report, "truthful"), &["stayed slow", "fell behind", "must not add"]);
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn nothing_is_found_in_a_correct_watchdog_and_its_traceback_is_a_warning() {
-    let folder = Folder::with_watchdog();
+    let folder = TestFolder::with_watchdog();
     let report = watchdog_report(&folder, 0, "traceback");
     assert_eq!(report["conditions"].as_array().unwrap().len(), 5, "{report:#}");
     let warning = &report["warnings"][0];
@@ -147,7 +147,7 @@ fn nothing_is_found_in_a_correct_watchdog_and_its_traceback_is_a_warning() {
 
 #[test]
 fn bad_input_is_refused_before_any_run() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     for (options, remedy) in [
         ("--junit no/report.xml -- python3 lock.py", "choose a writable file"),
         ("--junit lock.py -- python3 lock.py", "is not a report"),
@@ -201,13 +201,13 @@ fn a_scenario_with_calls_checks_a_promise() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn matrix_tells_a_bug_from_the_gap_of_a_kind() {
-    let cells = Folder::new().cells(0, "two-steps", "--faults two-at-once,crash-behind-effect");
+    let cells = TestFolder::new().cells(0, "two-steps", "--faults two-at-once,crash-behind-effect");
     let gaps: Vec<&Value> = cells.iter().map(|cell| &cell["figures"]["advice"]["gap"]).collect();
     assert_eq!(gaps, ["only-this-lock", "every-lock-of-this-kind"]);
 }
 
 #[test]
-fn a_renewal_that_claims_a_lost_lock_does_not_pass_for_hands_off() {
+fn a_renewal_that_reports_a_lost_lock_as_held_does_not_pass_hands_off() {
     let folder = folder();
     let scenario = r#"name = "x"
         title = "A renews after B has taken over"

@@ -2,7 +2,7 @@
 
 mod check;
 mod error_reply;
-mod false_comfort;
+mod hidden_bugs;
 mod histories;
 mod homework;
 mod lock_test;
@@ -18,17 +18,17 @@ use tempfile::TempDir;
 use crate::common;
 
 /// A temporary folder that contains `lock.py`. Commands use it as both their data folder and their working directory.
-struct Folder(TempDir);
+struct TestFolder(TempDir);
 
-impl Folder {
-    fn new() -> Folder {
+impl TestFolder {
+    fn new() -> TestFolder {
         let folder = common::data_dir();
         fs::write(folder.path().join("lock.py"), include_str!("lock.py")).unwrap();
-        Folder(folder)
+        TestFolder(folder)
     }
 
-    fn with_watchdog() -> Folder {
-        let folder = Folder::new();
+    fn with_watchdog() -> TestFolder {
+        let folder = TestFolder::new();
         fs::write(folder.0.path().join("watchdog.py"), include_str!("watchdog.py")).unwrap();
         folder
     }
@@ -76,22 +76,22 @@ fn results(cells: &[Value]) -> Vec<&str> {
 
 #[test]
 fn example_passes_the_check() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("mine.py"), folder.run(0, "lock example")).unwrap();
     assert!(folder.run(0, "lock check -- python3 mine.py").contains("late release leaves B's lock alone"));
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
-fn check_accepts_a_lock_that_expires_by_the_lease_of_the_asker() {
-    let text = Folder::new().run(0, "lock check -- python3 lock.py askers-lease no-renew");
+fn check_accepts_a_lock_that_expires_by_the_lease_of_the_requester() {
+    let text = TestFolder::new().run(0, "lock check -- python3 lock.py askers-lease no-renew");
     assert!(text.contains("B takes over an expired lease"), "{text}");
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn check_explains_common_mistakes_of_a_first_adapter() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("repr.py"), "while input(): print({'ok': True}, flush=True)").unwrap();
     for (name, text) in [
         ("crlf.py", "#!/usr/bin/python3 -u\r\n"),
@@ -116,7 +116,7 @@ fn check_explains_common_mistakes_of_a_first_adapter() {
 
 #[test]
 fn adapter_that_cannot_be_measured_still_leaves_a_junit_report() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     folder.run(2, "matrix --lock x='python3 lock.py exits' --strategies x --junit report.xml");
     assert!(folder.read("report.xml").contains("errors=\"1\""));
 }
@@ -125,7 +125,7 @@ fn adapter_that_cannot_be_measured_still_leaves_a_junit_report() {
 fn matrix_ends_with_a_bug_that_no_cell_shows() {
     for (flag, has_bug) in [("plain-del", true), ("", false)] {
         let command = format!("matrix --lock x='python3 lock.py {flag}' --strategies x --faults crash-while-holding");
-        let text = Folder::new().run(0, &command);
+        let text = TestFolder::new().run(0, &command);
         assert_eq!(text.lines().last().unwrap().starts_with("own/x has a bug"), has_bug, "{text}");
     }
 }
@@ -141,7 +141,7 @@ const DEFECTS: [(&str, &str); 5] = [
 #[test]
 #[ignore = "scripts/test --all"]
 fn check_names_each_defect_and_shows_the_lines() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let mistakes = [
         ("plain-del", "late release freed B's lock"),
         ("idle-renew", "A renewed the lock while B"),
@@ -156,7 +156,7 @@ fn check_names_each_defect_and_shows_the_lines() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn adapter_that_fails_during_a_run_is_named_and_not_covered() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     for (flag, message) in DEFECTS {
         let cells = folder.cells(1, &format!("later {flag}"), "--require crash-while-holding");
         assert!(cells[0]["figures"]["adapter_failures"].to_string().contains(message), "{}", cells[0]);
@@ -166,15 +166,15 @@ fn adapter_that_fails_during_a_run_is_named_and_not_covered() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn adapter_that_ignores_signals_and_leaves_children_is_named_and_killed() {
-    let text =
-        Folder::new().run(0, "matrix --lock x='python3 lock.py stubborn' --strategies x --faults crash-while-holding");
+    let text = TestFolder::new()
+        .run(0, "matrix --lock x='python3 lock.py stubborn' --strategies x --faults crash-while-holding");
     assert!(text.contains("ignores SIGTERM") && text.contains("leaves child processes behind"), "{text}");
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn held_links_find_races_after_a_handshake() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let options = "--require two-at-once,pause-while-acquiring,lost-reply-to-acquire --junit report.xml";
     assert_eq!(results(&folder.cells(0, "", options)), ["covered"; 3]);
     let cells = folder.cells(1, "two-steps late-count", options);
@@ -189,7 +189,7 @@ fn held_links_find_races_after_a_handshake() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn epoch_guard_works_only_with_a_fence() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let options = "--faults pause-past-lease --guards none,current-epoch";
     assert_eq!(results(&folder.cells(0, "fence", options)), ["not-covered", "covered"]);
     let cells = folder.cells(1, "", "--require pause-past-lease --guards current-epoch");
@@ -199,7 +199,7 @@ fn epoch_guard_works_only_with_a_fence() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn durations_of_the_users_job_decide_the_result() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let faults = "--faults pause-past-lease,work-longer-than-lease";
     assert_eq!(
         results(&folder.cells(0, "", &format!("{faults} --lease-ms 30000 --work-ms 4000 --pause-ms 4000"))),
@@ -210,7 +210,7 @@ fn durations_of_the_users_job_decide_the_result() {
 
 #[test]
 fn scenario_needs_the_lock_from_the_command_line_and_sees_its_holder() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let scenario = r#"name = "x"
         title = "x"
         setup = { strategy = "own/x", lease_ms = 60000 }
@@ -240,7 +240,7 @@ async fn adapter_may_create_tables_but_cannot_read_those_of_the_lab() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn zookeeper_starts_for_an_adapter_that_names_it() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     fs::write(folder.0.path().join("lock.py"), include_str!("zookeeper.py")).unwrap();
     assert_eq!(results(&folder.cells(0, "", "--faults two-at-once,coordinator-data-loss")), ["covered", "not-covered"]);
 }
@@ -248,13 +248,13 @@ fn zookeeper_starts_for_an_adapter_that_names_it() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn late_answer_without_a_fault_is_inconclusive() {
-    assert_eq!(results(&Folder::new().cells(3, "later slow", "--faults two-at-once")), ["inconclusive"]);
+    assert_eq!(results(&TestFolder::new().cells(3, "later slow", "--faults two-at-once")), ["inconclusive"]);
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn requirement_fails_if_the_check_found_a_mistake_or_nothing_was_tested() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     assert_eq!(results(&folder.cells(1, "plain-del", "--require two-at-once --junit report.xml")), ["covered"]);
     let report = folder.read("report.xml");
     assert!(report.contains("failures=\"1\"") && report.contains("late release"), "{report}");
@@ -265,7 +265,7 @@ fn requirement_fails_if_the_check_found_a_mistake_or_nothing_was_tested() {
 #[ignore = "scripts/test --all"]
 fn renewal_covers_long_work_and_is_named_in_the_report() {
     let options = "--strategies x --require work-longer-than-lease --lease-ms 6000 --renew";
-    let text = Folder::new().run(0, &format!("matrix --lock x='python3 lock.py' {options}"));
+    let text = TestFolder::new().run(0, &format!("matrix --lock x='python3 lock.py' {options}"));
     assert!(text.contains("Measured with a lease of 6000 ms, renewal."), "{text}");
 }
 
@@ -273,6 +273,6 @@ fn renewal_covers_long_work_and_is_named_in_the_report() {
 #[ignore = "scripts/test --all"]
 fn adapter_that_cannot_renew_is_told_so() {
     let options = "--strategies x --require work-longer-than-lease --lease-ms 6000 --renew";
-    let text = Folder::new().run(1, &format!("matrix --lock x='python3 lock.py no-renew' {options}"));
+    let text = TestFolder::new().run(1, &format!("matrix --lock x='python3 lock.py no-renew' {options}"));
     assert!(text.contains("Implement renew") && !text.contains("measure that with --renew"), "{text}");
 }

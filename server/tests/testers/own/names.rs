@@ -2,12 +2,12 @@
 
 use std::fs;
 
-use super::Folder;
+use super::TestFolder;
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn one_process_gets_two_names_only_if_its_adapter_takes_several() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let scenario = r#"name = "x"
         title = "A holds two locks, and releases one"
         setup = { strategy = "own/x" }

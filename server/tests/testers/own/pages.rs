@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::Folder;
+use super::TestFolder;
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until;
@@ -10,7 +10,7 @@ use crate::common::until;
 #[test]
 #[ignore = "scripts/test --all"]
 fn recorded_run_opens_where_the_program_is_missing() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let cells = folder.cells(0, "", "--faults crash-behind-effect");
     let path = cells[0]["run"].as_str().unwrap().strip_prefix("http://localhost:3000").unwrap();
     let export = std::fs::read_to_string(folder.0.path().join("matrix/crash-behind-effect--own.x--none.json")).unwrap();
@@ -31,7 +31,7 @@ fn recorded_run_opens_where_the_program_is_missing() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn page_claims_nothing_about_a_lock_that_the_lab_cannot_read() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     std::fs::write(folder.0.path().join("lock.py"), include_str!("lock.py").replace(r#"["my:{lock}"]"#, "[]")).unwrap();
     folder.cells(0, "fence", "--faults pause-past-lease");
     let lab = Served::spawn(&mut folder.command("serve --port 0"), folder.0);
@@ -44,7 +44,7 @@ fn page_claims_nothing_about_a_lock_that_the_lab_cannot_read() {
 #[tokio::test]
 #[ignore = "scripts/test --all"]
 async fn matrix_page_explains_a_cell_and_notices_an_edited_adapter() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let lab = Served::spawn(&mut folder.command("serve --port 0 --lock x='python3 lock.py two-steps'"), folder.0);
     let learner = Learner::new(&lab);
     assert_eq!(learner.post("/api/matrix/runs", &json!({ "cell": "own/x/two-at-once" })).status, 202);

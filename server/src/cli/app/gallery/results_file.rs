@@ -61,14 +61,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn verdicts_in_words_of_an_earlier_release_leave_their_faults_open() {
+    fn text_verdicts_of_an_earlier_release_count_as_missing_results() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, r#"{"shell": {"date": "2026-12-28", "verdicts": {"cut": ["twice"]}}}"#).unwrap();
         assert_eq!(read(file.path()).unwrap()["shell"], GalleryResults::default());
     }
 
     #[test]
-    fn writers_side_by_side_lose_nothing() {
+    fn concurrent_writers_lose_no_result() {
         let folder = tempfile::tempdir().unwrap();
         let file = &folder.path().join("results.json");
         std::thread::scope(|scope| {

@@ -3,7 +3,7 @@ use lock_rules::warning::WarningTopic;
 use testers::lock_test::WarningRun;
 
 use super::*;
-use crate::cli::tester::Report as _;
+use crate::cli::tester::TestReport as _;
 
 fn seen_once(promise: Promise) -> Vec<LockFinding> {
     vec![LockFinding {
@@ -26,7 +26,7 @@ fn report<'a>(profile: &'a Profile, options: &'a Options, results: &'a LockTestR
         profile,
         strategy: "own/mine".into(),
         lock_option: String::new(),
-        mistakes: &[],
+        protocol_problems: &[],
         never_freed: None,
         lab_url: String::new(),
         options,
@@ -39,33 +39,33 @@ fn report<'a>(profile: &'a Profile, options: &'a Options, results: &'a LockTestR
 }
 
 /// Checks that all forms agree. Returns the exit code, and the numbers of failed and of undecided test cases.
-fn result(results: &LockTestResults, mistakes: &[String]) -> (u8, usize, usize) {
+fn result(results: &LockTestResults, protocol_problems: &[String]) -> (u8, usize, usize) {
     let profile = Profile::default();
     let options = Options::default();
-    let report = Report { mistakes, ..report(&profile, &options, results) };
+    let report = Report { protocol_problems, ..report(&profile, &options, results) };
     let text = report.text();
     let json = report.json();
     let cases = report.cases();
     for (case, promise) in cases.iter().zip(json["promises"].as_array().unwrap()) {
         let (word, result) = match case.verdict {
-            Verdict::Failure => ("BROKEN", "broken"),
-            Verdict::Error => ("UNSURE", "inconclusive"),
+            JunitStatus::Failure => ("BROKEN", "broken"),
+            JunitStatus::Error => ("UNSURE", "inconclusive"),
             _ => ("ok", "ok"),
         };
         assert!(text.contains(&format!("{word:7}{}", case.name)), "{text}");
         assert_eq!(promise["result"], result);
-        assert_eq!(promise["broken"], case.verdict == Verdict::Failure);
+        assert_eq!(promise["broken"], case.verdict == JunitStatus::Failure);
     }
     let is_clean = ["findings", "inconclusive", "check_problems"].iter().all(|field| json[field] == json!([]));
     let passes = report.exit_code() == EXIT_OK;
     assert_eq!([is_clean, text.contains("No finding"), json["result"] == "ok"], [passes; 3], "{text}");
     assert!(text.contains("threads that share a lock object") && !text.contains("What helps"), "{text}");
     let count = |verdict| cases.iter().filter(|case| case.verdict == verdict).count();
-    (report.exit_code(), count(Verdict::Failure), count(Verdict::Error))
+    (report.exit_code(), count(JunitStatus::Failure), count(JunitStatus::Error))
 }
 
 #[test]
-fn a_test_with_gaps_vouches_for_no_promise() {
+fn an_incomplete_test_reports_no_promise_as_kept() {
     assert_eq!(result(&LockTestResults { strikes: 10, missed: 4, ..LockTestResults::default() }, &[]), (0, 0, 0));
     for results in [
         LockTestResults { strikes: 10, missed: 6, ..LockTestResults::default() },
@@ -79,7 +79,7 @@ fn a_test_with_gaps_vouches_for_no_promise() {
 }
 
 #[test]
-fn an_unconfirmed_breach_leaves_only_its_own_promise_open() {
+fn an_unconfirmed_breach_makes_only_its_own_promise_inconclusive() {
     assert_eq!(
         result(&LockTestResults { unconfirmed: seen_once(Promise::Freed), ..LockTestResults::default() }, &[]),
         (3, 0, 1)
@@ -87,19 +87,19 @@ fn an_unconfirmed_breach_leaves_only_its_own_promise_open() {
 }
 
 #[test]
-fn an_allowed_finding_is_reported_but_excuses_nothing_else() {
+fn an_allowed_finding_is_reported_and_other_problems_still_count() {
     let profile = Profile::default();
     let options = Options::default();
     let known = || LockTestResults { findings: seen_once(Promise::OneHolder), ..LockTestResults::default() };
     for (results, code, verdict) in [
-        (known(), 0, Verdict::Skipped),
+        (known(), 0, JunitStatus::Skipped),
         (
             LockTestResults { unconfirmed: seen_once(Promise::OneHolder), ..LockTestResults::default() },
             0,
-            Verdict::Skipped,
+            JunitStatus::Skipped,
         ),
-        (LockTestResults { unconfirmed: seen_once(Promise::Freed), ..known() }, 3, Verdict::Skipped),
-        (LockTestResults { interrupted: true, ..known() }, 3, Verdict::Error),
+        (LockTestResults { unconfirmed: seen_once(Promise::Freed), ..known() }, 3, JunitStatus::Skipped),
+        (LockTestResults { interrupted: true, ..known() }, 3, JunitStatus::Error),
     ] {
         let report = Report { allowed: &[Promise::OneHolder], ..report(&profile, &options, &results) };
         assert_eq!(report.exit_code(), code);
@@ -108,7 +108,7 @@ fn an_allowed_finding_is_reported_but_excuses_nothing_else() {
         assert!(report.text().contains("one-holder (allowed)"), "{}", report.text());
         let case = &report.cases()[0];
         assert!(case.verdict == verdict && case.lines.concat().contains("B got the lock."));
-        assert_eq!(case.lines.concat().contains("--allow one-holder"), verdict == Verdict::Skipped);
+        assert_eq!(case.lines.concat().contains("--allow one-holder"), verdict == JunitStatus::Skipped);
     }
 }
 
@@ -151,7 +151,7 @@ fn a_finding_names_what_else_its_run_breaks() {
 }
 
 #[test]
-fn a_lock_that_only_the_check_saw_kept_breaks_its_promise() {
+fn a_lock_that_stayed_held_in_the_protocol_check_breaks_the_promise_freed() {
     let profile = Profile::default();
     let options = Options::default();
     let results = LockTestResults::default();
@@ -173,7 +173,7 @@ fn a_warning_changes_no_result() {
 }
 
 #[test]
-fn only_a_file_that_always_failed_is_offered_without_a_caution() {
+fn a_regression_test_gets_a_caveat_unless_it_always_reproduced_the_finding() {
     assert_eq!(reliability(Replays { tries: 4, reproduced: 4 }), "This file reproduced the finding in 4 of 4 tries.");
     assert!(reliability(Replays { tries: 4, reproduced: 3 }).contains("3 of 4 tries, so it can pass"));
     assert!(reliability(Replays::default()).contains("not replayed"));
@@ -189,8 +189,8 @@ fn what_the_check_saw_of_the_lock_is_not_blamed_on_the_protocol() {
     let profile = Profile::default();
     let options = Options::default();
     let results = LockTestResults::default();
-    let mistakes = ["B got the lock.\n    replica:  B".to_owned()];
-    let text = Report { mistakes: &mistakes, ..report(&profile, &options, &results) }.text();
+    let protocol_problems = ["B got the lock.\n    replica:  B".to_owned()];
+    let text = Report { protocol_problems: &protocol_problems, ..report(&profile, &options, &results) }.text();
     assert_eq!(Vec::from_iter(text.lines().skip(1).take(2)), ["Most important: B got the lock.", ""]);
     assert!(text.contains("WRONG  B got the lock.\n    replica:  B") && !text.contains("protocol"), "{text}");
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Language {
+pub(super) enum Toolchain {
     Python,
     Node,
     Java,
@@ -13,24 +13,24 @@ pub(super) enum Language {
 
 const COPY_JARS: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
-impl Language {
-    pub(super) const ALL: [Language; 4] = [Language::Python, Language::Node, Language::Java, Language::Go];
+impl Toolchain {
+    pub(super) const ALL: [Toolchain; 4] = [Toolchain::Python, Toolchain::Node, Toolchain::Java, Toolchain::Go];
 
     pub(super) fn tools(self) -> &'static str {
         match self {
-            Language::Python => "Python 3 with pip",
-            Language::Node => "Node.js with npm",
-            Language::Java => "a JDK 17 or later with Maven",
-            Language::Go => "Go",
+            Toolchain::Python => "Python 3 with pip",
+            Toolchain::Node => "Node.js with npm",
+            Toolchain::Java => "a JDK 17 or later with Maven",
+            Toolchain::Go => "Go",
         }
     }
 
     pub(super) fn is_installed(self) -> bool {
         let (program, option) = match self {
-            Language::Python => ("python3", "--version"),
-            Language::Node => ("npm", "--version"),
-            Language::Java => ("mvn", "--version"),
-            Language::Go => ("go", "version"),
+            Toolchain::Python => ("python3", "--version"),
+            Toolchain::Node => ("npm", "--version"),
+            Toolchain::Java => ("mvn", "--version"),
+            Toolchain::Go => ("go", "version"),
         };
         Command::new(program).arg(option).output().is_ok_and(|output| output.status.success())
     }
@@ -38,9 +38,9 @@ impl Language {
     /// The name and the text of a file that the installation needs.
     pub(super) fn manifest(self, packages: &[&str]) -> Option<(&'static str, String)> {
         match self {
-            Language::Python | Language::Node => None,
-            Language::Java => Some(("pom.xml", pom(packages))),
-            Language::Go => Some(("go.mod", "module adapter\n".to_owned())),
+            Toolchain::Python | Toolchain::Node => None,
+            Toolchain::Java => Some(("pom.xml", pom(packages))),
+            Toolchain::Go => Some(("go.mod", "module adapter\n".to_owned())),
         }
     }
 
@@ -48,25 +48,27 @@ impl Language {
     pub(super) fn installation<'a>(self, file: &'a str, packages: &[&'a str]) -> Vec<Vec<&'a str>> {
         let command = |words: &'a str, more: &[&'a str]| words.split(' ').chain(more.iter().copied()).collect();
         match self {
-            Language::Python => vec![command("python3 -m pip install --quiet --target .", packages)],
-            Language::Node => {
+            Toolchain::Python => vec![command("python3 -m pip install --quiet --target .", packages)],
+            Toolchain::Node => {
                 vec![command("npm install --no-audit --no-fund --ignore-scripts --save-exact --prefix .", packages)]
             }
-            Language::Java => vec![
+            Toolchain::Java => vec![
                 command("mvn --batch-mode --quiet -DoutputDirectory=lib -DincludeScope=runtime", &[COPY_JARS]),
                 command("javac -cp lib/*", &[file]),
             ],
-            Language::Go => vec![command("go get", packages), command("go build -mod=mod -o adapter", &[file])],
+            Toolchain::Go => vec![command("go get", packages), command("go build -mod=mod -o adapter", &[file])],
         }
     }
 
     /// The file in which a whole application lists its libraries, and the command that fetches them and compiles it.
     pub(super) fn project(self) -> (&'static str, &'static str) {
         match self {
-            Language::Python => ("requirements.txt", "python3 -m pip install --quiet --target lib -r requirements.txt"),
-            Language::Node => ("package.json", "npm install --no-audit --no-fund --ignore-scripts --engine-strict"),
-            Language::Java => ("pom.xml", "mvn --batch-mode --quiet package"),
-            Language::Go => ("go.mod", "go build -mod=mod -buildvcs=false -o app"),
+            Toolchain::Python => {
+                ("requirements.txt", "python3 -m pip install --quiet --target lib -r requirements.txt")
+            }
+            Toolchain::Node => ("package.json", "npm install --no-audit --no-fund --ignore-scripts --engine-strict"),
+            Toolchain::Java => ("pom.xml", "mvn --batch-mode --quiet package"),
+            Toolchain::Go => ("go.mod", "go build -mod=mod -buildvcs=false -o app"),
         }
     }
 
@@ -88,14 +90,14 @@ impl Language {
     /// The command that starts the installed `file`.
     pub(super) fn start(self, file: &str) -> Vec<&str> {
         match self {
-            Language::Python => vec!["python3", file],
-            Language::Node => vec!["node", file],
+            Toolchain::Python => vec!["python3", file],
+            Toolchain::Node => vec!["node", file],
             // A test starts hundreds of these processes, so they should start quickly and stay small.
-            Language::Java => {
+            Toolchain::Java => {
                 let class = file.trim_end_matches(".java");
                 vec!["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-cp", ".:lib/*", class]
             }
-            Language::Go => vec!["./adapter"],
+            Toolchain::Go => vec!["./adapter"],
         }
     }
 }

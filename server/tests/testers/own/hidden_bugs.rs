@@ -2,32 +2,32 @@
 
 use serde_json::Value;
 
-use super::{Folder, results};
+use super::{TestFolder, results};
 
 /// Measures one fault with the adapter `lock.py`, and checks the result.
 fn cell(flags: &str, fault: &str, result: &str) -> Value {
     let status = if result == "inconclusive" { crate::common::INCONCLUSIVE } else { 0 };
-    let cell = Folder::new().cells(status, flags, &format!("--faults {fault}")).remove(0);
+    let cell = TestFolder::new().cells(status, flags, &format!("--faults {fault}")).remove(0);
     assert_eq!(cell["measured"], result, "{cell}");
     cell
 }
 
 #[test]
 fn check_finds_a_wrong_unit_that_a_renewal_would_repair() {
-    let text = Folder::new().run(1, "lock check -- python3 lock.py seconds");
+    let text = TestFolder::new().run(1, "lock check -- python3 lock.py seconds");
     assert!(text.contains("Check that acquire sets the expiry") && !text.contains("null"), "{text}");
 }
 
 #[test]
 fn check_finds_a_wrong_expiry_although_the_library_renews() {
-    let text = Folder::new().run(1, "lock check -- python3 lock.py watchdog seconds renews-in-seconds");
+    let text = TestFolder::new().run(1, "lock check -- python3 lock.py watchdog seconds renews-in-seconds");
     assert!(text.contains("Check that acquire sets the expiry"), "{text}");
 }
 
 #[test]
 #[ignore = "scripts/test --all"]
 fn check_tests_the_expiry_that_the_librarys_renewal_sets() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     let text = folder.run(1, "lock check -- python3 lock.py watchdog-on-request renews-in-seconds");
     assert!(text.contains("did not expire"), "{text}");
     assert!(folder.run(0, "lock check -- python3 lock.py watchdog").contains("has renewed expires too"));
@@ -49,7 +49,7 @@ fn first_use_that_leaves_a_key_without_its_expiry_is_found() {
 #[ignore = "scripts/test --all"]
 fn key_that_never_expires_covers_nothing_by_keeping_the_rival_out() {
     let faults = "--faults crash-while-holding,crash-behind-effect,pause-past-lease";
-    let cells = Folder::new().cells(crate::common::INCONCLUSIVE, "no-lease", faults);
+    let cells = TestFolder::new().cells(crate::common::INCONCLUSIVE, "no-lease", faults);
     assert_eq!(results(&cells), ["not-covered", "inconclusive", "inconclusive"]);
     assert!(cells[2]["inconclusive_because"].as_str().unwrap().contains("holder is killed"), "{}", cells[2]);
 }
@@ -57,7 +57,7 @@ fn key_that_never_expires_covers_nothing_by_keeping_the_rival_out() {
 #[test]
 #[ignore = "scripts/test --all"]
 fn lock_that_ends_with_its_session_covers_a_pause() {
-    let folder = Folder::new();
+    let folder = TestFolder::new();
     std::fs::write(folder.0.path().join("lock.py"), include_str!("advisory.py")).unwrap();
     let cells = folder.cells(0, "", "--faults crash-behind-effect,pause-past-lease");
     assert_eq!(results(&cells), ["not-covered", "covered"]);
