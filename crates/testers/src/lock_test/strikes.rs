@@ -1,4 +1,5 @@
-//! Plays the scripted runs, many at once, and repeats those that missed or for which the machine was too slow.
+//! Plays the scripted runs of the lock test, many at once: first the baseline runs, which have no faults, and then the
+//! runs with strikes. An inconclusive run is tried again, with fewer other runs beside it.
 
 use engine::run::runner::Outcome;
 use futures_util::{StreamExt, stream};
@@ -9,89 +10,98 @@ use super::failing_run::RunScript;
 use super::tester::{PlayedRun, Tester};
 use super::{LockTestPhase, TestError};
 
-/// How often a run is tried. Each try has a quarter as many runs beside it as the one before.
-const TRIES: u32 = 3;
+/// How often a run is tried at most.
+const MAX_TRIES: u32 = 3;
+/// If a strike misses its request this often, the library sends that request only now and then.
+const MAX_TRIES_AFTER_MISS: u32 = 2;
 
-/// Why a run does not count.
+/// Why a run says nothing about the lock.
 #[derive(Debug, thiserror::Error)]
-enum InconclusiveRun {
+enum Inconclusive {
     #[error("it was not played to its end")]
-    Unplayed,
+    NotPlayed,
     #[error("the fault missed its request")]
-    Missed,
+    StrikeMissed,
     #[error("the machine was too slow; try again with a smaller --jobs")]
-    Slow,
+    MachineTooSlow,
     #[error("{0}")]
-    Failed(String),
+    RunFailed(String),
 }
 
-/// Plays the healthy runs, and returns their transcripts.
+/// Plays the baseline runs, and returns their transcripts. They show which store requests the strikes can aim at.
 pub(super) async fn play_baseline(tester: &Tester<'_>) -> Result<Vec<Transcript>, TestError> {
-    let results = play_all(tester, &plan::baseline_runs(), |_, _| LockTestPhase::Baseline).await;
-    results.into_iter().collect::<Result<_, _>>().map_err(|void| TestError::BaselineFailed(void.to_string()))
+    let outcomes = play_with_retries(tester, &plan::baseline_runs(), |_, _| LockTestPhase::Baseline).await;
+    outcomes.into_iter().collect::<Result<_, _>>().map_err(|why| TestError::BaselineFailed(why.to_string()))
 }
 
-pub(super) async fn play(tester: &Tester<'_>, scripted_runs: &[ScriptedRun]) {
-    let results = play_all(tester, scripted_runs, |finished, known| LockTestPhase::Strikes { finished, known }).await;
+/// Plays the runs with strikes, and counts them in the test's results. The tester itself keeps the breaches.
+pub(super) async fn play(tester: &Tester<'_>, runs: &[ScriptedRun]) {
+    let outcomes = play_with_retries(tester, runs, |finished, known| LockTestPhase::Strikes { finished, known }).await;
     let mut results = tester.results.lock();
-    for (scripted_run, result) in scripted_runs.iter().zip(results) {
-        match result {
-            Err(InconclusiveRun::Unplayed) => continue,
-            Ok(transcript) => results.conditions.extend(scripted_run.condition_in(&transcript)),
-            Err(InconclusiveRun::Missed) => results.missed += 1,
-            Err(void) => results.inconclusive.push(format!("{}: {void}", scripted_run.title())),
+    for (run, outcome) in runs.iter().zip(outcomes) {
+        match outcome {
+            Ok(transcript) => results.conditions.extend(run.condition_in(&transcript)),
+            Err(Inconclusive::NotPlayed) => continue,
+            Err(Inconclusive::StrikeMissed) => results.missed += 1,
+            Err(why) => results.inconclusive.push(format!("{}: {why}", run.title())),
         }
-        results.strikes += usize::from(scripted_run.aims_at_a_request());
+        results.strikes += usize::from(run.aims_at_a_request());
     }
 }
 
-/// `phase` gets the numbers of finished and of known runs, and returns the progress to report.
-async fn play_all(
+/// Plays each run until it is conclusive or has no try left, and returns the outcomes in the order of `runs`.
+///
+/// `progress` turns the number of finished tries, and of all tries known so far, into the phase to report.
+async fn play_with_retries(
     tester: &Tester<'_>,
-    scripted_runs: &[ScriptedRun],
-    phase: fn(u64, u64) -> LockTestPhase,
-) -> Vec<Result<Transcript, InconclusiveRun>> {
-    let mut results: Vec<_> = scripted_runs.iter().map(|_| Err(InconclusiveRun::Unplayed)).collect();
+    runs: &[ScriptedRun],
+    progress: fn(u64, u64) -> LockTestPhase,
+) -> Vec<Result<Transcript, Inconclusive>> {
+    let mut outcomes: Vec<_> = runs.iter().map(|_| Err(Inconclusive::NotPlayed)).collect();
     let mut finished = tester.results.lock().runs as u64;
-    for round in 0..TRIES {
-        let is_open = |index: &usize| match results[*index] {
-            Ok(_) => false,
-            // A request that was missed twice is one that the library sends only now and then.
-            Err(InconclusiveRun::Missed) => round < 2,
-            Err(_) => true,
-        };
-        let open: Vec<usize> = (0..scripted_runs.len()).filter(is_open).collect();
-        let known = finished + open.len() as u64;
-        let play =
-            |index: usize| async move { (index, tester.play(RunScript::Strike(scripted_runs[index].clone())).await) };
-        let mut plays = stream::iter(open).map(play).buffer_unordered((tester.jobs >> (2 * round)).max(1));
-        while let Some((index, played)) = plays.next().await {
+    for tries_so_far in 0..MAX_TRIES {
+        let pending: Vec<usize> = (0..runs.len()).filter(|index| needs_try(&outcomes[*index], tries_so_far)).collect();
+        let known = finished + pending.len() as u64;
+        // Each round plays a quarter as many runs at once as the one before, in case the machine was overloaded.
+        let runs_at_once = (tester.jobs / 4_usize.pow(tries_so_far)).max(1);
+        let play_one = |index: usize| async move { (index, tester.play(RunScript::Strike(runs[index].clone())).await) };
+        let mut playing = stream::iter(pending).map(play_one).buffer_unordered(runs_at_once);
+        while let Some((index, played)) = playing.next().await {
             if played.outcome != Outcome::Interrupted {
                 tester.count(&played.transcript);
-                results[index] = result(&scripted_runs[index], played);
+                outcomes[index] = conclusive_transcript(&runs[index], played);
                 finished += 1;
-                tester.report(phase(finished, known));
+                tester.report(progress(finished, known));
             }
         }
     }
-    tester.results.lock().runs +=
-        results.iter().filter(|result| !matches!(result, Err(InconclusiveRun::Unplayed))).count();
-    results
+    let played_runs = outcomes.iter().filter(|outcome| !matches!(outcome, Err(Inconclusive::NotPlayed))).count();
+    tester.results.lock().runs += played_runs;
+    outcomes
 }
 
-fn result(
-    scripted_run: &ScriptedRun,
-    PlayedRun { outcome, transcript, failing_run }: PlayedRun,
-) -> Result<Transcript, InconclusiveRun> {
+fn needs_try(outcome: &Result<Transcript, Inconclusive>, tries_so_far: u32) -> bool {
     match outcome {
-        Outcome::Interrupted => Err(InconclusiveRun::Unplayed),
+        Ok(_) => false,
+        Err(Inconclusive::StrikeMissed) => tries_so_far < MAX_TRIES_AFTER_MISS,
+        Err(_) => true,
+    }
+}
+
+/// Returns the transcript if the run says something about the lock. A run with a conclusive breach does, even if its
+/// strike has missed or the machine was slow at another time.
+fn conclusive_transcript(run: &ScriptedRun, played: PlayedRun) -> Result<Transcript, Inconclusive> {
+    let PlayedRun { outcome, transcript, failing_run } = played;
+    let shows_breach = failing_run.is_some_and(|failing_run| failing_run.breach.is_conclusive());
+    match outcome {
+        Outcome::Interrupted => Err(Inconclusive::NotPlayed),
         Outcome::BadScenario(why) | Outcome::NotApplicable(why) | Outcome::LabFailed(why) => {
-            Err(InconclusiveRun::Failed(why))
+            Err(Inconclusive::RunFailed(why))
         }
-        _ if failing_run.is_some_and(|failing_run| failing_run.breach.is_conclusive()) => Ok(transcript),
-        _ if transcript.was_too_slow() => Err(InconclusiveRun::Slow),
-        _ if scripted_run.has_missed(&transcript) => Err(InconclusiveRun::Missed),
-        Outcome::Inconclusive(why) => Err(InconclusiveRun::Failed(why)),
+        _ if shows_breach => Ok(transcript),
+        _ if transcript.was_too_slow() => Err(Inconclusive::MachineTooSlow),
+        _ if run.has_missed(&transcript) => Err(Inconclusive::StrikeMissed),
+        Outcome::Inconclusive(why) => Err(Inconclusive::RunFailed(why)),
         Outcome::Held | Outcome::Failed => Ok(transcript),
     }
 }
