@@ -115,7 +115,7 @@ impl Cell {
             let mut scenario = read.map_err(|problems| script(Problem::render_all(&problems, name)))?;
             scenario.setup.strategy = self.strategy.clone();
             scenario.setup.guard = self.guard.into_iter().collect();
-            timing.apply(name, &mut scenario);
+            timing.apply(self.fault.timing_kind, &mut scenario);
             if self.own.is_some() {
                 own::adapt(&mut scenario);
             }
@@ -131,7 +131,8 @@ impl Cell {
         let Some(scenario) = scenarios.next().transpose()? else { return Ok(None) };
         // A built-in strategy may keep B out because it remembers the slot. An own lock is not told the slot.
         let asks_again = self.retry || self.fault.incident.is_none();
-        let expects_takeover = self.own.is_some() && asks_again && !self.timing.may_end_within_lease(name);
+        let expects_takeover =
+            self.own.is_some() && asks_again && !self.timing.may_end_within_lease(self.fault.timing_kind);
         let preconditions =
             self.fault.preconditions.iter().filter(|precondition| expects_takeover || !precondition.needs_takeover());
         Ok(Some(MatrixTrial {

@@ -13,6 +13,7 @@ use scenario::{Problem, Scenario};
 use super::precondition::Precondition::{
     self, AGotTheLock, BReachedTheStore, LeaseExpired, NoLeaseExpired, UnrenewedLeaseExpired,
 };
+use super::timing::TimingKind;
 
 macro_rules! script {
     ($file:literal) => {
@@ -95,6 +96,8 @@ pub struct MatrixFault {
     pub disconnected: Option<&'static str>,
     /// What must hold in a run for its result to count.
     pub preconditions: &'static [Precondition],
+    /// How the user's timing options change the fault's script.
+    pub(super) timing_kind: TimingKind,
     /// The scenario scripts that inject the fault, each with the lock locations it supports. A strategy uses the first
     /// script that supports its location.
     scripts: &'static [(&'static [LockLocation], &'static str)],
@@ -190,6 +193,7 @@ const fn fault(
         heavy: false,
         disconnected: None,
         preconditions,
+        timing_kind: TimingKind::Ordinary,
         scripts,
         longer: None,
         with_delayed_restart: None,
@@ -248,6 +252,7 @@ pub const ALL: &[MatrixFault] = &[
     ),
     MatrixFault {
         longer: Some(script!("pause-past-lease.beyond")),
+        timing_kind: TimingKind::Pause,
         ..fault(
             "pause-past-lease",
             "B waits, A freezes",
@@ -256,15 +261,19 @@ pub const ALL: &[MatrixFault] = &[
             &[(&[LockLocation::Claim], script!("pause-past-lease.claim")), (ANY, script!("pause-past-lease"))],
         )
     },
-    fault(
-        "pause-while-acquiring",
-        "Pause while acquiring",
-        "A reads its “yes” late; B waits",
-        &[LeaseExpired],
-        &[(ANY, script!("pause-while-acquiring"))],
-    ),
+    MatrixFault {
+        timing_kind: TimingKind::Pause,
+        ..fault(
+            "pause-while-acquiring",
+            "Pause while acquiring",
+            "A reads its “yes” late; B waits",
+            &[LeaseExpired],
+            &[(ANY, script!("pause-while-acquiring"))],
+        )
+    },
     MatrixFault {
         longer: Some(script!("work-longer-than-lease.beyond")),
+        timing_kind: TimingKind::LongJob,
         ..fault(
             "work-longer-than-lease",
             "B waits, A overruns its lease",
@@ -382,6 +391,7 @@ pub const ALL: &[MatrixFault] = &[
     MatrixFault {
         without_lock: true,
         heavy: true,
+        timing_kind: TimingKind::FixedWork,
         ..fault(
             "fifty-waiters",
             "50 waiters",

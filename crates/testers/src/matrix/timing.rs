@@ -8,8 +8,21 @@ use scenario::Scenario;
 /// expires.
 pub(super) const SCRIPT_LEASE_MS: u64 = 3000;
 const MAX_MS: u64 = 600_000;
-/// The job's duration is capped at the lease minus this margin, except for the fault `work-longer-than-lease`.
+/// The job's duration is capped at the lease minus this margin, except under [`TimingKind::LongJob`].
 const WORK_MARGIN_MS: u64 = 700;
+
+/// What `--work-ms` and `--pause-ms` mean for a fault. Each row of the matrix has one of these kinds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum TimingKind {
+    /// `--work-ms` sets how long A works, but at most until shortly before the end of the lease.
+    Ordinary,
+    /// Like `Ordinary`, and the fault is a pause that lasts for `--pause-ms`.
+    Pause,
+    /// The fault is the long job itself, so `--work-ms` may exceed the lease.
+    LongJob,
+    /// The script needs its own duration of the job, so `--work-ms` does not change it.
+    FixedWork,
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::Args)]
 pub struct TimingOptions {
@@ -43,42 +56,48 @@ impl TimingOptions {
         (!parts.is_empty()).then(|| format!("Measured with {}. {caveat}", parts.join(", ")))
     }
 
-    /// Whether the user's numbers decide how long the fault lasts. It may then rightly end before the lease does.
-    pub(super) fn may_end_within_lease(self, fault: &str) -> bool {
-        self.fault_ms(fault).is_some() || (self.renew && fault == "work-longer-than-lease")
+    /// Whether these options may end the fault before the lease runs out, so that B need not get the lock.
+    pub(super) fn may_end_within_lease(self, kind: TimingKind) -> bool {
+        self.fault_duration_ms(kind).is_some() || (self.renew && kind == TimingKind::LongJob)
     }
 
-    fn fault_ms(self, fault: &str) -> Option<u64> {
-        match fault {
-            "work-longer-than-lease" => self.work_ms,
-            "pause-past-lease" | "pause-while-acquiring" => self.pause_ms,
-            _ => None,
+    /// How long the fault lasts, if one of the options decides that.
+    fn fault_duration_ms(self, kind: TimingKind) -> Option<u64> {
+        match kind {
+            TimingKind::LongJob => self.work_ms,
+            TimingKind::Pause => self.pause_ms,
+            TimingKind::Ordinary | TimingKind::FixedWork => None,
         }
     }
 
-    pub(super) fn apply(self, fault: &str, scenario: &mut Scenario) {
+    /// Rewrites the script of a fault, so that it uses these options.
+    pub(super) fn apply(self, kind: TimingKind, scenario: &mut Scenario) {
         if let Some(lease_ms) = self.lease_ms {
             scale_to_lease(scenario, lease_ms);
         }
-        let setup = &mut scenario.setup;
-        setup.renew |= self.renew;
-        // In these scripts, the fault on A lasts until B gets the lock or gives up. B's acquire timeout therefore
-        // limits the fault's duration.
-        let fault_ms = self.fault_ms(fault);
-        if fault_ms.is_some() {
-            setup.replica.entry("B".to_owned()).or_default().acquire_timeout_ms = fault_ms;
+        scenario.setup.renew |= self.renew;
+        if let Some(duration_ms) = self.fault_duration_ms(kind) {
+            // The fault on A lasts until B gets the lock or gives up, so B's acquire timeout limits its duration.
+            scenario.setup.replica.entry("B".to_owned()).or_default().acquire_timeout_ms = Some(duration_ms);
         }
-        match (fault, self.work_ms) {
-            ("fifty-waiters", _) | (_, None) => {}
-            ("work-longer-than-lease", work_ms) => setup.replica.entry("A".to_owned()).or_default().work_ms = work_ms,
-            (_, Some(work_ms)) => {
-                let longest_ms = self.lease_ms.unwrap_or(SCRIPT_LEASE_MS) - WORK_MARGIN_MS;
-                setup.replica.entry("A".to_owned()).or_default().work_ms.get_or_insert(work_ms.min(longest_ms));
-            }
-        }
+        self.set_work_of_a(kind, scenario);
         for step in &mut scenario.steps {
             if let Action::Advance(advance) = &mut step.action {
                 advance.limit_ms += self.work_ms.unwrap_or(0) + self.pause_ms.unwrap_or(0);
+            }
+        }
+    }
+
+    fn set_work_of_a(self, kind: TimingKind, scenario: &mut Scenario) {
+        let Some(work_ms) = self.work_ms else { return };
+        let replicas = &mut scenario.setup.replica;
+        match kind {
+            TimingKind::FixedWork => {}
+            TimingKind::LongJob => replicas.entry("A".to_owned()).or_default().work_ms = Some(work_ms),
+            // The job must end within the lease, and a duration that the script sets itself is kept.
+            TimingKind::Ordinary | TimingKind::Pause => {
+                let longest_ms = self.lease_ms.unwrap_or(SCRIPT_LEASE_MS) - WORK_MARGIN_MS;
+                replicas.entry("A".to_owned()).or_default().work_ms.get_or_insert(work_ms.min(longest_ms));
             }
         }
     }
