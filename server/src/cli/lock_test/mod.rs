@@ -29,7 +29,7 @@ use testers::lock_test::{
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::report::{Report, Saved};
+use self::report::{Report, SavedFiles};
 use super::command::{self, EXIT_INCONCLUSIVE};
 use super::tester::{self, Recordings, TesterOptions};
 use super::{gallery, lock_options};
@@ -214,13 +214,13 @@ async fn play(
 }
 
 /// Writes a finding's run and its scenario file, replacing those of an earlier test.
-fn save(finding: &LockFinding, lock: &str, recordings: &Recordings) -> Result<Saved, String> {
+fn save(finding: &LockFinding, lock: &str, recordings: &Recordings) -> Result<SavedFiles, String> {
     let stem = format!("{}--own.{lock}", finding.scenario.name);
     let run = Export::new(finding.scenario.clone(), finding.events.clone());
     let file = tester::save_run(&recordings.folder, &stem, &run)?.with_extension("toml");
     let text = format!("# {}\n{}", report::reliability(finding.replays), finding.scenario.to_toml());
     std::fs::write(&file, text).map_err(|error| format!("{}: {error}", file.display()))?;
-    Ok(Saved { scenario: file.display().to_string(), run: recordings.locate_event(&stem, finding.at) })
+    Ok(SavedFiles { scenario: file.display().to_string(), run: recordings.locate_event(&stem, finding.at) })
 }
 
 /// Writes the run that gave a warning, and returns its link or file.

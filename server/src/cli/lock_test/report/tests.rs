@@ -1,8 +1,11 @@
 use engine::run::script;
+use lock_rules::judge::BreachHarm;
 use lock_rules::warning::WarningTopic;
-use testers::lock_test::WarningRun;
+use serde_json::json;
+use testers::lock_test::{RunSource, WarningRun};
 
 use super::*;
+use crate::cli::junit::JunitStatus;
 use crate::cli::tester::TestReport as _;
 
 fn seen_once(promise: Promise) -> Vec<LockFinding> {
