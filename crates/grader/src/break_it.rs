@@ -42,7 +42,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     }
     details.push(format!("under the database lease, {}", because.explanation));
     Graded::Passed {
-        schedules: count as u32,
+        case_count: count as u32,
         score: u32::try_from(score).ok(),
         details: Some(details.join("; ")),
         nights: Vec::new(),
@@ -63,7 +63,7 @@ fn wrong_reason(reason: Reason, guarded: &Scenario, finished: Finished) -> Optio
         return None;
     }
     Some(Graded::Failed(Box::new(Failure {
-        schedule: "3".to_owned(),
+        test_case: "3".to_owned(),
         title: "the database lease, with a bank that checks the fencing token".to_owned(),
         reason: "another reason".to_owned(),
         why: format!(
@@ -90,7 +90,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
     let Finished { outcome, verdict, events, .. } = finished;
     let failed = |(reason, why): (&str, &str), observed: String| {
         Graded::Failed(Box::new(Failure {
-            schedule: part.case().to_owned(),
+            test_case: part.case().to_owned(),
             title: format!("your moves, under {}", lock_title(part)),
             reason: reason.to_owned(),
             why: why.to_owned(),
@@ -122,7 +122,7 @@ fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<G
             format!("{what}. {}", observed(&verdict)),
         )),
         Outcome::BadScenario(message) => {
-            Some(Graded::YourError(Mistake { message, schedule: Some(part.name.to_owned()), ..Mistake::default() }))
+            Some(Graded::YourError(Mistake { message, test_case: Some(part.name.to_owned()), ..Mistake::default() }))
         }
         other => Some(Graded::LabFailed { why: cause(&other) }),
     }

@@ -71,7 +71,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     }
     let details = choices.iter().zip(1..).map(|(choice, n)| format!("{n}: {}", choice.words()));
     Graded::Passed {
-        schedules: played,
+        case_count: played,
         score: None,
         details: Some(details.collect::<Vec<_>>().join("; ")),
         nights: Vec::new(),
@@ -319,7 +319,7 @@ fn failed(
 ) -> Box<Graded> {
     let Violation { reason, why, expected, observed, at } = violation;
     Box::new(Graded::Failed(Box::new(Failure {
-        schedule: number.to_string(),
+        test_case: number.to_string(),
         title: format!("{}, with {}", story.title, choice.words()),
         reason: reason.to_owned(),
         why: why.to_owned(),

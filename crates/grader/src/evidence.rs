@@ -1,14 +1,14 @@
-//! Records a homework test schedule as an ordinary event log, so that a failure can be stored, opened and replayed like
+//! Records a homework test case as an ordinary event log, so that a failure can be stored, opened and replayed like
 //! a run. The log contains only what the grader itself sent, received and read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use course::homework::Exercise;
-use course::homework::schedule::{ExerciseSettings, Schedule};
+use course::homework::test_case::{ExerciseSettings, TestCase};
 use domain::action::Action;
 use domain::event::{
-    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule as OfCatalog,
-    Source, StoreCommand,
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Source, StoreCommand,
+    TestCase as OfCatalog,
 };
 use domain::ids::{CommandId, Endpoint};
 use domain::setup::{Gated, Setup};
@@ -42,35 +42,35 @@ pub struct Evidence {
 impl Evidence {
     pub fn new(
         exercise: &Exercise,
-        schedule: &Schedule,
-        environment: &ExerciseSettings,
+        test_case: &TestCase,
+        settings: &ExerciseSettings,
         answer: &str,
         watch: &Stopwatch,
     ) -> Evidence {
         let scenario = Scenario {
-            name: format!("{}-{}", exercise.slug, schedule.name),
-            title: format!("{}: {}", exercise.title, schedule.title),
+            name: format!("{}-{}", exercise.slug, test_case.name),
+            title: format!("{}: {}", exercise.title, test_case.title),
             timed: false,
             setup: Setup {
-                strategy: environment.strategy.into(),
-                replicas: environment.replicas.iter().map(|name| (*name).to_owned()).collect(),
+                strategy: settings.strategy.into(),
+                replicas: settings.replicas.iter().map(|name| (*name).to_owned()).collect(),
                 gated: Gated::No,
                 cron: false,
                 ..Setup::default()
             },
-            steps: schedule.steps.iter().map(|step| ScenarioStep { span: 0..0, action: step.action() }).collect(),
+            steps: test_case.steps.iter().map(|step| ScenarioStep { span: 0..0, action: step.action() }).collect(),
             expect: Expect::default(),
             homework: Some(Homework {
                 exercise: exercise.slug.to_owned(),
-                schedule: schedule.name.clone(),
+                schedule: test_case.name.clone(),
                 answer: answer.to_owned(),
             }),
         };
         let mut evidence = Evidence {
             id: new_run_id(),
             events: Vec::new(),
-            endpoint: environment.endpoint,
-            lock: environment.lock.to_owned(),
+            endpoint: settings.endpoint,
+            lock: settings.lock.to_owned(),
             steps: 0,
             commands: 0,
             pending: BTreeMap::new(),
@@ -84,7 +84,7 @@ impl Evidence {
             run: evidence.id.clone(),
             name: scenario.name.clone(),
             title: scenario.title.clone(),
-            tag: Some(RunKind::Homework.tag(format!("{}/{}", exercise.slug, schedule.name))),
+            tag: Some(RunKind::Homework.tag(format!("{}/{}", exercise.slug, test_case.name))),
             // Leave the scenario's hash empty. Only stored logs need it, so `finish` computes it.
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
@@ -92,7 +92,7 @@ impl Evidence {
             // Name the cron job after the lock, because the UI groups a lock's commands by the job's name.
             catalog: vec![OfCatalog {
                 handler: exercise.title.to_owned(),
-                ..OfCatalog::new(environment.lock, "*/5 * * * * *")
+                ..OfCatalog::new(settings.lock, "*/5 * * * * *")
             }],
             is_live: Some(false),
         };
@@ -100,7 +100,7 @@ impl Evidence {
         evidence
     }
 
-    /// Renders the test schedule as a scenario file.
+    /// Renders the test case as a scenario file.
     pub fn steps_as_file(&self) -> String {
         self.scenario.to_toml()
     }

@@ -8,22 +8,22 @@ use std::mem::discriminant;
 
 use course::homework::conditions::Condition;
 use course::homework::pay::key_search;
-use course::homework::schedule::{
-    Arg, CaseStep, ExerciseSettings, Replica, Schedule, Session, command_line, grader, learner, unescape,
+use course::homework::test_case::{
+    Arg, CaseSession, CaseStep, ExerciseSettings, Replica, TestCase, command_line, grader, learner, unescape,
 };
 use course::homework::trace::without_note;
 use domain::action::{Action, Wait};
 use scenario::Scenario;
 use serde_json::{Map, Value};
 
-/// The replicas and test schedules that an exercise defines. A scenario file may use only the replicas and steps that
+/// The replicas and test cases that an exercise defines. A scenario file may use only the replicas and steps that
 /// appear here.
 pub struct ExerciseSteps<'a> {
-    pub environment: &'a ExerciseSettings,
-    pub schedules: &'a [Schedule],
+    pub settings: &'a ExerciseSettings,
+    pub test_cases: &'a [TestCase],
 }
 
-/// Converts a scenario's steps to the steps of a test schedule. The error describes the first invalid step.
+/// Converts a scenario's steps to the steps of a test case. The error describes the first invalid step.
 pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<CaseStep>, String> {
     let mut waiting = BTreeSet::new();
     let mut steps = Vec::new();
@@ -40,18 +40,18 @@ pub fn steps(scenario: &Scenario, known: &ExerciseSteps) -> Result<Vec<CaseStep>
 
 /// Checks that a session reads each reply before it sends its next statement. `waiting` tracks the sessions with an
 /// unread reply.
-pub(super) fn check_order(step: &CaseStep, waiting: &mut BTreeSet<Session>) -> Result<(), String> {
+pub(super) fn check_order(step: &CaseStep, waiting: &mut BTreeSet<CaseSession>) -> Result<(), String> {
     let (by, sends, reads) = match step {
         CaseStep::Send(by, ..) => (learner(by), true, false),
-        CaseStep::SendOwn(by, _) => (grader(by), true, false),
-        CaseStep::Answer(by) => (*by, false, true),
-        CaseStep::Settle(by) if waiting.contains(by) => return Ok(()),
-        CaseStep::Settle(by) => return Err(format!("{} has no unanswered statement", by.replica)),
+        CaseStep::SendGraderSql(by, _) => (grader(by), true, false),
+        CaseStep::ReadReply(by) => (*by, false, true),
+        CaseStep::WaitUntilDoneOrBlocked(by) if waiting.contains(by) => return Ok(()),
+        CaseStep::WaitUntilDoneOrBlocked(by) => return Err(format!("{} has no unanswered statement", by.replica)),
         CaseStep::Submit(by, _) => (learner(by), false, false),
         CaseStep::Begin(by) | CaseStep::Commit(by) | CaseStep::Rollback(by) | CaseStep::Set(by, ..) => {
             (*by, false, false)
         }
-        CaseStep::Pass(_) | CaseStep::Wait(_) | CaseStep::Elapse(_) | CaseStep::Sql(_) | CaseStep::Redis(..) => {
+        CaseStep::OpenGate(_) | CaseStep::Wait(_) | CaseStep::Elapse(_) | CaseStep::Sql(_) | CaseStep::Redis(..) => {
             return Ok(());
         }
     };
@@ -73,15 +73,15 @@ pub(super) fn check_order(step: &CaseStep, waiting: &mut BTreeSet<Session>) -> R
 
 impl ExerciseSteps<'_> {
     fn all(&self) -> impl Iterator<Item = &CaseStep> {
-        self.schedules.iter().flat_map(|schedule| &schedule.steps)
+        self.test_cases.iter().flat_map(|test_case| &test_case.steps)
     }
 
     /// Whether a test case gets its invoices from a search, so that they differ from answer to answer.
     fn has_search(&self) -> bool {
-        self.schedules.iter().any(|schedule| schedule.condition == Condition::SearchedKeys)
+        self.test_cases.iter().any(|test_case| test_case.condition == Condition::SearchedKeys)
     }
 
-    fn step(&self, case: &str, action: &Action, waiting: &BTreeSet<Session>) -> Result<CaseStep, String> {
+    fn step(&self, case: &str, action: &Action, waiting: &BTreeSet<CaseSession>) -> Result<CaseStep, String> {
         let not_known = "the statement must be copied from one of the exercise's built-in test cases";
         let step = match action {
             Action::Session(fields) => self.session(fields.iter().map(|(k, v)| (k.clone(), v.clone())).collect())?,
@@ -89,7 +89,7 @@ impl ExerciseSteps<'_> {
             Action::Wait(Wait::Blocked { replica, .. }) => {
                 let replica = self.replica(replica)?;
                 let grader = grader(replica);
-                CaseStep::Settle(if waiting.contains(&grader) { grader } else { learner(replica) })
+                CaseStep::WaitUntilDoneOrBlocked(if waiting.contains(&grader) { grader } else { learner(replica) })
             }
             Action::Elapse { ms } => CaseStep::Elapse(i64::try_from(*ms).map_err(|_| "`ms` is too large")?),
             Action::Sql(sql) => self
@@ -101,8 +101,8 @@ impl ExerciseSteps<'_> {
             Action::Redis { command: text, .. } => {
                 let is = |step: &&CaseStep| matches!(step, CaseStep::Redis(_, parts) if command_line(parts) == *text);
                 // A file does not say for which replica the command runs, but the test case that it names does.
-                let named = self.schedules.iter().filter(|schedule| schedule.name == case);
-                named.flat_map(|schedule| &schedule.steps).chain(self.all()).find(is).cloned().ok_or(not_known)?
+                let named = self.test_cases.iter().filter(|test_case| test_case.name == case);
+                named.flat_map(|test_case| &test_case.steps).chain(self.all()).find(is).cloned().ok_or(not_known)?
             }
             _ => return Err("this action is not allowed in a homework scenario".to_owned()),
         };
@@ -116,7 +116,7 @@ impl ExerciseSteps<'_> {
     }
 
     fn replica(&self, name: &str) -> Result<Replica, String> {
-        let names = self.environment.replicas;
+        let names = self.settings.replicas;
         let found = names.iter().find(|replica| **replica == name).copied();
         found.ok_or_else(|| format!("the exercise has no replica {name}; its replicas are {}", names.join(", ")))
     }
@@ -125,7 +125,7 @@ impl ExerciseSteps<'_> {
         let text = |name: &str| fields.get(name).and_then(Value::as_str);
         let replica = self.replica(text("replica").unwrap_or_default())?;
         let is_own = fields.get("own").and_then(Value::as_bool).unwrap_or(false);
-        let by = Session { replica, is_grader: is_own };
+        let by = CaseSession { replica, is_grader: is_own };
         if let Some(set) = fields.get("set").and_then(Value::as_object) {
             return self.setting(by, set);
         }
@@ -140,13 +140,13 @@ impl ExerciseSteps<'_> {
             "begin" => Ok(CaseStep::Begin(by)),
             "commit" => Ok(CaseStep::Commit(by)),
             "rollback" => Ok(CaseStep::Rollback(by)),
-            "answer" => Ok(CaseStep::Answer(by)),
-            "pass" => learner_only(CaseStep::Pass(replica)),
+            "answer" => Ok(CaseStep::ReadReply(by)),
+            "pass" => learner_only(CaseStep::OpenGate(replica)),
             "submit" => learner_only(CaseStep::Submit(replica, self.args(fields.get("with"))?)),
             _ if is_own => {
                 let sql = text("sql").unwrap_or_default();
                 let is = |step: &&CaseStep| match step {
-                    CaseStep::SendOwn(by, known) => *by == replica && without_note(known) == without_note(sql),
+                    CaseStep::SendGraderSql(by, known) => *by == replica && without_note(known) == without_note(sql),
                     _ => false,
                 };
                 self.all().find(is).cloned().ok_or_else(|| {
@@ -157,7 +157,7 @@ impl ExerciseSteps<'_> {
         }
     }
 
-    fn setting(&self, by: Session, set: &Map<String, Value>) -> Result<CaseStep, String> {
+    fn setting(&self, by: CaseSession, set: &Map<String, Value>) -> Result<CaseStep, String> {
         let [(name, value)] = &set.iter().collect::<Vec<_>>()[..] else {
             return Err("`set` must contain exactly one Postgres setting".to_owned());
         };

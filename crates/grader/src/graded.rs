@@ -1,11 +1,11 @@
-//! Converts the outcome of a test schedule to a grading result, and enforces the time limit for grading.
+//! Converts the outcome of a test case to a grading result, and enforces the time limit for grading.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use course::homework::reason::{Reason, Violation};
-use course::homework::schedule::Schedule;
+use course::homework::test_case::TestCase;
 use course::homework::{Failure, Graded, Mistake};
 use domain::event::{Event, Kind};
 use tokio::time::timeout;
@@ -31,35 +31,39 @@ impl Stopwatch {
 
 /// Converts the outcome of one test case to a grading result. `Ok(None)` means that it passed. If the store crashed,
 /// the test case is returned as `Err`.
-pub fn result_of(played: Result<(), Stop>, schedule: Schedule, evidence: Evidence) -> Result<Option<Graded>, Schedule> {
+pub fn result_of(
+    played: Result<(), Stop>,
+    test_case: TestCase,
+    evidence: Evidence,
+) -> Result<Option<Graded>, TestCase> {
     match played {
         Ok(()) => Ok(None),
         Err(Stop::Violated(violation)) => {
-            let reason = violation.rule.reason(schedule.condition, evidence.answer());
-            Ok(Some(failed(schedule, reason, violation, evidence)))
+            let reason = violation.rule.reason(test_case.condition, evidence.answer());
+            Ok(Some(failed(test_case, reason, violation, evidence)))
         }
         Err(Stop::Mistake(mistake)) => {
-            Ok(Some(Graded::YourError(Mistake { schedule: Some(schedule.name), ..mistake })))
+            Ok(Some(Graded::YourError(Mistake { test_case: Some(test_case.name), ..mistake })))
         }
         Err(Stop::Late) => {
             let why = format!(
                 "the machine is too busy, or your code too slow: test case {} depends on fractions of a second, and \
                  was late each time",
-                schedule.name
+                test_case.name
             );
             Ok(Some(Graded::LabFailed { why }))
         }
-        Err(Stop::Crashed) => Err(schedule),
+        Err(Stop::Crashed) => Err(test_case),
         Err(Stop::Lab(why)) => Ok(Some(Graded::LabFailed { why })),
     }
 }
 
-fn failed(schedule: Schedule, (reason, why): Reason, violation: Violation, evidence: Evidence) -> Graded {
+fn failed(test_case: TestCase, (reason, why): Reason, violation: Violation, evidence: Evidence) -> Graded {
     let steps = evidence.steps_as_file();
     let (at, evidence) = evidence.finish_violated(why);
     Graded::Failed(Box::new(Failure {
-        schedule: schedule.name,
-        title: schedule.title,
+        test_case: test_case.name,
+        title: test_case.title,
         reason: reason.to_owned(),
         why: why.to_owned(),
         expected: violation.expected,

@@ -28,7 +28,7 @@ pub(super) fn grade(text: &str) -> Graded {
     {
         let title =
             format!("Exercise “Keep it, or let go”: {} (a counterexample from the model checker)", failure.title);
-        failure.evidence = Log::of(&table, &trace, title, &failure.schedule, &failure.why);
+        failure.evidence = Log::of(&table, &trace, title, &failure.test_case, &failure.why);
         // Point at the violation, which is the second to last event. Sequence numbers start at 1.
         failure.at = failure.evidence.len() as u64 - 1;
     }
@@ -45,14 +45,14 @@ struct Log {
 }
 
 impl Log {
-    fn of(table: &Table, trace: &Trace, title: String, schedule: &str, why: &str) -> Vec<Event> {
+    fn of(table: &Table, trace: &Trace, title: String, test_case: &str, why: &str) -> Vec<Event> {
         let mut log = Log {
             events: Vec::new(),
             at_us: TICK_US,
             commands: 0,
             last_command: (CommandId(0), CommandName::Acquire, 0),
         };
-        log.begin(table, title, schedule);
+        log.begin(table, title, test_case);
         let (mut before, mut within) = (State::start(), 0);
         for (by, state) in trace {
             within = if state.now == before.now { within + 1 } else { 0 };
@@ -77,7 +77,7 @@ impl Log {
         self.push(Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
     }
 
-    fn begin(&mut self, table: &Table, title: String, schedule: &str) {
+    fn begin(&mut self, table: &Table, title: String, test_case: &str) {
         let ms = |ticks: u8| u64::from(ticks) * TICK_US / 1000;
         let setup = Setup {
             strategy: "pg-lease".into(),

@@ -1,7 +1,7 @@
 //! Grades the homework.
 //!
 //! SQL and Lua submissions run on a store in a sandbox, which is created for one submission and removed afterwards. A
-//! test schedule is a sequence of steps by several replicas. The grader runs fixed schedules, then random ones, and a
+//! test case is a sequence of steps by several replicas. The grader runs fixed test cases, then random ones, and a
 //! model checks the store's replies and changes. The same submission always gets the same result. Other exercises are
 //! graded by state-space search, by property checks, or by running scenarios.
 //!
@@ -14,13 +14,13 @@
 //! | `passed_scripts`, `last_choices` | remember which scripts and which stories of `choose` need not run again |
 //! | `queue` | lets submissions take turns |
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
-//! | `series`, `progress` | plays all schedules, reduces a random one that failed, and reports progress |
-//! | `play_sql`, `play_lua` | plays one schedule in a store |
+//! | `series`, `progress` | plays all test cases, reduces a random one that failed, and reports progress |
+//! | `play_sql`, `play_lua` | plays one test case in a store |
 //! | `sql_values` | converts parameters and replies for Postgres |
 //! | `sandbox` | the store of one submission |
-//! | `evidence` | writes a schedule down as an event log |
-//! | `graded`, `stop`, `cpu_time` | turns the end of a schedule into a result |
-//! | `from_file`, `replay` | plays a schedule from a scenario file |
+//! | `evidence` | writes a test case down as an event log |
+//! | `graded`, `stop`, `cpu_time` | turns the end of a test case into a result |
+//! | `from_file`, `replay` | plays a test case from a scenario file |
 
 mod break_it;
 mod choose;
@@ -182,7 +182,7 @@ fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mist
 #[cfg(test)]
 mod tests {
     use course::homework::lua::MAX_SCRIPTS;
-    use course::homework::schedule::{ExerciseSettings, Schedule};
+    use course::homework::test_case::{ExerciseSettings, TestCase};
     use course::homework::trace::without_note;
     use course::homework::{Exercise, LUA_EXERCISES, SQL_EXERCISES, release};
     use domain::action::Action;
@@ -206,28 +206,28 @@ mod tests {
     }
 
     #[test]
-    fn every_schedule_can_be_written_to_a_file_and_read_back() {
+    fn every_test_case_can_be_written_to_a_file_and_read_back() {
         let mut count = 0;
-        let mut check = |exercise, schedules: Vec<Schedule>, environment: &ExerciseSettings| {
-            let known = ExerciseSteps { environment, schedules: &schedules };
-            for schedule in &schedules {
+        let mut check = |exercise, test_cases: Vec<TestCase>, settings: &ExerciseSettings| {
+            let known = ExerciseSteps { settings, test_cases: &test_cases };
+            for test_case in &test_cases {
                 let text =
-                    Evidence::new(exercise, schedule, environment, "answer", &Stopwatch::default()).steps_as_file();
+                    Evidence::new(exercise, test_case, settings, "answer", &Stopwatch::default()).steps_as_file();
                 let mut scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
-                    panic!("{}\n{text}", Problem::render_all(&problems, &schedule.name));
+                    panic!("{}\n{text}", Problem::render_all(&problems, &test_case.name));
                 });
                 let steps = from_file::steps(&scenario, &known).unwrap_or_else(|what| panic!("{what}\n{text}"));
-                assert_eq!(steps, schedule.steps, "{text}");
+                assert_eq!(steps, test_case.steps, "{text}");
                 scenario.steps.iter_mut().for_each(|step| remove_note(&mut step.action));
                 assert_eq!(from_file::steps(&scenario, &known).unwrap(), steps, "without notes: {text}");
                 count += 1;
             }
         };
         for task in SQL_EXERCISES {
-            check(task.exercise, (task.schedules)(), &task.environment);
+            check(task.exercise, (task.test_cases)(), &task.settings);
         }
         for task in LUA_EXERCISES {
-            check(task.exercise, (task.schedules)(MAX_SCRIPTS), &task.environment);
+            check(task.exercise, (task.test_cases)(MAX_SCRIPTS), &task.settings);
         }
         assert!(count > 300, "{count}");
     }
@@ -251,19 +251,19 @@ mod tests {
     }
 
     #[test]
-    fn the_text_says_how_many_schedules_there_are() {
+    fn the_text_says_how_many_test_cases_there_are() {
         let check = |exercise: &Exercise, count: usize| {
             let slug = exercise.slug;
             let last = row(exercise, "seed");
             assert!(last.contains(&format!(" {count} test cases")), "{slug} has {count}, and the text says {last:?}");
         };
         for task in SQL_EXERCISES {
-            check(task.exercise, (task.schedules)().len());
+            check(task.exercise, (task.test_cases)().len());
         }
         for task in LUA_EXERCISES {
-            check(task.exercise, (task.schedules)(1).len());
+            check(task.exercise, (task.test_cases)(1).len());
         }
-        // Each additional script in a submission adds one test schedule.
-        assert_eq!((release::LUA.schedules)(3).len(), (release::LUA.schedules)(1).len() + 2);
+        // Each additional script in a submission adds one test case.
+        assert_eq!((release::LUA.test_cases)(3).len(), (release::LUA.test_cases)(1).len() + 2);
     }
 }

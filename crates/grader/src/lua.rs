@@ -1,7 +1,7 @@
 //! Grades the learner's Redis scripts.
 
 use course::homework::lua::LuaExercise;
-use course::homework::schedule::Schedule;
+use course::homework::test_case::TestCase;
 use course::homework::{Graded, Mistake, lua_error};
 use domain::event::Event;
 use engine::error::LabError;
@@ -15,7 +15,7 @@ use super::series::{Played, Player, play_all, play_promptly};
 use super::stop::Stop;
 use super::{Homework, Progress};
 
-/// Runs the learner's scripts through all test schedules.
+/// Runs the learner's scripts through all test cases.
 pub(super) async fn grade(
     lab: &Lab,
     factory: &SandboxFactory,
@@ -23,17 +23,17 @@ pub(super) async fn grade(
     text: &str,
     progress: &Progress,
 ) -> Result<Graded, LabError> {
-    let schedules = match Scripts::of(task, text) {
-        Ok(scripts) => (task.schedules)(scripts.len()),
+    let test_cases = match Scripts::of(task, text) {
+        Ok(scripts) => (task.test_cases)(scripts.len()),
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
     let watch = Stopwatch::default();
     let mut sandbox = Sandbox::open(lab, factory).await?;
     let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
-    let graded = within_limit(&watch, play_all(&mut player, schedules, progress)).await;
+    let graded = within_limit(&watch, play_all(&mut player, test_cases, progress)).await;
     sandbox.close().await;
-    if let Ok(Graded::Passed { schedules, .. }) = graded {
-        lab.extension::<Homework>().passed_scripts.add(task.exercise, text, schedules);
+    if let Ok(Graded::Passed { case_count, .. }) = graded {
+        lab.extension::<Homework>().passed_scripts.add(task.exercise, text, case_count);
     }
     match graded {
         Ok(Graded::Failed(mut failure)) => {
@@ -41,28 +41,28 @@ pub(super) async fn grade(
             Ok(Graded::Failed(failure))
         }
         Ok(graded) => Ok(graded),
-        Err(schedule) => blame_for_crash(lab, factory, task, text, &schedule).await,
+        Err(test_case) => blame_for_crash(lab, factory, task, text, &test_case).await,
     }
 }
 
-/// Grades the learner's scripts on one test schedule. Also returns the event log if they pass.
-pub(super) async fn grade_schedule(
+/// Grades the learner's scripts on one test case. Also returns the event log if they pass.
+pub(super) async fn grade_test_case(
     lab: &Lab,
     factory: &SandboxFactory,
     task: &LuaExercise,
     text: &str,
-    schedule: Schedule,
+    test_case: TestCase,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let mut sandbox = Sandbox::open(lab, factory).await?;
     let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &Stopwatch::default() };
-    let (played, evidence) = play_promptly(&mut player, &schedule).await;
+    let (played, evidence) = play_promptly(&mut player, &test_case).await;
     sandbox.close().await;
     if played.is_ok() {
         return Ok((Graded::passed(1), evidence.finish()));
     }
-    Ok(match result_of(played, schedule, evidence) {
+    Ok(match result_of(played, test_case, evidence) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
-        Err(schedule) => (blame_for_crash(lab, factory, task, text, &schedule).await?, Vec::new()),
+        Err(test_case) => (blame_for_crash(lab, factory, task, text, &test_case).await?, Vec::new()),
     })
 }
 
@@ -74,16 +74,16 @@ struct LuaPlayer<'a> {
 }
 
 impl Player for LuaPlayer<'_> {
-    async fn prepare(&mut self, schedule: Schedule) -> Result<Schedule, String> {
-        Ok(schedule)
+    async fn prepare(&mut self, test_case: TestCase) -> Result<TestCase, String> {
+        Ok(test_case)
     }
 
-    async fn play_submission(&mut self, schedule: &Schedule) -> Played {
-        play_once(self.sandbox, self.task, self.text, schedule, self.watch).await
+    async fn play_submission(&mut self, test_case: &TestCase) -> Played {
+        play_once(self.sandbox, self.task, self.text, test_case, self.watch).await
     }
 
-    async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
-        play_once(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
+    async fn play_model_answer(&mut self, test_case: &TestCase) -> Played {
+        play_once(self.sandbox, self.task, self.task.exercise.model, test_case, &Stopwatch::default()).await
     }
 }
 
@@ -91,12 +91,12 @@ async fn play_once(
     sandbox: &mut Sandbox,
     task: &LuaExercise,
     text: &str,
-    schedule: &Schedule,
+    test_case: &TestCase,
     watch: &Stopwatch,
 ) -> Played {
-    let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
+    let mut evidence = Evidence::new(task.exercise, test_case, &task.settings, text, watch);
     let played = match Scripts::of(task, text) {
-        Ok(scripts) => play(sandbox, task, &scripts, schedule, &mut *(task.judge)(), &mut evidence).await,
+        Ok(scripts) => play(sandbox, task, &scripts, test_case, &mut *(task.judge)(), &mut evidence).await,
         Err(mistake) => Err(Stop::Mistake(mistake)),
     };
     (played, evidence)
@@ -109,11 +109,11 @@ async fn blame_for_crash(
     factory: &SandboxFactory,
     task: &LuaExercise,
     text: &str,
-    schedule: &Schedule,
+    test_case: &TestCase,
 ) -> Result<Graded, LabError> {
     let play_afresh = async |text| {
         let mut sandbox = Sandbox::open(lab, factory).await?;
-        let (played, _) = play_once(&mut sandbox, task, text, schedule, &Stopwatch::default()).await;
+        let (played, _) = play_once(&mut sandbox, task, text, test_case, &Stopwatch::default()).await;
         sandbox.close().await;
         Ok::<_, LabError>(played)
     };
@@ -123,7 +123,7 @@ async fn blame_for_crash(
     Ok(match play_afresh(task.exercise.model).await? {
         Ok(()) | Err(Stop::Late) => Graded::YourError(Mistake {
             message: "your script crashed the Redis server".to_owned(),
-            schedule: Some(schedule.name.clone()),
+            test_case: Some(test_case.name.clone()),
             ..Mistake::default()
         }),
         Err(_) => Graded::LabFailed { why: "the sandbox's Redis crashes even with the model answer".to_owned() },

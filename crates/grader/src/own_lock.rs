@@ -93,7 +93,7 @@ fn objection(tested: Tested) -> Option<Graded> {
 
 fn broken_promise(finding: Finding) -> Failure {
     Failure {
-        schedule: PROMISES_ROW.to_owned(),
+        test_case: PROMISES_ROW.to_owned(),
         title: PROMISES_TITLE.to_owned(),
         reason: finding.promise.name().to_owned(),
         why: finding.remedy.unwrap_or_else(|| format!("The lock breaks the promise “{}”.", finding.promise.title())),
@@ -108,7 +108,7 @@ fn broken_promise(finding: Finding) -> Failure {
 
 fn failed_check(problems: &[String]) -> Failure {
     Failure {
-        schedule: "0".to_owned(),
+        test_case: "0".to_owned(),
         title: "The protocol, without faults".to_owned(),
         reason: "protocol".to_owned(),
         why: problems.iter().filter_map(|problem| problem.lines().next()).collect::<Vec<_>>().join(" "),
@@ -146,7 +146,7 @@ fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, 
     let mut observed = vec![finding.map_or(outcome, |finding| format!("{}.", finding.text))];
     observed.extend(figures.adapter_failures);
     Failure {
-        schedule: number.to_string(),
+        test_case: number.to_string(),
         title: fault.title.to_owned(),
         reason: fault.name.to_owned(),
         why: figures.advice.map(|advice| advice.cost).unwrap_or_default(),

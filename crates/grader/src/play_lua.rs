@@ -1,4 +1,4 @@
-//! Runs a test schedule against Redis. Executes the learner's scripts and reads all keys after each step.
+//! Runs a test case against Redis. Executes the learner's scripts and reads all keys after each step.
 //!
 //! A [`LuaJudge`] checks the keys and replies. This module itself reports only scripts that fail, time out, or crash
 //! Redis.
@@ -9,7 +9,7 @@ use std::time::Duration;
 use course::homework::conditions::{Condition, LAST_MOMENT_MS};
 use course::homework::lua::{Keys, LuaExercise, LuaJudge, MAX_SCRIPTS, Observation, Response, split};
 use course::homework::reason::truncated;
-use course::homework::schedule::{Arg, CaseStep, Replica, Schedule, command_line, escape};
+use course::homework::test_case::{Arg, CaseStep, Replica, TestCase, command_line, escape};
 use course::homework::{Mistake, lua_error};
 use domain::event::{Param, Reply};
 use engine::stores::redis_sandbox::commands;
@@ -83,17 +83,17 @@ struct Play<'a> {
     scripts_took: Duration,
 }
 
-/// Runs a test schedule, stopping at the first step that fails.
+/// Runs a test case, stopping at the first step that fails.
 pub async fn play(
     sandbox: &mut Sandbox,
     lua: &LuaExercise,
     scripts: &Scripts,
-    schedule: &Schedule,
+    test_case: &TestCase,
     judge: &mut dyn LuaJudge,
     evidence: &mut Evidence,
 ) -> Result<(), Stop> {
     let (pending, keys) = (BTreeMap::new(), Keys::new());
-    let stopped = (schedule.condition == Condition::LastMoment).then(|| StoppedClock { now_ms: wall_ms() });
+    let stopped = (test_case.condition == Condition::LastMoment).then(|| StoppedClock { now_ms: wall_ms() });
     let mut play = Play {
         sandbox,
         lua,
@@ -115,11 +115,11 @@ pub async fn play(
         play.compile(script, *first_line).await?;
     }
     let began = Instant::now();
-    for step in &schedule.steps {
+    for step in &test_case.steps {
         play.evidence.step_began(step.action());
         let seen = play.step(step).await;
         play.evidence.step_ended();
-        if schedule.condition == Condition::UnevenTimes && began.elapsed() > PROMPT_LIMIT && seen.is_ok() {
+        if test_case.condition == Condition::UnevenTimes && began.elapsed() > PROMPT_LIMIT && seen.is_ok() {
             return Err(Stop::Late);
         }
         let checked = judge.check(step, &seen?);
@@ -147,7 +147,7 @@ impl Play<'_> {
                 let before = gate.and_then(|gate| gate.rsplit('-').next()?.parse::<usize>().ok());
                 answer = Some(self.run(by, before.map_or(usize::MAX, |number| number - 1)).await?);
             }
-            CaseStep::Answer(by) => answer = Some(self.run(by.replica, usize::MAX).await?),
+            CaseStep::ReadReply(by) => answer = Some(self.run(by.replica, usize::MAX).await?),
             CaseStep::Elapse(ms) => self.elapse(*ms).await?,
             CaseStep::Redis(by, parts) => {
                 let sent = self.stopped.map_or_else(|| parts.clone(), |clock| clock.command(parts));

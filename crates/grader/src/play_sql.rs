@@ -1,4 +1,4 @@
-//! Runs a test schedule against Postgres. Executes the learner's statement in each replica's session, and reads the row
+//! Runs a test case against Postgres. Executes the learner's statement in each replica's session, and reads the row
 //! changes from an audit log.
 //!
 //! A [`SqlJudge`] checks the replies and changes. This module itself reports only statements that fail, time out, or
@@ -10,9 +10,9 @@ use std::time::Duration;
 use course::homework::Mistake;
 use course::homework::aim::Aim;
 use course::homework::reason::{Violation, truncated};
-use course::homework::schedule::{Arg, CaseStep, Session, grader, learner};
 use course::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, Tables, plain_text};
 use course::homework::sql_error::{self, RaceError};
+use course::homework::test_case::{Arg, CaseSession, CaseStep, grader, learner};
 use domain::event::Param;
 use engine::wire::postgres::ServerError;
 use sqlx::{AssertSqlSafe, Row};
@@ -56,14 +56,14 @@ struct Play<'a> {
     tables: &'a Tables,
     submission: &'a str,
     evidence: &'a mut Evidence,
-    sessions: BTreeMap<Session, OpenSession>,
+    sessions: BTreeMap<CaseSession, OpenSession>,
     /// The last logged version of each row, keyed by table and row key.
     logged: BTreeMap<(String, String), RowMap>,
-    /// The total time slept in the test schedule's `Wait` steps.
+    /// The total time slept in the test case's `Wait` steps.
     waited: Duration,
 }
 
-/// Runs a test schedule, stopping at the first step that fails.
+/// Runs a test case, stopping at the first step that fails.
 pub async fn play(
     sandbox: &mut Sandbox,
     tables: &Tables,
@@ -125,21 +125,21 @@ impl Play<'_> {
                 seen.answer = Some(self.answer(learner(by), false).await?);
             }
             CaseStep::Send(by, args, gate) => self.send(learner(by), args, *gate).await?,
-            CaseStep::SendOwn(by, sql) => {
+            CaseStep::SendGraderSql(by, sql) => {
                 self.note_sent(grader(by), sql, &[]).await?;
                 let open = self.open(grader(by)).await?;
                 open.wire.send_plain(sql).await;
                 open.sent_us = Some(now_us());
             }
-            CaseStep::Settle(by) => {
+            CaseStep::WaitUntilDoneOrBlocked(by) => {
                 seen.is_blocked = self.settle(*by).await?;
                 is_changed_by_grader = by.is_grader;
             }
-            CaseStep::Answer(by) => {
+            CaseStep::ReadReply(by) => {
                 seen.answer = Some(self.answer(*by, true).await?);
                 is_changed_by_grader = by.is_grader;
             }
-            CaseStep::Pass(by) => self.pass(learner(by)).await?,
+            CaseStep::OpenGate(by) => self.pass(learner(by)).await?,
             CaseStep::Wait(ms) => {
                 tokio::time::sleep(Duration::from_millis(*ms)).await;
                 self.waited += Duration::from_millis(*ms);
@@ -170,7 +170,7 @@ impl Play<'_> {
     }
 
     /// Returns the Postgres connection for `session`, and opens it on first use.
-    async fn open(&mut self, session: Session) -> Result<&mut OpenSession, Stop> {
+    async fn open(&mut self, session: CaseSession) -> Result<&mut OpenSession, Stop> {
         if !self.sessions.contains_key(&session) {
             let opened = if session.is_grader { self.sandbox.grader().await } else { self.sandbox.learner().await };
             let wire = opened.map_err(|why| self.lost(why))?;
@@ -199,7 +199,7 @@ impl Play<'_> {
     }
 
     /// Runs a statement without parameters in a session, such as `begin`.
-    async fn run_plain(&mut self, session: Session, sql: &str) -> Result<(), Stop> {
+    async fn run_plain(&mut self, session: CaseSession, sql: &str) -> Result<(), Stop> {
         self.note_sent(session, sql, &[]).await?;
         self.open(session).await?.wire.send_plain(sql).await;
         let response = self.response(session).await?;
@@ -213,13 +213,13 @@ impl Play<'_> {
         }
     }
 
-    async fn note_sent(&mut self, session: Session, text: &str, args: &[Param]) -> Result<(), Stop> {
+    async fn note_sent(&mut self, session: CaseSession, text: &str, args: &[Param]) -> Result<(), Stop> {
         self.open(session).await?;
         self.evidence.command_sent(session.replica, name(session), text, args.to_vec(), STATEMENT_LIMIT_MS);
         Ok(())
     }
 
-    async fn send(&mut self, session: Session, args: &[Arg], gate: Option<&'static str>) -> Result<(), Stop> {
+    async fn send(&mut self, session: CaseSession, args: &[Arg], gate: Option<&'static str>) -> Result<(), Stop> {
         self.open(session).await?;
         if gate.is_some() {
             let open = self.open(session).await?;
@@ -244,7 +244,7 @@ impl Play<'_> {
         Ok(())
     }
 
-    async fn pass(&mut self, session: Session) -> Result<(), Stop> {
+    async fn pass(&mut self, session: CaseSession) -> Result<(), Stop> {
         let open = self.open(session).await?;
         if !std::mem::take(&mut open.is_gated) {
             return Ok(());
@@ -258,7 +258,7 @@ impl Play<'_> {
     /// Waits for the statements that a freed lock lets go on. They would otherwise write while the grader reads the rows.
     async fn settle_all(&mut self) -> Result<(), Stop> {
         let pending = self.sessions.iter().filter(|(_, open)| open.sent_us.is_some());
-        let pending: Vec<Session> = pending.map(|(session, _)| *session).collect();
+        let pending: Vec<CaseSession> = pending.map(|(session, _)| *session).collect();
         // A statement that ends can free one that was asked before it.
         for _ in 0..pending.len() {
             for session in &pending {
@@ -269,7 +269,7 @@ impl Play<'_> {
     }
 
     /// Like [`Play::ends_or_blocks`], and logs that the statement is blocked.
-    async fn settle(&mut self, session: Session) -> Result<bool, Stop> {
+    async fn settle(&mut self, session: CaseSession) -> Result<bool, Stop> {
         let is_blocked = self.ends_or_blocks(session).await?;
         if is_blocked {
             self.evidence.outsider(Some(session.replica), "pg_blocking_pids", "waits for a lock");
@@ -278,7 +278,7 @@ impl Play<'_> {
     }
 
     /// Waits until the session's statement completes or blocks on a lock. Returns `true` if it is blocked.
-    async fn ends_or_blocks(&mut self, session: Session) -> Result<bool, Stop> {
+    async fn ends_or_blocks(&mut self, session: CaseSession) -> Result<bool, Stop> {
         let until = Instant::now() + DEADLINE;
         loop {
             let open = self.open(session).await?;
@@ -298,7 +298,7 @@ impl Play<'_> {
     }
 
     /// `has_rival` says whether other steps came between the statement and its reply.
-    async fn answer(&mut self, session: Session, has_rival: bool) -> Result<QueryResult, Stop> {
+    async fn answer(&mut self, session: CaseSession, has_rival: bool) -> Result<QueryResult, Stop> {
         let reading_us = now_us();
         let response = self.response(session).await?;
         let answered_us = now_us();
@@ -334,7 +334,7 @@ impl Play<'_> {
     }
 
     /// Reads the response to the session's statement. Terminates the session on timeout.
-    async fn response(&mut self, session: Session) -> Result<Response, Stop> {
+    async fn response(&mut self, session: CaseSession) -> Result<Response, Stop> {
         let open = self.open(session).await?;
         match timeout(DEADLINE, open.wire.response()).await {
             Ok(response) => Ok(response),
@@ -343,7 +343,7 @@ impl Play<'_> {
     }
 
     /// Returns an internal error if the statement timed out only because the machine was busy.
-    fn lab_timeout(&self, error: &ServerError, session: Session, passed: Duration) -> Option<Stop> {
+    fn lab_timeout(&self, error: &ServerError, session: CaseSession, passed: Duration) -> Option<Stop> {
         // Check the message too: a `NOWAIT` failure has the same SQLSTATE as a lock timeout, but is not a timeout.
         let timed_out = TIMED_OUT.contains(&error.code.as_str()) && error.message.contains("timeout");
         let open = self.sessions.get(&session).filter(|_| timed_out)?;
@@ -351,7 +351,7 @@ impl Play<'_> {
         why.or_else(|| grader_delay(passed, self.waited.saturating_sub(open.waited))).map(Stop::Lab)
     }
 
-    async fn overdue(&mut self, session: Session) -> Stop {
+    async fn overdue(&mut self, session: CaseSession) -> Stop {
         let (pid, cpu_time) = match self.sessions.get(&session) {
             Some(open) => (open.wire.pid(), open.cpu_time),
             None => (0, None),
@@ -370,7 +370,7 @@ impl Play<'_> {
     }
 
     /// Converts a Postgres error to a message for the learner, with the line and column in the submission.
-    fn mistake(&self, error: ServerError, session: Session) -> Stop {
+    fn mistake(&self, error: ServerError, session: CaseSession) -> Stop {
         let place = error.position.map(|position| line_and_column(self.submission, position));
         let timed_out = TIMED_OUT.contains(&error.code.as_str());
         let message = sql_error::explain(&error.code, &truncated(&error.message), self.submission, self.tables);
@@ -462,10 +462,10 @@ pub fn now_us() -> i64 {
     chrono::Utc::now().timestamp_micros()
 }
 
-fn name(session: Session) -> &'static str {
+fn name(session: CaseSession) -> &'static str {
     if session.is_grader { GRADER } else { "submission" }
 }
 
-fn running(session: Session) -> String {
+fn running(session: CaseSession) -> String {
     format!("{}'s statement", session.replica)
 }

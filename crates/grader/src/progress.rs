@@ -40,8 +40,8 @@ impl Progress {
         self.grading.lock().clone()
     }
 
-    pub(super) fn set_total(&self, schedules: usize) {
-        self.grading.lock().total = schedules;
+    pub(super) fn set_total(&self, case_count: usize) {
+        self.grading.lock().total = case_count;
     }
 
     pub(super) fn set_place(&self, place: Option<usize>) {
@@ -60,12 +60,12 @@ impl Progress {
         self.grading.lock().is_reducing = true;
     }
 
-    /// Lists a test schedule as running until the future `play` completes, and then counts it as done.
+    /// Lists a test case as running until the future `play` completes, and then counts it as done.
     pub(super) async fn track<T>(&self, name: &str, title: &str, play: impl Future<Output = T>) -> T {
         self.grading.lock().running.push(RunningSchedule { name: name.to_owned(), title: title.to_owned() });
         let result = play.await;
         let mut state = self.grading.lock();
-        state.running.retain(|schedule| schedule.name != name);
+        state.running.retain(|test_case| test_case.name != name);
         state.done += 1;
         result
     }

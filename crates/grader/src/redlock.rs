@@ -37,10 +37,10 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
 async fn confirm(lab: &Lab, graded: Graded, answer: &Formulas) -> Graded {
     match graded {
         Graded::Failed(failure) => Graded::Failed(Box::new(with_run(lab, *failure, answer).await)),
-        Graded::Passed { schedules, score, details, .. } => match check_against_pause(lab, answer).await {
+        Graded::Passed { case_count, score, details, .. } => match check_against_pause(lab, answer).await {
             Ok(more) => {
                 let details = details.map(|details| format!("{details} {more}"));
-                Graded::Passed { schedules: schedules + 1, score, details, nights: Vec::new() }
+                Graded::Passed { case_count: case_count + 1, score, details, nights: Vec::new() }
             }
             Err(failure) => Graded::Failed(failure),
         },
@@ -53,7 +53,7 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Formulas) -> Failure {
     let is_slot_missed = |verdict: &Verdict| !verdict.missed_slots.is_empty();
     let has_overlap = |verdict: &Verdict| verdict.overlaps.iter().any(|found| found.certain);
     let trusts_expired_keys = || matches!(answer.holds(5, LEASE_MS as i64, LEASE_MS as i64 + 1), Ok(true));
-    let (file, strategy, is_shown): (_, _, &(dyn Fn(&Verdict) -> bool + Sync)) = match failure.schedule.as_str() {
+    let (file, strategy, is_shown): (_, _, &(dyn Fn(&Verdict) -> bool + Sync)) = match failure.test_case.as_str() {
         "one node dead" => (NODE_DEAD, "redlock", &is_slot_missed),
         "slow nodes" => (NODES_SLOW, "redlock", &is_slot_missed),
         // The submission ignores the time spent acquiring the lock. Run a Redlock variant with the same bug.
@@ -119,7 +119,7 @@ async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box
     );
     if matches!(answer.holds(granted, LEASE_MS as i64, elapsed_ms), Ok(true)) {
         return Err(Box::new(Failure {
-            schedule: "paused".to_owned(),
+            test_case: "paused".to_owned(),
             title: scenario.title.clone(),
             reason: "grant without validity".to_owned(),
             why: "The lock counts as acquired although its lease has expired.".to_owned(),

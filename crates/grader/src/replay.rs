@@ -1,10 +1,10 @@
-//! Replays a homework test schedule from a scenario file, for `aegis run`. Uses the same sandbox and checks as grading,
+//! Replays a homework test case from a scenario file, for `aegis run`. Uses the same sandbox and checks as grading,
 //! and reports the result like any other run.
 
 use std::sync::Arc;
 
 use course::homework::lua::MAX_SCRIPTS;
-use course::homework::schedule::Schedule;
+use course::homework::test_case::TestCase;
 use course::homework::{Exercise, Graded, Mistake, exercise};
 use domain::event::Event;
 use engine::error::LabError;
@@ -34,8 +34,8 @@ pub fn run_scenario<'a>(
 }
 
 async fn replay(lab: &Lab, scenario: &Scenario, homework: &scenario::Homework) -> Finished {
-    let (outcome, checks, events) = match read_schedule(scenario, homework) {
-        Ok((exercise, schedule)) => match grade(lab, exercise, &homework.answer, schedule).await {
+    let (outcome, checks, events) = match read_test_case(scenario, homework) {
+        Ok((exercise, test_case)) => match grade(lab, exercise, &homework.answer, test_case).await {
             Ok((graded, log)) => run_result(exercise, graded, log),
             Err(error) => (Outcome::LabFailed(error.to_string()), Vec::new(), Vec::new()),
         },
@@ -45,20 +45,23 @@ async fn replay(lab: &Lab, scenario: &Scenario, homework: &scenario::Homework) -
     Finished { scenario: scenario.clone(), outcome, verdict: judged(&events), checks, events }
 }
 
-/// Extracts the exercise and test schedule from a homework scenario. The error explains why the scenario is invalid.
-fn read_schedule(scenario: &Scenario, homework: &scenario::Homework) -> Result<(&'static Exercise, Schedule), String> {
+/// Extracts the exercise and test case from a homework scenario. The error explains why the scenario is invalid.
+fn read_test_case(scenario: &Scenario, homework: &scenario::Homework) -> Result<(&'static Exercise, TestCase), String> {
     let exercise = exercise(&homework.exercise).ok_or("there is no such exercise")?;
     decode(exercise, homework.answer.as_bytes()).map_err(|mistake| mistake.message)?;
-    let (environment, schedules) = match sql_task(exercise) {
-        Some(task) => (&task.environment, (task.schedules)()),
+    let (settings, test_cases) = match sql_task(exercise) {
+        Some(task) => (&task.settings, (task.test_cases)()),
         None => {
             let lua = lua_task(exercise).map_err(|error| error.to_string())?;
-            (&lua.environment, (lua.schedules)(MAX_SCRIPTS))
+            (&lua.settings, (lua.test_cases)(MAX_SCRIPTS))
         }
     };
-    let steps = from_file::steps(scenario, &ExerciseSteps { environment, schedules: &schedules })?;
-    let condition = schedules.iter().find(|known| known.name == homework.schedule).map(|known| known.condition);
-    Ok((exercise, Schedule::new(&homework.schedule, &scenario.title, steps).under(condition.unwrap_or_default())))
+    let steps = from_file::steps(scenario, &ExerciseSteps { settings, test_cases: &test_cases })?;
+    let condition = test_cases.iter().find(|known| known.name == homework.schedule).map(|known| known.condition);
+    Ok((
+        exercise,
+        TestCase::new(&homework.schedule, &scenario.title, steps).with_condition(condition.unwrap_or_default()),
+    ))
 }
 
 /// Runs an answer through one test case. Returns the event log, or why the answer did not run.
@@ -66,7 +69,7 @@ pub async fn play_case(
     lab: &Lab,
     exercise: &'static Exercise,
     answer: &str,
-    case: Schedule,
+    case: TestCase,
 ) -> Result<Result<Vec<Event>, Mistake>, LabError> {
     let answer = match decode(exercise, answer.as_bytes()) {
         Ok(answer) => answer,
@@ -80,18 +83,18 @@ pub async fn play_case(
     }
 }
 
-/// Grades a submission on one test schedule. Returns the grade and, if the submission passes, the event log.
+/// Grades a submission on one test case. Returns the grade and, if the submission passes, the event log.
 async fn grade(
     lab: &Lab,
     exercise: &'static Exercise,
     answer: &str,
-    schedule: Schedule,
+    test_case: TestCase,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let homework = lab.extension::<Homework>();
     let _turn = homework.queues.of(exercise.language).turn(&Progress::default()).await?;
     match sql_task(exercise) {
-        Some(task) => sql::grade_schedule(lab, homework.postgres(lab).await?, task, answer, schedule).await,
-        None => lua::grade_schedule(lab, homework.redis().await?, lua_task(exercise)?, answer, schedule).await,
+        Some(task) => sql::grade_test_case(lab, homework.postgres(lab).await?, task, answer, test_case).await,
+        None => lua::grade_test_case(lab, homework.redis().await?, lua_task(exercise)?, answer, test_case).await,
     }
 }
 

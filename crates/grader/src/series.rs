@@ -1,4 +1,4 @@
-//! Runs an exercise's test schedules in order until one fails. Reduces a failed series to the steps that cause
+//! Runs an exercise's test cases in order until one fails. Reduces a failed series to the steps that cause
 //! the failure.
 
 use std::collections::BTreeSet;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use course::homework::Graded;
 use course::homework::reason::Reason;
-use course::homework::schedule::{CaseStep, Schedule};
+use course::homework::test_case::{CaseStep, TestCase};
 use tokio::time::Instant;
 
 use super::Progress;
@@ -15,7 +15,7 @@ use super::from_file::check_order;
 use super::graded::result_of;
 use super::stop::Stop;
 
-/// The time limit for shrinking a failing test schedule. After that, the shortest one found so far is reported.
+/// The time limit for shrinking a failing test case. After that, the shortest one found so far is reported.
 const REDUCE_LIMIT: Duration = Duration::from_secs(20);
 
 /// A named test case with no more steps than this is shown whole.
@@ -26,41 +26,42 @@ const MAX_TRIES: u32 = 20;
 
 pub(super) type Played = (Result<(), Stop>, Evidence);
 
-/// Runs test schedules in one sandbox. Each schedule starts with an empty store.
+/// Runs test cases in one sandbox. Each test case starts with an empty store.
 pub(super) trait Player: Send {
     /// Lets a test case aim at the submission before it is played. The error says why that has failed.
-    fn prepare(&mut self, schedule: Schedule) -> impl Future<Output = Result<Schedule, String>> + Send;
-    fn play_submission(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
-    fn play_model_answer(&mut self, schedule: &Schedule) -> impl Future<Output = Played> + Send;
+    fn prepare(&mut self, test_case: TestCase) -> impl Future<Output = Result<TestCase, String>> + Send;
+    fn play_submission(&mut self, test_case: &TestCase) -> impl Future<Output = Played> + Send;
+    fn play_model_answer(&mut self, test_case: &TestCase) -> impl Future<Output = Played> + Send;
 }
 
-/// Runs the test schedules until one fails. If the store crashes, returns the current schedule as `Err`.
+/// Runs the test cases until one fails. If the store crashes, returns the current test case as `Err`.
 pub(super) async fn play_all(
     player: &mut impl Player,
-    schedules: Vec<Schedule>,
+    test_cases: Vec<TestCase>,
 
     progress: &Progress,
-) -> Result<Graded, Schedule> {
-    let count = schedules.len();
+) -> Result<Graded, TestCase> {
+    let count = test_cases.len();
     progress.set_total(count);
-    for schedule in schedules {
-        let (name, title) = (schedule.name.clone(), schedule.title.clone());
-        let (mut schedule, mut played) = match progress.track(&name, &title, prepare_and_play(player, schedule)).await {
+    for test_case in test_cases {
+        let (name, title) = (test_case.name.clone(), test_case.title.clone());
+        let (mut test_case, mut played) = match progress.track(&name, &title, prepare_and_play(player, test_case)).await
+        {
             Ok(both) => both,
             Err(why) => return Ok(Graded::LabFailed { why }),
         };
         if let (Err(Stop::Violated(violation)), evidence) = &played
-            && schedule.condition.is_series()
-            && (schedule.is_random() || evidence.steps_begun() > SHORT_STEPS)
+            && test_case.condition.is_series()
+            && (test_case.is_random() || evidence.steps_begun() > SHORT_STEPS)
         {
-            let reason = violation.rule.reason(schedule.condition, evidence.answer());
+            let reason = violation.rule.reason(test_case.condition, evidence.answer());
             progress.start_reducing();
-            schedule.steps.truncate(evidence.steps_begun());
-            if let Some(reduced) = reduce(player, &schedule, reason).await {
-                (schedule, played) = reduced;
+            test_case.steps.truncate(evidence.steps_begun());
+            if let Some(reduced) = reduce(player, &test_case, reason).await {
+                (test_case, played) = reduced;
             }
         }
-        if let Some(graded) = result_of(played.0, schedule, played.1)? {
+        if let Some(graded) = result_of(played.0, test_case, played.1)? {
             return Ok(graded);
         }
     }
@@ -69,27 +70,27 @@ pub(super) async fn play_all(
 
 pub(super) async fn prepare_and_play(
     player: &mut impl Player,
-    schedule: Schedule,
-) -> Result<(Schedule, Played), String> {
-    let schedule = player.prepare(schedule).await?;
-    let played = play_promptly(player, &schedule).await;
-    Ok((schedule, played))
+    test_case: TestCase,
+) -> Result<(TestCase, Played), String> {
+    let test_case = player.prepare(test_case).await?;
+    let played = play_promptly(player, &test_case).await;
+    Ok((test_case, played))
 }
 
-/// Runs a test schedule, and repeats it while it is too late to give a verdict.
-pub(super) async fn play_promptly(player: &mut impl Player, schedule: &Schedule) -> Played {
+/// Runs a test case, and repeats it while it is too late to give a verdict.
+pub(super) async fn play_promptly(player: &mut impl Player, test_case: &TestCase) -> Played {
     for _ in 1..MAX_TRIES {
-        let played = player.play_submission(schedule).await;
+        let played = player.play_submission(test_case).await;
         if !matches!(played.0, Err(Stop::Late)) {
             return played;
         }
     }
-    player.play_submission(schedule).await
+    player.play_submission(test_case).await
 }
 
-/// Shrinks a failing test schedule: removes steps as long as the submission fails for this `reason`. Returns `None` if no
+/// Shrinks a failing test case: removes steps as long as the submission fails for this `reason`. Returns `None` if no
 /// step can be removed.
-async fn reduce(player: &mut impl Player, original: &Schedule, reason: Reason) -> Option<(Schedule, Played)> {
+async fn reduce(player: &mut impl Player, original: &TestCase, reason: Reason) -> Option<(TestCase, Played)> {
     let deadline = Instant::now() + REDUCE_LIMIT;
     let (mut steps, mut shortest) = (original.steps.clone(), None);
     // Cycle through the steps repeatedly, because removing one step can make another step unnecessary.
@@ -99,7 +100,7 @@ async fn reduce(player: &mut impl Player, original: &Schedule, reason: Reason) -
         tries_left -= 1;
         let Some(fewer) = without(&steps, index) else { continue };
         let title = format!("{}, reduced from {} steps to {}", original.title, original.steps.len(), fewer.len());
-        let candidate = Schedule::new(original.name.clone(), title, fewer).under(original.condition);
+        let candidate = TestCase::new(original.name.clone(), title, fewer).with_condition(original.condition);
         let played = player.play_submission(&candidate).await;
         match &played.0 {
             Err(Stop::Violated(violation))
@@ -113,9 +114,9 @@ async fn reduce(player: &mut impl Player, original: &Schedule, reason: Reason) -
             _ => {}
         }
     }
-    // Use the reduced schedule only if the reference solution passes it. Removing steps can make it unsolvable.
-    let (schedule, played) = shortest?;
-    player.play_model_answer(&schedule).await.0.is_ok().then_some((schedule, played))
+    // Use the reduced test case only if the reference solution passes it. Removing steps can make it unsolvable.
+    let (test_case, played) = shortest?;
+    player.play_model_answer(&test_case).await.0.is_ok().then_some((test_case, played))
 }
 
 /// Removes the step at `index`, and the later steps that depend on it, such as the commit of a removed `begin`. Returns
@@ -123,7 +124,11 @@ async fn reduce(player: &mut impl Player, original: &Schedule, reason: Reason) -
 fn without(steps: &[CaseStep], index: usize) -> Option<Vec<CaseStep>> {
     if matches!(
         steps[index],
-        CaseStep::Commit(_) | CaseStep::Rollback(_) | CaseStep::Answer(_) | CaseStep::Settle(_) | CaseStep::Pass(_)
+        CaseStep::Commit(_)
+            | CaseStep::Rollback(_)
+            | CaseStep::ReadReply(_)
+            | CaseStep::WaitUntilDoneOrBlocked(_)
+            | CaseStep::OpenGate(_)
     ) {
         return None;
     }

@@ -1,9 +1,9 @@
-//! Grades the learner's SQL statement. Runs the exercise's test schedules in order until one fails.
+//! Grades the learner's SQL statement. Runs the exercise's test cases in order until one fails.
 
 mod key_search;
 
-use course::homework::schedule::Schedule;
 use course::homework::sql::SqlExercise;
+use course::homework::test_case::TestCase;
 use course::homework::{Graded, Mistake};
 use domain::event::Event;
 use engine::error::LabError;
@@ -17,7 +17,7 @@ use super::sandbox::postgres::{Sandbox, SandboxFactory};
 use super::series::{Played, Player, play_all, prepare_and_play};
 use super::stop::Stop;
 
-/// Runs the learner's statement through all test schedules of the exercise.
+/// Runs the learner's statement through all test cases of the exercise.
 pub async fn grade(
     lab: &Lab,
     factory: &SandboxFactory,
@@ -28,33 +28,33 @@ pub async fn grade(
     let watch = Stopwatch::default();
     let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
     let mut player = SqlPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
-    let graded = within_limit(&watch, play_all(&mut player, (task.schedules)(), progress)).await;
+    let graded = within_limit(&watch, play_all(&mut player, (task.test_cases)(), progress)).await;
     sandbox.close().await;
     match graded {
         Ok(graded) => Ok(graded),
-        Err(schedule) => blame_for_crash(lab, factory, task, text, &schedule).await,
+        Err(test_case) => blame_for_crash(lab, factory, task, text, &test_case).await,
     }
 }
 
-/// Grades the learner's statement on one test schedule. Also returns the event log if the statement passes.
-pub async fn grade_schedule(
+/// Grades the learner's statement on one test case. Also returns the event log if the statement passes.
+pub async fn grade_test_case(
     lab: &Lab,
     factory: &SandboxFactory,
     task: &SqlExercise,
     text: &str,
-    schedule: Schedule,
+    test_case: TestCase,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
     let mut player = SqlPlayer { sandbox: &mut sandbox, task, text, watch: &Stopwatch::default() };
-    let played = prepare_and_play(&mut player, schedule).await;
+    let played = prepare_and_play(&mut player, test_case).await;
     sandbox.close().await;
-    let (schedule, (played, evidence)) = played.map_err(LabError::Lab)?;
+    let (test_case, (played, evidence)) = played.map_err(LabError::Lab)?;
     if played.is_ok() {
         return Ok((Graded::passed(1), evidence.finish()));
     }
-    Ok(match result_of(played, schedule, evidence) {
+    Ok(match result_of(played, test_case, evidence) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
-        Err(schedule) => (blame_for_crash(lab, factory, task, text, &schedule).await?, Vec::new()),
+        Err(test_case) => (blame_for_crash(lab, factory, task, text, &test_case).await?, Vec::new()),
     })
 }
 
@@ -66,16 +66,16 @@ struct SqlPlayer<'a> {
 }
 
 impl Player for SqlPlayer<'_> {
-    async fn prepare(&mut self, schedule: Schedule) -> Result<Schedule, String> {
-        key_search::searched(self.sandbox, self.text, schedule).await
+    async fn prepare(&mut self, test_case: TestCase) -> Result<TestCase, String> {
+        key_search::searched(self.sandbox, self.text, test_case).await
     }
 
-    async fn play_submission(&mut self, schedule: &Schedule) -> Played {
-        play_once(self.sandbox, self.task, self.text, schedule, self.watch).await
+    async fn play_submission(&mut self, test_case: &TestCase) -> Played {
+        play_once(self.sandbox, self.task, self.text, test_case, self.watch).await
     }
 
-    async fn play_model_answer(&mut self, schedule: &Schedule) -> Played {
-        play_once(self.sandbox, self.task, self.task.exercise.model, schedule, &Stopwatch::default()).await
+    async fn play_model_answer(&mut self, test_case: &TestCase) -> Played {
+        play_once(self.sandbox, self.task, self.task.exercise.model, test_case, &Stopwatch::default()).await
     }
 }
 
@@ -83,11 +83,11 @@ async fn play_once(
     sandbox: &mut Sandbox,
     task: &SqlExercise,
     text: &str,
-    schedule: &Schedule,
+    test_case: &TestCase,
     watch: &Stopwatch,
 ) -> Played {
-    let mut evidence = Evidence::new(task.exercise, schedule, &task.environment, text, watch);
-    let played = play(sandbox, &task.tables, text, &schedule.steps, &mut *(task.judge)(), &mut evidence).await;
+    let mut evidence = Evidence::new(task.exercise, test_case, &task.settings, text, watch);
+    let played = play(sandbox, &task.tables, text, &test_case.steps, &mut *(task.judge)(), &mut evidence).await;
     (played, evidence)
 }
 
@@ -98,11 +98,11 @@ async fn blame_for_crash(
     factory: &SandboxFactory,
     task: &SqlExercise,
     text: &str,
-    schedule: &Schedule,
+    test_case: &TestCase,
 ) -> Result<Graded, LabError> {
     let play_afresh = async |text| {
         let mut sandbox = Sandbox::open(lab, factory, task.tables.schema).await?;
-        let (played, _) = play_once(&mut sandbox, task, text, schedule, &Stopwatch::default()).await;
+        let (played, _) = play_once(&mut sandbox, task, text, test_case, &Stopwatch::default()).await;
         sandbox.close().await;
         Ok::<_, LabError>(played)
     };
@@ -114,7 +114,7 @@ async fn blame_for_crash(
     Ok(match play_afresh(task.exercise.model).await? {
         Ok(()) | Err(Stop::Late) => Graded::YourError(Mistake {
             message: "your statement closed its connection or crashed Postgres".to_owned(),
-            schedule: Some(schedule.name.clone()),
+            test_case: Some(test_case.name.clone()),
             ..Mistake::default()
         }),
         Err(stop) => {

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::reason::truncated;
-use course::homework::schedule::Arg;
+use course::homework::test_case::Arg;
 use domain::event::{Param, Reply};
 
 use super::sandbox::wire::{BIGINT, Response, TEXT, TIMESTAMPTZ, TypedParam};

@@ -1,4 +1,4 @@
-//! The reasons why a homework test schedule can stop early.
+//! The reasons why a homework test case can stop early.
 
 use course::homework::Mistake;
 use course::homework::reason::Violation;

@@ -50,24 +50,24 @@ pub(super) async fn grade(
         let unseen = Progress::default();
         let grading = lua::grade(lab, factory, exercise_of(script), lock.scripts.text(script), &unseen);
         let failure = match progress.track(script.name(), &title, Box::pin(grading)).await? {
-            Graded::Passed { schedules, .. } => {
-                cases += schedules;
+            Graded::Passed { case_count, .. } => {
+                cases += case_count;
                 continue;
             }
             Graded::Failed(failure) => *failure,
             Graded::YourError(mistake) => error_in_case(mistake),
             failed @ Graded::LabFailed { .. } => return Ok(failed),
         };
-        let title = format!("Your {} script failed test case {}: {}", script.name(), failure.schedule, failure.title);
-        let schedule = format!("{}-{}", script.name(), failure.schedule);
-        return Ok(Graded::Failed(Box::new(Failure { schedule, title, nights, ..failure })));
+        let title = format!("Your {} script failed test case {}: {}", script.name(), failure.test_case, failure.title);
+        let test_case = format!("{}-{}", script.name(), failure.test_case);
+        return Ok(Graded::Failed(Box::new(Failure { test_case, title, nights, ..failure })));
     }
     if let Some(failure) = nights.iter().find(|night| !night.is_passed).map(|night| failed_night(night, &lock)) {
         return Ok(Graded::Failed(Box::new(Failure { nights, ..failure })));
     }
     progress.set_total(progress.get().done + Night::UNGRADED.len());
     nights.extend(play_nights(lab, &Night::UNGRADED, &lock, progress).await?);
-    Ok(Graded::Passed { schedules: cases, score: None, details: None, nights })
+    Ok(Graded::Passed { case_count: cases, score: None, details: None, nights })
 }
 
 async fn compile(sandbox: &Sandbox, lock: &Lock) -> Result<Option<Mistake>, LabError> {
@@ -102,7 +102,7 @@ fn name(night: Night) -> String {
 /// The nights have run by now, so an error is reported as a failure beside their results.
 fn error_in_case(mistake: Mistake) -> Failure {
     Failure {
-        schedule: mistake.schedule.unwrap_or_default(),
+        test_case: mistake.test_case.unwrap_or_default(),
         title: mistake.line.map_or_else(|| "an error".to_owned(), |line| format!("an error in line {line}")),
         reason: "error in a script".to_owned(),
         why: mistake.message,
@@ -115,7 +115,7 @@ fn error_in_case(mistake: Mistake) -> Failure {
 fn failed_night(NightResult { night, finding, payments, .. }: &NightResult, lock: &Lock) -> Failure {
     let remedy = if *payments > 1 && lock.waits_without_mark() { format!(" {ADD_MARK}") } else { String::new() };
     Failure {
-        schedule: name(*night),
+        test_case: name(*night),
         title: night.title().to_owned(),
         reason: format!("night {}", night.number()),
         why: format!("Your scripts pass their test cases, but your lock first failed in night {}.", night.number()),

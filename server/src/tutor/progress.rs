@@ -193,9 +193,9 @@ fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), InvalidFile> 
         .ok_or_else(|| InvalidFile(format!("The homework has no exercise {slug:?}.")))?;
     let is_valid_text = |text: &str| text.len() <= exercise.language.max_bytes() && !text.contains('\0');
     let are_submissions_valid = saved.submissions.iter().all(|submission| {
-        // The number of passed test cases (`schedules`) must fit in an `i32`, because the database reads it as one.
+        // The number of passed test cases must fit in an `i32`, because the database reads it as one.
         let overflows =
-            matches!(submission.graded, Graded::Passed { schedules, .. } if i32::try_from(schedules).is_err());
+            matches!(submission.graded, Graded::Passed { case_count, .. } if i32::try_from(case_count).is_err());
         is_valid_text(&submission.text) && is_plausible(&submission.submitted_at) && !overflows
     });
     if are_submissions_valid

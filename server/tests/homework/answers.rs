@@ -77,7 +77,8 @@ struct Wrong {
     name: String,
     text: String,
     /// The name of the first test case that the submission must fail.
-    schedule: String,
+    #[serde(rename = "schedule")]
+    test_case: String,
     reason: Option<String>,
     /// The expected error code, if Postgres or Redis rejects the submission.
     code: Option<String>,
@@ -101,10 +102,10 @@ async fn check_answers(slug: &str, answers: &str, part: Part) {
     let right = right.into_iter().filter(|right| right.redis.is_none_or(|oldest| redis >= oldest));
     let right = right.map(|CorrectAnswer { name, text, .. }| Case { name, text, expected: "passed".to_owned() });
     let wrong: Vec<_> = wrong.into_iter().filter(|wrong| wrong.redis.is_none_or(|oldest| redis >= oldest)).collect();
-    let wrong = part.of(3, wrong).into_iter().map(|Wrong { name, text, schedule, reason, code, .. }| Case {
+    let wrong = part.of(3, wrong).into_iter().map(|Wrong { name, text, test_case, reason, code, .. }| Case {
         name,
         text,
-        expected: format!("{} in {schedule}", reason.or(code).unwrap()),
+        expected: format!("{} in {test_case}", reason.or(code).unwrap()),
     });
     // Both parts grade the model answer and the starter: the same submission must get the same result.
     let case = |name: &str, text: &str, expected: &str| Case {
@@ -153,10 +154,10 @@ async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: Case) -> 
 fn summary(graded: &Graded) -> String {
     match graded {
         Graded::Passed { .. } => "passed".to_owned(),
-        Graded::Failed(failure) => format!("{} in {}", failure.reason, failure.schedule),
+        Graded::Failed(failure) => format!("{} in {}", failure.reason, failure.test_case),
         Graded::YourError(mistake) => {
             let code = mistake.code.as_deref().unwrap_or(&mistake.message);
-            format!("{code} in {}", mistake.schedule.as_deref().unwrap_or("none"))
+            format!("{code} in {}", mistake.test_case.as_deref().unwrap_or("none"))
         }
         Graded::LabFailed { why } => format!("the lab failed: {why}"),
     }

@@ -62,10 +62,10 @@ async fn check_choices(part: Part) {
         match graded {
             // If B is so slow that it asks after A has lost the lock, it gets in, and that is reported first.
             Graded::Failed(failure) if reason == "lost the lock" && failure.reason == "overlap" => {
-                assert_eq!(failure.schedule, story);
+                assert_eq!(failure.test_case, story);
             }
             Graded::Failed(failure) => {
-                assert_eq!((&*failure.reason, &*failure.schedule), (reason, &*story), "{}", failure.observed);
+                assert_eq!((&*failure.reason, &*failure.test_case), (reason, &*story), "{}", failure.observed);
             }
             other => panic!("{text}\n{other:?}"),
         }

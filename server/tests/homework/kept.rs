@@ -26,7 +26,7 @@ async fn a_failure_is_stored_as_a_run() {
     let state = RunState::of(log.after(0).iter().map(|event| &**event));
     assert_eq!((state.trouble.map(|(seq, _)| seq), state.replicas.len()), (Some(failure.at), 3));
     assert_eq!(state.wire.rows.len(), 1, "the command that A sent");
-    let tag = format!("homework/release/{}", failure.schedule);
+    let tag = format!("homework/release/{}", failure.test_case);
     let stored = Control::of(&lab).await.unwrap().load_run(&run).await.unwrap().unwrap();
     assert_eq!((stored.tag, stored.owner), (Some(tag), Some("ann".to_owned())));
     assert_eq!(
@@ -41,7 +41,7 @@ async fn a_failure_is_stored_as_a_run() {
     // Deleting the run keeps the submission's grade.
     archive.delete("ann", &run).await.unwrap();
     let Graded::Failed(failure) = control.submission("ann", id).await.unwrap().unwrap().graded else { panic!() };
-    assert_eq!((failure.run, failure.schedule.as_str()), (None, "3"));
+    assert_eq!((failure.run, failure.test_case.as_str()), (None, "3"));
     lab.close().await;
 }
 
@@ -54,7 +54,7 @@ async fn the_best_answer_is_the_first_with_the_lowest_score() {
     control.save_draft("ann", "break", "two\0").await.unwrap();
     assert_eq!(control.draft("ann", "break").await.unwrap().unwrap().text, "two\u{fffd}");
     assert!(control.draft("ann", "keep").await.unwrap().is_none());
-    let passed = |score| Graded::Passed { schedules: 3, score: Some(score), details: None, nights: Vec::new() };
+    let passed = |score| Graded::Passed { case_count: 3, score: Some(score), details: None, nights: Vec::new() };
     for (text, graded) in [
         ("a", Graded::mistake("of a byte \0")),
         ("b", passed(6)),

@@ -78,7 +78,7 @@ async fn check_answers(part: Part) {
     }
     match other_reason {
         Graded::Failed(failure) => {
-            assert_eq!((&*failure.reason, &*failure.schedule), ("another reason", "3"));
+            assert_eq!((&*failure.reason, &*failure.test_case), ("another reason", "3"));
             assert!(failure.at > 0 && failure.steps.contains("pg-lease"), "the bank rejects the lease's former holder");
         }
         other => panic!("{other:?}"),

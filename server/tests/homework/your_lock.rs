@@ -67,7 +67,7 @@ async fn the_wait_saves_night_6_and_breaks_night_1_until_the_mark_is_on() {
 
     let progress = Progress::default();
     let graded = grade_with_progress(&lab, &EXERCISE, EXERCISE.model.as_bytes(), &progress).await;
-    assert!(matches!(graded, Graded::Passed { schedules: 300.., .. }), "{}", findings(&graded));
+    assert!(matches!(graded, Graded::Passed { case_count: 300.., .. }), "{}", findings(&graded));
     assert_eq!(progress.get().done, Night::all().count(), "unchanged scripts run no test cases");
     assert_tells(
         &graded,

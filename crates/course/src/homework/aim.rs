@@ -5,9 +5,9 @@
 
 use std::ops::Range;
 
-use super::schedule::CaseStep;
 use super::sql::QueryResult;
-use super::trace::noted;
+use super::test_case::CaseStep;
+use super::trace::with_note;
 
 const TENTH_US: i64 = 100_000;
 /// The part of a second in which the aimed steps must run. A time in it is rounded down to seconds, and the time 600 ms
@@ -22,7 +22,7 @@ pub fn align_to_tenth() -> CaseStep {
     const SQL: &str = "select pg_sleep((case when at < 0.1 then 0.102 when at < 0.2 then 0.202 when at < 0.3 then \
                        0.302 else 1.102 end - at)::float8) from (select mod(extract(second from \
                        clock_timestamp())::numeric, 1) as at) as clock";
-    CaseStep::Sql(noted(SQL, "waits until the clock is just past a tenth of a second"))
+    CaseStep::Sql(with_note(SQL, "waits until the clock is just past a tenth of a second"))
 }
 
 /// The aim of one test case, and the times at which its steps ran.

@@ -1,8 +1,8 @@
 //! The conditions under which all SQL and Lua exercises test an answer, with the values and steps that bring them
 //! about. A mistake that one exercise catches is thus caught by every exercise in which it can be made.
 
-use super::schedule::{Arg, CaseStep, Replica, learner};
 use super::sql::{LOOK, WRITE, install_look_gate};
+use super::test_case::{Arg, CaseStep, Replica, learner};
 
 /// What is special about a test case. Together with the broken rule, it selects the explanation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -109,16 +109,16 @@ pub fn rival_uncommitted(first: Call, second: Call, end: CaseStep) -> Vec<CaseSt
         CaseStep::Begin(learner(first.0)),
         CaseStep::Submit(first.0, first.1),
         CaseStep::Send(second.0, second.1, None),
-        CaseStep::Settle(learner(second.0)),
+        CaseStep::WaitUntilDoneOrBlocked(learner(second.0)),
         end,
-        CaseStep::Answer(learner(second.0)),
+        CaseStep::ReadReply(learner(second.0)),
     ]
 }
 
 /// The steps of the `rival` come after the call has read a row of `table`, and before it locks one.
 pub fn rival_after_read(table: &str, (by, args): Call, rival: Vec<CaseStep>) -> Vec<CaseStep> {
     let read = vec![install_look_gate(table), CaseStep::Send(by, args, Some(LOOK))];
-    [read, rival, vec![CaseStep::Pass(by), CaseStep::Answer(learner(by))]].concat()
+    [read, rival, vec![CaseStep::OpenGate(by), CaseStep::ReadReply(learner(by))]].concat()
 }
 
 /// Both calls stop just before they write, and then go on in their order.
@@ -126,10 +126,10 @@ pub fn both_before_write(first: Call, second: Call) -> Vec<CaseStep> {
     vec![
         CaseStep::Send(first.0, first.1, Some(WRITE)),
         CaseStep::Send(second.0, second.1, Some(WRITE)),
-        CaseStep::Pass(first.0),
-        CaseStep::Pass(second.0),
-        CaseStep::Answer(learner(first.0)),
-        CaseStep::Answer(learner(second.0)),
+        CaseStep::OpenGate(first.0),
+        CaseStep::OpenGate(second.0),
+        CaseStep::ReadReply(learner(first.0)),
+        CaseStep::ReadReply(learner(second.0)),
     ]
 }
 
@@ -145,7 +145,7 @@ mod tests {
             if task.exercise.model.contains("clock_timestamp") {
                 needed.extend([TimeZones, EndOfSummerTime, UnevenTimes]);
             }
-            let cases = (task.schedules)();
+            let cases = (task.test_cases)();
             needed.retain(|condition| cases.iter().all(|case| case.condition != *condition));
             assert_eq!(needed, [], "{}", task.exercise.slug);
         }

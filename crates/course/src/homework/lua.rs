@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use super::conditions::look_alike_names;
 use super::definition::Exercise;
 use super::reason::Violation;
-use super::schedule::{CaseStep, ExerciseSettings, Replica, Schedule, escape};
+use super::test_case::{CaseStep, ExerciseSettings, Replica, TestCase, escape};
 
 /// An exercise in which the learner submits Redis scripts. When a test calls a script, its first parameter becomes
 /// `KEYS[1]`, and the others become `ARGV`.
 pub struct LuaExercise {
     pub exercise: &'static Exercise,
-    pub environment: ExerciseSettings,
+    pub settings: ExerciseSettings,
     /// Whether a submission may contain several scripts, separated by lines with `---`. Each script then gets the
     /// previous script's reply as its last parameter.
     pub allows_several_scripts: bool,
     /// Builds all test cases for a submission with the given number of scripts.
-    pub schedules: fn(usize) -> Vec<Schedule>,
+    pub test_cases: fn(usize) -> Vec<TestCase>,
     /// Creates a fresh judge for one test case.
     pub judge: fn() -> Box<dyn LuaJudge>,
 }
@@ -92,7 +92,7 @@ pub(super) fn token_of_all_marks() -> String {
 /// Maps each Redis key to its value and expiry. The expiry is in Unix milliseconds, or `None` if the key never expires.
 pub type Keys = BTreeMap<Vec<u8>, (Vec<u8>, Option<i64>)>;
 
-/// The reply and the contents of Redis after one step of a test schedule.
+/// The reply and the contents of Redis after one step of a test case.
 #[derive(Debug)]
 pub struct Observation {
     /// The return value of the last script that ran in the step.
@@ -107,7 +107,7 @@ pub struct Observation {
     pub ended_ms: i64,
 }
 
-/// Decides whether each step of a test schedule followed the exercise's rules.
+/// Decides whether each step of a test case followed the exercise's rules.
 pub trait LuaJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation>;

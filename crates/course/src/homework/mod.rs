@@ -8,7 +8,7 @@
 //! | [`lease`], [`optimistic`], [`pay`], [`fence`], [`claim`], [`rescue`] | exercises that run in a sandbox's Postgres |
 //! | [`your_lock`] | the learner's three scripts in real replicas |
 //! | [`keep`], [`redlock`], [`break_it`], [`choose`], [`own_lock`] | exercises that need no sandbox |
-//! | [`schedule`] | test cases: the steps that a submission is run through |
+//! | [`test_case`] | test cases: the steps that a submission is run through |
 //! | [`conditions`] | the time zones, values and races that these test cases share |
 //! | [`sql`], [`lua`] | what the exercises in SQL, or in Lua, have in common |
 //! | [`trace`] | the grader's statements and times in words |
@@ -37,9 +37,9 @@ pub mod release;
 pub mod renew;
 pub mod rescue;
 pub mod result;
-pub mod schedule;
 pub mod sql;
 pub mod sql_error;
+pub mod test_case;
 pub mod trace;
 pub mod typography;
 pub mod your_lock;
@@ -83,17 +83,18 @@ pub fn exercise(slug: &str) -> Option<&'static Exercise> {
 }
 
 /// The settings of the test cases of an exercise in SQL or Lua.
-pub fn settings(slug: &str) -> Option<&'static schedule::ExerciseSettings> {
-    let sql = SQL_EXERCISES.into_iter().map(|task| (task.exercise, &task.environment));
-    let lua = LUA_EXERCISES.into_iter().map(|task| (task.exercise, &task.environment));
+pub fn settings(slug: &str) -> Option<&'static test_case::ExerciseSettings> {
+    let sql = SQL_EXERCISES.into_iter().map(|task| (task.exercise, &task.settings));
+    let lua = LUA_EXERCISES.into_iter().map(|task| (task.exercise, &task.settings));
     sql.chain(lua).find(|(exercise, _)| exercise.slug == slug).map(|(_, settings)| settings)
 }
 
 /// The test cases that this answer runs through, without the random ones. Empty unless it is in SQL or Lua.
-pub fn named_cases(slug: &str, answer: &str) -> Vec<schedule::Schedule> {
-    let sql = SQL_EXERCISES.iter().filter(|task| task.exercise.slug == slug).flat_map(|task| (task.schedules)());
+pub fn named_cases(slug: &str, answer: &str) -> Vec<test_case::TestCase> {
+    let sql = SQL_EXERCISES.iter().filter(|task| task.exercise.slug == slug).flat_map(|task| (task.test_cases)());
     let scripts = lua::split(answer).len().min(lua::MAX_SCRIPTS);
-    let lua = LUA_EXERCISES.iter().filter(|task| task.exercise.slug == slug).flat_map(|task| (task.schedules)(scripts));
+    let lua =
+        LUA_EXERCISES.iter().filter(|task| task.exercise.slug == slug).flat_map(|task| (task.test_cases)(scripts));
     sql.chain(lua).filter(|case| !case.is_random()).collect()
 }
 

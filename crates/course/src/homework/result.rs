@@ -15,7 +15,8 @@ pub enum Graded {
     /// The submission passed every check.
     Passed {
         /// The number of test cases that were checked.
-        schedules: u32,
+        #[serde(rename = "schedules")]
+        case_count: u32,
         /// The submission's score, such as the number of moves in a puzzle solution. Lower is better. `None` if the
         /// exercise is unscored.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,11 +36,12 @@ pub enum Graded {
     LabFailed { why: String },
 }
 
-/// Describes the first test case (a schedule of concurrent steps) that the submission failed.
+/// Describes the first test case that the submission failed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
     /// The failed test case's stable name, such as `3`, `5-2` or `seed-17`.
-    pub schedule: String,
+    #[serde(rename = "schedule")]
+    pub test_case: String,
     /// What happens in the test case, in one line.
     pub title: String,
     /// A stable identifier for the kind of mistake, such as `freed another's` for releasing someone else's lock.
@@ -120,8 +122,8 @@ pub struct Mistake {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub column: Option<u32>,
     /// The name of the test case that was running when the error occurred.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub schedule: Option<String>,
+    #[serde(rename = "schedule", default, skip_serializing_if = "Option::is_none")]
+    pub test_case: Option<String>,
     /// Describes the operation that was still running when grading timed out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub still_running: Option<String>,
@@ -156,8 +158,8 @@ impl Mistake {
 }
 
 impl Graded {
-    pub fn passed(schedules: u32) -> Graded {
-        Graded::Passed { schedules, score: None, details: None, nights: Vec::new() }
+    pub fn passed(case_count: u32) -> Graded {
+        Graded::Passed { case_count, score: None, details: None, nights: Vec::new() }
     }
 
     /// Joins the results of independent test cases that did not pass. One without a verdict decides the whole, because
@@ -236,7 +238,7 @@ mod tests {
     #[test]
     fn results_survive_serialisation() {
         let failure = Failure {
-            schedule: "3".to_owned(),
+            test_case: "3".to_owned(),
             title: "A's key expired, B holds".to_owned(),
             reason: "freed another's".to_owned(),
             why: "B's key is gone.".to_owned(),

@@ -4,17 +4,17 @@ use serde_json::{Map, Value};
 
 use super::definition::Exercise;
 use super::reason::{Violation, truncated};
-use super::schedule::{CaseStep, ExerciseSettings, Schedule};
-use super::trace::noted;
+use super::test_case::{CaseStep, ExerciseSettings, TestCase};
+use super::trace::with_note;
 
 /// An exercise in which the learner submits one SQL statement. The server checks the statement's results and row
 /// changes against a model of the tables.
 pub struct SqlExercise {
     pub exercise: &'static Exercise,
-    pub environment: ExerciseSettings,
+    pub settings: ExerciseSettings,
     pub tables: Tables,
     /// Builds all test cases: hand-written ones first, then random ones.
-    pub schedules: fn() -> Vec<Schedule>,
+    pub test_cases: fn() -> Vec<TestCase>,
     /// Creates a fresh judge for one test case.
     pub judge: fn() -> Box<dyn SqlJudge>,
 }
@@ -52,7 +52,7 @@ pub const LOOK: &str = "look";
 /// at each row that the statement reads.
 pub fn install_look_gate(table: &str) -> CaseStep {
     let sql = format!("alter table {table} enable row level security");
-    CaseStep::Sql(noted(&sql, "sets up a gate that can pause your statement after it has read a row"))
+    CaseStep::Sql(with_note(&sql, "sets up a gate that can pause your statement after it has read a row"))
 }
 
 /// A row as JSON.
@@ -81,7 +81,7 @@ pub struct QueryResult {
     pub tree: String,
 }
 
-/// The reply and the row changes that one step of a test schedule produced.
+/// The reply and the row changes that one step of a test case produced.
 #[derive(Debug, Default)]
 pub struct Observation {
     /// When the step ended, in microseconds since the Unix epoch.
@@ -90,14 +90,14 @@ pub struct Observation {
     pub answer: Option<QueryResult>,
     /// Changes that were committed during the step.
     pub changes: Vec<Change>,
-    /// Whether the pending statement is blocked on a Postgres lock. Only set by [`CaseStep::Settle`].
+    /// Whether the pending statement is blocked on a Postgres lock. Only set by [`CaseStep::WaitUntilDoneOrBlocked`].
     pub is_blocked: bool,
     /// A snapshot of the exercise's main table. Only taken at the start, and after steps in which the grader itself may
     /// have changed the table.
     pub state: Option<Vec<RowMap>>,
 }
 
-/// Decides whether each step of a test schedule followed the exercise's rules.
+/// Decides whether each step of a test case followed the exercise's rules.
 pub trait SqlJudge: Send {
     /// Checks one step against the exercise's rules. Called after each step, in order.
     fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation>;

@@ -6,7 +6,7 @@ use chrono::DateTime;
 const COMMENT: &str = " -- ";
 
 /// The note continues a sentence that begins with who acts, such as "adds tick 1".
-pub fn noted(sql: &str, note: &str) -> String {
+pub fn with_note(sql: &str, note: &str) -> String {
     format!("{sql}{COMMENT}{note}")
 }
 
@@ -30,12 +30,12 @@ pub fn relative_time(value: &str, now_ms: i64) -> Option<String> {
 mod tests {
     use super::*;
     use crate::homework::SQL_EXERCISES;
-    use crate::homework::schedule::CaseStep;
+    use crate::homework::test_case::CaseStep;
 
     #[test]
     fn every_statement_of_the_grader_has_a_note() {
-        for step in SQL_EXERCISES.iter().flat_map(|task| (task.schedules)()).flat_map(|case| case.steps) {
-            if let CaseStep::Sql(sql) | CaseStep::SendOwn(_, sql) = step {
+        for step in SQL_EXERCISES.iter().flat_map(|task| (task.test_cases)()).flat_map(|case| case.steps) {
+            if let CaseStep::Sql(sql) | CaseStep::SendGraderSql(_, sql) = step {
                 assert!(note(&sql).is_some(), "{sql}");
             }
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use course::homework::pay::key_search::{AFTER_SEARCH, BEFORE_SEARCH, Invoice, Search, load, unsearched_case};
 use course::homework::reason::truncated;
-use course::homework::schedule::Schedule;
+use course::homework::test_case::TestCase;
 use sqlx::AssertSqlSafe;
 use tokio::time::timeout;
 
@@ -23,17 +23,17 @@ const TOO_SLOW: &str =
 
 /// Replaces the invoices of the test case that asks for a search by two with the same key, if there are any. Other test
 /// cases stay as they are. The error says why the search has no result.
-pub async fn searched(sandbox: &mut Sandbox, statement: &str, schedule: Schedule) -> Result<Schedule, String> {
-    if schedule.steps != unsearched_case().steps {
-        return Ok(schedule);
+pub async fn searched(sandbox: &mut Sandbox, statement: &str, test_case: TestCase) -> Result<TestCase, String> {
+    if test_case.steps != unsearched_case().steps {
+        return Ok(test_case);
     }
     admin(sandbox, BEFORE_SEARCH).await?;
     let found = timeout(LIMIT, find(sandbox, statement)).await.map_err(|_| TOO_SLOW)??;
     admin(sandbox, AFTER_SEARCH).await?;
-    Ok(found.unwrap_or(schedule))
+    Ok(found.unwrap_or(test_case))
 }
 
-async fn find(sandbox: &mut Sandbox, statement: &str) -> Result<Option<Schedule>, String> {
+async fn find(sandbox: &mut Sandbox, statement: &str) -> Result<Option<TestCase>, String> {
     let mut session = sandbox.learner().await?;
     session.send_plain("set debug_print_parse = off").await;
     session.response().await;

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use chrono::DateTime;
 
 use super::reasons::Rule;
-use super::schedules::locked_above;
+use super::test_cases::locked_above;
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, CaseStep, Session, grader, learner};
 use crate::homework::sql::{Change, LOOK, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
+use crate::homework::test_case::{Arg, CaseSession, CaseStep, grader, learner};
 
 /// The tolerance for a slot's fire time, because the learner's SQL may round times to milliseconds.
 const ROUNDING_US: i64 = 1000;
@@ -41,9 +41,9 @@ pub struct Model {
     slots: BTreeMap<i64, Slot>,
     /// Each session's pending statement, with its parameters and the slots that it may claim. If the statement was
     /// paused before it picked a slot, the slots are `None` and are computed when its reply arrives.
-    pending: BTreeMap<Session, (Vec<Arg>, Option<Available>)>,
+    pending: BTreeMap<CaseSession, (Vec<Arg>, Option<Available>)>,
     /// Claims in open transactions.
-    open: BTreeMap<Session, Vec<Claim>>,
+    open: BTreeMap<CaseSession, Vec<Claim>>,
     /// Committed claims that have not appeared in the audit log yet.
     unconfirmed: Vec<Claim>,
     /// Row changes from the audit log that have not been matched to a claim yet.
@@ -71,16 +71,16 @@ impl SqlJudge for Model {
                 self.pending.insert(learner(by), (args.clone(), available));
             }
             CaseStep::Submit(by, args) => self.answered(learner(by), args, None, seen.answer.as_ref())?,
-            CaseStep::SendOwn(by, sql) => {
+            CaseStep::SendGraderSql(by, sql) => {
                 let held = self.slots.keys().filter(|id| locked_above(sql).is_some_and(|above| **id > above));
                 let held = held.map(|id| (*id, (*by).to_owned(), String::new())).collect();
                 self.open.insert(grader(by), held);
             }
-            CaseStep::Answer(by) if !by.is_grader => {
+            CaseStep::ReadReply(by) if !by.is_grader => {
                 let (args, available) = self.pending.remove(by).unwrap_or_default();
                 self.answered(*by, &args, available, seen.answer.as_ref())?;
             }
-            CaseStep::Settle(by) if seen.is_blocked => {
+            CaseStep::WaitUntilDoneOrBlocked(by) if seen.is_blocked => {
                 return Err(Violation::new(
                     Rule::Waited,
                     format!("{} gets an answer without waiting", by.replica),
@@ -120,7 +120,7 @@ impl Model {
 
     fn answered(
         &mut self,
-        by: Session,
+        by: CaseSession,
         args: &[Arg],
         available: Option<Available>,
         answer: Option<&QueryResult>,

@@ -2,13 +2,13 @@
 
 mod judge;
 mod reasons;
-pub mod schedules;
+pub mod test_cases;
 
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
+use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
     number: 11,
@@ -32,7 +32,7 @@ pub const EXERCISE: Exercise = Exercise {
 /// The tables, test cases and error explanations that the server uses to grade a submission.
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
-    environment: ExerciseSettings {
+    settings: ExerciseSettings {
         strategy: "pg-claim",
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,
@@ -49,6 +49,6 @@ pub const SQL: SqlExercise = SqlExercise {
         rights: "select from `slot`, and update its `state`, `claimed_by` and `token`",
         functions: FUNCTIONS,
     },
-    schedules: schedules::schedules,
+    test_cases: test_cases::test_cases,
     judge: || Box::<judge::Model>::default(),
 };

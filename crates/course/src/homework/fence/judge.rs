@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use super::reasons::Rule;
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
+use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
 /// A row of the table `ledger`, which the learner's statement writes to.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,9 +35,9 @@ pub struct Model {
     /// The epoch of the latest accepted write for each lock.
     written: BTreeMap<String, i64>,
     /// The parameters of each session's pending statement.
-    pending: BTreeMap<Session, Vec<Arg>>,
+    pending: BTreeMap<CaseSession, Vec<Arg>>,
     /// Accepted writes in open transactions.
-    open: BTreeMap<Session, Vec<Entry>>,
+    open: BTreeMap<CaseSession, Vec<Entry>>,
     /// Committed writes that have not appeared in the audit log yet.
     unconfirmed: Vec<Entry>,
     /// Row changes from the audit log that have not been matched to an accepted write yet.
@@ -61,11 +61,11 @@ impl SqlJudge for Model {
             CaseStep::Rollback(by) => _ = self.open.remove(by),
             CaseStep::Send(by, args, _) => _ = self.pending.insert(learner(by), args.clone()),
             CaseStep::Submit(by, args) => self.answered(learner(by), args, seen.answer.as_ref())?,
-            CaseStep::Answer(by) if !by.is_grader => {
+            CaseStep::ReadReply(by) if !by.is_grader => {
                 let args = self.pending.remove(by).unwrap_or_default();
                 self.answered(*by, &args, seen.answer.as_ref())?;
             }
-            CaseStep::Settle(by)
+            CaseStep::WaitUntilDoneOrBlocked(by)
                 if by.is_grader && !seen.is_blocked && self.open.values().any(|entries| !entries.is_empty()) =>
             {
                 return Err(Violation::new(
@@ -84,7 +84,7 @@ impl SqlJudge for Model {
 }
 
 impl Model {
-    fn answered(&mut self, by: Session, args: &[Arg], answer: Option<&QueryResult>) -> Result<(), Violation> {
+    fn answered(&mut self, by: CaseSession, args: &[Arg], answer: Option<&QueryResult>) -> Result<(), Violation> {
         let Some(answer) = answer else { return Ok(()) };
         let [Arg::Text(lock), Arg::Text(slot), Arg::Int(epoch), Arg::Int(cents), Arg::Text(replica)] = args else {
             return Ok(());

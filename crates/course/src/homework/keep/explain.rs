@@ -153,7 +153,7 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
     };
     let steps: Vec<String> = lines.iter().zip(1..).map(|(line, n)| line.numbered(n)).collect();
     Failure {
-        schedule: format!("{} moves", trace.len()),
+        test_case: format!("{} moves", trace.len()),
         title: format!("The shortest sequence of events that breaks the rule has {} moves", trace.len()),
         reason: reason.to_owned(),
         why: why.to_owned(),

@@ -46,7 +46,7 @@ pub fn grade(text: &str) -> Graded {
     };
     match search::search(&table) {
         search::Outcome::Passed(states) => Graded::Passed {
-            schedules: states,
+            case_count: states,
             score: None,
             details: Some(explain::explored(states)),
             nights: Vec::new(),

@@ -57,9 +57,9 @@ fn right_answers_pass() {
 
 #[test]
 fn a_passed_answer_says_what_was_explored() {
-    let Graded::Passed { schedules, details: Some(details), .. } = grade(EXERCISE.model) else { panic!() };
-    assert!(schedules > 1000, "{schedules}");
-    assert!(details.contains(&schedules.to_string()) && details.contains("second 14"), "{details}");
+    let Graded::Passed { case_count, details: Some(details), .. } = grade(EXERCISE.model) else { panic!() };
+    assert!(case_count > 1000, "{case_count}");
+    assert!(details.contains(&case_count.to_string()) && details.contains("second 14"), "{details}");
 }
 
 #[test]

@@ -9,8 +9,8 @@ use chrono::DateTime;
 
 use super::reasons::Rule;
 use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
-use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
+use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
 /// The tolerance for timestamps, because the learner's SQL may round times to milliseconds.
 const ROUNDING_US: i64 = 1000;
@@ -33,9 +33,9 @@ pub struct Model {
     epochs: BTreeMap<String, i64>,
     /// The parameters of each session's pending statement. The flag is true if another replica may have acquired the
     /// same lock while the statement was pending.
-    pending: BTreeMap<Session, (Vec<Arg>, bool)>,
+    pending: BTreeMap<CaseSession, (Vec<Arg>, bool)>,
     /// The lock grants in each session's uncommitted transaction.
-    open: BTreeMap<Session, Vec<Grant>>,
+    open: BTreeMap<CaseSession, Vec<Grant>>,
     /// Committed grants that have not appeared in the audit log yet.
     unconfirmed: Vec<Grant>,
     /// Row changes from the audit log that have not been matched to a grant yet.
@@ -67,7 +67,7 @@ impl SqlJudge for Model {
                 self.pending.insert(learner(by), (args.clone(), overlaps));
             }
             CaseStep::Submit(by, args) => self.answered(learner(by), args, false, seen.answer.as_ref())?,
-            CaseStep::Answer(by) => {
+            CaseStep::ReadReply(by) => {
                 // Another replica may have committed while this statement was blocked. Apply those changes before
                 // judging the reply.
                 self.compare(false)?;
@@ -81,14 +81,14 @@ impl SqlJudge for Model {
 }
 
 impl Model {
-    fn is_granted_elsewhere(&self, by: Session, lock: &str) -> bool {
+    fn is_granted_elsewhere(&self, by: CaseSession, lock: &str) -> bool {
         let others = self.open.iter().filter(|(session, _)| **session != by);
         others.flat_map(|(_, grants)| grants).any(|grant| grant.lock == lock)
     }
 
     fn answered(
         &mut self,
-        by: Session,
+        by: CaseSession,
         args: &[Arg],
         overlapped: bool,
         answer: Option<&QueryResult>,

@@ -3,13 +3,13 @@
 
 mod judge;
 mod reasons;
-pub mod schedules;
+pub mod test_cases;
 
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
+use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
     number: 5,
@@ -33,7 +33,7 @@ pub const EXERCISE: Exercise = Exercise {
 /// The tables, test cases and error explanations that the server uses to grade a submission.
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
-    environment: ExerciseSettings {
+    settings: ExerciseSettings {
         strategy: "pg-lease",
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,
@@ -49,6 +49,6 @@ pub const SQL: SqlExercise = SqlExercise {
         rights: "select from `lease`, insert into it, and update its `holder`, `token`, `epoch` and `expires_at`",
         functions: FUNCTIONS,
     },
-    schedules: schedules::schedules,
+    test_cases: test_cases::test_cases,
     judge: || Box::<judge::Model>::default(),
 };

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::reasons::Rule;
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
+use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
 struct Claim {
     id: i64,
@@ -18,9 +18,9 @@ struct Claim {
 pub struct Model {
     /// The committed version of each slot.
     versions: BTreeMap<i64, i64>,
-    pending: BTreeMap<Session, Vec<Arg>>,
+    pending: BTreeMap<CaseSession, Vec<Arg>>,
     /// The claims of each open transaction.
-    open: BTreeMap<Session, Vec<Claim>>,
+    open: BTreeMap<CaseSession, Vec<Claim>>,
     /// The rows that committed claims should have written, in words.
     promised: Vec<String>,
     /// The rows that were really written.
@@ -43,7 +43,7 @@ impl SqlJudge for Model {
             (CaseStep::Rollback(by), _) => _ = self.open.remove(by),
             (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), args.clone()),
             (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), args, answer)?,
-            (CaseStep::Answer(by), Some(answer)) => {
+            (CaseStep::ReadReply(by), Some(answer)) => {
                 let args = self.pending.remove(by).unwrap_or_default();
                 self.check_reply(*by, &args, answer)?;
             }
@@ -54,7 +54,7 @@ impl SqlJudge for Model {
 }
 
 impl Model {
-    fn check_reply(&mut self, by: Session, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
+    fn check_reply(&mut self, by: CaseSession, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
         let [Arg::Int(id), Arg::Int(read), Arg::Text(replica)] = args else { return Ok(()) };
         if self.versions.get(id) != Some(read) {
             let Some(row) = answer.rows.first() else { return Ok(()) };

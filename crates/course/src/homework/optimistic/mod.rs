@@ -2,13 +2,13 @@
 
 mod judge;
 mod reasons;
-mod schedules;
+mod test_cases;
 
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
+use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
     number: 6,
@@ -30,7 +30,7 @@ pub const EXERCISE: Exercise = Exercise {
 
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
-    environment: ExerciseSettings {
+    settings: ExerciseSettings {
         strategy: "pg-claim",
         replicas: &["A", "B"],
         endpoint: Endpoint::Postgres,
@@ -46,6 +46,6 @@ pub const SQL: SqlExercise = SqlExercise {
         rights: "select from `slot`, and update its `state`, `version` and `claimed_by`",
         functions: FUNCTIONS,
     },
-    schedules: schedules::schedules,
+    test_cases: test_cases::test_cases,
     judge: || Box::<judge::Model>::default(),
 };

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::clock_in_key::reads_clock;
 use super::reasons::Rule;
 use crate::homework::reason::{Violation, truncated};
-use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
+use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
 #[derive(Default)]
 pub struct Model {
@@ -16,9 +16,9 @@ pub struct Model {
     unpaid: BTreeMap<String, String>,
     /// The idempotency key with which the bank paid each invoice.
     bank: BTreeMap<String, String>,
-    pending: BTreeMap<Session, PaymentAttempt>,
+    pending: BTreeMap<CaseSession, PaymentAttempt>,
     /// The invoices that each open transaction has paid.
-    transactions: BTreeMap<Session, BTreeSet<String>>,
+    transactions: BTreeMap<CaseSession, BTreeSet<String>>,
     /// Invoices whose payment was committed. `check_changes` has yet to verify that their rows were updated.
     committed: BTreeSet<String>,
     /// Invoices whose rows the learner's statement changed.
@@ -52,7 +52,7 @@ impl SqlJudge for Model {
             (CaseStep::Rollback(by), _) => _ = self.transactions.remove(by),
             (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), self.attempt(args)),
             (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), self.attempt(args), answer)?,
-            (CaseStep::Answer(by), Some(answer)) => {
+            (CaseStep::ReadReply(by), Some(answer)) => {
                 let attempt = self.pending.remove(by).unwrap_or_default();
                 self.check_reply(*by, attempt, answer)?;
             }
@@ -74,7 +74,7 @@ impl Model {
         PaymentAttempt { may_skip: self.transactions.values().any(|paid| paid.contains(&invoice)), invoice }
     }
 
-    fn check_reply(&mut self, by: Session, attempt: PaymentAttempt, answer: &QueryResult) -> Result<(), Violation> {
+    fn check_reply(&mut self, by: CaseSession, attempt: PaymentAttempt, answer: &QueryResult) -> Result<(), Violation> {
         let PaymentAttempt { invoice, may_skip } = attempt;
         let Some(cents) = self.unpaid.get(&invoice) else {
             let expected = format!("no row: {invoice} is not open");

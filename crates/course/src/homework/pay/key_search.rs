@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::schedules::{add_invoice, pay_invoices};
+use super::test_cases::{add_invoice, pay_invoices};
 use crate::homework::conditions::Condition;
-use crate::homework::schedule::{Arg, CaseStep, Random, Schedule};
+use crate::homework::test_case::{Arg, CaseStep, Random, TestCase};
 use crate::homework::trace::without_note;
 
 /// Among this many keys of 32 bits, two are equal in all but 3 of 100,000 cases.
@@ -56,14 +56,14 @@ pub fn load(invoices: &[Invoice]) -> String {
 }
 
 /// The test case as it is played if the search finds nothing.
-pub fn unsearched_case() -> Schedule {
+pub fn unsearched_case() -> TestCase {
     case_of([Invoice::WithNumber(100_000_000_000_001), Invoice::OfCustomer(100_000_000_000_001)])
 }
 
-fn case_of(pair: [Invoice; 2]) -> Schedule {
+fn case_of(pair: [Invoice; 2]) -> TestCase {
     let pair = pair.map(Invoice::customer_and_number);
     let steps = pay_invoices(&pair.each_ref().map(|(customer, number)| (customer.as_str(), *number)));
-    Schedule::new("10", "two invoices out of very many", steps).under(Condition::SearchedKeys)
+    TestCase::new("10", "two invoices out of very many", steps).with_condition(Condition::SearchedKeys)
 }
 
 /// The step with this SQL, if it adds an invoice that a search can find. The step is built anew from the invoice's
@@ -103,7 +103,7 @@ impl Search {
     }
 
     /// Returns the test case with this invoice and an earlier one, if they have the same key.
-    pub fn note(&mut self, invoice: Invoice, key: String) -> Option<Schedule> {
+    pub fn note(&mut self, invoice: Invoice, key: String) -> Option<TestCase> {
         let earlier = self.keys.insert(key, invoice)?;
         Some(case_of([earlier, invoice]))
     }

@@ -5,13 +5,13 @@ mod judge;
 pub mod key_search;
 mod query_tree;
 mod reasons;
-mod schedules;
+mod test_cases;
 
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::schedule::ExerciseSettings;
 use super::sql::{SqlExercise, Tables};
+use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
     number: 7,
@@ -34,7 +34,7 @@ pub const EXERCISE: Exercise = Exercise {
 
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
-    environment: ExerciseSettings {
+    settings: ExerciseSettings {
         strategy: "pg-row-lock",
         replicas: &["A", "B"],
         endpoint: Endpoint::Postgres,
@@ -51,6 +51,6 @@ pub const SQL: SqlExercise = SqlExercise {
         functions: "every function except those that wait, take advisory locks, notify, change settings, run SQL, or access files or \
                     other sessions",
     },
-    schedules: schedules::schedules,
+    test_cases: test_cases::test_cases,
     judge: || Box::<judge::Model>::default(),
 };

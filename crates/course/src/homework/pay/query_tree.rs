@@ -99,7 +99,7 @@ fn tokens(text: &str) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::homework::schedule::Random;
+    use crate::homework::test_case::Random;
 
     #[test]
     fn names_cannot_change_the_shape_of_the_tree() {

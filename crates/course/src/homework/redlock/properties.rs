@@ -148,14 +148,14 @@ pub fn grade(text: &str) -> Graded {
         "Checked for {checked} combinations of nodes (3 to 9), grants, leases (10 ms to 60 s) and elapsed times, and \
          {SEEDS} random series of delays with a dead node. Every submission is checked with the same numbers."
     );
-    Graded::Passed { schedules: checked, score: None, details: Some(details), nights: Vec::new() }
+    Graded::Passed { case_count: checked, score: None, details: Some(details), nights: Vec::new() }
 }
 
 type Checked = Result<Option<Failure>, Mistake>;
 
 fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String, observed: String) -> Failure {
     Failure {
-        schedule: name.to_owned(),
+        test_case: name.to_owned(),
         title: why.to_owned(),
         reason: reason.to_owned(),
         why: why.to_owned(),

@@ -4,7 +4,7 @@
 use super::reasons::Rule;
 use crate::homework::lua::{Keys, LuaJudge, Observation, Response, reply_in_words};
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, CaseStep, escape};
+use crate::homework::test_case::{Arg, CaseStep, escape};
 
 #[derive(Default)]
 pub struct Model {
@@ -24,7 +24,7 @@ impl LuaJudge for Model {
                 self.begin(args);
                 self.release(seen, false)
             }
-            CaseStep::Answer(_) => self.release(seen, true),
+            CaseStep::ReadReply(_) => self.release(seen, true),
             _ => {
                 // The grader made this change itself, so accept it without checking.
                 self.keys.clone_from(&seen.keys);

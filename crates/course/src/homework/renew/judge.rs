@@ -4,7 +4,7 @@
 use super::reasons::Rule;
 use crate::homework::lua::{Keys, LuaJudge, Observation, ROUNDING_MS, Response, describe, is_changed, reply_in_words};
 use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
-use crate::homework::schedule::{Arg, CaseStep, escape};
+use crate::homework::test_case::{Arg, CaseStep, escape};
 
 #[derive(Default)]
 pub struct Model {

@@ -2,13 +2,13 @@
 
 mod judge;
 mod reasons;
-mod schedules;
+mod test_cases;
 
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
 use super::lua::LuaExercise;
-use super::schedule::ExerciseSettings;
+use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
     number: 3,
@@ -31,7 +31,7 @@ pub const EXERCISE: Exercise = Exercise {
 
 pub const LUA: LuaExercise = LuaExercise {
     exercise: &EXERCISE,
-    environment: ExerciseSettings {
+    settings: ExerciseSettings {
         strategy: "redis-set-nx",
         replicas: &["A", "B"],
         endpoint: Endpoint::Redis(1),
@@ -39,6 +39,6 @@ pub const LUA: LuaExercise = LuaExercise {
         arguments: &["key", "token", "lease in ms", "sent at"],
     },
     allows_several_scripts: false,
-    schedules: schedules::schedules,
+    test_cases: test_cases::test_cases,
     judge: || Box::<judge::Model>::default(),
 };

@@ -7,17 +7,17 @@ use chrono::DateTime;
 
 use super::reasons::Rule;
 use crate::homework::reason::Violation;
-use crate::homework::schedule::{Arg, CaseStep, Session, learner};
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
+use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
 #[derive(Default)]
 pub struct Model {
     /// The committed rows of the table `slot`, by id.
     slots: BTreeMap<String, RowMap>,
     /// The parameters of each session's pending statement.
-    pending: BTreeMap<Session, Vec<Arg>>,
+    pending: BTreeMap<CaseSession, Vec<Arg>>,
     /// The slots that each open transaction has updated.
-    locked: BTreeMap<Session, BTreeSet<String>>,
+    locked: BTreeMap<CaseSession, BTreeSet<String>>,
     /// Slots that a committed statement reported as freed. `check_changes` has yet to verify their rows.
     rescued: BTreeSet<String>,
     /// The new versions of the rows that the learner's statement changed, by id.
@@ -40,14 +40,14 @@ impl SqlJudge for Model {
             (CaseStep::Commit(by) | CaseStep::Rollback(by), _) => _ = self.locked.remove(by),
             (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), args.clone()),
             (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), args, answer)?,
-            (CaseStep::Answer(by), Some(answer)) if by.is_grader => {
+            (CaseStep::ReadReply(by), Some(answer)) if by.is_grader => {
                 self.locked.entry(*by).and_modify(|ids| ids.extend(answer.rows.iter().flatten().flatten().cloned()));
             }
-            (CaseStep::Answer(by), Some(answer)) => {
+            (CaseStep::ReadReply(by), Some(answer)) => {
                 let args = self.pending.remove(by).unwrap_or_default();
                 self.check_reply(*by, &args, answer)?;
             }
-            (CaseStep::Settle(by), _) if seen.is_blocked => {
+            (CaseStep::WaitUntilDoneOrBlocked(by), _) if seen.is_blocked => {
                 let observed = format!("{} waits for a row that another transaction has locked", by.replica);
                 return Err(Violation::new(Rule::Waited, "a reply without waiting", observed));
             }
@@ -58,7 +58,7 @@ impl SqlJudge for Model {
 }
 
 impl Model {
-    fn check_reply(&mut self, by: Session, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
+    fn check_reply(&mut self, by: CaseSession, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
         let [Arg::Int(limit_ms), _] = args else { return Ok(()) };
         let is_locked = |id: &String| self.rescued.contains(id) || self.locked.values().any(|ids| ids.contains(id));
         let mut returned = BTreeSet::new();

@@ -2,13 +2,13 @@
 
 mod judge;
 mod reasons;
-mod schedules;
+mod test_cases;
 
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::schedule::ExerciseSettings;
 use super::sql::{FUNCTIONS, SqlExercise, Tables};
+use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
     number: 12,
@@ -31,7 +31,7 @@ pub const EXERCISE: Exercise = Exercise {
 
 pub const SQL: SqlExercise = SqlExercise {
     exercise: &EXERCISE,
-    environment: ExerciseSettings {
+    settings: ExerciseSettings {
         strategy: "pg-claim",
         replicas: &["A", "B", "C"],
         endpoint: Endpoint::Postgres,
@@ -48,6 +48,6 @@ pub const SQL: SqlExercise = SqlExercise {
         rights: "select from `slot`, and update its `state`, `claimed_by` and `token`",
         functions: FUNCTIONS,
     },
-    schedules: schedules::schedules,
+    test_cases: test_cases::test_cases,
     judge: || Box::<judge::Model>::default(),
 };

@@ -265,7 +265,7 @@ impl Story {
 
     fn fire(&self, replicas: &[&str]) -> Fire {
         let to = Some(replicas.iter().map(|name| (*name).to_owned()).collect());
-        Fire { schedule: self.setup.schedules[0].name.clone(), to, again: false }
+        Fire { test_case: self.setup.test_cases[0].name.clone(), to, again: false }
     }
 
     fn pass(&mut self, ms: u64) {

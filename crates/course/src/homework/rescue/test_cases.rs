@@ -5,12 +5,12 @@ use crate::homework::conditions::{
     Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_MS, ZONES, ZONES_AT_END_OF_SUMMER,
     both_before_write, in_zones, rival_after_read,
 };
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
-use crate::homework::trace::noted;
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, grader, learner};
+use crate::homework::trace::with_note;
 
 const MINUTE_MS: i64 = 60_000;
 const LIMIT_MIN: i64 = 4;
-const RANDOM_SCHEDULES: u64 = 10;
+const RANDOM_CASES: u64 = 10;
 const HEARTBEAT: &str = "update slot set heartbeat_at = clock_timestamp() where id = 1 returning id";
 const FINISH: &str = "update slot set state = 'done' where id = 1";
 const EDIT: &str = "update slot set claimed_by = 'B (offline)' where id = 1";
@@ -21,7 +21,7 @@ fn slot(id: i64, state: &str, silent_min: i64) -> CaseStep {
         "insert into slot values ({id}, '{state}', 'B', 'token-{id}', clock_timestamp() - interval '1 hour', \
          clock_timestamp() - interval '{silent_min} min')"
     );
-    CaseStep::Sql(noted(
+    CaseStep::Sql(with_note(
         &sql,
         &format!("adds tick {id} ({state}), whose worker B has been silent for {silent_min} min"),
     ))
@@ -36,10 +36,14 @@ fn rescue() -> CaseStep {
 }
 
 fn rescue_without_waiting(by: Replica) -> Vec<CaseStep> {
-    vec![CaseStep::Send(by, args(LIMIT_MIN, 0), None), CaseStep::Settle(learner(by)), CaseStep::Answer(learner(by))]
+    vec![
+        CaseStep::Send(by, args(LIMIT_MIN, 0), None),
+        CaseStep::WaitUntilDoneOrBlocked(learner(by)),
+        CaseStep::ReadReply(learner(by)),
+    ]
 }
 
-pub(super) fn schedules() -> Vec<Schedule> {
+pub(super) fn test_cases() -> Vec<TestCase> {
     let (dead, alive) = (|id| slot(id, "claimed", LIMIT_MIN + 1), |id| slot(id, "claimed", LIMIT_MIN - 1));
     let with_clock = |ahead_min| vec![dead(1), alive(2), CaseStep::Submit("A", args(LIMIT_MIN, ahead_min))];
     let worker = grader("B");
@@ -48,8 +52,8 @@ pub(super) fn schedules() -> Vec<Schedule> {
             dead(1),
             dead(2),
             CaseStep::Begin(worker),
-            CaseStep::SendOwn("B", noted(HEARTBEAT, "sends a heartbeat for tick 1")),
-            CaseStep::Answer(worker),
+            CaseStep::SendGraderSql("B", with_note(HEARTBEAT, "sends a heartbeat for tick 1")),
+            CaseStep::ReadReply(worker),
         ];
         [start, rescue_without_waiting("A"), vec![end, rescue()]].concat()
     };
@@ -60,72 +64,75 @@ pub(super) fn schedules() -> Vec<Schedule> {
     ];
     let call = |by| (by, args(LIMIT_MIN, 0));
     let after_read = |sql, note| {
-        [vec![dead(1)], rival_after_read("slot", call("A"), vec![CaseStep::Sql(noted(sql, note))])].concat()
+        [vec![dead(1)], rival_after_read("slot", call("A"), vec![CaseStep::Sql(with_note(sql, note))])].concat()
     };
     let rescue_in = |zones: &[&str]| {
         in_zones(zones, vec![dead(1), alive(2), rescue(), dead(3), CaseStep::Submit("B", args(LIMIT_MIN, 0))])
     };
     let large_ids = LOOK_ALIKE_NUMBERS.into_iter().flat_map(|[first, second]| [dead(first), alive(second)]);
     let mut all = vec![
-        Schedule::new("1", "a worker has died", vec![dead(1), rescue()]),
-        Schedule::new("2", "a worker is slow, but sends heartbeats", vec![alive(1), rescue()]),
-        Schedule::new("3", "a tick was finished long ago", vec![slot(1, "done", 31), rescue()]),
-        Schedule::new("4", "several dead claims, rescued twice", vec![dead(1), alive(2), dead(3), rescue(), rescue()]),
-        Schedule::new("5", "the replica that runs your statement has a clock that is 10 minutes ahead", with_clock(10))
-            .under(Condition::WrongClock),
-        Schedule::new(
+        TestCase::new("1", "a worker has died", vec![dead(1), rescue()]),
+        TestCase::new("2", "a worker is slow, but sends heartbeats", vec![alive(1), rescue()]),
+        TestCase::new("3", "a tick was finished long ago", vec![slot(1, "done", 31), rescue()]),
+        TestCase::new("4", "several dead claims, rescued twice", vec![dead(1), alive(2), dead(3), rescue(), rescue()]),
+        TestCase::new("5", "the replica that runs your statement has a clock that is 10 minutes ahead", with_clock(10))
+            .with_condition(Condition::WrongClock),
+        TestCase::new(
             "5-2",
             "the replica that runs your statement has a clock that is 10 minutes behind",
             with_clock(-10),
         )
-        .under(Condition::WrongClock),
-        Schedule::new("6", "a heartbeat is not committed yet", open_heartbeat(CaseStep::Commit(worker)))
-            .under(Condition::RivalUncommitted),
-        Schedule::new("6-2", "a worker dies during a heartbeat", open_heartbeat(CaseStep::Rollback(worker)))
-            .under(Condition::RivalUncommitted),
-        Schedule::new("7", "two replicas rescue abandoned ticks at the same time", two_rescuers.concat())
-            .under(Condition::RivalUncommitted),
-        Schedule::new(
+        .with_condition(Condition::WrongClock),
+        TestCase::new("6", "a heartbeat is not committed yet", open_heartbeat(CaseStep::Commit(worker)))
+            .with_condition(Condition::RivalUncommitted),
+        TestCase::new("6-2", "a worker dies during a heartbeat", open_heartbeat(CaseStep::Rollback(worker)))
+            .with_condition(Condition::RivalUncommitted),
+        TestCase::new("7", "two replicas rescue abandoned ticks at the same time", two_rescuers.concat())
+            .with_condition(Condition::RivalUncommitted),
+        TestCase::new(
             "7-2",
             "two replicas have both picked the dead claim before either writes",
             [vec![dead(1)], both_before_write(call("A"), call("C"))].concat(),
         )
-        .under(Condition::BothBeforeWrite),
-        Schedule::new(
+        .with_condition(Condition::BothBeforeWrite),
+        TestCase::new(
             "8",
             "a heartbeat arrives while your statement runs",
             after_read(HEARTBEAT, "sends a heartbeat for tick 1"),
         )
-        .under(Condition::RivalAfterRead),
-        Schedule::new(
+        .with_condition(Condition::RivalAfterRead),
+        TestCase::new(
             "8-2",
             "the worker finishes while your statement runs",
             after_read(FINISH, "marks tick 1 as done"),
         )
-        .under(Condition::RivalAfterRead),
-        Schedule::new(
+        .with_condition(Condition::RivalAfterRead),
+        TestCase::new(
             "9",
             "a dead claim's row is edited while your statement runs",
             after_read(EDIT, "renames the worker of tick 1"),
         )
-        .under(Condition::RowRewritten),
-        Schedule::new("10", "sessions in New York and Tokyo", rescue_in(&ZONES[..2])).under(Condition::TimeZones),
-        Schedule::new(
+        .with_condition(Condition::RowRewritten),
+        TestCase::new("10", "sessions in New York and Tokyo", rescue_in(&ZONES[..2]))
+            .with_condition(Condition::TimeZones),
+        TestCase::new(
             "10-2",
             "daylight saving time is about to end for A, and has just ended for B",
             rescue_in(&ZONES_AT_END_OF_SUMMER[..2]),
         )
-        .under(Condition::EndOfSummerTime),
+        .with_condition(Condition::EndOfSummerTime),
     ];
     all.extend((1..).zip(UNEVEN_MS).map(near_limit));
     all.push(many_dead());
     let steps = large_ids.chain([rescue()]).collect();
-    all.push(Schedule::new("12-2", "large ids that differ only at one end", steps).under(Condition::LookAlikeNames));
-    all.extend((1..=RANDOM_SCHEDULES).map(random_series));
+    all.push(
+        TestCase::new("12-2", "large ids that differ only at one end", steps).with_condition(Condition::LookAlikeNames),
+    );
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
-fn near_limit((number, limit_ms): (u8, i64)) -> Schedule {
+fn near_limit((number, limit_ms): (u8, i64)) -> TestCase {
     let dead_ms = limit_ms + 5;
     let alive_ms = limit_ms - NEAR_LIMIT_MS;
     let sql = format!(
@@ -134,24 +141,24 @@ fn near_limit((number, limit_ms): (u8, i64)) -> Schedule {
     );
     let steps = vec![
         align_to_tenth(),
-        CaseStep::Sql(noted(&sql, &format!("adds tick 1, silent for {dead_ms} ms, and tick 2, for {alive_ms} ms"))),
+        CaseStep::Sql(with_note(&sql, &format!("adds tick 1, silent for {dead_ms} ms, and tick 2, for {alive_ms} ms"))),
         CaseStep::Submit("A", vec![Arg::Int(limit_ms), Arg::Clock(0)]),
     ];
     let title = format!("heartbeats close to each side of a limit of {limit_ms} ms");
     let condition = if i32::try_from(limit_ms).is_ok() { Condition::UnevenTimes } else { Condition::LongTime };
-    Schedule::new(format!("11-{number}"), title, steps).under(condition)
+    TestCase::new(format!("11-{number}"), title, steps).with_condition(condition)
 }
 
-fn many_dead() -> Schedule {
+fn many_dead() -> TestCase {
     let sql = format!(
         "insert into slot select n, 'claimed', 'B', 'token-' || n, now() - interval '1 year', \
          now() - n * interval '1 hour' from generate_series(1, {MANY_ROWS}) n; analyze slot"
     );
-    let steps = vec![CaseStep::Sql(noted(&sql, &format!("adds {MANY_ROWS} dead claims"))), rescue()];
-    Schedule::new("12", "two thousand dead claims", steps).under(Condition::ManyRows)
+    let steps = vec![CaseStep::Sql(with_note(&sql, &format!("adds {MANY_ROWS} dead claims"))), rescue()];
+    TestCase::new("12", "two thousand dead claims", steps).with_condition(Condition::ManyRows)
 }
 
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     let mut random = Random::from_seed(seed);
     let steps = (1..=15).map(|id| {
         let minutes = 2 * random.between(1, 5);
@@ -161,5 +168,5 @@ fn random_series(seed: u64) -> Schedule {
             _ => CaseStep::Submit("A", args(minutes, 0)),
         }
     });
-    Schedule::random(seed, steps.collect())
+    TestCase::random(seed, steps.collect())
 }

@@ -2,44 +2,45 @@
 
 use crate::homework::conditions::{Condition, LAST_MOMENT_MS, NEAR_LIMIT_MS, UNEVEN_MS};
 use crate::homework::lua;
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule};
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase};
 
 const KEY: &str = "lock:settle";
 const LEASE_MS: i64 = 60_000;
-const RANDOM_SCHEDULES: u64 = 30;
+const RANDOM_CASES: u64 = 30;
 
 fn ask(by: Replica, key: &str, token: &str, lease_ms: i64) -> CaseStep {
     CaseStep::Submit(by, vec![Arg::text(key), Arg::text(token), Arg::Int(lease_ms)])
 }
 
-pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
+pub(super) fn test_cases(_scripts: usize) -> Vec<TestCase> {
     let a_asks = || ask("A", KEY, "7f3a9c21", LEASE_MS);
     let b_asks = || ask("B", KEY, "e05d44b8", LEASE_MS);
     let release = CaseStep::Redis(Some("A"), vec![b"DEL".to_vec(), KEY.into()]);
     let mut all = vec![
-        Schedule::new("1", "the lock is free", vec![a_asks()]),
-        Schedule::new("2", "B asks while A holds the lock", vec![a_asks(), CaseStep::Elapse(20_000), b_asks()]),
-        Schedule::new(
+        TestCase::new("1", "the lock is free", vec![a_asks()]),
+        TestCase::new("2", "B asks while A holds the lock", vec![a_asks(), CaseStep::Elapse(20_000), b_asks()]),
+        TestCase::new(
             "3",
             "A has crashed, and B asks after the lease",
             vec![a_asks(), CaseStep::Elapse(LEASE_MS + 10), b_asks()],
         ),
-        Schedule::new("4", "B asks after A has released the lock", vec![a_asks(), release, b_asks()]),
+        TestCase::new("4", "B asks after A has released the lock", vec![a_asks(), release, b_asks()]),
     ];
     for (number, ms) in (1..).zip(UNEVEN_MS.into_iter().chain([NEAR_LIMIT_MS, 20])) {
         let steps = vec![ask("A", KEY, "7f3a9c21", ms)];
         all.push(
-            Schedule::new(format!("5-{number}"), format!("a lease of {ms} ms"), steps).under(Condition::UnevenTimes),
+            TestCase::new(format!("5-{number}"), format!("a lease of {ms} ms"), steps)
+                .with_condition(Condition::UnevenTimes),
         );
     }
     all.extend([
-        Schedule::new(
+        TestCase::new(
             "6",
             "B asks shortly before A's lease ends",
             vec![a_asks(), CaseStep::Elapse(LEASE_MS - NEAR_LIMIT_MS), b_asks()],
         )
-        .under(Condition::UnevenTimes),
-        Schedule::new(
+        .with_condition(Condition::UnevenTimes),
+        TestCase::new(
             "6-2",
             "B asks in the last moment of A's lease",
             vec![
@@ -48,9 +49,9 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
                 b_asks(),
             ],
         )
-        .under(Condition::LastMoment),
-        Schedule::new("7", "A's key has no expiry", vec![lua::acquire(Some("A"), KEY, b"7f3a9c21", None), b_asks()]),
-        Schedule::new(
+        .with_condition(Condition::LastMoment),
+        TestCase::new("7", "A's key has no expiry", vec![lua::acquire(Some("A"), KEY, b"7f3a9c21", None), b_asks()]),
+        TestCase::new(
             "7-2",
             "A's key has an empty value",
             vec![lua::acquire(Some("A"), KEY, b"", Some(90_000)), b_asks()],
@@ -59,21 +60,22 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
     for (number, tokens) in (1..).zip(lua::look_alike_tokens()) {
         let mut steps = vec![ask("A", KEY, &tokens.held, LEASE_MS)];
         steps.extend(tokens.others.iter().map(|token| ask("B", KEY, token, LEASE_MS)));
-        all.push(Schedule::new(format!("8-{number}"), tokens.title, steps).under(Condition::LookAlikeTokens));
+        all.push(TestCase::new(format!("8-{number}"), tokens.title, steps).with_condition(Condition::LookAlikeTokens));
     }
     let tokens = [lua::token_of_all_marks().repeat(3), " 7F 3a ".to_owned(), "001e2".to_owned()];
     let unusual = tokens.iter().flat_map(|token| [ask("A", KEY, token, LEASE_MS), CaseStep::Elapse(LEASE_MS + 10)]);
     let alike = (1..).zip(lua::look_alike_keys()).map(|(number, key)| ask("A", &key, &format!("A:{number}"), LEASE_MS));
     all.extend([
-        Schedule::new("8-5", "tokens with unusual characters", unusual.collect()),
-        Schedule::new("9", "locks whose keys differ only a little", alike.collect()).under(Condition::LookAlikeNames),
+        TestCase::new("8-5", "tokens with unusual characters", unusual.collect()),
+        TestCase::new("9", "locks whose keys differ only a little", alike.collect())
+            .with_condition(Condition::LookAlikeNames),
     ]);
-    all.extend((1..=RANDOM_SCHEDULES).map(random_series));
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
 /// Leases last an odd number of minutes, and time passes in even ones, so no key expires by itself.
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     let mut random = Random::from_seed(seed);
     let steps = (1..=10).map(|step| {
         let ms = 2 * LEASE_MS * random.between(1, 4);
@@ -83,5 +85,5 @@ fn random_series(seed: u64) -> Schedule {
         let by = random.choose(&["A", "B"]);
         ask(by, random.choose(&[KEY, "lock:dispatch"]), &format!("{by}:{step}"), ms + LEASE_MS)
     });
-    Schedule::random(seed, steps.collect())
+    TestCase::random(seed, steps.collect())
 }

@@ -3,12 +3,12 @@ use crate::homework::conditions::{
     Call, Condition, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_MS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write, in_zones,
     look_alike_names, rival_uncommitted,
 };
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
 use crate::homework::sql::{LOOK, install_look_gate};
-use crate::homework::trace::noted;
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, learner};
+use crate::homework::trace::with_note;
 
 /// The number of randomly generated test cases.
-const SEEDS: u64 = 15;
+const RANDOM_CASES: u64 = 15;
 /// The number of lock requests in a randomly generated test case.
 const SERIES_STEPS: usize = 25;
 /// The lease duration that most test cases use, in milliseconds.
@@ -38,20 +38,20 @@ fn insert_lease(lock: &str, epoch: i64, in_ms: i64) -> CaseStep {
     let sql = format!(
         "insert into lease values ('{lock}', 'Z', 'before', {epoch}, clock_timestamp() + {in_ms} * interval '1 ms')"
     );
-    CaseStep::Sql(noted(&sql, &format!("gives Z the lease “{lock}”, with fencing token {epoch}")))
+    CaseStep::Sql(with_note(&sql, &format!("gives Z the lease “{lock}”, with fencing token {epoch}")))
 }
 
 /// B takes over an expired lease, and then takes a lock that has no row.
-fn with_wrong_clock(name: &str, title: &str, ahead_ms: i64) -> Schedule {
+fn with_wrong_clock(name: &str, title: &str, ahead_ms: i64) -> TestCase {
     let take = |lock, number| CaseStep::Submit("B", args(lock, "B", number, LEASE_MS, ahead_ms));
     let steps = vec![insert_lease("settle", 7, -1000), take("settle", 1), take("dispatch", 2)];
-    Schedule::new(name, title, steps).under(Condition::WrongClock)
+    TestCase::new(name, title, steps).with_condition(Condition::WrongClock)
 }
 
-pub fn schedules() -> Vec<Schedule> {
+pub fn test_cases() -> Vec<TestCase> {
     let mut all = vec![
-        Schedule::new("1", "the lock was never taken", vec![align_to_tenth(), take("A", 1, LEASE_MS)]),
-        Schedule::new(
+        TestCase::new("1", "the lock was never taken", vec![align_to_tenth(), take("A", 1, LEASE_MS)]),
+        TestCase::new(
             "2",
             "replicas ask for locks that are still held; two of these locks expire in 600 ms and 1.5 s",
             vec![
@@ -65,13 +65,13 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("B", args("digest", "B", 5, LEASE_MS, 0)),
             ],
         ),
-        Schedule::new(
+        TestCase::new(
             "2-2",
             "B asks shortly before the lease ends",
             vec![align_to_tenth(), insert_lease("settle", 7, NEAR_LIMIT_MS), take("B", 1, LEASE_MS)],
         )
-        .under(Condition::UnevenTimes),
-        Schedule::new(
+        .with_condition(Condition::UnevenTimes),
+        TestCase::new(
             "2b",
             "leases of 500, 1500, 90 000 and 1 ms",
             [500, 1500, 90_000, 1]
@@ -80,8 +80,8 @@ pub fn schedules() -> Vec<Schedule> {
                 .map(|(number, ms)| CaseStep::Submit("A", args(&format!("lock-{number}"), "A", number, ms, 0)))
                 .collect(),
         )
-        .under(Condition::UnevenTimes),
-        Schedule::new(
+        .with_condition(Condition::UnevenTimes),
+        TestCase::new(
             "3",
             "A takes over two expired leases with fencing token 7: one expired 1 s ago, the other 1 ms ago",
             vec![
@@ -92,32 +92,32 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("A", args("dispatch", "A", 2, LEASE_MS, 0)),
             ],
         ),
-        Schedule::new(
+        TestCase::new(
             "4",
             "an expired row with fencing token 2^53 + 1",
             vec![insert_lease("settle", (1 << 53) + 1, -1000), take("A", 1, LEASE_MS)],
         ),
-        Schedule::new(
+        TestCase::new(
             "5",
             "A holds the lock, and B's clock is ahead by more than the lease",
             vec![take("A", 1, LEASE_MS), CaseStep::Submit("B", args("settle", "B", 2, LEASE_MS, LEASE_MS + 1500))],
         )
-        .under(Condition::WrongClock),
-        Schedule::new(
+        .with_condition(Condition::WrongClock),
+        TestCase::new(
             "6",
             "A's clock is an hour behind",
             vec![CaseStep::Submit("A", args("settle", "A", 1, LEASE_MS, -3_600_000)), take("B", 2, LEASE_MS)],
         )
-        .under(Condition::WrongClock),
+        .with_condition(Condition::WrongClock),
         with_wrong_clock("6-2", "B's clock is an hour behind, and the lease has expired", -3_600_000),
         with_wrong_clock("6-3", "B's clock is an hour ahead, and the lease has expired", 3_600_000),
-        Schedule::new(
+        TestCase::new(
             "7",
             "A acquires a lease long after A's transaction began",
             vec![CaseStep::Begin(learner("A")), CaseStep::Wait(150), take("A", 1, 100), CaseStep::Commit(learner("A"))],
         )
-        .under(Condition::OldTransaction),
-        Schedule::new(
+        .with_condition(Condition::OldTransaction),
+        TestCase::new(
             "8",
             "the previous lease expires after A's transaction began",
             vec![
@@ -130,18 +130,18 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Commit(learner("A")),
             ],
         )
-        .under(Condition::OldTransaction),
-        zones("9", "sessions in three time zones", ZONES).under(Condition::TimeZones),
+        .with_condition(Condition::OldTransaction),
+        zones("9", "sessions in three time zones", ZONES).with_condition(Condition::TimeZones),
         zones(
             "10",
             "daylight saving time is about to end in A's time zone, and has just ended in B's",
             ZONES_AT_END_OF_SUMMER,
         )
-        .under(Condition::EndOfSummerTime),
+        .with_condition(Condition::EndOfSummerTime),
     ];
     let during_take = |name: &str, title: &str, begin: Option<CaseStep>, end: CaseStep| {
         let steps = [rival_uncommitted(call("A", 1), call("B", 2), end), vec![take("C", 3, LEASE_MS)]].concat();
-        Schedule::new(name, title, begin.into_iter().chain(steps).collect())
+        TestCase::new(name, title, begin.into_iter().chain(steps).collect())
     };
     let (commit, rollback) = (CaseStep::Commit(learner("A")), CaseStep::Rollback(learner("A")));
     all.extend([
@@ -151,24 +151,24 @@ pub fn schedules() -> Vec<Schedule> {
             None,
             commit.clone(),
         )
-        .under(Condition::RivalUncommitted),
+        .with_condition(Condition::RivalUncommitted),
         during_take("11-2", "A takes a new lock, B asks for it, and A rolls back", None, rollback.clone())
-            .under(Condition::RivalUncommitted),
+            .with_condition(Condition::RivalUncommitted),
         during_take(
             "12-1",
             "A takes over an expired lease, and B asks for it before A commits",
             Some(insert_lease("settle", 7, -1000)),
             commit,
         )
-        .under(Condition::RivalUncommitted),
+        .with_condition(Condition::RivalUncommitted),
         during_take(
             "12-2",
             "A takes over an expired lease, B tries to acquire it, and A rolls back",
             Some(insert_lease("settle", 7, -1000)),
             rollback,
         )
-        .under(Condition::RivalUncommitted),
-        Schedule::new(
+        .with_condition(Condition::RivalUncommitted),
+        TestCase::new(
             "13",
             "B waits for A's transaction, and A's lease expires before A commits",
             vec![
@@ -176,15 +176,15 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Begin(learner("A")),
                 take("A", 1, 150),
                 send_take("B", 2),
-                CaseStep::Settle(learner("B")),
+                CaseStep::WaitUntilDoneOrBlocked(learner("B")),
                 CaseStep::Wait(250),
                 CaseStep::Commit(learner("A")),
-                CaseStep::Answer(learner("B")),
+                CaseStep::ReadReply(learner("B")),
                 take("C", 3, LEASE_MS),
             ],
         )
-        .under(Condition::RivalUncommitted),
-        Schedule::new(
+        .with_condition(Condition::RivalUncommitted),
+        TestCase::new(
             "14",
             "two replicas with the same name ask for the lock",
             vec![
@@ -192,7 +192,7 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("B", args("settle", "node-1", 2, LEASE_MS, 0)),
             ],
         ),
-        Schedule::new(
+        TestCase::new(
             "14-2",
             "A asks for the same lock twice in one transaction",
             vec![
@@ -202,7 +202,7 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Commit(learner("A")),
             ],
         ),
-        Schedule::new(
+        TestCase::new(
             "14-3",
             "the replica's name and its token have capitals and spaces",
             vec![CaseStep::Submit(
@@ -216,7 +216,7 @@ pub fn schedules() -> Vec<Schedule> {
                 ],
             )],
         ),
-        Schedule::new(
+        TestCase::new(
             "15",
             "the table has other locks, both held and expired",
             vec![
@@ -228,8 +228,8 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("B", args("digest", "B", 3, LEASE_MS, 0)),
             ],
         )
-        .under(Condition::OtherLocks),
-        Schedule::new(
+        .with_condition(Condition::OtherLocks),
+        TestCase::new(
             "15-2",
             "locks with similar names",
             vec![
@@ -240,8 +240,8 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("B", args("s_t%", "B", 2, LEASE_MS, 0)),
             ],
         )
-        .under(Condition::OtherLocks),
-        Schedule::new(
+        .with_condition(Condition::OtherLocks),
+        TestCase::new(
             "15-3",
             "A takes several locks whose names differ only a little",
             (1..)
@@ -249,8 +249,8 @@ pub fn schedules() -> Vec<Schedule> {
                 .map(|(n, name)| CaseStep::Submit("A", args(name, "A", n, LEASE_MS, 0)))
                 .collect(),
         )
-        .under(Condition::LookAlikeNames),
-        Schedule::new(
+        .with_condition(Condition::LookAlikeNames),
+        TestCase::new(
             "16",
             "B reads an expired lease, and A asks for the lock before B updates the row",
             vec![
@@ -259,42 +259,42 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Send("B", args("settle", "B", 1, LEASE_MS, 0), Some(LOOK)),
                 // If B's statement has locked the row already, A waits for it.
                 send_take("A", 2),
-                CaseStep::Settle(learner("A")),
-                CaseStep::Pass("B"),
-                CaseStep::Answer(learner("A")),
-                CaseStep::Answer(learner("B")),
+                CaseStep::WaitUntilDoneOrBlocked(learner("A")),
+                CaseStep::OpenGate("B"),
+                CaseStep::ReadReply(learner("A")),
+                CaseStep::ReadReply(learner("B")),
                 take("C", 3, LEASE_MS),
             ],
         )
-        .under(Condition::RivalAfterRead),
+        .with_condition(Condition::RivalAfterRead),
     ]);
     all.extend(under_shared_conditions());
-    all.extend((1..=SEEDS).map(random_series));
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
-fn under_shared_conditions() -> [Schedule; 3] {
+fn under_shared_conditions() -> [TestCase; 3] {
     let both = [vec![insert_lease("settle", 7, -1000)], both_before_write(call("A", 1), call("B", 2))];
     let uneven = (1..).zip(UNEVEN_MS).flat_map(|(number, ms)| [take("A", number, ms), CaseStep::Elapse(4 * LEASE_MS)]);
     let sql = format!(
         "insert into lease select 'job-' || n, 'Z', 'before', n, now() - interval '1 s' from generate_series(1, {MANY_ROWS}) n"
     );
     let many = vec![
-        CaseStep::Sql(noted(&sql, &format!("adds {MANY_ROWS} expired leases"))),
+        CaseStep::Sql(with_note(&sql, &format!("adds {MANY_ROWS} expired leases"))),
         CaseStep::Submit("A", args(&format!("job-{MANY_ROWS}"), "A", 1, LEASE_MS, 0)),
     ];
     [
-        Schedule::new("16-2", "A and B have both read an expired lease before either writes", both.concat())
-            .under(Condition::BothBeforeWrite),
-        Schedule::new("17", "A takes its own expired lease again, for up to a month", uneven.collect())
-            .under(Condition::UnevenTimes),
-        Schedule::new("18", "two thousand locks", many).under(Condition::ManyRows),
+        TestCase::new("16-2", "A and B have both read an expired lease before either writes", both.concat())
+            .with_condition(Condition::BothBeforeWrite),
+        TestCase::new("17", "A takes its own expired lease again, for up to a month", uneven.collect())
+            .with_condition(Condition::UnevenTimes),
+        TestCase::new("18", "two thousand locks", many).with_condition(Condition::ManyRows),
     ]
 }
 
 /// Builds a test case in which three replicas in different time zones take the lock in turn. In each round, a second
 /// replica asks for the lock while the lease is valid, and again after it has expired.
-fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
+fn zones(name: &str, title: &str, zones: [&str; 3]) -> TestCase {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut steps = in_zones(&zones, Vec::new());
     let mut number = 0;
@@ -312,12 +312,12 @@ fn zones(name: &str, title: &str, zones: [&str; 3]) -> Schedule {
             steps.push(CaseStep::Elapse(LEASE_MS + 1000));
         }
     }
-    Schedule::new(name, title, steps)
+    TestCase::new(name, title, steps)
 }
 
 /// Builds a test case in which three replicas acquire locks at random while leases expire. Some requests run in a
 /// transaction that began earlier.
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     const LOCKS: [&str; 3] = ["settle", "dispatch", "digest"];
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);
@@ -344,5 +344,5 @@ fn random_series(seed: u64) -> Schedule {
             steps.push(CaseStep::Elapse(random.between(1, 400)));
         }
     }
-    Schedule::random(seed, steps)
+    TestCase::random(seed, steps)
 }

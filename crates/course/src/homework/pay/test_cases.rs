@@ -5,18 +5,18 @@ use super::key_search::unsearched_case;
 use crate::homework::conditions::{
     Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, ZONES_WITH_OTHER_DATES, both_before_write, in_zones, look_alike_names,
 };
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
-use crate::homework::trace::noted;
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, learner};
+use crate::homework::trace::with_note;
 
 /// An invoice's customer and number.
 type Invoice<'a> = (&'a str, i64);
 
 const INVOICE: Invoice = ("acme", 7);
-const RANDOM_SCHEDULES: u64 = 10;
+const RANDOM_CASES: u64 = 10;
 
 pub(super) fn add_invoice((customer, number): &Invoice) -> CaseStep {
     let sql = format!("insert into invoice values (default, '{customer}', {number}, 1200, false)");
-    CaseStep::Sql(noted(&sql, &format!("adds invoice {number} of “{customer}”")))
+    CaseStep::Sql(with_note(&sql, &format!("adds invoice {number} of “{customer}”")))
 }
 
 pub(super) fn pay_invoices(invoices: &[Invoice]) -> Vec<CaseStep> {
@@ -59,7 +59,14 @@ impl Steps {
 fn race(end: CaseStep) -> Steps {
     let (mut steps, b) = (Steps::with(&[INVOICE]).begin("A", INVOICE), learner("B"));
     let send = CaseStep::Send("B", steps.args("B", INVOICE), None);
-    steps.0.extend([CaseStep::Begin(b), send, CaseStep::Settle(b), end, CaseStep::Answer(b), CaseStep::Commit(b)]);
+    steps.0.extend([
+        CaseStep::Begin(b),
+        send,
+        CaseStep::WaitUntilDoneOrBlocked(b),
+        end,
+        CaseStep::ReadReply(b),
+        CaseStep::Commit(b),
+    ]);
     steps.pay("B", INVOICE)
 }
 
@@ -67,10 +74,10 @@ fn pay_all(invoices: &[Invoice]) -> Steps {
     invoices.iter().fold(Steps::with(invoices), |steps, invoice| steps.pay("A", *invoice))
 }
 
-pub(super) fn schedules() -> Vec<Schedule> {
+pub(super) fn test_cases() -> Vec<TestCase> {
     let crashed = || Steps::with(&[INVOICE]).crash("A", INVOICE);
-    let import = CaseStep::Sql(noted("update invoice set id = default, cents = 1250", "imports the invoice again"));
-    let case = |name: &str, title: &str, steps: Steps| Schedule::new(name, title, steps.0);
+    let import = CaseStep::Sql(with_note("update invoice set id = default, cents = 1250", "imports the invoice again"));
+    let case = |name: &str, title: &str, steps: Steps| TestCase::new(name, title, steps.0);
     let next_day = Steps(in_zones(&ZONES_WITH_OTHER_DATES, crashed().pay("B", INVOICE).0));
     let mut both = Steps::with(&[INVOICE]);
     both.0.extend(both_before_write(("A", both.args("A", INVOICE)), ("B", both.args("B", INVOICE))));
@@ -83,9 +90,9 @@ pub(super) fn schedules() -> Vec<Schedule> {
         case("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay("A", INVOICE)),
         case("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
         case("3-2", "A pays and crashes, and B tries again where it is already tomorrow", next_day)
-            .under(Condition::TimeZones),
+            .with_condition(Condition::TimeZones),
         case("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE))
-            .under(Condition::RowRewritten),
+            .with_condition(Condition::RowRewritten),
         case(
             "5",
             "different invoices share a customer or an invoice number",
@@ -99,32 +106,36 @@ pub(super) fn schedules() -> Vec<Schedule> {
             pay_all(&[("24shop", 1), ("4shop", 12)]),
         ),
         case("7", "A and B pay at the same time, and A commits", race(CaseStep::Commit(learner("A"))))
-            .under(Condition::RivalUncommitted),
+            .with_condition(Condition::RivalUncommitted),
         case("7-2", "A and B pay at the same time, and A crashes", race(CaseStep::Rollback(learner("A"))))
-            .under(Condition::RivalUncommitted),
-        case("7-3", "A and B have both read the invoice before either writes", both).under(Condition::BothBeforeWrite),
-        case("8", "customers whose names differ only a little", pay_all(&names)).under(Condition::LookAlikeNames),
-        case("8-2", "invoice numbers that differ only at one end", pay_all(&numbers)).under(Condition::LookAlikeNames),
-        case("9", "two thousand invoices, with very large amounts", many_invoices()).under(Condition::ManyRows),
+            .with_condition(Condition::RivalUncommitted),
+        case("7-3", "A and B have both read the invoice before either writes", both)
+            .with_condition(Condition::BothBeforeWrite),
+        case("8", "customers whose names differ only a little", pay_all(&names))
+            .with_condition(Condition::LookAlikeNames),
+        case("8-2", "invoice numbers that differ only at one end", pay_all(&numbers))
+            .with_condition(Condition::LookAlikeNames),
+        case("9", "two thousand invoices, with very large amounts", many_invoices())
+            .with_condition(Condition::ManyRows),
         unsearched_case(),
     ];
-    fixed.into_iter().chain((1..=RANDOM_SCHEDULES).map(random_series)).collect()
+    fixed.into_iter().chain((1..=RANDOM_CASES).map(random_series)).collect()
 }
 
 fn many_invoices() -> Steps {
     let sql = format!(
         "insert into invoice select n, 'acme', n, 5000000000 + n, false from generate_series(1, {MANY_ROWS}) n"
     );
-    let insert = CaseStep::Sql(noted(&sql, &format!("adds {MANY_ROWS} invoices of “acme”")));
+    let insert = CaseStep::Sql(with_note(&sql, &format!("adds {MANY_ROWS} invoices of “acme”")));
     Steps::default().then(insert).pay("A", ("acme", MANY_ROWS))
 }
 
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     const INVOICES: [Invoice; 4] = [INVOICE, ("ACME", 7), ("acme", 70), ("acme-east", 7)];
     let mut random = Random::from_seed(seed);
     let steps = (0..8).fold(Steps::with(&INVOICES), |steps, _| {
         let (by, invoice) = (random.choose(&["A", "B"]), random.choose(&INVOICES));
         if random.percent(50) { steps.crash(by, invoice) } else { steps.pay(by, invoice) }
     });
-    Schedule::random(seed, steps.0)
+    TestCase::random(seed, steps.0)
 }

@@ -5,11 +5,11 @@ use crate::homework::conditions::{
     Call, Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write, in_zones,
     look_alike_names, rival_after_read,
 };
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
-use crate::homework::trace::noted;
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, grader, learner};
+use crate::homework::trace::with_note;
 
 /// The number of randomly generated test cases.
-const SEEDS: u64 = 30;
+const RANDOM_CASES: u64 = 30;
 /// The number of steps in a randomly generated test case.
 const SERIES_STEPS: usize = 25;
 
@@ -43,7 +43,7 @@ fn insert_slots(rows: &[(i64, i64, &str)]) -> CaseStep {
         format!("({id}, 'settle', clock_timestamp() + {in_s} * interval '1 s', '{state}', {by})")
     });
     let sql = format!("insert into slot values {}", rows.collect::<Vec<_>>().join(", "));
-    CaseStep::Sql(noted(&sql, "adds ticks"))
+    CaseStep::Sql(with_note(&sql, "adds ticks"))
 }
 
 /// Inserts `count` due slots. Earlier slots have higher ids, so that a submission that sorts by id instead of fire time
@@ -53,7 +53,7 @@ fn insert_many(first_id: i64, count: i64) -> CaseStep {
         "insert into slot select {first_id} + {count} - n, 'settle', clock_timestamp() - interval '1 day' + n * interval '1 s', \
          'due', null, null from generate_series(1, {count}) n"
     );
-    CaseStep::Sql(noted(&sql, &format!("adds {count} due ticks, the earliest with the highest id")))
+    CaseStep::Sql(with_note(&sql, &format!("adds {count} due ticks, the earliest with the highest id")))
 }
 
 /// The SQL prefix that [`lock_above`] writes and [`locked_above`] parses.
@@ -62,9 +62,9 @@ const LOCK_ABOVE: &str = "select from slot where id > ";
 /// Makes replica `by` lock every slot with an id above `id`, as if it were claiming them. The locks last until its
 /// transaction ends.
 fn lock_above(by: Replica, id: i64) -> CaseStep {
-    CaseStep::SendOwn(
+    CaseStep::SendGraderSql(
         by,
-        noted(&format!("{LOCK_ABOVE}{id} for update"), &format!("locks all ticks with an id above {id}")),
+        with_note(&format!("{LOCK_ABOVE}{id} for update"), &format!("locks all ticks with an id above {id}")),
     )
 }
 
@@ -75,7 +75,7 @@ pub fn locked_above(sql: &str) -> Option<i64> {
 
 const NOW: &str = "clock_timestamp()";
 
-/// Inserts one slot in state `due` per `(id, schedule, offset)` tuple. The slot fires `offset` microseconds after
+/// Inserts one slot in state `due` per `(id, test_case, offset)` tuple. The slot fires `offset` microseconds after
 /// `base`, a SQL expression.
 fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> CaseStep {
     // A trace rounds times, and these can differ by a microsecond.
@@ -84,20 +84,20 @@ fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> CaseStep {
         by_time.entry(*in_us).or_default().push(id.to_string());
     }
     let order = by_time.values().map(|ids| ids.join(" together with ")).collect::<Vec<_>>().join(", ");
-    let rows = rows.iter().map(|(id, schedule, in_us)| format!("({id}, '{schedule}', {in_us})"));
+    let rows = rows.iter().map(|(id, test_case, in_us)| format!("({id}, '{test_case}', {in_us})"));
     let sql = format!(
         "insert into slot select id, schedule, {base} + in_us * interval '1 us', 'due', null, null from (values {}) as of \
          (id, schedule, in_us)",
         rows.collect::<Vec<_>>().join(", ")
     );
-    CaseStep::Sql(noted(&sql, &format!("adds ticks that fire in the order {order}")))
+    CaseStep::Sql(with_note(&sql, &format!("adds ticks that fire in the order {order}")))
 }
 
 fn analyze() -> CaseStep {
-    CaseStep::Sql(noted("analyze slot", "updates the statistics of the query planner"))
+    CaseStep::Sql(with_note("analyze slot", "updates the statistics of the query planner"))
 }
 
-pub fn schedules() -> Vec<Schedule> {
+pub fn test_cases() -> Vec<TestCase> {
     let three = || insert_slots(&[(3, -30, "due"), (2, -20, "due"), (1, -10, "due")]);
     // B claims a slot while A's transaction is open. The step `end` then ends A's transaction, and C claims a slot.
     let while_a_is_open = |end: CaseStep| {
@@ -106,14 +106,14 @@ pub fn schedules() -> Vec<Schedule> {
             CaseStep::Begin(learner("A")),
             submit("A", 1),
             CaseStep::Send("B", claim_args("B", 1), None),
-            CaseStep::Settle(learner("B")),
-            CaseStep::Answer(learner("B")),
+            CaseStep::WaitUntilDoneOrBlocked(learner("B")),
+            CaseStep::ReadReply(learner("B")),
             end,
             submit("C", 1),
         ]
     };
     let mut all = vec![
-        Schedule::new(
+        TestCase::new(
             "1",
             "A claims three ticks, and the last one became due only 5 ms ago",
             vec![
@@ -125,7 +125,7 @@ pub fn schedules() -> Vec<Schedule> {
                 submit("A", 3),
             ],
         ),
-        Schedule::new(
+        TestCase::new(
             "2",
             "claim until nothing is due",
             vec![
@@ -136,24 +136,24 @@ pub fn schedules() -> Vec<Schedule> {
                 submit("B", 2),
             ],
         ),
-        Schedule::new(
+        TestCase::new(
             "3",
             "B claims a tick before A commits its claim",
             while_a_is_open(CaseStep::Commit(learner("A"))),
         )
-        .under(Condition::RivalUncommitted),
-        Schedule::new(
+        .with_condition(Condition::RivalUncommitted),
+        TestCase::new(
             "4",
             "A's claim is rolled back, and C gets A's tick",
             while_a_is_open(CaseStep::Rollback(learner("A"))),
         )
-        .under(Condition::RivalUncommitted),
-        Schedule::new(
+        .with_condition(Condition::RivalUncommitted),
+        TestCase::new(
             "5",
             "only future and claimed ticks",
             vec![insert_slots(&[(1, -50, "claimed"), (2, -40, "done"), (3, 3600, "due")]), submit("A", 1)],
         ),
-        Schedule::new(
+        TestCase::new(
             "6",
             "A holds two of three ticks, B takes the third, and none is left for C",
             vec![
@@ -163,22 +163,22 @@ pub fn schedules() -> Vec<Schedule> {
                 submit("A", 2),
                 CaseStep::Begin(learner("B")),
                 CaseStep::Send("B", claim_args("B", 1), None),
-                CaseStep::Settle(learner("B")),
-                CaseStep::Answer(learner("B")),
+                CaseStep::WaitUntilDoneOrBlocked(learner("B")),
+                CaseStep::ReadReply(learner("B")),
                 CaseStep::Send("C", claim_args("C", 1), None),
-                CaseStep::Settle(learner("C")),
-                CaseStep::Answer(learner("C")),
+                CaseStep::WaitUntilDoneOrBlocked(learner("C")),
+                CaseStep::ReadReply(learner("C")),
                 CaseStep::Commit(learner("B")),
                 CaseStep::Commit(learner("A")),
             ],
         )
-        .under(Condition::RivalUncommitted),
-        Schedule::new(
+        .with_condition(Condition::RivalUncommitted),
+        TestCase::new(
             "7",
             "outdated statistics: Postgres expects one row, but the table has twenty",
             vec![insert_slots(&[(100, -86_500, "due")]), analyze(), insert_many(1, 19), submit("A", 1), submit("B", 1)],
         )
-        .under(Condition::OtherPlans),
+        .with_condition(Condition::OtherPlans),
     ];
     for (number, off) in DISABLED_PLANS.iter().enumerate() {
         let mut steps = vec![insert_many(1, 20), analyze()];
@@ -188,34 +188,34 @@ pub fn schedules() -> Vec<Schedule> {
         }));
         steps.extend([submit("A", 1), submit("A", 2)]);
         all.push(
-            Schedule::new(format!("8-{}", number + 1), format!("plans without {}", off.join(" and ")), steps)
-                .under(Condition::OtherPlans),
+            TestCase::new(format!("8-{}", number + 1), format!("plans without {}", off.join(" and ")), steps)
+                .with_condition(Condition::OtherPlans),
         );
     }
     all.extend([
-        Schedule::new("9-1", "two thousand ticks", vec![insert_many(1, MANY_ROWS), submit("A", 1), submit("B", 1)]).under(Condition::ManyRows),
-        Schedule::new(
+        TestCase::new("9-1", "two thousand ticks", vec![insert_many(1, MANY_ROWS), submit("A", 1), submit("B", 1)]).with_condition(Condition::ManyRows),
+        TestCase::new(
             "9-2",
             "two thousand ticks, with statistics",
             vec![insert_many(1, MANY_ROWS), analyze(), submit("A", 1), submit("B", 1)],
-        ).under(Condition::ManyRows),
-        Schedule::new(
+        ).with_condition(Condition::ManyRows),
+        TestCase::new(
             "10",
             "A and B both select a tick before either updates its row",
             [vec![three()], both_before_write(call("A"), call("B"))].concat(),
-        ).under(Condition::BothBeforeWrite),
-        Schedule::new(
+        ).with_condition(Condition::BothBeforeWrite),
+        TestCase::new(
             "11",
             "A claims after B has read the ticks and before B has picked one",
             [vec![three()], rival_after_read("slot", call("B"), vec![
                 submit("A", 1),
                 ])].concat(),
-        ).under(Condition::RivalAfterRead),
-        Schedule::new(
+        ).with_condition(Condition::RivalAfterRead),
+        TestCase::new(
             "12",
             "two jobs have due ticks, and one due tick has the same fire time as a finished tick",
             vec![
-                CaseStep::Sql(noted(
+                CaseStep::Sql(with_note(
                     "insert into slot select id, schedule, now() - in_s * interval '1 s', state, null, null from (values \
                      (1, 'settle', 50, 'done'), (2, 'settle', 40, 'done'), (3, 'settle', 40, 'due'), \
                      (4, 'dispatch', 30, 'due'), (5, 'settle', 40, 'done')) as of (id, schedule, in_s, state)",
@@ -228,7 +228,7 @@ pub fn schedules() -> Vec<Schedule> {
     ]);
     all.extend(about_order());
     all.extend([
-        Schedule::new(
+        TestCase::new(
             "18",
             "a tick is claimed and given back after B has read it and before B has picked it",
             [
@@ -237,11 +237,11 @@ pub fn schedules() -> Vec<Schedule> {
                     "slot",
                     call("B"),
                     vec![
-                        CaseStep::Sql(noted(
+                        CaseStep::Sql(with_note(
                             "update slot set state = 'claimed', claimed_by = 'Z', token = 'Z-1' where id = 3",
                             "lets Z claim tick 3",
                         )),
-                        CaseStep::Sql(noted(
+                        CaseStep::Sql(with_note(
                             "update slot set state = 'due', claimed_by = null, token = null where id = 3",
                             "lets Z give tick 3 back",
                         )),
@@ -250,41 +250,42 @@ pub fn schedules() -> Vec<Schedule> {
             ]
             .concat(),
         )
-        .under(Condition::RowRewritten),
-        Schedule::new(
+        .with_condition(Condition::RowRewritten),
+        TestCase::new(
             "19",
             "the replica's name and its token have capitals and spaces",
             vec![three(), CaseStep::Submit("A", vec![Arg::text(" Node-a "), Arg::text(" 7F-3a ")])],
         )
-        .under(Condition::LookAlikeNames),
+        .with_condition(Condition::LookAlikeNames),
     ]);
     all.push(long_values());
-    all.extend((1..=SEEDS).map(random_series));
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
-fn long_values() -> Schedule {
+fn long_values() -> TestCase {
     let ticks: Vec<_> =
         (1..).zip(LOOK_ALIKE_NUMBERS.as_flattened()).map(|(age, id)| (*id, -age * 8_640_000, "due")).collect();
     let names = look_alike_names().into_iter().rev().take(ticks.len());
     let claims = names.map(|name| CaseStep::Submit("A", vec![Arg::text(&name), Arg::Text(name)]));
     let steps = [insert_slots(&ticks)].into_iter().chain(claims).collect();
-    Schedule::new("19-2", "very old ticks with large ids, and long names", steps).under(Condition::LookAlikeNames)
+    TestCase::new("19-2", "very old ticks with large ids, and long names", steps)
+        .with_condition(Condition::LookAlikeNames)
 }
 
 /// Returns test cases in which the submission must claim the earliest slot that is due and unlocked.
-fn about_order() -> [Schedule; 6] {
+fn about_order() -> [TestCase; 6] {
     const MINUTE_US: i64 = 60_000_000;
 
     [
-        Schedule::new(
+        TestCase::new(
             "13",
             "C has locked all but the last two of two thousand ticks",
             vec![
                 insert_many(1, MANY_ROWS),
                 CaseStep::Begin(grader("C")),
                 lock_above("C", 2),
-                CaseStep::Answer(grader("C")),
+                CaseStep::ReadReply(grader("C")),
                 submit("A", 1),
                 submit("B", 1),
                 submit("A", 2),
@@ -292,8 +293,8 @@ fn about_order() -> [Schedule; 6] {
                 submit("B", 2),
             ],
         )
-        .under(Condition::ManyRows),
-        Schedule::new(
+        .with_condition(Condition::ManyRows),
+        TestCase::new(
             "14",
             "one tick became due 5 ms ago; others are due in 600 ms, 2 s and 10 min",
             vec![
@@ -312,8 +313,8 @@ fn about_order() -> [Schedule; 6] {
                 submit("A", 2),
             ],
         )
-        .under(Condition::UnevenTimes),
-        Schedule::new(
+        .with_condition(Condition::UnevenTimes),
+        TestCase::new(
             "15",
             "five ticks of one second",
             vec![
@@ -333,8 +334,8 @@ fn about_order() -> [Schedule; 6] {
                 submit("B", 2),
             ],
         )
-        .under(Condition::UnevenTimes),
-        Schedule::new(
+        .with_condition(Condition::UnevenTimes),
+        TestCase::new(
             "16",
             "two due ticks have the same fire time",
             vec![
@@ -347,8 +348,8 @@ fn about_order() -> [Schedule; 6] {
                 submit("A", 2),
             ],
         )
-        .under(Condition::EqualTimes),
-        Schedule::new(
+        .with_condition(Condition::EqualTimes),
+        TestCase::new(
             "17",
             "sessions in three time zones",
             in_zones(
@@ -369,8 +370,8 @@ fn about_order() -> [Schedule; 6] {
                 ],
             ),
         )
-        .under(Condition::TimeZones),
-        Schedule::new(
+        .with_condition(Condition::TimeZones),
+        TestCase::new(
             "17-2",
             "daylight saving time is about to end in A's time zone, and has just ended in B's",
             in_zones(
@@ -387,7 +388,7 @@ fn about_order() -> [Schedule; 6] {
                 ],
             ),
         )
-        .under(Condition::EndOfSummerTime),
+        .with_condition(Condition::EndOfSummerTime),
     ]
 }
 
@@ -408,7 +409,7 @@ fn plan_setting(plan: &str) -> &'static str {
 }
 
 /// Three replicas claim slots at random, inside and outside of transactions, while new slots are added.
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);
     let mut open: BTreeMap<Replica, bool> = BTreeMap::new();
@@ -443,5 +444,5 @@ fn random_series(seed: u64) -> Schedule {
     }
     let still_open = open.into_iter().filter(|(_, is_open)| *is_open);
     steps.extend(still_open.map(|(by, _)| CaseStep::Commit(learner(by))));
-    Schedule::random(seed, steps)
+    TestCase::random(seed, steps)
 }

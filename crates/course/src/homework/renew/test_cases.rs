@@ -2,13 +2,13 @@
 
 use crate::homework::conditions::{Condition, LAST_MOMENT_MS, NEAR_LIMIT_MS, UNEVEN_MS};
 use crate::homework::lua;
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule};
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase};
 
 const KEY: &str = "lock:settle";
 const MINUTE_MS: i64 = 60_000;
 /// The time on the replicas' clocks when a test case begins.
 const START_MS: i64 = 5_000_000;
-const RANDOM_SCHEDULES: u64 = 40;
+const RANDOM_CASES: u64 = 40;
 
 fn acquire(by: Replica, key: &str, token: &str, lease_min: i64) -> CaseStep {
     lua::acquire(Some(by), key, token.as_bytes(), Some((lease_min * MINUTE_MS).unsigned_abs()))
@@ -24,40 +24,40 @@ fn renew(by: Replica, key: &str, token: &str, lease_min: i64, sent_min: i64) -> 
     CaseStep::Submit(by, vec![Arg::text(key), Arg::text(token), lease, sent])
 }
 
-pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
+pub(super) fn test_cases(_scripts: usize) -> Vec<TestCase> {
     let a_acquires = || acquire("A", KEY, "A:1", 4);
     let a_renews = || renew("A", KEY, "A:1", 4, 2);
     let release = CaseStep::Redis(Some("A"), vec![b"DEL".to_vec(), KEY.into()]);
     let mut all = vec![
-        Schedule::new("1", "A renews in time", vec![a_acquires(), elapse(2), a_renews()]),
-        Schedule::new("1-2", "A renews with less time left", vec![a_acquires(), elapse(3), a_renews()]),
-        Schedule::new(
+        TestCase::new("1", "A renews in time", vec![a_acquires(), elapse(2), a_renews()]),
+        TestCase::new("1-2", "A renews with less time left", vec![a_acquires(), elapse(3), a_renews()]),
+        TestCase::new(
             "2",
             "the reply is late, so A sends its request again",
             vec![a_acquires(), elapse(2), a_renews(), elapse(1), a_renews()],
         )
-        .under(Condition::Repeated),
-        Schedule::new(
+        .with_condition(Condition::Repeated),
+        TestCase::new(
             "3",
             "A's request arrives after B got the lock",
             vec![a_acquires(), elapse(5), acquire("B", KEY, "B:1", 2), a_renews()],
         ),
-        Schedule::new(
+        TestCase::new(
             "4",
             "A's request arrives after its lease has expired",
             vec![a_acquires(), elapse(5), a_renews()],
         ),
-        Schedule::new(
+        TestCase::new(
             "5",
             "A's renewal arrives after A has released the lock",
             vec![a_acquires(), elapse(2), release, a_renews()],
         ),
-        Schedule::new(
+        TestCase::new(
             "6",
             "a delayed renewal arrives after a newer renewal has set a longer lease",
             vec![a_acquires(), elapse(3), renew("A", KEY, "A:1", 10, 3), a_renews()],
         ),
-        Schedule::new(
+        TestCase::new(
             "7",
             "A's delayed renewal arrives after A has acquired the lock again",
             vec![a_acquires(), elapse(5), acquire("A", KEY, "A:12", 2), a_renews()],
@@ -66,21 +66,21 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
     for (number, tokens) in (1..).zip(lua::look_alike_tokens()) {
         let mut steps = vec![acquire("B", KEY, &tokens.held, 2)];
         steps.extend(tokens.others.iter().map(|token| renew("A", KEY, token, 4, 0)));
-        all.push(Schedule::new(format!("8-{number}"), tokens.title, steps).under(Condition::LookAlikeTokens));
+        all.push(TestCase::new(format!("8-{number}"), tokens.title, steps).with_condition(Condition::LookAlikeTokens));
     }
     let marks = lua::token_of_all_marks();
     all.extend([
-        Schedule::new(
+        TestCase::new(
             "8-5",
             "A's own token has every punctuation mark",
             vec![acquire("A", KEY, &marks, 2), renew("A", KEY, &marks, 4, 0)],
         ),
-        Schedule::new(
+        TestCase::new(
             "8-6",
             "tokens that look like a missing key",
             lua::TOKENS_LIKE_NO_KEY.map(|token| renew("A", KEY, token, 4, 0)).into(),
         ),
-        Schedule::new(
+        TestCase::new(
             "9",
             "A holds two locks whose keys differ only in case",
             vec![
@@ -89,24 +89,27 @@ pub(super) fn schedules(_scripts: usize) -> Vec<Schedule> {
                 renew("A", "lock:Settle", "A:1", 4, 0),
             ],
         )
-        .under(Condition::LookAlikeNames),
+        .with_condition(Condition::LookAlikeNames),
     ]);
     let keys = lua::look_alike_keys();
     let takes = keys.iter().map(|key| acquire("A", key, "A:1", 2));
     let steps = takes.chain(keys.iter().map(|key| renew("A", key, "A:1", 4, 0))).collect();
     all.push(
-        Schedule::new("9-2", "A holds several locks whose keys differ only a little", steps)
-            .under(Condition::LookAlikeNames),
+        TestCase::new("9-2", "A holds several locks whose keys differ only a little", steps)
+            .with_condition(Condition::LookAlikeNames),
     );
     all.extend(uneven());
     let almost_all = CaseStep::Elapse(4 * MINUTE_MS - LAST_MOMENT_MS);
     let steps = vec![a_acquires(), almost_all, renew("B", KEY, "B:1", 4, 3), a_renews()];
-    all.push(Schedule::new("11", "B and A renew in the last moment of A's lease", steps).under(Condition::LastMoment));
-    all.extend((1..=RANDOM_SCHEDULES).map(random_series));
+    all.push(
+        TestCase::new("11", "B and A renew in the last moment of A's lease", steps)
+            .with_condition(Condition::LastMoment),
+    );
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
-fn uneven() -> impl Iterator<Item = Schedule> {
+fn uneven() -> impl Iterator<Item = TestCase> {
     /// A replica whose clock counts from 1970.
     const SENT_MS: i64 = 1_790_000_000_123;
     let from_little = UNEVEN_MS.map(|lease_ms| (20_000, lease_ms));
@@ -123,13 +126,13 @@ fn uneven() -> impl Iterator<Item = Schedule> {
             CaseStep::Submit("A", vec![Arg::text(KEY), Arg::text("A:1"), Arg::Int(lease_ms), Arg::Int(SENT_MS)]),
         ];
         let title = format!("A has {left_ms} ms left, and asks for {lease_ms} ms");
-        Schedule::new(format!("10-{number}"), title, steps).under(Condition::UnevenTimes)
+        TestCase::new(format!("10-{number}"), title, steps).with_condition(Condition::UnevenTimes)
     })
 }
 
 /// Generates random renewals. Each lease ends in a different minute, so that millisecond timing cannot change the
 /// result.
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     let (mut random, mut now_min) = (Random::from_seed(seed), 0);
     let steps = (1..=12).map(|step| {
         let key = random.choose(&[KEY, "lock:dispatch"]);
@@ -144,5 +147,5 @@ fn random_series(seed: u64) -> Schedule {
             _ => renew(by, key, token, minutes + step, random.between(0, now_min)),
         }
     });
-    Schedule::random(seed, steps.collect())
+    TestCase::random(seed, steps.collect())
 }

@@ -3,19 +3,19 @@
 use crate::homework::conditions::{
     Call, Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, both_before_write, rival_after_read, rival_uncommitted,
 };
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
-use crate::homework::trace::noted;
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, learner};
+use crate::homework::trace::with_note;
 
-const RANDOM_SCHEDULES: u64 = 10;
+const RANDOM_CASES: u64 = 10;
 
 fn due(id: i64, version: i64) -> CaseStep {
     let sql = format!("insert into slot values ({id}, 'due', {version}, null)");
-    CaseStep::Sql(noted(&sql, &format!("adds tick {id}, with version {version}")))
+    CaseStep::Sql(with_note(&sql, &format!("adds tick {id}, with version {version}")))
 }
 
 fn give_back(id: i64) -> CaseStep {
     let sql = format!("update slot set state = 'due', claimed_by = null, version = version + 1 where id = {id}");
-    CaseStep::Sql(noted(&sql, &format!("makes tick {id} due again")))
+    CaseStep::Sql(with_note(&sql, &format!("makes tick {id} due again")))
 }
 
 fn call(by: Replica, id: i64, version: i64) -> Call {
@@ -26,8 +26,8 @@ fn claim(by: Replica, id: i64, version: i64) -> CaseStep {
     CaseStep::Submit(by, call(by, id, version).1)
 }
 
-pub(super) fn schedules() -> Vec<Schedule> {
-    let case = |name: &str, title: &str, steps| Schedule::new(name, title, [vec![due(1, 7)], steps].concat());
+pub(super) fn test_cases() -> Vec<TestCase> {
+    let case = |name: &str, title: &str, steps| TestCase::new(name, title, [vec![due(1, 7)], steps].concat());
     let during_claim = |end| rival_uncommitted(call("A", 1, 7), call("B", 1, 7), end);
     let large = LOOK_ALIKE_NUMBERS
         .into_iter()
@@ -38,52 +38,52 @@ pub(super) fn schedules() -> Vec<Schedule> {
         case("1", "A claims a tick that nobody has changed", vec![claim("A", 1, 7)]),
         case("2", "A and B have read the same version, and A is first", vec![claim("A", 1, 7), claim("B", 1, 7)]),
         case("2-2", "A sends the same claim twice", vec![claim("A", 1, 7), claim("A", 1, 7)])
-            .under(Condition::Repeated),
+            .with_condition(Condition::Repeated),
         case(
             "3",
             "the tick was claimed and given back after A had read it",
             vec![claim("B", 1, 7), give_back(1), claim("A", 1, 7), claim("A", 1, 9)],
         )
-        .under(Condition::RowRewritten),
+        .with_condition(Condition::RowRewritten),
         case("4", "other ticks have the same version", vec![due(2, 7), due(3, 7), claim("A", 2, 7)]),
         case("4-2", "a tick that does not exist", vec![claim("A", 2, 7)]),
         case("5", "a version that the row has not reached", vec![claim("A", 1, 8)]),
         case("6", "B asks before A commits", during_claim(CaseStep::Commit(learner("A"))))
-            .under(Condition::RivalUncommitted),
+            .with_condition(Condition::RivalUncommitted),
         case("6-2", "B asks, and A crashes before its commit", during_claim(CaseStep::Rollback(learner("A"))))
-            .under(Condition::RivalUncommitted),
+            .with_condition(Condition::RivalUncommitted),
         case(
             "6-3",
             "A claims in the middle of B's statement",
             rival_after_read("slot", call("B", 1, 7), vec![claim("A", 1, 7)]),
         )
-        .under(Condition::RivalAfterRead),
+        .with_condition(Condition::RivalAfterRead),
         case(
             "6-4",
             "A and B have both compared before either writes",
             both_before_write(call("A", 1, 7), call("B", 1, 7)),
         )
-        .under(Condition::BothBeforeWrite),
+        .with_condition(Condition::BothBeforeWrite),
         case(
             "6-5",
             "the tick is claimed and given back in the middle of A's statement",
             rival_after_read("slot", call("A", 1, 7), vec![claim("B", 1, 7), give_back(1)]),
         )
-        .under(Condition::RowRewritten),
+        .with_condition(Condition::RowRewritten),
         case("7", "large ids and versions that differ only at one end", large.collect())
-            .under(Condition::LookAlikeNames),
+            .with_condition(Condition::LookAlikeNames),
         case(
             "8",
             "two thousand ticks, and a name with capitals and spaces",
-            vec![CaseStep::Sql(noted(&many, "adds many more ticks")), odd_name],
+            vec![CaseStep::Sql(with_note(&many, "adds many more ticks")), odd_name],
         )
-        .under(Condition::ManyRows),
+        .with_condition(Condition::ManyRows),
     ];
-    all.extend((1..=RANDOM_SCHEDULES).map(random_series));
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     let mut random = Random::from_seed(seed);
     let mut versions = [0, 2, 4];
     let mut steps: Vec<_> = (0..).zip(versions).map(|(id, version)| due(id, version)).collect();
@@ -97,5 +97,5 @@ fn random_series(seed: u64) -> Schedule {
             *version += 2;
         }
     }
-    Schedule::random(seed, steps)
+    TestCase::random(seed, steps)
 }

@@ -1,6 +1,6 @@
 use crate::homework::conditions::{Condition, LAST_MOMENT_MS, NEAR_LIMIT_MS};
 use crate::homework::lua::{self, look_alike_tokens, token_of_all_marks};
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, learner};
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, learner};
 
 /// The lock key that most test cases use.
 const KEY: &str = "lock:settle";
@@ -9,7 +9,7 @@ const UNUSUAL_LEASE_MS: u64 = 47_123;
 /// A lease duration that is long enough never to expire during a test.
 const LEASE_MS: u64 = 60_000;
 /// The number of randomly generated test cases.
-const SEEDS: u64 = 200;
+const RANDOM_CASES: u64 = 200;
 
 fn args(key: &str, token: &[u8]) -> Vec<Arg> {
     vec![Arg::Bytes(key.as_bytes().to_vec()), Arg::Bytes(token.to_vec())]
@@ -37,7 +37,7 @@ fn late_release(a: &[u8], b: &[u8]) -> Vec<CaseStep> {
 }
 
 /// Returns all test cases for a submission that consists of `scripts` Lua scripts.
-pub fn schedules(scripts: usize) -> Vec<Schedule> {
+pub fn test_cases(scripts: usize) -> Vec<TestCase> {
     const A: &[u8] = b"7f3a9c21";
     const B: &[u8] = b"e05d44b8";
     const LONG: [u8; 64] = {
@@ -46,14 +46,14 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         token
     };
     let mut all = vec![
-        Schedule::new("1", "A works and releases", vec![acquire("A", KEY, A, Some(LEASE_MS)), release("A", KEY, A)]),
-        Schedule::new(
+        TestCase::new("1", "A works and releases", vec![acquire("A", KEY, A, Some(LEASE_MS)), release("A", KEY, A)]),
+        TestCase::new(
             "2",
             "A releases twice",
             vec![acquire("A", KEY, A, Some(LEASE_MS)), release("A", KEY, A), release("A", KEY, A)],
         ),
-        Schedule::new("3", "A releases after its lease has expired and B got the lock", late_release(A, B)),
-        Schedule::new(
+        TestCase::new("3", "A releases after its lease has expired and B got the lock", late_release(A, B)),
+        TestCase::new(
             "4",
             "A releases after its lease has expired, and the lock is free",
             vec![acquire("A", KEY, A, Some(LEASE_MS)), CaseStep::Elapse(LEASE_MS as i64 + 1), release("A", KEY, A)],
@@ -62,7 +62,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
     for step in 2..=scripts {
         let gate = ["", "", "release-2", "release-3", "release-4"].get(step).copied().unwrap_or("release-2");
         all.push(
-            Schedule::new(
+            TestCase::new(
                 format!("5-{step}"),
                 format!("A's lease expires and B acquires the lock before A runs script {step} of its release"),
                 vec![
@@ -70,19 +70,19 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
                     CaseStep::Send("A", args(KEY, A), Some(gate)),
                     CaseStep::Elapse(LEASE_MS as i64 + 1),
                     acquire("B", KEY, B, Some(UNUSUAL_LEASE_MS)),
-                    CaseStep::Answer(learner("A")),
+                    CaseStep::ReadReply(learner("A")),
                 ],
             )
-            .under(Condition::RivalAfterRead),
+            .with_condition(Condition::RivalAfterRead),
         );
     }
     let both = |name: &str, title: &str, a: &[u8], b: &[u8]| {
-        Schedule::new(
+        TestCase::new(
             name,
             title,
             [late_release(a, b), vec![CaseStep::Elapse(LEASE_MS as i64 * 2)], late_release(b, a)].concat(),
         )
-        .under(Condition::LookAlikeTokens)
+        .with_condition(Condition::LookAlikeTokens)
     };
     all.extend([
         both("6", "one token is a prefix of the other", b"7f3a", b"7f3a9c"),
@@ -91,7 +91,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         both("8", "tokens that differ in case", b"ab", b"AB"),
         both("8-2", "tokens that differ in a punctuation mark", b"a-1", b"a_1"),
         both("9", "tokens that spell the same number differently, such as 1e2 and 100", b"1e2", b"100"),
-        Schedule::new(
+        TestCase::new(
             "10",
             "A releases its lock while B holds a different lock",
             vec![
@@ -100,8 +100,8 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
                 release("A", "lock:dispatch", A),
             ],
         )
-        .under(Condition::OtherLocks),
-        Schedule::new(
+        .with_condition(Condition::OtherLocks),
+        TestCase::new(
             "10-2",
             "A holds two locks with the same token",
             vec![
@@ -111,7 +111,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
                 release("A", "lock:dispatch", A),
             ],
         )
-        .under(Condition::OtherLocks),
+        .with_condition(Condition::OtherLocks),
         both("11", "tokens that look like patterns", b"a.c", b"abc"),
     ]);
     for (number, token) in [&b"a-1.c%w*[x]"[..], b"\0\xff", b" ", b"0"].into_iter().enumerate() {
@@ -120,7 +120,7 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             vec![CaseStep::Elapse(LEASE_MS as i64 * 2)],
             vec![acquire("A", KEY, token, Some(LEASE_MS)), release("A", KEY, token)],
         ];
-        all.push(Schedule::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
+        all.push(TestCase::new(format!("11-{}", number + 1), "a token of any bytes", steps.concat()));
     }
     all.extend([
         both(
@@ -129,13 +129,13 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
             b"replica-A:1",
             b"replica-A:2",
         )
-        .under(Condition::SameReplica),
-        Schedule::new(
+        .with_condition(Condition::SameReplica),
+        TestCase::new(
             "12-2",
             "a lock without expiry",
             vec![acquire("A", KEY, A, None), release("B", KEY, B), release("A", KEY, A)],
         )
-        .under(Condition::NoExpiry),
+        .with_condition(Condition::NoExpiry),
         both("13", "tokens that differ in a trailing line break", b"7f3a", b"7f3a\n"),
         both("13-2", "tokens that differ in a leading space", b"7f3a", b" 7f3a"),
         both("13-3", "two tokens differ only by a space in the middle", b"7f 3a", b"7f3a"),
@@ -146,21 +146,21 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
     for (number, tokens) in (1..).zip(look_alike_tokens()) {
         let mut steps = vec![acquire("B", KEY, tokens.held.as_bytes(), Some(UNUSUAL_LEASE_MS))];
         steps.extend(tokens.others.iter().map(|token| release("A", KEY, token.as_bytes())));
-        all.push(Schedule::new(format!("16-{number}"), tokens.title, steps).under(Condition::LookAlikeTokens));
+        all.push(TestCase::new(format!("16-{number}"), tokens.title, steps).with_condition(Condition::LookAlikeTokens));
     }
     let marks = token_of_all_marks().into_bytes();
     all.extend([
-        Schedule::new(
+        TestCase::new(
             "16-5",
             "A's own token has every punctuation mark",
             vec![acquire("A", KEY, &marks, Some(LEASE_MS)), release("A", KEY, &marks)],
         ),
-        Schedule::new(
+        TestCase::new(
             "16-6",
             "tokens that look like a missing key",
             lua::TOKENS_LIKE_NO_KEY.map(|token| release("A", KEY, token.as_bytes())).into(),
         ),
-        Schedule::new(
+        TestCase::new(
             "17",
             "A holds two locks whose keys differ only in case",
             vec![
@@ -169,14 +169,14 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
                 release("A", "lock:Settle", A),
             ],
         )
-        .under(Condition::OtherLocks),
+        .with_condition(Condition::OtherLocks),
     ]);
     let keys = lua::look_alike_keys();
     let takes = keys.iter().map(|key| acquire("A", key, A, Some(LEASE_MS)));
     let steps = takes.chain(keys.iter().map(|key| release("A", key, A))).collect();
     all.push(
-        Schedule::new("17-2", "A holds several locks whose keys differ only a little", steps)
-            .under(Condition::LookAlikeNames),
+        TestCase::new("17-2", "A holds several locks whose keys differ only a little", steps)
+            .with_condition(Condition::LookAlikeNames),
     );
     let before_end = |left_ms| {
         vec![
@@ -187,17 +187,17 @@ pub fn schedules(scripts: usize) -> Vec<Schedule> {
         ]
     };
     all.extend([
-        Schedule::new("18", "B and A release shortly before A's lease ends", before_end(NEAR_LIMIT_MS))
-            .under(Condition::UnevenTimes),
-        Schedule::new("18-2", "B and A release in the last moment of A's lease", before_end(LAST_MOMENT_MS))
-            .under(Condition::LastMoment),
+        TestCase::new("18", "B and A release shortly before A's lease ends", before_end(NEAR_LIMIT_MS))
+            .with_condition(Condition::UnevenTimes),
+        TestCase::new("18-2", "B and A release in the last moment of A's lease", before_end(LAST_MOMENT_MS))
+            .with_condition(Condition::LastMoment),
     ]);
-    all.extend((1..=SEEDS).map(random_series));
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
 /// Generates a test case that randomly acquires, releases and expires three locks. The tokens are deliberately similar.
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     const KEYS: [&str; 3] = ["lock:settle", "lock:dispatch", "lock:digest"];
     const TOKENS: [&[u8]; 8] = [b"7f3a", b"7f3a9c", b"7F3A", b"100", b"1e2", b"a.c", b"abc", b"replica-A:1"];
     let mut random = Random::from_seed(seed);
@@ -212,5 +212,5 @@ fn random_series(seed: u64) -> Schedule {
         }
     });
     let steps = steps.collect();
-    Schedule::random(seed, steps)
+    TestCase::random(seed, steps)
 }

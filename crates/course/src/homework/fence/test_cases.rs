@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 
 use crate::homework::conditions::{Condition, MANY_ROWS, both_before_write, look_alike_names};
-use crate::homework::schedule::{Arg, CaseStep, Random, Replica, Schedule, grader, learner};
-use crate::homework::trace::noted;
+use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, grader, learner};
+use crate::homework::trace::with_note;
 
 /// The number of randomly generated test cases.
-const SEEDS: u64 = 40;
+const RANDOM_CASES: u64 = 40;
 /// The number of grants and writes in a randomly generated test case.
 const SERIES_STEPS: usize = 40;
 
@@ -17,7 +17,7 @@ fn grant(lock: &str, epoch: i64, holder: &str) -> CaseStep {
          on conflict (name) do update set epoch = excluded.epoch, token = excluded.token, holder = excluded.holder, \
          expires_at = excluded.expires_at"
     );
-    CaseStep::Sql(noted(&sql, &format!("gives {holder} the lock “{lock}”, with fencing token {epoch}")))
+    CaseStep::Sql(with_note(&sql, &format!("gives {holder} the lock “{lock}”, with fencing token {epoch}")))
 }
 
 /// The grader takes over the lock on behalf of replica `by`.
@@ -26,7 +26,7 @@ fn take_over(by: Replica) -> CaseStep {
         "update lock set epoch = epoch + 1, holder = '{by}', token = '{by}-' || (epoch + 1), \
          expires_at = clock_timestamp() + interval '1 min' where name = 'settle'"
     );
-    CaseStep::SendOwn(by, noted(&sql, "takes the lock over, with the next fencing token"))
+    CaseStep::SendGraderSql(by, with_note(&sql, "takes the lock over, with the next fencing token"))
 }
 
 fn args(lock: &str, slot: &str, epoch: i64, replica: &str) -> Vec<Arg> {
@@ -38,37 +38,37 @@ fn write(by: Replica, slot: &str, epoch: i64) -> CaseStep {
     CaseStep::Submit(by, args("settle", slot, epoch, by))
 }
 
-pub fn schedules() -> Vec<Schedule> {
+pub fn test_cases() -> Vec<TestCase> {
     let mut all = vec![
-        Schedule::new("1", "the current holder writes", vec![grant("settle", 1, "A"), write("A", "s1", 1)]),
-        Schedule::new(
+        TestCase::new("1", "the current holder writes", vec![grant("settle", 1, "A"), write("A", "s1", 1)]),
+        TestCase::new(
             "2",
             "the current holder writes twice",
             vec![grant("settle", 1, "A"), write("A", "s1", 1), write("A", "s2", 1)],
         )
-        .under(Condition::Repeated),
-        Schedule::new(
+        .with_condition(Condition::Repeated),
+        TestCase::new(
             "3",
             "A's late write arrives after B, the newer holder, has written",
             vec![grant("settle", 1, "A"), grant("settle", 2, "B"), write("B", "s1", 2), write("A", "s2", 1)],
         ),
-        Schedule::new(
+        TestCase::new(
             "4",
             "A's late write arrives after B's takeover and before B's first write",
             vec![grant("settle", 1, "A"), grant("settle", 2, "B"), write("A", "s1", 1), write("B", "s2", 2)],
         ),
-        Schedule::new(
+        TestCase::new(
             "5",
             "A's lease expired hours ago, and there is no newer holder",
             vec![grant("settle", 1, "A"), CaseStep::Elapse(24 * 3_600_000), write("A", "s1", 1)],
         ),
-        Schedule::new(
+        TestCase::new(
             "6",
             "A acquires the lock twice, then writes with the older fencing token",
             vec![grant("settle", 1, "A"), grant("settle", 3, "A"), write("A", "s1", 1), write("A", "s2", 3)],
         )
-        .under(Condition::SameReplica),
-        Schedule::new(
+        .with_condition(Condition::SameReplica),
+        TestCase::new(
             "7",
             "fencing tokens of different locks are independent",
             vec![
@@ -81,8 +81,8 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("C", args("d_spatch", "s4", 2, "C")),
             ],
         )
-        .under(Condition::OtherLocks),
-        Schedule::new(
+        .with_condition(Condition::OtherLocks),
+        TestCase::new(
             "7-2",
             "two different locks use the same tick name",
             vec![
@@ -94,20 +94,20 @@ pub fn schedules() -> Vec<Schedule> {
                 write("A", "s2", 5),
             ],
         )
-        .under(Condition::OtherLocks),
-        Schedule::new(
+        .with_condition(Condition::OtherLocks),
+        TestCase::new(
             "8",
             "A writes with a fencing token that nobody ever got",
             vec![grant("settle", 2, "A"), write("A", "s1", 7)],
         ),
-        Schedule::new(
+        TestCase::new(
             "8-2",
             "A writes with fencing tokens 2^53 and 2^53 + 1, which are equal as floats",
             vec![grant("settle", (1 << 53) + 1, "A"), write("A", "s1", 1 << 53), write("A", "s2", (1 << 53) + 1)],
         )
-        .under(Condition::LookAlikeTokens),
-        Schedule::new("9", "a lock that nobody ever took", vec![write("A", "s1", 1)]),
-        Schedule::new(
+        .with_condition(Condition::LookAlikeTokens),
+        TestCase::new("9", "a lock that nobody ever took", vec![write("A", "s1", 1)]),
+        TestCase::new(
             "10",
             "B takes over before A's write is committed",
             vec![
@@ -115,34 +115,34 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Begin(learner("A")),
                 write("A", "s1", 1),
                 take_over("B"),
-                CaseStep::Settle(grader("B")),
+                CaseStep::WaitUntilDoneOrBlocked(grader("B")),
                 CaseStep::Commit(learner("A")),
-                CaseStep::Answer(grader("B")),
+                CaseStep::ReadReply(grader("B")),
                 write("A", "s2", 1),
                 write("B", "s3", 2),
             ],
         )
-        .under(Condition::RivalAfterRead),
+        .with_condition(Condition::RivalAfterRead),
     ];
     let during_takeover = |name: &str, title: &str, end: CaseStep| {
         let steps = vec![
             grant("settle", 1, "A"),
             CaseStep::Begin(grader("B")),
             take_over("B"),
-            CaseStep::Answer(grader("B")),
+            CaseStep::ReadReply(grader("B")),
             CaseStep::Send("A", args("settle", "s1", 1, "A"), None),
-            CaseStep::Settle(learner("A")),
+            CaseStep::WaitUntilDoneOrBlocked(learner("A")),
             end,
-            CaseStep::Answer(learner("A")),
+            CaseStep::ReadReply(learner("A")),
         ];
-        Schedule::new(name, title, steps)
+        TestCase::new(name, title, steps)
     };
     all.extend([
         during_takeover("11-1", "A writes during B's takeover, and B then commits", CaseStep::Commit(grader("B")))
-            .under(Condition::RivalUncommitted),
+            .with_condition(Condition::RivalUncommitted),
         during_takeover("11-2", "A writes during B's takeover, and B then rolls back", CaseStep::Rollback(grader("B")))
-            .under(Condition::RivalUncommitted),
-        Schedule::new(
+            .with_condition(Condition::RivalUncommitted),
+        TestCase::new(
             "12",
             "the lock holder sends two writes concurrently",
             vec![
@@ -150,13 +150,13 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Begin(learner("A")),
                 write("A", "s1", 1),
                 CaseStep::Send("C", args("settle", "s2", 1, "A"), None),
-                CaseStep::Settle(learner("C")),
+                CaseStep::WaitUntilDoneOrBlocked(learner("C")),
                 CaseStep::Commit(learner("A")),
-                CaseStep::Answer(learner("C")),
+                CaseStep::ReadReply(learner("C")),
             ],
         )
-        .under(Condition::RivalAfterRead),
-        Schedule::new(
+        .with_condition(Condition::RivalAfterRead),
+        TestCase::new(
             "12-2",
             "two writes of the holder have both checked the lock before either is entered",
             [
@@ -165,8 +165,8 @@ pub fn schedules() -> Vec<Schedule> {
             ]
             .concat(),
         )
-        .under(Condition::BothBeforeWrite),
-        Schedule::new(
+        .with_condition(Condition::BothBeforeWrite),
+        TestCase::new(
             "13",
             "locks with similar names",
             vec![
@@ -183,40 +183,41 @@ pub fn schedules() -> Vec<Schedule> {
                 CaseStep::Submit("A", args("s_t%", "s6", 5, "A")),
             ],
         )
-        .under(Condition::LookAlikeNames),
+        .with_condition(Condition::LookAlikeNames),
         look_alike_locks(),
         many_locks(),
     ]);
-    all.extend((1..=SEEDS).map(random_series));
+    all.extend((1..=RANDOM_CASES).map(random_series));
     all
 }
 
-fn many_locks() -> Schedule {
+fn many_locks() -> TestCase {
     let sql =
         format!("insert into lock select 'job-' || n, n, 'A-' || n, 'A', now() from generate_series(1, {MANY_ROWS}) n");
     let lock = Arg::Text(format!("job-{MANY_ROWS}"));
     let args = vec![lock, Arg::text("s1"), Arg::Int(MANY_ROWS), Arg::Int((1 << 53) + 1), Arg::text("A")];
-    let steps = vec![CaseStep::Sql(noted(&sql, &format!("gives A {MANY_ROWS} locks"))), CaseStep::Submit("A", args)];
-    Schedule::new("14", "two thousand locks, and a very large amount", steps).under(Condition::ManyRows)
+    let steps =
+        vec![CaseStep::Sql(with_note(&sql, &format!("gives A {MANY_ROWS} locks"))), CaseStep::Submit("A", args)];
+    TestCase::new("14", "two thousand locks, and a very large amount", steps).with_condition(Condition::ManyRows)
 }
 
 /// Each lock has another epoch, so a statement that looks at the wrong lock rejects a current write.
-fn look_alike_locks() -> Schedule {
+fn look_alike_locks() -> TestCase {
     let names = look_alike_names();
     let locks = || (1..).zip(&names);
     let grants = locks().map(|(epoch, name)| grant(name, epoch, "A"));
     let writes = locks().map(|(epoch, name)| CaseStep::Submit("A", args(name, &format!(" Slot-{epoch} "), epoch, "A")));
-    Schedule::new(
+    TestCase::new(
         "13-2",
         "A writes under several locks whose names differ only a little",
         grants.chain(writes).collect(),
     )
-    .under(Condition::LookAlikeNames)
+    .with_condition(Condition::LookAlikeNames)
 }
 
 /// Generates random grants and writes on three locks. Some writes carry a stale epoch, or one that was never granted. A
 /// granted epoch is only used by its holder. Slots are numbered per lock.
-fn random_series(seed: u64) -> Schedule {
+fn random_series(seed: u64) -> TestCase {
     const LOCKS: [&str; 3] = ["settle", "dispatch", "digest"];
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);
@@ -235,5 +236,5 @@ fn random_series(seed: u64) -> Schedule {
         *slot += 1;
         CaseStep::Submit(writer, args(lock, &format!("slot-{slot}"), used_epoch, writer))
     });
-    Schedule::random(seed, steps.collect())
+    TestCase::random(seed, steps.collect())
 }

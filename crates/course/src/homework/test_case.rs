@@ -1,4 +1,4 @@
-//! Test cases for the SQL and Lua exercises. Each is a [`Schedule`]: a list of steps that the server runs against a
+//! Test cases for the SQL and Lua exercises. A [`TestCase`] is a list of steps that the server runs against a
 //! store.
 //!
 //! Hand-written test cases run first, then random ones. The seeds are fixed, so a submission always gets the same
@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 
 use super::conditions::Condition;
 
-/// How long [`CaseStep::Settle`] waits for a statement to complete or block, in milliseconds.
+/// How long [`CaseStep::WaitUntilDoneOrBlocked`] waits for a statement to complete or block, in milliseconds.
 const LIMIT_MS: u64 = 5000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Schedule {
+pub struct TestCase {
     /// The test case's name, such as `3`, `5-2` or `seed-17`. Related test cases share the part before the dash.
     pub name: String,
     /// One line that tells the learner what happens in this test case.
@@ -25,18 +25,18 @@ pub struct Schedule {
     pub steps: Vec<CaseStep>,
 }
 
-impl Schedule {
-    pub fn new(name: impl Into<String>, title: impl Into<String>, steps: Vec<CaseStep>) -> Schedule {
-        Schedule { name: name.into(), title: title.into(), condition: Condition::Ordinary, steps }
+impl TestCase {
+    pub fn new(name: impl Into<String>, title: impl Into<String>, steps: Vec<CaseStep>) -> TestCase {
+        TestCase { name: name.into(), title: title.into(), condition: Condition::Ordinary, steps }
     }
 
-    pub fn random(seed: u64, steps: Vec<CaseStep>) -> Schedule {
-        Schedule::new(format!("seed-{seed}"), "a random series", steps).under(Condition::Random)
+    pub fn random(seed: u64, steps: Vec<CaseStep>) -> TestCase {
+        TestCase::new(format!("seed-{seed}"), "a random series", steps).with_condition(Condition::Random)
     }
 
     #[must_use]
-    pub fn under(self, condition: Condition) -> Schedule {
-        Schedule { condition, ..self }
+    pub fn with_condition(self, condition: Condition) -> TestCase {
+        TestCase { condition, ..self }
     }
 
     pub fn is_random(&self) -> bool {
@@ -61,20 +61,20 @@ pub type Replica = &'static str;
 
 /// A replica's connection to the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Session {
+pub struct CaseSession {
     pub replica: Replica,
     /// Whether the session runs the grader's statements instead of the learner's.
     pub is_grader: bool,
 }
 
 /// The session in which a replica runs the learner's statement.
-pub const fn learner(replica: Replica) -> Session {
-    Session { replica, is_grader: false }
+pub const fn learner(replica: Replica) -> CaseSession {
+    CaseSession { replica, is_grader: false }
 }
 
 /// The session in which the grader runs its own statements on behalf of `replica`.
-pub const fn grader(replica: Replica) -> Session {
-    Session { replica, is_grader: true }
+pub const fn grader(replica: Replica) -> CaseSession {
+    CaseSession { replica, is_grader: true }
 }
 
 /// A parameter of the learner's statement.
@@ -91,24 +91,24 @@ pub enum Arg {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CaseStep {
     /// Begins a transaction.
-    Begin(Session),
-    Commit(Session),
-    Rollback(Session),
+    Begin(CaseSession),
+    Commit(CaseSession),
+    Rollback(CaseSession),
     /// Sets a Postgres parameter, such as `TimeZone`, on one connection.
-    Set(Session, &'static str, String),
+    Set(CaseSession, &'static str, String),
     /// Runs the learner's statement or script, and waits for the reply.
     Submit(Replica, Vec<Arg>),
     /// Sends the learner's statement or script without waiting for the reply. If a gate is named, the statement
-    /// blocks there until [`CaseStep::Pass`].
+    /// blocks there until [`CaseStep::OpenGate`].
     Send(Replica, Vec<Arg>, Option<&'static str>),
     /// Sends the grader's own SQL in the replica's [`grader`] session, without waiting for the reply.
-    SendOwn(Replica, String),
+    SendGraderSql(Replica, String),
     /// Waits until the session's pending statement completes or blocks on a lock.
-    Settle(Session),
+    WaitUntilDoneOrBlocked(CaseSession),
     /// Waits for the reply to the session's pending statement.
-    Answer(Session),
+    ReadReply(CaseSession),
     /// Resumes a replica's statement that is waiting at a gate, and waits until it completes or blocks on a lock.
-    Pass(Replica),
+    OpenGate(Replica),
     /// Waits this many milliseconds.
     Wait(u64),
     /// Simulates waiting: moves every expiry time earlier by this many milliseconds.
@@ -146,7 +146,7 @@ impl Arg {
 impl CaseStep {
     /// Converts the step into an action, for the event log and for scenario files.
     pub fn action(&self) -> Action {
-        let session = |session: &Session, what: &[(&str, Value)]| {
+        let session = |session: &CaseSession, what: &[(&str, Value)]| {
             let mut fields = BTreeMap::from([("replica".to_owned(), json!(session.replica))]);
             if session.is_grader {
                 fields.insert("own".to_owned(), json!(true));
@@ -165,10 +165,12 @@ impl CaseStep {
             CaseStep::Send(by, args, Some(gate)) => {
                 session(&learner(by), &[("do", json!("send")), ("with", with(args)), ("until", json!(gate))])
             }
-            CaseStep::SendOwn(by, sql) => session(&grader(by), &[("do", json!("send")), ("sql", json!(sql))]),
-            CaseStep::Settle(by) => Action::Wait(Wait::Blocked { replica: by.replica.to_owned(), limit_ms: LIMIT_MS }),
-            CaseStep::Answer(by) => session(by, &[("do", json!("answer"))]),
-            CaseStep::Pass(by) => session(&learner(by), &[("do", json!("pass"))]),
+            CaseStep::SendGraderSql(by, sql) => session(&grader(by), &[("do", json!("send")), ("sql", json!(sql))]),
+            CaseStep::WaitUntilDoneOrBlocked(by) => {
+                Action::Wait(Wait::Blocked { replica: by.replica.to_owned(), limit_ms: LIMIT_MS })
+            }
+            CaseStep::ReadReply(by) => session(by, &[("do", json!("answer"))]),
+            CaseStep::OpenGate(by) => session(&learner(by), &[("do", json!("pass"))]),
             CaseStep::Wait(ms) => Action::Wait(Wait::Ms(*ms)),
             CaseStep::Elapse(ms) => Action::Elapse { ms: ms.unsigned_abs() },
             CaseStep::Sql(sql) => Action::Sql(sql.clone()),
