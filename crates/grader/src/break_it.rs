@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use course::homework::break_it::QUESTION_RUN;
-use course::homework::break_it::moves::{BreakAnswer, Part, Reason};
+use course::homework::break_it::moves::{BreakAnswer, BreakPart, ReasonOption};
 use course::homework::{Failure, Graded, Mistake};
 use domain::event::{EffectAnswer, Event, Kind, RunKind};
 use domain::judge::Verdict;
@@ -50,7 +50,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
 }
 
 /// Returns `None` if the bank rejected the former holder for the reason that the learner chose.
-fn wrong_reason(reason: Reason, guarded: &Scenario, finished: Finished) -> Option<Graded> {
+fn wrong_reason(reason: ReasonOption, guarded: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
     if !matches!(outcome, Outcome::Held | Outcome::Failed) {
         return Some(Graded::LabFailed { why: cause(&outcome) });
@@ -86,7 +86,7 @@ async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -
 }
 
 /// Returns `None` if the learner's scenario reached the goal of `part`, and otherwise the grading result.
-fn missed_goal(part: &Part, scenario: &Scenario, finished: Finished) -> Option<Graded> {
+fn missed_goal(part: &BreakPart, scenario: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
     let failed = |(reason, why): (&str, &str), observed: String| {
         Graded::Failed(Box::new(Failure {
@@ -157,7 +157,7 @@ fn last_rejected_effect(events: &[Arc<Event>]) -> u64 {
     events.iter().rev().find(is_rejected).map_or(0, |event| event.seq)
 }
 
-fn lock_title(part: &Part) -> String {
+fn lock_title(part: &BreakPart) -> String {
     film::lock_title(&part.strategy.into())
 }
 

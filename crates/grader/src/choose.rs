@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use course::homework::choose::choices::{Choice, read};
+use course::homework::choose::choices::{LockChoice, read};
 use course::homework::choose::stories::{STORIES, Story};
 use course::homework::{Failure, Graded, Mistake};
 use domain::event::{CommandName, Event, Kind, RunKind};
@@ -93,7 +93,7 @@ async fn with_stored_run(result: StoryResult, progress: &Progress) -> StoryResul
 }
 
 /// Runs the scenarios of one use case and returns how many ran. An `Err` says why it did not pass.
-async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story, choice: &Choice) -> StoryResult {
+async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story, choice: &LockChoice) -> StoryResult {
     if let Some(violation) = missing_store(story, choice) {
         return Err(failed(number, story, choice, String::new(), violation, &[]));
     }
@@ -138,7 +138,7 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
 }
 
 /// Parses a scenario file and applies the learner's strategy, guard, lease and renewal setting.
-fn with_choice(file: &str, choice: &Choice) -> Result<Scenario, String> {
+fn with_choice(file: &str, choice: &LockChoice) -> Result<Scenario, String> {
     let mut scenario = Scenario::parse(file).map_err(|problems| Problem::render_all(&problems, "the scenario"))?;
     scenario.setup.strategy = choice.strategy.clone();
     scenario.setup.guard = choice.guard.into_iter().collect();
@@ -148,7 +148,7 @@ fn with_choice(file: &str, choice: &Choice) -> Result<Scenario, String> {
 }
 
 /// Returns a violation if the learner's set-up needs a store that is unavailable in this use case.
-fn missing_store(story: &Story, choice: &Choice) -> Option<Violation> {
+fn missing_store(story: &Story, choice: &LockChoice) -> Option<Violation> {
     let info = strategy::info(&choice.strategy.strategy)?;
     let violation = |why, expected: &str, observed: String| {
         Some(Violation { reason: "not there", why, expected: expected.to_owned(), observed, at: 0 })
@@ -312,7 +312,7 @@ fn redis_commands(events: &[Arc<Event>]) -> usize {
 fn failed(
     number: usize,
     story: &Story,
-    choice: &Choice,
+    choice: &LockChoice,
     steps: String,
     violation: Violation,
     events: &[Arc<Event>],

@@ -1,11 +1,13 @@
 //! Grades exercise `keep`. A violation is recorded as an event log, which can be opened and stepped through like a run.
 //!
-//! The log comes from a state-space search, not from real processes, and its title says so. One tick of the search is
-//! one second in the log.
+//! The log comes from a state-space search, not from real processes, and its title says so. A second of the search is a
+//! second in the log.
 
 use course::homework::keep::search::{self, Trace, search};
-use course::homework::keep::state::{Call, LEASE, Move, Phase, Row, State, StoreReply, Timer};
-use course::homework::keep::table::Table;
+use course::homework::keep::state::{
+    CallState, HolderPhase, LEASE, LockRow, ModelState, StoreReply, Timer, Transition,
+};
+use course::homework::keep::table::TransitionTable;
 use course::homework::{Graded, keep};
 use domain::event::{
     Blame, CommandName, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule,
@@ -17,18 +19,18 @@ use domain::setup::{Gated, Setup};
 use engine::run::log::new_run_id;
 
 const SCHEDULE: &str = "settle-invoices";
-const TICK_US: u64 = 1_000_000;
-/// The gap between the log timestamps of two state transitions within the same simulated clock tick.
-const MOVE_US: u64 = 40_000;
+const SECOND_US: u64 = 1_000_000;
+/// The gap between the log timestamps of two state transitions within the same simulated second.
+const TRANSITION_US: u64 = 40_000;
 
 pub(super) fn grade(text: &str) -> Graded {
     let mut graded = keep::grade(text);
-    if let (Graded::Failed(failure), Ok(table)) = (&mut graded, Table::read(text))
-        && let search::Outcome::Violation(_, trace) = search(&table)
+    if let (Graded::Failed(failure), Ok(table)) = (&mut graded, TransitionTable::read(text))
+        && let search::SearchOutcome::Violation(_, trace) = search(&table)
     {
         let title =
             format!("Exercise “Keep it, or let go”: {} (a counterexample from the model checker)", failure.title);
-        failure.evidence = Log::of(&table, &trace, title, &failure.test_case, &failure.why);
+        failure.evidence = CounterexampleLog::of(&table, &trace, title, &failure.test_case, &failure.why);
         // Point at the violation, which is the second to last event. Sequence numbers start at 1.
         failure.at = failure.evidence.len() as u64 - 1;
     }
@@ -36,7 +38,7 @@ pub(super) fn grade(text: &str) -> Graded {
 }
 
 /// An event log under construction.
-struct Log {
+struct CounterexampleLog {
     events: Vec<Event>,
     at_us: u64,
     commands: u64,
@@ -44,20 +46,20 @@ struct Log {
     last_command: (CommandId, CommandName, u64),
 }
 
-impl Log {
-    fn of(table: &Table, trace: &Trace, title: String, test_case: &str, why: &str) -> Vec<Event> {
-        let mut log = Log {
+impl CounterexampleLog {
+    fn of(table: &TransitionTable, trace: &Trace, title: String, test_case: &str, why: &str) -> Vec<Event> {
+        let mut log = CounterexampleLog {
             events: Vec::new(),
-            at_us: TICK_US,
+            at_us: SECOND_US,
             commands: 0,
             last_command: (CommandId(0), CommandName::Acquire, 0),
         };
         log.begin(table, title, test_case);
-        let (mut before, mut within) = (State::start(), 0);
-        for (by, state) in trace {
+        let (mut before, mut within) = (ModelState::start(), 0);
+        for (transition, state) in trace {
             within = if state.now == before.now { within + 1 } else { 0 };
-            log.at_us = (u64::from(state.now) + 1) * TICK_US + within * MOVE_US;
-            log.note_move(*by, &before, state);
+            log.at_us = (u64::from(state.now) + 1) * SECOND_US + within * TRANSITION_US;
+            log.log_transition(*transition, &before, state);
             before = *state;
         }
         let problem = Problem { whose: Blame::Answer, text: why.to_owned() };
@@ -73,12 +75,12 @@ impl Log {
         self.at_us += 1;
     }
 
-    fn by(&mut self, name: &str, kind: Kind) {
+    fn push_from(&mut self, name: &str, kind: Kind) {
         self.push(Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
     }
 
-    fn begin(&mut self, table: &Table, title: String, test_case: &str) {
-        let ms = |ticks: u8| u64::from(ticks) * TICK_US / 1000;
+    fn begin(&mut self, table: &TransitionTable, title: String, test_case: &str) {
+        let ms = |seconds: u8| u64::from(seconds) * SECOND_US / 1000;
         let setup = Setup {
             strategy: "pg-lease".into(),
             lease_ms: ms(LEASE),
@@ -106,74 +108,79 @@ impl Log {
             let process = ProcessName::Replica(name.to_owned());
             let started = Kind::Process { process, pid: 0, incarnation: 1, state: ProcessState::Started };
             self.push(Source::Runner, started);
-            self.by(name, Kind::Ready);
+            self.push_from(name, Kind::Ready);
         }
         self.begin_attempt("A");
         self.send("A", CommandName::Acquire);
     }
 
-    fn note_move(&mut self, by: Move, before: &State, state: &State) {
-        match by {
-            Move::Tick if before.row == Row::HeldByA && before.now < before.expires && state.now >= state.expires => {
+    fn log_transition(&mut self, transition: Transition, before: &ModelState, state: &ModelState) {
+        match transition {
+            Transition::SecondPasses
+                if before.row == LockRow::HeldByA && before.now < before.expires && state.now >= state.expires =>
+            {
                 self.report(LockState::Expired, None, None);
             }
-            Move::Tick => {}
-            Move::Reaches(StoreReply::Ok) => self.grant("A", 1, state),
-            Move::ReachesLate if state.row == Row::HeldByA && state.expires != before.expires => {
+            Transition::SecondPasses => {}
+            Transition::RequestArrives(StoreReply::Ok) => self.grant("A", 1, state),
+            Transition::LateRenewalArrives if state.row == LockRow::HeldByA && state.expires != before.expires => {
                 self.grant("A", 1, state)
             }
-            Move::Reaches(_) | Move::ReachesLate => {}
-            Move::Deletes => {
+            Transition::RequestArrives(_) | Transition::LateRenewalArrives => {}
+            Transition::RowDeleted => {
                 let text = format!("delete from locks where name = '{SCHEDULE}'");
                 let answer = "DELETE 1".to_owned();
                 self.push(Source::Runner, Kind::Outsider { to: Endpoint::Postgres, text, answer });
                 self.report(LockState::Free, None, None);
             }
-            Move::TakesOver => {
+            Transition::BTakesOver => {
                 self.begin_attempt("B");
                 self.send("B", CommandName::Acquire);
                 self.grant("B", 2, state);
                 self.answer("B", granted(2));
-                let until_us = self.at_us + u64::from(LEASE) * TICK_US;
+                let until_us = self.at_us + u64::from(LEASE) * SECOND_US;
                 self.enter("B", 2, until_us);
             }
-            Move::Reads(answer) => {
-                let epoch = if before.a == Phase::Asking { Some(1) } else { None };
+            Transition::ReplyArrives(answer) => {
+                let epoch = if before.a == HolderPhase::Asking { Some(1) } else { None };
                 self.answer("A", reply(answer, epoch));
             }
-            Move::ReadsTooLate => {
+            Transition::GrantArrivesTooLate => {
                 self.answer("A", granted(1));
                 self.task("A", TaskState::Acquiring, TaskState::Skipped);
                 self.finish("A", Outcome::Skipped, "its grant came too late");
             }
-            Move::Due(Timer::Timeout) => self.answer("A", Reply::Unknown),
-            Move::Due(Timer::Deadline | Timer::RenewDue) => {}
+            Transition::TimerFires(Timer::Timeout) => self.answer("A", Reply::Unknown),
+            Transition::TimerFires(Timer::Deadline | Timer::RenewDue) => {}
         }
-        self.note_a(by, before, state);
+        self.log_replica_a(transition, before, state);
     }
 
     /// Logs what replica A did in one search step, by comparing the states before and after the step.
-    fn note_a(&mut self, by: Move, before: &State, state: &State) {
-        let trusted_until_us = (u64::from(state.deadline) + 1) * TICK_US;
-        if before.a == Phase::Asking && state.is_a_inside() {
+    fn log_replica_a(&mut self, transition: Transition, before: &ModelState, state: &ModelState) {
+        let trusted_until_us = (u64::from(state.deadline) + 1) * SECOND_US;
+        if before.a == HolderPhase::Asking && state.is_a_inside() {
             return self.enter("A", 1, trusted_until_us);
         }
         if before.is_a_inside() && state.is_a_inside() && state.deadline != before.deadline {
-            self.by("A", Kind::Extended { attempt: attempt("A"), trusted_until_us });
+            self.push_from("A", Kind::Extended { attempt: attempt("A"), trusted_until_us });
         }
         let goes_on = (before.a, before.call, before.sent) == (state.a, state.call, state.sent);
-        if state.a == Phase::Renewing && state.call == Call::Asked && !goes_on {
+        if state.a == HolderPhase::Renewing && state.call == CallState::RequestInFlight && !goes_on {
             self.send("A", CommandName::Renew);
         }
-        if before.is_a_inside() && state.a == Phase::Stopped {
-            let why = match by {
-                Move::Due(Timer::Deadline) => "its deadline is reached",
-                Move::Due(Timer::RenewDue) => "a renewal was due",
-                Move::Due(Timer::Timeout) => "its call timed out",
+        if before.is_a_inside() && state.a == HolderPhase::Stopped {
+            let why = match transition {
+                Transition::TimerFires(Timer::Deadline) => "its deadline is reached",
+                Transition::TimerFires(Timer::RenewDue) => "a renewal was due",
+                Transition::TimerFires(Timer::Timeout) => "its call timed out",
                 _ => "the answer to its renewal",
             };
-            self.by("A", Kind::StopAsked { attempt: attempt("A") });
-            self.by("A", Kind::Left { attempt: attempt("A"), lock: SCHEDULE.to_owned(), why: why.to_owned().into() });
+            self.push_from("A", Kind::StopAsked { attempt: attempt("A") });
+            self.push_from(
+                "A",
+                Kind::Left { attempt: attempt("A"), lock: SCHEDULE.to_owned(), why: why.to_owned().into() },
+            );
             self.task("A", TaskState::Running, TaskState::Lost);
             self.finish("A", Outcome::Lost, why);
         }
@@ -181,7 +188,7 @@ impl Log {
 
     fn begin_attempt(&mut self, name: &str) {
         let lock = SCHEDULE.to_owned();
-        self.by(name, Kind::SlotDue { attempt: attempt(name), slot: slot(), lock, by_timer: false });
+        self.push_from(name, Kind::SlotDue { attempt: attempt(name), slot: slot(), lock, by_timer: false });
         self.task(name, TaskState::Due, TaskState::Acquiring);
     }
 
@@ -198,14 +205,14 @@ impl Log {
             timeout_ms: 0,
             binding: None,
         };
-        self.by(name, Kind::Sent { attempt: Some(attempt(name)), lock: SCHEDULE.to_owned(), command });
+        self.push_from(name, Kind::Sent { attempt: Some(attempt(name)), lock: SCHEDULE.to_owned(), command });
     }
 
     fn answer(&mut self, name: &str, reply: Reply) {
         let (command, what, sent_us) = self.last_command;
         let took_us = self.at_us.saturating_sub(sent_us);
         let (attempt, lock, name_of) = (Some(attempt(name)), SCHEDULE.to_owned(), what.into());
-        self.by(name, Kind::Answered { attempt, lock, command, name: name_of, reply, took_us });
+        self.push_from(name, Kind::Answered { attempt, lock, command, name: name_of, reply, took_us });
     }
 
     fn enter(&mut self, name: &str, epoch: u64, trusted_until_us: u64) {
@@ -218,26 +225,29 @@ impl Log {
             trusted_until_us: Some(trusted_until_us),
             nodes: vec![Endpoint::Postgres],
         };
-        self.by(name, granted);
+        self.push_from(name, granted);
         self.task(name, TaskState::Acquiring, TaskState::Running);
-        self.by(name, Kind::Entered { attempt: attempt(name), lock, epoch: Some(epoch) });
+        self.push_from(name, Kind::Entered { attempt: attempt(name), lock, epoch: Some(epoch) });
     }
 
     fn task(&mut self, name: &str, from: TaskState, to: TaskState) {
-        self.by(name, Kind::Task { attempt: attempt(name), from, to });
+        self.push_from(name, Kind::Task { attempt: attempt(name), from, to });
     }
 
     fn finish(&mut self, name: &str, outcome: Outcome, why: &str) {
-        self.by(name, Kind::Finished { attempt: attempt(name), slot: slot(), outcome, why: why.to_owned().into() });
+        self.push_from(
+            name,
+            Kind::Finished { attempt: attempt(name), slot: slot(), outcome, why: why.to_owned().into() },
+        );
     }
 
     /// Records that the store granted or extended the lock.
-    fn grant(&mut self, name: &str, epoch: u64, state: &State) {
+    fn grant(&mut self, name: &str, epoch: u64, state: &ModelState) {
         let left = match name {
             "A" => i64::from(state.expires) - i64::from(state.now),
             _ => i64::from(LEASE),
         };
-        self.report(LockState::Held, Some((name, epoch)), Some(left * (TICK_US / 1000) as i64));
+        self.report(LockState::Held, Some((name, epoch)), Some(left * (SECOND_US / 1000) as i64));
     }
 
     /// Records the lock's state in the store.

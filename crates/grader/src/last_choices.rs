@@ -2,7 +2,7 @@
 //! Learners share nothing here, because a failure's run belongs to its learner.
 
 use course::homework::Graded;
-use course::homework::choose::choices::Choice;
+use course::homework::choose::choices::LockChoice;
 use hashlink::LruCache;
 use parking_lot::Mutex;
 
@@ -11,7 +11,7 @@ const MAX_LEARNERS: usize = 1000;
 /// How many scenarios a story has passed, or why it did not pass.
 pub(super) type StoryResult = Result<u32, Box<Graded>>;
 
-pub(super) struct LastChoices(Mutex<LruCache<String, Vec<(Choice, StoryResult)>>>);
+pub(super) struct LastChoices(Mutex<LruCache<String, Vec<(LockChoice, StoryResult)>>>);
 
 impl Default for LastChoices {
     fn default() -> LastChoices {
@@ -20,13 +20,13 @@ impl Default for LastChoices {
 }
 
 impl LastChoices {
-    pub fn remember(&self, learner: &str, choices: &[Choice], results: &[StoryResult]) {
+    pub fn remember(&self, learner: &str, choices: &[LockChoice], results: &[StoryResult]) {
         self.0.lock().insert(learner.to_owned(), choices.iter().cloned().zip(results.iter().cloned()).collect());
     }
 
     /// The result of the story with this index, unless it has to run. A stalled machine can fail a good choice, so a
     /// learner who submits the very same answer gets new runs of the failed stories.
-    pub fn known(&self, learner: &str, choices: &[Choice], index: usize) -> Option<StoryResult> {
+    pub fn known(&self, learner: &str, choices: &[LockChoice], index: usize) -> Option<StoryResult> {
         let mut all = self.0.lock();
         let last = all.get(learner)?;
         let is_same_answer = last.iter().map(|(choice, _)| choice).eq(choices);
@@ -51,7 +51,7 @@ mod tests {
         let not_graded = Err(Box::new(Graded::LabFailed { why: String::new() }));
         let last = LastChoices::default();
         last.remember("ann", &choices, &[Ok(2), failed.clone(), not_graded, Ok(1)]);
-        let known = |learner, choices: &[Choice]| [0, 1, 2, 3].map(|index| last.known(learner, choices, index));
+        let known = |learner, choices: &[LockChoice]| [0, 1, 2, 3].map(|index| last.known(learner, choices, index));
 
         assert_eq!(known("ann", &choices), [Some(Ok(2)), None, None, Some(Ok(1))]);
         assert_eq!(known("bob", &choices), [None, None, None, None]);

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use course::homework::lua_error;
-use course::homework::your_lock::answer::Lock;
+use course::homework::your_lock::answer::LockAnswer;
 use course::homework::your_lock::judge::judge;
-use course::homework::your_lock::nights::{self, Story};
+use course::homework::your_lock::nights::{self, NightScript};
 use domain::event::{Blame, EndReason, Event, Kind, Param, Problem, Reply};
 use domain::grading::{Night, NightResult};
 use domain::ids::Endpoint;
@@ -42,9 +42,14 @@ enum Early {
     Lab(String),
 }
 
-pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progress) -> Result<NightResult, LabError> {
-    let story = Story::of(night, lock);
-    let scenario = story.scenario();
+pub(super) async fn play(
+    lab: &Lab,
+    night: Night,
+    lock: &LockAnswer,
+    progress: &Progress,
+) -> Result<NightResult, LabError> {
+    let night_script = NightScript::of(night, lock);
+    let scenario = night_script.scenario();
     let env = sandboxed::open(lab, &scenario, lock.scripts.clone(), nights::tag(night))
         .await
         .map_err(|error| LabError::Lab(error.to_string()))?;
@@ -56,7 +61,7 @@ pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progre
         biased;
         text = bad_reply(&env, lock) => Some(Early::Script(text)),
         early = watch_redis(&env) => Some(early),
-        early = play_steps(&env, &story, &scenario) => early,
+        early = play_steps(&env, &night_script, &scenario) => early,
     };
     if let (Some(Early::Script(_)), Some(redis)) = (&early, redis)
         && let Ok(exit) = timeout(EXIT_TIME, redis.exited()).await
@@ -92,10 +97,10 @@ pub(super) async fn play(lab: &Lab, night: Night, lock: &Lock, progress: &Progre
     Ok(NightResult { log, ..result })
 }
 
-async fn play_steps(env: &Environment, story: &Story, scenario: &Scenario) -> Option<Early> {
+async fn play_steps(env: &Environment, night_script: &NightScript, scenario: &Scenario) -> Option<Early> {
     let played = async {
         let mut player = sandboxed::Player::new(env, scenario).await?;
-        for (when, action) in &story.steps {
+        for (when, action) in &night_script.steps {
             if when.holds(env.recorder.log().after(0).iter().map(Arc::as_ref)) {
                 player.play(action).await?;
             }
@@ -149,7 +154,7 @@ fn unanswered(log: &[Arc<Event>]) -> Option<Script> {
 }
 
 /// Waits until a script gives a reply that its contract does not have.
-async fn bad_reply(env: &Environment, lock: &Lock) -> String {
+async fn bad_reply(env: &Environment, lock: &LockAnswer) -> String {
     let log = env.recorder.log();
     let mut changed = log.changed();
     let mut seen = 0;
@@ -165,7 +170,7 @@ async fn bad_reply(env: &Environment, lock: &Lock) -> String {
     }
 }
 
-fn complaint(event: &Event, lock: &Lock) -> Option<String> {
+fn complaint(event: &Event, lock: &LockAnswer) -> Option<String> {
     let Kind::Answered { name, reply, .. } = &event.kind else { return None };
     let script = Script::of(name.known()?)?;
     let returned = match reply {
@@ -175,8 +180,11 @@ fn complaint(event: &Event, lock: &Lock) -> Option<String> {
         Reply::Redis(Param::Text(text)) => format!("the text “{}”", engine::text::shortened(text, 40)),
         Reply::Redis(_) => "nothing".to_owned(),
         Reply::Refused { code, message } => {
-            let mistake =
-                lua_error::of_run(play_lua::mistake(&format!("{code} {message}"), 1), lock.scripts.text(script), "");
+            let mistake = lua_error::explain_runtime_error(
+                play_lua::mistake(&format!("{code} {message}"), 1),
+                lock.scripts.text(script),
+                "",
+            );
             let place = mistake.line.map(|line| format!(" in line {line}")).unwrap_or_default();
             return Some(format!("Your `{name}` failed{place}: {}.", mistake.message));
         }

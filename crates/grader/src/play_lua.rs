@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use course::homework::conditions::{Condition, LAST_MOMENT_MS};
-use course::homework::lua::{Keys, LuaExercise, LuaJudge, MAX_SCRIPTS, Observation, Response, split};
+use course::homework::lua::{Keys, LuaExercise, LuaJudge, MAX_SCRIPTS, Observation, RedisResponse, split};
 use course::homework::reason::truncated;
 use course::homework::test_case::{Arg, CaseStep, Replica, TestCase, command_line, escape};
 use course::homework::{Mistake, lua_error};
@@ -177,9 +177,10 @@ impl Play<'_> {
     /// Compiles the script as the learner wrote it, without running it.
     async fn compile(&mut self, script: &str, first_line: u32) -> Result<(), Stop> {
         match self.sandbox.compile(script).await.map_err(Stop::Lab)? {
-            Some(words) => {
-                Err(Stop::Mistake(lua_error::of_compiler(mistake(&words, first_line), self.evidence.answer())))
-            }
+            Some(words) => Err(Stop::Mistake(lua_error::explain_compile_error(
+                mistake(&words, first_line),
+                self.evidence.answer(),
+            ))),
             None => Ok(()),
         }
     }
@@ -199,14 +200,14 @@ impl Play<'_> {
     }
 
     /// Runs a replica's remaining scripts up to index `end` (exclusive), and returns the last reply.
-    async fn run(&mut self, by: Replica, end: usize) -> Result<Response, Stop> {
-        let mut last = Response::Nil;
+    async fn run(&mut self, by: Replica, end: usize) -> Result<RedisResponse, Stop> {
+        let mut last = RedisResponse::Nil;
         let Some(mut pending) = self.pending.remove(by) else { return Ok(last) };
         while pending.next < end.min(self.scripts.len()) {
             last = self.script(by, &pending).await?;
             pending.previous_answer = match &last {
-                Response::Int(number) => number.to_string().into_bytes(),
-                Response::Text(text) => text.clone(),
+                RedisResponse::Int(number) => number.to_string().into_bytes(),
+                RedisResponse::Text(text) => text.clone(),
                 _ => Vec::new(),
             };
             pending.next += 1;
@@ -215,14 +216,14 @@ impl Play<'_> {
         Ok(last)
     }
 
-    async fn script(&mut self, by: Replica, pending: &Pending) -> Result<Response, Stop> {
+    async fn script(&mut self, by: Replica, pending: &Pending) -> Result<RedisResponse, Stop> {
         let scripts = self.scripts;
-        let Some((text, first_line)) = scripts.parts.get(pending.next) else { return Ok(Response::Nil) };
+        let Some((text, first_line)) = scripts.parts.get(pending.next) else { return Ok(RedisResponse::Nil) };
         if self.learner.is_none() {
             self.learner = Some(self.sandbox.learner().await.map_err(Stop::Lab)?);
         }
         self.evidence.session_opened(by, "submission", self.sandbox.pid());
-        let Some(learner) = &mut self.learner else { return Ok(Response::Nil) };
+        let Some(learner) = &mut self.learner else { return Ok(RedisResponse::Nil) };
         let slug = self.lua.exercise.slug;
         let name = if pending.next == 0 { slug.to_owned() } else { format!("{slug}-{}", pending.next + 1) };
         let mut args: Vec<&[u8]> = pending.args.iter().map(Vec::as_slice).collect();
@@ -263,15 +264,15 @@ impl Play<'_> {
                     ..Mistake::default()
                 }))
             }
-            Ok(Response::Error(words)) => {
+            Ok(RedisResponse::Error(words)) => {
                 let earlier: String = scripts.parts[..pending.next].iter().map(|(script, _)| script.as_str()).collect();
-                Err(Stop::Mistake(lua_error::of_run(
+                Err(Stop::Mistake(lua_error::explain_runtime_error(
                     mistake(&words, *first_line),
                     &scripts.parts[pending.next].0,
                     &earlier,
                 )))
             }
-            Ok(Response::Closed | Response::TooLong) => {
+            Ok(RedisResponse::Closed | RedisResponse::TooLong) => {
                 if self.sandbox.ends_within(END_LIMIT).await {
                     return Err(Stop::Crashed);
                 }
@@ -279,7 +280,7 @@ impl Play<'_> {
                 Err(Stop::Mistake(Mistake { message, ..Mistake::default() }))
             }
             Ok(response) => {
-                if matches!(response, Response::Other(_)) {
+                if matches!(response, RedisResponse::Other(_)) {
                     // The rest of an invalid reply may still arrive, so the next script gets a new connection.
                     self.learner = None;
                 }
@@ -424,17 +425,17 @@ fn without_place(words: &str) -> &str {
     }
 }
 
-fn reply(response: &Response) -> Reply {
+fn reply(response: &RedisResponse) -> Reply {
     match response {
-        Response::Int(number) => Reply::Redis(Param::Int(*number)),
-        Response::Nil => Reply::Redis(Param::Null),
-        Response::Text(text) => Reply::Redis(Param::Text(truncated(&escape(text)))),
-        Response::Other(what) => Reply::Redis(Param::Text(truncated(what))),
-        Response::Error(words) => {
+        RedisResponse::Int(number) => Reply::Redis(Param::Int(*number)),
+        RedisResponse::Nil => Reply::Redis(Param::Null),
+        RedisResponse::Text(text) => Reply::Redis(Param::Text(truncated(&escape(text)))),
+        RedisResponse::Other(what) => Reply::Redis(Param::Text(truncated(what))),
+        RedisResponse::Error(words) => {
             let code = words.split(' ').next().unwrap_or_default().to_owned();
             Reply::Refused { code: truncated(&code), message: truncated(words) }
         }
-        Response::TooLong | Response::Closed => Reply::Unknown,
+        RedisResponse::TooLong | RedisResponse::Closed => Reply::Unknown,
     }
 }
 

@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use course::homework::Mistake;
-use course::homework::aim::Aim;
 use course::homework::reason::{Violation, truncated};
-use course::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, Tables, plain_text};
+use course::homework::sql::{ExerciseTables, Observation, QueryResult, RowChange, RowMap, SqlJudge, plain_text};
 use course::homework::sql_error::{self, RaceError};
 use course::homework::test_case::{Arg, CaseSession, CaseStep, grader, learner};
+use course::homework::timing_window::TimingWindow;
 use domain::event::Param;
 use engine::wire::postgres::ServerError;
 use sqlx::{AssertSqlSafe, Row};
@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout};
 use super::cpu_time::{CpuTime, grader_delay, starvation};
 use super::evidence::{Evidence, GRADER};
 use super::sandbox::postgres::Sandbox;
-use super::sandbox::wire::{PostgresSession, Response};
+use super::sandbox::wire::{PostgresResponse, PostgresSession};
 use super::sql_values::{line_and_column, logged_reply, time_zone, typed_param};
 use super::stop::Stop;
 
@@ -53,7 +53,7 @@ struct OpenSession {
 
 struct Play<'a> {
     sandbox: &'a mut Sandbox,
-    tables: &'a Tables,
+    tables: &'a ExerciseTables,
     submission: &'a str,
     evidence: &'a mut Evidence,
     sessions: BTreeMap<CaseSession, OpenSession>,
@@ -66,7 +66,7 @@ struct Play<'a> {
 /// Runs a test case, stopping at the first step that fails.
 pub async fn play(
     sandbox: &mut Sandbox,
-    tables: &Tables,
+    tables: &ExerciseTables,
     submission: &str,
     steps: &[CaseStep],
     judge: &mut dyn SqlJudge,
@@ -77,9 +77,9 @@ pub async fn play(
     play.admin(tables.clear).await?;
     let state = play.state().await?;
     judge.check(&CaseStep::Wait(0), &Observation { state: Some(state), ..Observation::default() })?;
-    let mut aim = Aim::of(steps);
-    // Connecting takes too long to do it between the aimed steps.
-    for step in &steps[aim.steps.clone()] {
+    let mut window = TimingWindow::of(steps);
+    // Connecting takes too long to do it within the timing window.
+    for step in &steps[window.steps.clone()] {
         if let CaseStep::Submit(by, _) = step {
             play.open(learner(by)).await?;
         }
@@ -89,7 +89,7 @@ pub async fn play(
         let seen = play.step(step).await;
         play.evidence.step_ended();
         let seen = Observation { ended_us: now_us(), ..seen? };
-        aim.note(index, seen.ended_us, seen.answer.as_ref());
+        window.record_step(index, seen.ended_us, seen.answer.as_ref());
         let checked = judge.check(step, &seen);
         if let Some(payment) = judge.take_payment() {
             play.evidence.payment(payment);
@@ -97,7 +97,7 @@ pub async fn play(
         checked?;
         play.check_sessions()?;
     }
-    if aim.is_missed() { Err(Stop::Late) } else { Ok(()) }
+    if window.is_missed() { Err(Stop::Late) } else { Ok(()) }
 }
 
 impl Play<'_> {
@@ -205,10 +205,10 @@ impl Play<'_> {
         let response = self.response(session).await?;
         self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
         match response {
-            Response::Rows { .. } => Ok(()),
+            PostgresResponse::Rows { .. } => Ok(()),
             // The grader's own `sql` is valid, so the error must have been caused by the learner's earlier statement in
             // this session.
-            Response::Error(error) => Err(self.mistake(error, session)),
+            PostgresResponse::Error(error) => Err(self.mistake(error, session)),
             _ => Err(Stop::Crashed),
         }
     }
@@ -306,11 +306,11 @@ impl Play<'_> {
         self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
         let mistake = |message: &str| Mistake { message: message.to_owned(), ..Mistake::default() };
         match response {
-            Response::Rows { rows, tree, .. } => Ok(QueryResult { rows, sent_us, answered_us, tree }),
-            Response::Error(error) if session.is_grader => {
+            PostgresResponse::Rows { rows, tree, .. } => Ok(QueryResult { rows, sent_us, answered_us, tree }),
+            PostgresResponse::Error(error) if session.is_grader => {
                 Err(Stop::Lab(format!("the grader's statement: {}", error.message)))
             }
-            Response::Error(error) => {
+            PostgresResponse::Error(error) => {
                 let passed = Duration::from_micros((reading_us - sent_us).unsigned_abs());
                 if let Some(busy) = self.lab_timeout(&error, session, passed) {
                     return Err(busy);
@@ -325,16 +325,16 @@ impl Play<'_> {
                 )
                 .into())
             }
-            Response::Copy => {
+            PostgresResponse::Copy => {
                 Err(Stop::Mistake(mistake("the grader does not support COPY FROM STDIN or COPY TO STDOUT")))
             }
-            Response::TooLong => Err(Stop::Mistake(mistake("your statement returned more than 1 MB"))),
-            Response::Closed => Err(Stop::Crashed),
+            PostgresResponse::TooLong => Err(Stop::Mistake(mistake("your statement returned more than 1 MB"))),
+            PostgresResponse::Closed => Err(Stop::Crashed),
         }
     }
 
     /// Reads the response to the session's statement. Terminates the session on timeout.
-    async fn response(&mut self, session: CaseSession) -> Result<Response, Stop> {
+    async fn response(&mut self, session: CaseSession) -> Result<PostgresResponse, Stop> {
         let open = self.open(session).await?;
         match timeout(DEADLINE, open.wire.response()).await {
             Ok(response) => Ok(response),
@@ -408,7 +408,7 @@ impl Play<'_> {
     }
 
     /// The changes that were committed since the last call.
-    async fn changes(&mut self) -> Result<Vec<Change>, Stop> {
+    async fn changes(&mut self) -> Result<Vec<RowChange>, Stop> {
         let rows = sqlx::query(
             "with seen as (delete from audit.change returning seq, name, old::text as old, new::text as new) \
              select name, old, new from seen order by seq",
@@ -418,7 +418,8 @@ impl Play<'_> {
         for row in rows {
             let side =
                 |name: &str| -> Option<RowMap> { serde_json::from_str(&row.try_get::<String, _>(name).ok()?).ok() };
-            let change = Change { table: row.try_get("name").unwrap_or_default(), old: side("old"), new: side("new") };
+            let change =
+                RowChange { table: row.try_get("name").unwrap_or_default(), old: side("old"), new: side("new") };
             let key = key(self.tables, &change.table, change.new.as_ref().or(change.old.as_ref()));
             self.evidence.row(&change.table, &key, change.new.as_ref());
             self.logged.insert((change.table.clone(), key), change.new.clone().unwrap_or_default());
@@ -452,7 +453,7 @@ impl Play<'_> {
 }
 
 /// The value that identifies a row.
-fn key(tables: &Tables, table: &str, row: Option<&RowMap>) -> String {
+fn key(tables: &ExerciseTables, table: &str, row: Option<&RowMap>) -> String {
     let column = tables.keys.iter().find(|(name, _)| *name == table);
     column.zip(row).and_then(|((_, column), row)| row.get(*column)).map(plain_text).unwrap_or_default()
 }

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use course::homework::redlock::{self, Formulas, NODE_DEAD, NODES_SLOW, PAUSED_ASKING};
+use course::homework::redlock::{self, Formulas, NODE_DEAD, NODES_SLOW, PAUSED_WHILE_ACQUIRING};
 use course::homework::{Failure, Graded};
 use domain::event::{CommandName, Event, Kind, Param, Reply, RunKind};
 use domain::judge::Verdict;
@@ -57,7 +57,9 @@ async fn with_run(lab: &Lab, failure: Failure, answer: &Formulas) -> Failure {
         "one node dead" => (NODE_DEAD, "redlock", &is_slot_missed),
         "slow nodes" => (NODES_SLOW, "redlock", &is_slot_missed),
         // The submission ignores the time spent acquiring the lock. Run a Redlock variant with the same bug.
-        "validity" | "acquired" if trusts_expired_keys() => (PAUSED_ASKING, "redlock/elapsed-unchecked", &has_overlap),
+        "validity" | "acquired" if trusts_expired_keys() => {
+            (PAUSED_WHILE_ACQUIRING, "redlock/elapsed-unchecked", &has_overlap)
+        }
         _ => return failure,
     };
     let timeout_ms = u64::try_from(answer.node_timeout_ms).unwrap_or(1).clamp(1, MAX_NODE_TIMEOUT_MS);
@@ -109,7 +111,8 @@ async fn play(
 /// run's node votes and elapsed time. Returns a summary for the learner.
 async fn check_against_pause(lab: &Lab, answer: &Formulas) -> Result<String, Box<Failure>> {
     let not_played = "An extra test, which pauses a replica while it acquires the lock on real nodes, did not finish.";
-    let Some((scenario, finished)) = play(lab, PAUSED_ASKING, "redlock", MAX_NODE_TIMEOUT_MS, &|_| true).await else {
+    let Some((scenario, finished)) = play(lab, PAUSED_WHILE_ACQUIRING, "redlock", MAX_NODE_TIMEOUT_MS, &|_| true).await
+    else {
         return Ok(not_played.to_owned());
     };
     let Some((granted, elapsed_ms)) = first_try(&finished.events) else { return Ok(not_played.to_owned()) };

@@ -21,14 +21,14 @@ const REDUCE_LIMIT: Duration = Duration::from_secs(20);
 /// A named test case with no more steps than this is shown whole.
 const SHORT_STEPS: usize = 10;
 
-/// How often a test case is run to meet the moment that it aims at. Each try takes up to a second.
+/// How often a test case is run to hit its timing window. Each try takes up to a second.
 const MAX_TRIES: u32 = 20;
 
 pub(super) type Played = (Result<(), Stop>, Evidence);
 
 /// Runs test cases in one sandbox. Each test case starts with an empty store.
 pub(super) trait Player: Send {
-    /// Lets a test case aim at the submission before it is played. The error says why that has failed.
+    /// Adapts a test case to the submission before it is played. The error says why that has failed.
     fn prepare(&mut self, test_case: TestCase) -> impl Future<Output = Result<TestCase, String>> + Send;
     fn play_submission(&mut self, test_case: &TestCase) -> impl Future<Output = Played> + Send;
     fn play_model_answer(&mut self, test_case: &TestCase) -> impl Future<Output = Played> + Send;

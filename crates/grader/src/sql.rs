@@ -67,7 +67,7 @@ struct SqlPlayer<'a> {
 
 impl Player for SqlPlayer<'_> {
     async fn prepare(&mut self, test_case: TestCase) -> Result<TestCase, String> {
-        key_search::searched(self.sandbox, self.text, test_case).await
+        key_search::insert_colliding_invoices(self.sandbox, self.text, test_case).await
     }
 
     async fn play_submission(&mut self, test_case: &TestCase) -> Played {

@@ -5,7 +5,7 @@ use course::homework::reason::truncated;
 use course::homework::test_case::Arg;
 use domain::event::{Param, Reply};
 
-use super::sandbox::wire::{BIGINT, Response, TEXT, TIMESTAMPTZ, TypedParam};
+use super::sandbox::wire::{BIGINT, PostgresResponse, TEXT, TIMESTAMPTZ, TypedParam};
 
 /// Converts an argument to a typed Postgres parameter. `now_us` is the wall clock in microseconds since the Unix epoch.
 pub(super) fn typed_param(arg: &Arg, now_us: i64) -> TypedParam {
@@ -41,17 +41,19 @@ pub(super) fn time_zone(name: &str) -> String {
 }
 
 /// Converts a response to the form that the event log stores, with only the first row.
-pub(super) fn logged_reply(response: &Response) -> Reply {
+pub(super) fn logged_reply(response: &PostgresResponse) -> Reply {
     match response {
-        Response::Rows { rows, tag, .. } => {
+        PostgresResponse::Rows { rows, tag, .. } => {
             let count = tag.rsplit(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
             let value =
                 |value: &Option<String>| value.as_deref().map_or(Param::Null, |text| Param::Text(truncated(text)));
             let row = rows.first().map(|row| row.iter().map(value).collect()).unwrap_or_default();
             Reply::Rows { affected: count, row }
         }
-        Response::Error(error) => Reply::Refused { code: error.code.clone(), message: truncated(&error.message) },
-        Response::Copy | Response::TooLong | Response::Closed => Reply::Unknown,
+        PostgresResponse::Error(error) => {
+            Reply::Refused { code: error.code.clone(), message: truncated(&error.message) }
+        }
+        PostgresResponse::Copy | PostgresResponse::TooLong | PostgresResponse::Closed => Reply::Unknown,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Grades exercise `your-lock`: compiles the scripts, plays the six nights, and runs each script through the test cases of
 //! its own exercise. A lock that passes also plays the nights that are not graded.
 
-use course::homework::your_lock::answer::{Lock, exercise_of};
+use course::homework::your_lock::answer::{LockAnswer, exercise_of};
 use course::homework::your_lock::take_home::ADD_MARK;
 use course::homework::{Failure, Graded, Mistake, lua_error};
 use domain::grading::{Night, NightResult};
@@ -23,7 +23,7 @@ pub(super) async fn grade(
     text: &str,
     progress: &Progress,
 ) -> Result<Graded, LabError> {
-    let lock = match Lock::read(text) {
+    let lock = match LockAnswer::read(text) {
         Ok(lock) => lock,
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
@@ -70,11 +70,11 @@ pub(super) async fn grade(
     Ok(Graded::Passed { case_count: cases, score: None, details: None, nights })
 }
 
-async fn compile(sandbox: &Sandbox, lock: &Lock) -> Result<Option<Mistake>, LabError> {
+async fn compile(sandbox: &Sandbox, lock: &LockAnswer) -> Result<Option<Mistake>, LabError> {
     for script in Script::ALL {
         let text = lock.scripts.text(script);
         if let Some(words) = sandbox.compile(text).await.map_err(LabError::Lab)? {
-            let mistake = lua_error::of_compiler(play_lua::mistake(&words, 1), text);
+            let mistake = lua_error::explain_compile_error(play_lua::mistake(&words, 1), text);
             return Ok(Some(mistake.explain_typography(text).in_script(script)));
         }
     }
@@ -84,7 +84,7 @@ async fn compile(sandbox: &Sandbox, lock: &Lock) -> Result<Option<Mistake>, LabE
 async fn play_nights(
     lab: &Lab,
     nights: &[Night],
-    lock: &Lock,
+    lock: &LockAnswer,
     progress: &Progress,
 ) -> Result<Vec<NightResult>, LabError> {
     let permits = &Semaphore::new(CONCURRENT_NIGHTS);
@@ -112,7 +112,7 @@ fn error_in_case(mistake: Mistake) -> Failure {
     }
 }
 
-fn failed_night(NightResult { night, finding, payments, .. }: &NightResult, lock: &Lock) -> Failure {
+fn failed_night(NightResult { night, finding, payments, .. }: &NightResult, lock: &LockAnswer) -> Failure {
     let remedy = if *payments > 1 && lock.waits_without_mark() { format!(" {ADD_MARK}") } else { String::new() };
     Failure {
         test_case: name(*night),

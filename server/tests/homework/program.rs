@@ -7,7 +7,7 @@ use std::process::Command;
 
 use app::homework::data::{ResultKind, Results};
 use course::homework::your_lock::EXERCISE;
-use course::homework::your_lock::answer::Lock;
+use course::homework::your_lock::answer::LockAnswer;
 use domain::strategy::your_lock::Script;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -105,7 +105,7 @@ fn only_a_lock_that_has_passed_becomes_a_program() {
     assert!(passes(&learner, &answer));
     assert!(!passes(&learner, &EXERCISE.model.replace("done_mark = true", "done_mark = false")));
     let download = Download::of(&learner);
-    let scripts = Lock::read(&answer).unwrap().scripts;
+    let scripts = LockAnswer::read(&answer).unwrap().scripts;
     for script in Script::ALL {
         assert_eq!(download.read(&format!("{}.lua", script.name())), scripts.text(script));
     }

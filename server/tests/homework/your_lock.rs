@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use app::homework::forms;
 use course::homework::your_lock::EXERCISE;
-use course::homework::your_lock::answer::{LEASES_MS, Lock, WAITS_MS};
-use course::homework::your_lock::nights::{Story, tag};
+use course::homework::your_lock::answer::{LEASES_MS, LockAnswer, WAITS_MS};
+use course::homework::your_lock::nights::{NightScript, tag};
 use course::homework::{Graded, acquire, release, renew};
 use domain::event::{CommandName, EndReason, Kind};
 use domain::grading::Night;
@@ -123,8 +123,8 @@ async fn five_free_running_replicas_pay_each_tick_once_only_with_the_mark() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let payments = async |lease_ms, done_mark| {
-        let lock = Lock { lease_ms, done_mark, ..Lock::read(EXERCISE.model).unwrap() };
-        let mut scenario = Story::of(Night::WakeTogether, &lock).scenario();
+        let lock = LockAnswer { lease_ms, done_mark, ..LockAnswer::read(EXERCISE.model).unwrap() };
+        let mut scenario = NightScript::of(Night::WakeTogether, &lock).scenario();
         let replicas = ["A", "B", "C", "D", "E"].map(str::to_owned).into();
         scenario.setup = Setup { replicas, gated: Gated::No, cron: true, every_s: 2, work_ms: 100, ..scenario.setup };
         let env = sandboxed::open(&lab, &scenario, lock.scripts, tag(Night::WakeTogether)).await.unwrap();

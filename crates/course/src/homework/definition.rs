@@ -75,7 +75,7 @@ pub struct Exercise {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
+pub enum ExerciseGroup {
     Redis,
     Postgres,
     BreakAndChoose,
@@ -83,28 +83,28 @@ pub enum Part {
     Extras,
 }
 
-impl Part {
+impl ExerciseGroup {
     pub fn title(self) -> &'static str {
         match self {
-            Part::Redis => "Build a lock in Redis",
-            Part::Postgres => "Do it in Postgres",
-            Part::BreakAndChoose => "Break and choose",
-            Part::Extras => "Extras",
+            ExerciseGroup::Redis => "Build a lock in Redis",
+            ExerciseGroup::Postgres => "Do it in Postgres",
+            ExerciseGroup::BreakAndChoose => "Break and choose",
+            ExerciseGroup::Extras => "Extras",
         }
     }
 }
 
 impl Exercise {
-    pub fn part(&self) -> Part {
+    pub fn group(&self) -> ExerciseGroup {
         match self.number {
-            ..=4 => Part::Redis,
-            5..=8 => Part::Postgres,
-            9..=10 => Part::BreakAndChoose,
-            _ => Part::Extras,
+            ..=4 => ExerciseGroup::Redis,
+            5..=8 => ExerciseGroup::Postgres,
+            9..=10 => ExerciseGroup::BreakAndChoose,
+            _ => ExerciseGroup::Extras,
         }
     }
 
     pub fn is_extra(&self) -> bool {
-        self.part() == Part::Extras
+        self.group() == ExerciseGroup::Extras
     }
 }

@@ -96,7 +96,7 @@ pub type Keys = BTreeMap<Vec<u8>, (Vec<u8>, Option<i64>)>;
 #[derive(Debug)]
 pub struct Observation {
     /// The return value of the last script that ran in the step.
-    pub answer: Option<Response>,
+    pub answer: Option<RedisResponse>,
     /// All keys after the step.
     pub keys: Keys,
     /// Whether any key expired during the step. Deleted keys do not count.
@@ -134,20 +134,20 @@ pub(super) fn is_changed(before: &Keys, key: &[u8], seen: &Observation) -> bool 
 }
 
 /// Formats a script's reply for a message to the learner.
-pub fn reply_in_words(answer: Option<&Response>) -> String {
+pub fn reply_in_words(answer: Option<&RedisResponse>) -> String {
     match answer {
-        Some(Response::Int(number)) => format!("the integer {number}"),
-        Some(Response::Nil) | None => "nil".to_owned(),
-        Some(Response::Text(text)) => format!("the string `{}`", escape(text)),
-        Some(Response::Other(what)) => what.clone(),
-        Some(Response::Error(words)) => words.clone(),
-        Some(Response::TooLong | Response::Closed) => "none".to_owned(),
+        Some(RedisResponse::Int(number)) => format!("the integer {number}"),
+        Some(RedisResponse::Nil) | None => "nil".to_owned(),
+        Some(RedisResponse::Text(text)) => format!("the string `{}`", escape(text)),
+        Some(RedisResponse::Other(what)) => what.clone(),
+        Some(RedisResponse::Error(words)) => words.clone(),
+        Some(RedisResponse::TooLong | RedisResponse::Closed) => "none".to_owned(),
     }
 }
 
 /// Redis' reply to a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Response {
+pub enum RedisResponse {
     Int(i64),
     Nil,
     /// A bulk string or a status reply.

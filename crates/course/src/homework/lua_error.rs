@@ -7,7 +7,7 @@ use super::lua::split;
 use super::typography::is_typographic;
 
 /// What is never valid in Lua, and what Lua has instead. The first match counts.
-const HABITS: [(&str, &str); 11] = [
+const SYNTAX_OF_OTHER_LANGUAGES: [(&str, &str); 11] = [
     ("//", "A comment begins with -- in Lua, not with //"),
     ("/*", "A comment begins with -- in Lua, not with /*"),
     ("!=", "Lua writes ~= instead of !="),
@@ -33,7 +33,7 @@ const REFUSALS: [&str; 5] =
     ["Unknown Redis command", "Unknown command", "can't run this command", "no permissions to run", "syntax error"];
 
 /// What newer servers offer in place of a script. The first match counts.
-const SHORTCUTS: [(&str, &str); 3] = [
+const NEWER_COMMANDS: [(&str, &str); 3] = [
     (
         "delex",
         "DELEX with IFEQ compares and deletes in one command, and is a right way to release a lock from Redis 8.4 on",
@@ -70,15 +70,16 @@ const CAUSES: [(&str, &str); 23] = [
 ];
 
 /// Explains why a script does not compile. Lua often notices that some lines too late, so this may move the line.
-pub fn of_compiler(mistake: Mistake, answer: &str) -> Mistake {
-    let words = own_words(&mistake.message);
-    let code = without_texts(answer);
+pub fn explain_compile_error(mistake: Mistake, answer: &str) -> Mistake {
+    let words = lua_message(&mistake.message);
+    let code = without_strings_and_comments(answer);
     let lines = || (1..=mistake.line.unwrap_or(u32::MAX)).zip(code.lines());
     // Lua may report such a character as a missing “end” or “then”, or quote only its first byte.
     if let Some((line, character)) = lines().find_map(|(at, line)| Some((at, line.chars().find(|c| !c.is_ascii())?))) {
         return Mistake { message: not_ascii(character), line: Some(line), ..mistake };
     }
-    let found = lines().zip(answer.lines()).find_map(|((number, line), whole)| Some((number, habit(line, whole)?)));
+    let found =
+        lines().zip(answer.lines()).find_map(|((number, line), whole)| Some((number, foreign_syntax(line, whole)?)));
     if let Some((line, advice)) = found {
         return Mistake { message: advice.to_owned(), line: Some(line), ..mistake };
     }
@@ -101,10 +102,10 @@ pub fn of_compiler(mistake: Mistake, answer: &str) -> Mistake {
 }
 
 /// Explains why a script has failed while it ran. `earlier` holds the scripts that stand before it in the answer.
-pub fn of_run(mistake: Mistake, script: &str, earlier: &str) -> Mistake {
-    let words = own_words(&mistake.message);
+pub fn explain_runtime_error(mistake: Mistake, script: &str, earlier: &str) -> Mistake {
+    let words = lua_message(&mistake.message);
     if REFUSALS.iter().any(|refusal| words.contains(refusal))
-        && let Some((_, shortcut)) = SHORTCUTS.iter().find(|(word, _)| sends(script, &[word]))
+        && let Some((_, shortcut)) = NEWER_COMMANDS.iter().find(|(word, _)| uses_command(script, &[word]))
     {
         let message = format!(
             "{shortcut}. This exercise wants the steps written out, so that your script runs on older servers too"
@@ -126,7 +127,7 @@ pub fn of_run(mistake: Mistake, script: &str, earlier: &str) -> Mistake {
 }
 
 fn why_no_integer(script: &str) -> &'static str {
-    let code = without_texts(script);
+    let code = without_strings_and_comments(script);
     let has_fraction = code.as_bytes().windows(2).any(|pair| pair[0] == b'.' && pair[1].is_ascii_digit());
     if compact_lines(script).any(|line| line.contains("setex',keys[1],argv[1]") || line.contains("setex',key,token")) {
         "PSETEX and SETEX take the time before the value, so your token must come last"
@@ -146,12 +147,12 @@ fn compact_lines(script: &str) -> impl Iterator<Item = String> {
 }
 
 /// Whether the script has one of these commands or options, which are given in lower case.
-pub(super) fn sends(script: &str, words: &[&str]) -> bool {
+pub(super) fn uses_command(script: &str, words: &[&str]) -> bool {
     compact_lines(script).any(|line| words.iter().any(|word| line.contains(&format!("'{word}'"))))
 }
 
 /// Whether this line takes the reply of `SETNX` or `EXISTS` for a boolean, or keeps it for a line that does.
-fn tests_a_count(line: &str, script: &str) -> bool {
+fn uses_count_as_boolean(line: &str, script: &str) -> bool {
     let Some((before, after)) = line.split_once("('setnx'").or_else(|| line.split_once("('exists'")) else {
         return false;
     };
@@ -168,15 +169,16 @@ fn tests_a_count(line: &str, script: &str) -> bool {
 /// Points out a command of Redis that is used for something that it does not do.
 fn misused_command(line: &str, script: &str) -> Option<&'static str> {
     let compares_with_nil = line.contains("==nil") || line.contains("~=nil");
-    if tests_a_count(line, script) {
+    if uses_count_as_boolean(line, script) {
         Some("SETNX and EXISTS reply with 1 or 0, and 0 counts as true in Lua. So compare the reply, as in `== 1`.")
-    } else if compares_with_nil && !line.contains("tonumber") && !without_texts(script).contains("false") {
+    } else if compares_with_nil && !line.contains("tonumber") && !without_strings_and_comments(script).contains("false")
+    {
         Some(
             "GET gives you `false` for a missing key, and so does a SET that changes nothing. In Lua, that is not `nil`.",
         )
     } else if line.contains("('expire'") && !script.contains("1000") {
         Some("EXPIRE counts seconds, and the lease is in milliseconds, so use PEXPIRE.")
-    } else if sends(line, &["ex", "setex"]) && !script.contains("1000") {
+    } else if uses_command(line, &["ex", "setex"]) && !script.contains("1000") {
         Some("EX and SETEX count seconds, and the lease is in milliseconds, so use PX or PSETEX.")
     } else if line.contains("expireat'") && !script.to_lowercase().contains("pexpiretime") {
         Some("PEXPIREAT takes a time on Redis's clock, which is not the replica's clock. Use PEXPIRE with the lease.")
@@ -188,7 +190,7 @@ fn misused_command(line: &str, script: &str) -> Option<&'static str> {
 /// Points out valid Lua that does not mean what it seems to. Only for a script that has failed a test case.
 /// The text follows the explanation of the broken rule, which therefore does not guess at these causes.
 pub fn pitfall(answer: &str) -> Option<&'static str> {
-    let code = without_texts(answer);
+    let code = without_strings_and_comments(answer);
     let negates_operand = |line: &str| line.contains("if not redis.") && line.contains("==") && !line.contains(" or ");
     let function = code.split_once("function ").map(|(_, rest)| first_word(rest));
     if code.contains("ARGV[0]") {
@@ -205,13 +207,13 @@ pub fn pitfall(answer: &str) -> Option<&'static str> {
 }
 
 /// Leaves out how Redis wraps Lua's message.
-fn own_words(message: &str) -> &str {
+fn lua_message(message: &str) -> &str {
     let own = message.rsplit_once("user_script:").and_then(|(_, rest)| rest.split_once(": "));
     own.map_or(message, |(_, words)| words).trim_end()
 }
 
 /// `whole` is the same line with its strings.
-fn habit(line: &str, whole: &str) -> Option<&'static str> {
+fn foreign_syntax(line: &str, whole: &str) -> Option<&'static str> {
     let is_beside_string = compact_lines(whole).any(|whole| whole.contains("'||") || whole.contains("||'"));
     if line.contains("||") && is_beside_string && !["==", "~=", "!="].iter().any(|sign| line.contains(sign)) {
         return Some("Lua joins strings with two dots instead of ||, as in 'a' .. b. For a default value, write “or”");
@@ -219,7 +221,9 @@ fn habit(line: &str, whole: &str) -> Option<&'static str> {
     if line.trim_end().ends_with("end if") || line.contains("end if;") {
         return Some("An “if” ends with just “end” in Lua, not with “end if”");
     }
-    if let Some((_, advice)) = HABITS.iter().find(|(habit, _)| line.contains(habit)) {
+    if let Some((_, advice)) =
+        SYNTAX_OF_OTHER_LANGUAGES.iter().find(|(foreign_syntax, _)| line.contains(foreign_syntax))
+    {
         return Some(advice);
     }
     let opens_block = line.contains('{') && !line.contains("then") && !line.contains("return {");
@@ -252,7 +256,7 @@ fn first_word(line: &str) -> &str {
 }
 
 /// The script without its strings and comments, but with all its line breaks.
-pub(super) fn without_texts(script: &str) -> String {
+pub(super) fn without_strings_and_comments(script: &str) -> String {
     const TEXTS: [(&str, &str); 5] = [("--[[", "]]"), ("--", "\n"), ("[[", "]]"), ("'", "'"), ("\"", "\"")];
     let mut code = String::new();
     let mut rest = script;
@@ -305,7 +309,7 @@ mod tests {
     #[test]
     fn a_newer_command_is_explained_whether_the_server_knows_it_or_not() {
         let explained = |words: &str, script| {
-            of_run(Mistake { message: words.to_owned(), ..Mistake::default() }, script, "").message
+            explain_runtime_error(Mistake { message: words.to_owned(), ..Mistake::default() }, script, "").message
         };
         for words in [
             "ERR Unknown Redis command called from script",
@@ -320,10 +324,13 @@ mod tests {
     }
 
     #[test]
-    fn a_habit_is_named_only_where_it_is_code() {
+    fn syntax_of_other_languages_is_reported_only_outside_strings_and_comments() {
         let message = "ERR Error compiling script (new function): user_script:3: unexpected symbol".to_owned();
         let explained = |answer| {
-            let found = of_compiler(Mistake { message: message.clone(), line: Some(3), ..Mistake::default() }, answer);
+            let found = explain_compile_error(
+                Mistake { message: message.clone(), line: Some(3), ..Mistake::default() },
+                answer,
+            );
             (found.line.unwrap(), found.message)
         };
         assert_eq!(explained("\nif a != 'b' then\n"), (2, "Lua writes ~= instead of !=".to_owned()));

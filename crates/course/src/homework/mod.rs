@@ -17,7 +17,6 @@
 //! To add an exercise, create its folder, declare its module here, and list it in [`EXERCISES`].
 
 pub mod acquire;
-pub mod aim;
 pub mod break_it;
 pub mod choose;
 pub mod claim;
@@ -40,11 +39,12 @@ pub mod result;
 pub mod sql;
 pub mod sql_error;
 pub mod test_case;
+pub mod timing_window;
 pub mod trace;
 pub mod typography;
 pub mod your_lock;
 
-pub use definition::{Exercise, Language, Part};
+pub use definition::{Exercise, ExerciseGroup, Language};
 pub use result::{Failure, Graded, Mistake};
 
 /// All exercises, in the order of their parts.

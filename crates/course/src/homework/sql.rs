@@ -12,7 +12,7 @@ use super::trace::with_note;
 pub struct SqlExercise {
     pub exercise: &'static Exercise,
     pub settings: ExerciseSettings,
-    pub tables: Tables,
+    pub tables: ExerciseTables,
     /// Builds all test cases: hand-written ones first, then random ones.
     pub test_cases: fn() -> Vec<TestCase>,
     /// Creates a fresh judge for one test case.
@@ -20,7 +20,7 @@ pub struct SqlExercise {
 }
 
 /// The tables of an exercise, and the grader's statements for them.
-pub struct Tables {
+pub struct ExerciseTables {
     /// SQL that creates the tables and grants privileges to the learner's role.
     pub schema: &'static str,
     /// SQL that empties all tables before each test case.
@@ -33,7 +33,7 @@ pub struct Tables {
     pub rights: &'static str,
     /// Describes the functions that this role may call. The text must contain this phrase too.
     pub functions: &'static str,
-    /// Pairs of table name and key column. The table that [`Tables::read`] selects from comes first.
+    /// Pairs of table name and key column. The table that [`ExerciseTables::read`] selects from comes first.
     pub keys: &'static [(&'static str, &'static str)],
 }
 
@@ -60,7 +60,7 @@ pub type RowMap = Map<String, Value>;
 
 /// A changed row, from the audit log.
 #[derive(Clone, Debug)]
-pub struct Change {
+pub struct RowChange {
     pub table: String,
     /// The row before the change, or `None` for an insert.
     pub old: Option<RowMap>,
@@ -89,7 +89,7 @@ pub struct Observation {
     /// The statement's reply, if this step read one.
     pub answer: Option<QueryResult>,
     /// Changes that were committed during the step.
-    pub changes: Vec<Change>,
+    pub changes: Vec<RowChange>,
     /// Whether the pending statement is blocked on a Postgres lock. Only set by [`CaseStep::WaitUntilDoneOrBlocked`].
     pub is_blocked: bool,
     /// A snapshot of the exercise's main table. Only taken at the start, and after steps in which the grader itself may

@@ -2,7 +2,7 @@
 
 use super::conditions::Condition;
 use super::reason::{Explain, Reason, uses, without_comments_and_quotes};
-use super::sql::Tables;
+use super::sql::ExerciseTables;
 
 /// An error that the statement gets only because another replica is at work at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +54,7 @@ impl Explain for RaceError {
 }
 
 /// Postgres' message, with the cause if the message does not name it.
-pub fn explain(code: &str, message: &str, answer: &str, tables: &Tables) -> String {
+pub fn explain(code: &str, message: &str, answer: &str, tables: &ExerciseTables) -> String {
     const SYNTAX_ERROR: &str = "42601";
     const UNKNOWN_OPERATOR: &str = "42883";
     const UNKNOWN_COLUMN: &str = "42703";

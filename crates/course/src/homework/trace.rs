@@ -42,7 +42,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_is_told_from_now() {
+    fn a_time_is_shown_relative_to_now() {
         let time = "1970-01-01T01:00:30.000123+01:00";
         assert_eq!(relative_time(time, 0).unwrap(), "in 30 s");
         assert_eq!(relative_time(time, 30_005).unwrap(), "5 ms ago");

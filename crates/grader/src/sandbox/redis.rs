@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use course::homework::lua::Response;
+use course::homework::lua::RedisResponse;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::stores::programs::{self, Program};
@@ -136,8 +136,8 @@ impl Sandbox {
         // The error can quote half a character, which the administrative connection could not read.
         let mut resp = self.log_in("default", &self.password).await?;
         match resp.request(&[b"SCRIPT", b"LOAD", script.as_bytes()]).await {
-            Response::Text(_) => Ok(None),
-            Response::Error(words) => Ok(Some(words)),
+            RedisResponse::Text(_) => Ok(None),
+            RedisResponse::Error(words) => Ok(Some(words)),
             response => Err(format!("the sandbox's Redis did not compile a script: {response:?}")),
         }
     }
@@ -162,7 +162,7 @@ impl Sandbox {
         let socket = self.folder.as_ref().map(|folder| folder.sockets.folder().join("redis.sock")).unwrap_or_default();
         let mut resp = Resp::open(&socket).await.map_err(|error| error.to_string())?;
         match resp.request(&[b"AUTH", user.as_bytes(), password.as_bytes()]).await {
-            Response::Text(_) => Ok(resp),
+            RedisResponse::Text(_) => Ok(resp),
             response => Err(format!("cannot log in to the sandbox's Redis as {user}: {response:?}")),
         }
     }

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use course::homework::lua::Response;
+use course::homework::lua::RedisResponse;
 use engine::stores::redis_sandbox::with_prelude;
 use engine::wire::redis::{Item, item, value};
 use engine::wire::{Cursor, Unreadable, text};
@@ -30,13 +30,13 @@ impl Resp {
     }
 
     /// Sends a command and reads its response.
-    pub async fn request(&mut self, command: &[&[u8]]) -> Response {
+    pub async fn request(&mut self, command: &[&[u8]]) -> RedisResponse {
         self.exchange(command, parse).await
     }
 
     /// Runs a script that compiles, with one key and its arguments. `calls` gets what it called and printed.
     /// `wrapper` is Lua code that may replace the function `script`.
-    pub async fn run(&mut self, script: &str, wrapper: &str, args: &[&[u8]], calls: &mut Vec<Call>) -> Response {
+    pub async fn run(&mut self, script: &str, wrapper: &str, args: &[&[u8]], calls: &mut Vec<Call>) -> RedisResponse {
         let function = with_prelude("local function script(redis, print, ...)", script);
         let text = format!("{function}\nend\n{wrapper}{}", include_str!("traced.lua"));
         let command = [&[b"EVAL", text.as_bytes(), b"1"], args].concat();
@@ -46,10 +46,10 @@ impl Resp {
     async fn exchange(
         &mut self,
         command: &[&[u8]],
-        mut parse: impl FnMut(&mut Cursor) -> Result<Response, Unreadable>,
-    ) -> Response {
+        mut parse: impl FnMut(&mut Cursor) -> Result<RedisResponse, Unreadable>,
+    ) -> RedisResponse {
         if self.stream.write_all(&redis::Cmd::new().arg(command).get_packed_command()).await.is_err() {
-            return Response::Closed;
+            return RedisResponse::Closed;
         }
         loop {
             let mut input = Cursor(&self.bytes);
@@ -60,22 +60,22 @@ impl Resp {
                     return if self.bytes.is_empty() {
                         response
                     } else {
-                        Response::Other("more than one answer".to_owned())
+                        RedisResponse::Other("more than one answer".to_owned())
                     };
                 }
-                Err(Unreadable::Invalid) => return Response::Other("invalid protocol".to_owned()),
-                Err(Unreadable::Incomplete) if self.bytes.len() > MAX_BYTES => return Response::TooLong,
+                Err(Unreadable::Invalid) => return RedisResponse::Other("invalid protocol".to_owned()),
+                Err(Unreadable::Incomplete) if self.bytes.len() > MAX_BYTES => return RedisResponse::TooLong,
                 Err(Unreadable::Incomplete) => {}
             }
             if !matches!(self.stream.read_buf(&mut self.bytes).await, Ok(1..)) {
-                return Response::Closed;
+                return RedisResponse::Closed;
             }
         }
     }
 }
 
 /// Parses the response of `traced.lua`.
-fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<Response, Unreadable> {
+fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<RedisResponse, Unreadable> {
     let Item::List(length) = item(&mut Cursor(input.0))? else { return parse(input) };
     item(input)?;
     let mut notes = Vec::new();
@@ -86,21 +86,21 @@ fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<Response, U
     })?;
     *calls = notes.chunks_exact(2).map(|pair| (pair[0].to_vec(), pair[1].to_vec())).collect();
     // A list ends at Lua's first nil.
-    if length > 1 { parse(input) } else { Ok(Response::Nil) }
+    if length > 1 { parse(input) } else { Ok(RedisResponse::Nil) }
 }
 
 /// Parses the first response in `input`.
-fn parse(input: &mut Cursor) -> Result<Response, Unreadable> {
+fn parse(input: &mut Cursor) -> Result<RedisResponse, Unreadable> {
     let mut first = None;
     value(input, |item| _ = first.get_or_insert(item))?;
     Ok(match first.ok_or(Unreadable::Invalid)? {
-        Item::Int(number) => Response::Int(number),
-        Item::Nil => Response::Nil,
-        Item::Text(bytes) => Response::Text(bytes.to_vec()),
-        Item::Error(bytes) => Response::Error(text(bytes)),
-        Item::Other(bytes) => Response::Other(text(bytes)),
-        Item::List(length) => Response::Other(format!("a list of {length}")),
-        Item::Map(length) => Response::Other(format!("a map of {length}")),
+        Item::Int(number) => RedisResponse::Int(number),
+        Item::Nil => RedisResponse::Nil,
+        Item::Text(bytes) => RedisResponse::Text(bytes.to_vec()),
+        Item::Error(bytes) => RedisResponse::Error(text(bytes)),
+        Item::Other(bytes) => RedisResponse::Other(text(bytes)),
+        Item::List(length) => RedisResponse::Other(format!("a list of {length}")),
+        Item::Map(length) => RedisResponse::Other(format!("a map of {length}")),
     })
 }
 
@@ -108,17 +108,17 @@ fn parse(input: &mut Cursor) -> Result<Response, Unreadable> {
 mod tests {
     use super::*;
 
-    fn parsed(bytes: &[u8]) -> Result<Response, Unreadable> {
+    fn parsed(bytes: &[u8]) -> Result<RedisResponse, Unreadable> {
         parse(&mut Cursor(bytes))
     }
 
     #[test]
     fn parses_responses_of_every_kind() {
-        assert_eq!(parsed(b":1\r\n"), Ok(Response::Int(1)));
-        assert_eq!(parsed(b"$-1\r\n"), Ok(Response::Nil));
-        assert_eq!(parsed(b"$3\r\na\r\n\r\n"), Ok(Response::Text(b"a\r\n".to_vec())));
-        assert_eq!(parsed(b"-ERR no\r\n"), Ok(Response::Error("ERR no".to_owned())));
-        assert_eq!(parsed(b"*2\r\n:1\r\n$1\r\nx\r\n"), Ok(Response::Other("a list of 2".to_owned())));
+        assert_eq!(parsed(b":1\r\n"), Ok(RedisResponse::Int(1)));
+        assert_eq!(parsed(b"$-1\r\n"), Ok(RedisResponse::Nil));
+        assert_eq!(parsed(b"$3\r\na\r\n\r\n"), Ok(RedisResponse::Text(b"a\r\n".to_vec())));
+        assert_eq!(parsed(b"-ERR no\r\n"), Ok(RedisResponse::Error("ERR no".to_owned())));
+        assert_eq!(parsed(b"*2\r\n:1\r\n$1\r\nx\r\n"), Ok(RedisResponse::Other("a list of 2".to_owned())));
         assert_eq!(parsed(b"$3\r\nab"), Err(Unreadable::Incomplete));
         assert_eq!(parsed(b"x\r\n"), Err(Unreadable::Invalid));
     }
@@ -126,6 +126,6 @@ mod tests {
     #[test]
     fn deeply_nested_lists_are_parsed() {
         let deep = [b"*1\r\n".repeat(100_000), b":1\r\n".to_vec()].concat();
-        assert_eq!(parsed(&deep), Ok(Response::Other("a list of 1".to_owned())));
+        assert_eq!(parsed(&deep), Ok(RedisResponse::Other("a list of 1".to_owned())));
     }
 }

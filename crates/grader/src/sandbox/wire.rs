@@ -34,7 +34,7 @@ pub const BIGINT: u32 = 20;
 pub const TIMESTAMPTZ: u32 = 1184;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Response {
+pub enum PostgresResponse {
     Rows {
         /// The returned rows, with every value as text.
         rows: Vec<Vec<Option<String>>>,
@@ -106,7 +106,7 @@ impl PostgresSession {
     }
 
     /// Runs a statement once for each list of parameters, in one transaction. The response has the rows of all runs.
-    pub async fn run_many(&mut self, sql: &str, calls: &[Vec<TypedParam>]) -> Response {
+    pub async fn run_many(&mut self, sql: &str, calls: &[Vec<TypedParam>]) -> PostgresResponse {
         let mut all = parse(sql, calls.first().map_or(&[], Vec::as_slice));
         for params in calls {
             all.extend_from_slice(&bind(params));
@@ -143,14 +143,16 @@ impl PostgresSession {
     }
 
     /// Reads the response to the last statement.
-    pub async fn response(&mut self) -> Response {
+    pub async fn response(&mut self) -> PostgresResponse {
         let (mut rows, mut tag, mut error, mut read) = (Vec::new(), String::new(), None, 0);
         let mut tree = String::new();
         loop {
             let (kind, body) = match self.message(MAX_BYTES.saturating_sub(read)).await {
                 Ok(message) => message,
                 // If Postgres sent an error before closing the session, return that error as the cause.
-                Err(Response::Closed) => return error.map_or(Response::Closed, Response::Error),
+                Err(PostgresResponse::Closed) => {
+                    return error.map_or(PostgresResponse::Closed, PostgresResponse::Error);
+                }
                 Err(response) => return response,
             };
             read += body.len() + 5;
@@ -158,16 +160,16 @@ impl PostgresSession {
             match kind {
                 b'D' => match postgres::values(&mut body) {
                     Ok(row) => rows.push(row.into_iter().map(|value| value.map(text)).collect()),
-                    Err(_) => return self.close(Response::Closed),
+                    Err(_) => return self.close(PostgresResponse::Closed),
                 },
                 b'C' => tag = body.string().unwrap_or_default(),
                 // Later trees belong to the statements of triggers.
                 b'N' if tree.is_empty() => tree = printed_tree(body).unwrap_or_default(),
                 b'E' => error = error.or(Some(server_error(body))),
-                b'G' | b'H' | b'W' => return self.close(Response::Copy),
+                b'G' | b'H' | b'W' => return self.close(PostgresResponse::Copy),
                 b'Z' => {
                     self.status = body.0.first().copied().unwrap_or(b'I');
-                    return error.map_or(Response::Rows { rows, tag, tree }, Response::Error);
+                    return error.map_or(PostgresResponse::Rows { rows, tag, tree }, PostgresResponse::Error);
                 }
                 _ => {}
             }
@@ -175,7 +177,7 @@ impl PostgresSession {
     }
 
     /// Marks the session as closed, and returns the response.
-    fn close(&mut self, response: Response) -> Response {
+    fn close(&mut self, response: PostgresResponse) -> PostgresResponse {
         self.is_closed = true;
         response
     }
@@ -206,7 +208,7 @@ impl PostgresSession {
     }
 
     /// Reads a message from the server, and returns its tag and body.
-    async fn message(&mut self, max_bytes: usize) -> Result<(u8, Vec<u8>), Response> {
+    async fn message(&mut self, max_bytes: usize) -> Result<(u8, Vec<u8>), PostgresResponse> {
         loop {
             let mut input = Cursor(&self.bytes);
             match postgres::message(&mut input, max_bytes) {
@@ -215,11 +217,11 @@ impl PostgresSession {
                     self.bytes.drain(..self.bytes.len() - input.0.len());
                     return Ok(message);
                 }
-                Err(Unreadable::Invalid) => return Err(self.close(Response::TooLong)),
+                Err(Unreadable::Invalid) => return Err(self.close(PostgresResponse::TooLong)),
                 Err(Unreadable::Incomplete) => {}
             }
             if self.is_closed || self.read().await.is_none() {
-                return Err(self.close(Response::Closed));
+                return Err(self.close(PostgresResponse::Closed));
             }
         }
     }
@@ -261,7 +263,7 @@ fn printed_tree(mut notice: Cursor) -> Option<String> {
 mod tests {
     use super::*;
 
-    async fn response_to(bytes: &[u8]) -> Response {
+    async fn response_to(bytes: &[u8]) -> PostgresResponse {
         let (stream, mut server) = UnixStream::pair().unwrap();
         let bytes = bytes.to_vec();
         // Write in a separate task, because the bytes may exceed the socket buffer and the client may stop reading
@@ -278,18 +280,21 @@ mod tests {
         let row = encode(b'D', &[&[0, 2, 0, 0, 0, 1][..], b"x", &[255, 255, 255, 255]].concat());
         let bytes = [row, encode(b'C', b"SELECT 1\0"), encode(b'Z', b"T")].concat();
         let rows = vec![vec![Some("x".to_owned()), None]];
-        assert_eq!(response_to(&bytes).await, Response::Rows { rows, tag: "SELECT 1".to_owned(), tree: String::new() });
+        assert_eq!(
+            response_to(&bytes).await,
+            PostgresResponse::Rows { rows, tag: "SELECT 1".to_owned(), tree: String::new() }
+        );
     }
 
     #[tokio::test]
     async fn copy_and_oversized_responses_close_the_session() {
-        assert_eq!(response_to(&encode(b'G', &[0, 0, 0])).await, Response::Copy);
-        assert_eq!(response_to(&[b'D', 0x7f, 0, 0, 0, 1]).await, Response::TooLong);
-        assert_eq!(response_to(b"D").await, Response::Closed);
+        assert_eq!(response_to(&encode(b'G', &[0, 0, 0])).await, PostgresResponse::Copy);
+        assert_eq!(response_to(&[b'D', 0x7f, 0, 0, 0, 1]).await, PostgresResponse::TooLong);
+        assert_eq!(response_to(b"D").await, PostgresResponse::Closed);
         let many = encode(b'D', &[0; 1000]).repeat(2000);
-        assert_eq!(response_to(&many).await, Response::TooLong);
+        assert_eq!(response_to(&many).await, PostgresResponse::TooLong);
         let words = encode(b'E', b"SFATAL\0C57P01\0Mterminated\0P7\0\0");
         let error = ServerError { code: "57P01".to_owned(), message: "terminated".to_owned(), position: Some(7) };
-        assert_eq!(response_to(&words).await, Response::Error(error));
+        assert_eq!(response_to(&words).await, PostgresResponse::Error(error));
     }
 }

@@ -1,15 +1,15 @@
-//! Runs the learner's statement of `pay` on the invoices that [`Search`] asks for, with the learner's rights.
+//! Runs the learner's statement of `pay` on the invoices that [`KeySearch`] asks for, with the learner's rights.
 
 use std::time::Duration;
 
-use course::homework::pay::key_search::{AFTER_SEARCH, BEFORE_SEARCH, Invoice, Search, load, unsearched_case};
+use course::homework::pay::key_search::{AFTER_SEARCH, BEFORE_SEARCH, Invoice, KeySearch, load, unsearched_case};
 use course::homework::reason::truncated;
 use course::homework::test_case::TestCase;
 use sqlx::AssertSqlSafe;
 use tokio::time::timeout;
 
 use crate::sandbox::postgres::Sandbox;
-use crate::sandbox::wire::{PostgresSession, Response, TypedParam};
+use crate::sandbox::wire::{PostgresResponse, PostgresSession, TypedParam};
 use crate::sql_values::typed_param;
 
 /// Only a search through short keys takes more than a moment.
@@ -23,7 +23,11 @@ const TOO_SLOW: &str =
 
 /// Replaces the invoices of the test case that asks for a search by two with the same key, if there are any. Other test
 /// cases stay as they are. The error says why the search has no result.
-pub async fn searched(sandbox: &mut Sandbox, statement: &str, test_case: TestCase) -> Result<TestCase, String> {
+pub async fn insert_colliding_invoices(
+    sandbox: &mut Sandbox,
+    statement: &str,
+    test_case: TestCase,
+) -> Result<TestCase, String> {
     if test_case.steps != unsearched_case().steps {
         return Ok(test_case);
     }
@@ -37,12 +41,12 @@ async fn find(sandbox: &mut Sandbox, statement: &str) -> Result<Option<TestCase>
     let mut session = sandbox.learner().await?;
     session.send_plain("set debug_print_parse = off").await;
     session.response().await;
-    for mut search in Search::all() {
+    for mut search in KeySearch::all() {
         while let Some(invoices) = search.next_batch() {
             admin(sandbox, &load(&invoices)).await?;
             let Some(keys) = keys(&mut session, statement, &invoices).await? else { return Ok(None) };
             for (invoice, key) in invoices.into_iter().zip(keys) {
-                if let Some(found) = search.note(invoice, key) {
+                if let Some(found) = search.record_key(invoice, key) {
                     return Ok(Some(found));
                 }
             }
@@ -60,10 +64,10 @@ async fn keys(
     let params = |invoice: &Invoice| invoice.args().iter().map(|arg| typed_param(arg, 0)).collect();
     let calls: Vec<Vec<TypedParam>> = invoices.iter().map(params).collect();
     match session.run_many(statement, &calls).await {
-        Response::Rows { rows, .. } if rows.len() == invoices.len() => {
+        PostgresResponse::Rows { rows, .. } if rows.len() == invoices.len() => {
             Ok(rows.iter().map(|row| row.first()?.as_deref().map(truncated)).collect())
         }
-        Response::Error(error) if error.code == TIMED_OUT => Err(TOO_SLOW.to_owned()),
+        PostgresResponse::Error(error) if error.code == TIMED_OUT => Err(TOO_SLOW.to_owned()),
         _ => Ok(None),
     }
 }

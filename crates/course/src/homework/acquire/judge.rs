@@ -2,7 +2,9 @@
 //! nothing else.
 
 use super::reasons::Rule;
-use crate::homework::lua::{Keys, LuaJudge, Observation, ROUNDING_MS, Response, describe, is_changed, reply_in_words};
+use crate::homework::lua::{
+    Keys, LuaJudge, Observation, ROUNDING_MS, RedisResponse, describe, is_changed, reply_in_words,
+};
 use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
 use crate::homework::test_case::{Arg, CaseStep, escape};
 
@@ -33,9 +35,9 @@ impl LuaJudge for Model {
         }
         let expected = i64::from(is_free);
         let rule = match seen.answer {
-            Some(Response::Int(reply)) if reply == expected => return Ok(()),
-            Some(Response::Int(1)) => Rule::FalseSuccess,
-            Some(Response::Int(0)) => Rule::FalseRefusal,
+            Some(RedisResponse::Int(reply)) if reply == expected => return Ok(()),
+            Some(RedisResponse::Int(1)) => Rule::FalseSuccess,
+            Some(RedisResponse::Int(0)) => Rule::FalseRefusal,
             _ => Rule::WrongReply,
         };
         Err(Violation::new(rule, format!("the integer {expected}"), reply_in_words(seen.answer.as_ref())))

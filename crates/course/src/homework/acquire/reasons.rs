@@ -1,7 +1,7 @@
 //! The mistakes that the judge of `acquire` can find, and what the learner reads about each.
 
 use crate::homework::conditions::Condition;
-use crate::homework::lua_error::sends;
+use crate::homework::lua_error::uses_command;
 use crate::homework::reason::{Explain, ROUNDED_TIME, Reason};
 
 #[derive(Clone, Copy, Debug)]
@@ -90,10 +90,10 @@ impl Explain for Rule {
 }
 
 fn why_not_taken(script: &str) -> &'static str {
-    if sends(script, &["xx"]) {
+    if uses_command(script, &["xx"]) {
         "The lock was free, but your script did not create its key. With XX, SET writes only a key that exists already. \
          NX is its opposite."
-    } else if sends(script, &["pttl", "ttl"]) {
+    } else if uses_command(script, &["pttl", "ttl"]) {
         "The lock was free, but your script did not create its key. PTTL and TTL reply with -2 for a missing key, and \
          with -1 for a key that never expires."
     } else {

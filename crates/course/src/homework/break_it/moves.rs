@@ -9,9 +9,9 @@ use super::played;
 use crate::homework::result::Mistake;
 
 /// The parts of the exercise whose moves are run as scenarios. Only answers of earlier releases have the first.
-pub const PARTS: [Part; 2] = [
-    Part { name: "part1", puzzle: "break-set-nx", strategy: "redis-set-nx", can_elapse: true, fewest_moves: 4 },
-    Part { name: "part2", puzzle: "break-redlock", strategy: "redlock", can_elapse: false, fewest_moves: 5 },
+pub const PARTS: [BreakPart; 2] = [
+    BreakPart { name: "part1", puzzle: "break-set-nx", strategy: "redis-set-nx", can_elapse: true, fewest_moves: 4 },
+    BreakPart { name: "part2", puzzle: "break-redlock", strategy: "redlock", can_elapse: false, fewest_moves: 5 },
 ];
 
 /// The maximum number of moves in each part of the exercise.
@@ -24,34 +24,34 @@ const MAX_PLAYED: usize = 120;
 const LEASE_MS: u64 = 600_000;
 
 /// The multiple-choice answers for part 3, which asks why the guard `current-epoch` rejects a former holder's write.
-pub const REASONS: [Reason; 5] = [
-    Reason {
+pub const REASONS: [ReasonOption; 5] = [
+    ReasonOption {
         name: "renewal",
         text: "A renews its lease in time.",
         is_right: false,
         explanation: "A stands still before its payment, so it does not renew its lease",
     },
-    Reason {
+    ReasonOption {
         name: "told",
         text: "A is told that it lost the lock, and stops.",
         is_right: false,
         explanation: "A is never told that it lost the lock, so it still sends its payment",
     },
-    Reason {
+    ReasonOption {
         name: "lock-row",
         text: "The bank reads the lock’s row, which changed when B got the lock.",
         is_right: true,
         explanation: "the bank compares A's fencing token with the one in the lock's row, which changed when B got \
             the lock",
     },
-    Reason {
+    ReasonOption {
         name: "written",
         text: "The bank has already seen a payment with a larger fencing token.",
         is_right: false,
         explanation: "it describes the check for the highest fencing token, which accepts a former holder's payment \
             if it arrives before the new holder's",
     },
-    Reason {
+    ReasonOption {
         name: "once",
         text: "This check makes any second payment impossible.",
         is_right: false,
@@ -61,7 +61,7 @@ pub const REASONS: [Reason; 5] = [
 ];
 
 #[derive(Debug)]
-pub struct Part {
+pub struct BreakPart {
     /// The name of the TOML table that holds this part's moves, such as `part1`.
     pub name: &'static str,
     /// The id of the puzzle in which this part is played on the stage.
@@ -75,7 +75,7 @@ pub struct Part {
 
 /// One of the multiple-choice answers in part 3 of the exercise.
 #[derive(Clone, Copy, Debug)]
-pub struct Reason {
+pub struct ReasonOption {
     pub name: &'static str,
     /// The answer as the form offers it.
     pub text: &'static str,
@@ -86,9 +86,9 @@ pub struct Reason {
 #[derive(Clone, Debug)]
 pub struct BreakAnswer {
     /// For each of its [`parts`], the scenario built from the learner's moves, and the number of those moves.
-    pub parts: Vec<(&'static Part, Scenario, usize)>,
+    pub parts: Vec<(&'static BreakPart, Scenario, usize)>,
     /// The multiple-choice answer that the learner picked in part 3 of the exercise.
-    pub because: Reason,
+    pub because: ReasonOption,
 }
 
 /// The text of one submitted move, such as `pause A`, and its position in the file.
@@ -113,7 +113,7 @@ impl BreakAnswer {
 }
 
 /// The parts that this answer is shown and graded with.
-pub fn parts(root: &Node) -> &'static [Part] {
+pub fn parts(root: &Node) -> &'static [BreakPart] {
     let top = Table::of(root, "the file", &mut Problems::default());
     if top.is_some_and(|top| top.has(PARTS[0].name)) { &PARTS } else { &PARTS[1..] }
 }
@@ -136,7 +136,7 @@ fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
     (parts.len() == wanted.len()).then_some(BreakAnswer { parts, because: because? })
 }
 
-impl Part {
+impl BreakPart {
     /// The name of the part's test case in a result.
     pub fn case(&self) -> &'static str {
         self.name.trim_start_matches("part")
@@ -162,7 +162,7 @@ impl Part {
 
     /// The scenario file up to the first move.
     pub(super) fn opening(&self) -> String {
-        let Part { name, strategy, .. } = self;
+        let BreakPart { name, strategy, .. } = self;
         let title = film::strategy_title(strategy).unwrap_or(strategy);
         format!(
             "name = \"homework-break-{name}\"\ntitle = \"Break it: {title}\"\n\
@@ -174,7 +174,7 @@ impl Part {
     }
 }
 
-fn reason(node: &Node, problems: &mut Problems) -> Option<Reason> {
+fn reason(node: &Node, problems: &mut Problems) -> Option<ReasonOption> {
     let found = match &node.value {
         Value::Text(text) => REASONS.into_iter().find(|reason| reason.name == text),
         _ => None,
@@ -210,7 +210,7 @@ fn read_moves(node: &Node, key: &str, max: usize, problems: &mut Problems) -> Ve
 
 /// Builds a scenario from the moves. A move that is impossible after the earlier ones is reported with its position in
 /// the file.
-fn scenario(part: &Part, moves: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
+fn scenario(part: &BreakPart, moves: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
     let mut text = part.opening();
     let mut scenario = None;
     for one in moves {
@@ -233,7 +233,7 @@ fn scenario(part: &Part, moves: &[SubmittedMove], problems: &mut Problems) -> Op
     scenario
 }
 
-fn allowed_moves(part: &Part) -> String {
+fn allowed_moves(part: &BreakPart) -> String {
     let mut forms = vec!["`A until effect`", "`A done`", "`pause A`", "`resume A`"];
     forms.extend(if part.can_elapse { &["`elapse`"][..] } else { &["`hold A 1 2`", "`jump 3`"][..] });
     forms.join(", ") + "; the replica can be `A` or `B`, and the gate after `until` can be `enter`, `effect` or `leave`"
@@ -241,7 +241,7 @@ fn allowed_moves(part: &Part) -> String {
 
 /// Translates a move such as `pause A` into a scenario step in TOML. Returns `None` if the move is malformed, or not
 /// allowed in `part`.
-fn step(part: &Part, text: &str) -> Option<String> {
+fn step(part: &BreakPart, text: &str) -> Option<String> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let is_replica = |name: &&str| matches!(*name, "A" | "B");
     let node = |number: &str| number.parse::<u8>().ok().filter(|n| (1..=5).contains(n));

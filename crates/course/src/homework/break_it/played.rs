@@ -7,7 +7,7 @@ use domain::ids::{Endpoint, Gate};
 use scenario::Scenario;
 use scenario::read::problems::Problems;
 
-use super::moves::{PARTS, Part, SubmittedMove};
+use super::moves::{BreakPart, PARTS, SubmittedMove};
 use crate::lesson::puzzle;
 
 /// Longer than any timeout on the stage, so waiting longer would change nothing.
@@ -60,13 +60,13 @@ pub fn of_log<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Action> {
     moves
 }
 
-fn allows(part: &Part, action: &Action) -> bool {
+fn allows(part: &BreakPart, action: &Action) -> bool {
     matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)))
         || puzzle::find(part.puzzle).is_some_and(|puzzle| puzzle.allows(action))
 }
 
 /// Builds the scenario that repeats the actions on the stage's set-up. It refuses what the stage does not offer.
-pub(super) fn scenario(part: &Part, actions: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
+pub(super) fn scenario(part: &BreakPart, actions: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
     let setup = (puzzle::find(part.puzzle)?.setup)();
     let mut scenario = Scenario { setup, ..Scenario::parse(&part.opening()).ok()? };
     for SubmittedMove { text, span } in actions {

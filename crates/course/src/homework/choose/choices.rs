@@ -16,7 +16,7 @@ pub const STRATEGIES: [&str; 5] = ["pg-lease", "pg-claim", "pg-row-lock", "redis
 
 /// The lock configuration that the learner chose for one use case.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Choice {
+pub struct LockChoice {
     pub strategy: StrategyName,
     /// The check that the sink runs on each write. With `None`, it accepts every write.
     pub guard: Option<Guard>,
@@ -25,7 +25,7 @@ pub struct Choice {
     pub renew: bool,
 }
 
-impl Choice {
+impl LockChoice {
     /// Summarises the chosen strategy, guard and lease in one line.
     pub fn words(&self) -> String {
         let guard = self.guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string());
@@ -36,7 +36,7 @@ impl Choice {
 
 /// Parses the learner's lock configuration for each use case in `STORIES`, in order. Returns the first error if the
 /// file is invalid.
-pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
+pub fn read(text: &str) -> Result<Vec<LockChoice>, Mistake> {
     let mut problems = Problems::default();
     let root = Node::of_toml(text, &mut problems);
     let read = if problems.is_empty() { all(&root, &mut problems) } else { None };
@@ -48,7 +48,7 @@ pub fn read(text: &str) -> Result<Vec<Choice>, Mistake> {
     }
 }
 
-fn all(root: &Node, problems: &mut Problems) -> Option<Vec<Choice>> {
+fn all(root: &Node, problems: &mut Problems) -> Option<Vec<LockChoice>> {
     let mut top = Table::of(root, "the file", problems)?;
     let mut choices = Vec::new();
     for story in &STORIES {
@@ -60,7 +60,7 @@ fn all(root: &Node, problems: &mut Problems) -> Option<Vec<Choice>> {
     (choices.len() == STORIES.len()).then_some(choices)
 }
 
-fn choice(mut table: Table, problems: &mut Problems) -> Option<Choice> {
+fn choice(mut table: Table, problems: &mut Problems) -> Option<LockChoice> {
     let strategy = table.need("strategy", problems).and_then(|node| self::strategy(node, problems));
     let guard = table.need("guard", problems).and_then(|node| self::guard(node, problems));
     let lease_ms = table.need("lease_ms", problems).and_then(|node| lease(node, problems));
@@ -72,7 +72,7 @@ fn choice(mut table: Table, problems: &mut Problems) -> Option<Choice> {
         }
     });
     table.done(problems);
-    Some(Choice { strategy: strategy?, guard: guard?, lease_ms: lease_ms?, renew: renew? })
+    Some(LockChoice { strategy: strategy?, guard: guard?, lease_ms: lease_ms?, renew: renew? })
 }
 
 fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {

@@ -10,7 +10,7 @@ use chrono::DateTime;
 use super::reasons::Rule;
 use super::test_cases::locked_above;
 use crate::homework::reason::Violation;
-use crate::homework::sql::{Change, LOOK, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
+use crate::homework::sql::{LOOK, Observation, QueryResult, RowChange, RowMap, SqlJudge, plain_text, row_in_words};
 use crate::homework::test_case::{Arg, CaseSession, CaseStep, grader, learner};
 
 /// The tolerance for a slot's fire time, because the learner's SQL may round times to milliseconds.
@@ -18,7 +18,7 @@ const ROUNDING_US: i64 = 1000;
 
 /// The committed state of a slot.
 #[derive(Clone, Debug)]
-struct Slot {
+struct SlotRow {
     fire_us: i64,
     is_due: bool,
 }
@@ -28,7 +28,7 @@ type Claim = (i64, String, String);
 
 /// The slots that the learner's statement is allowed to claim.
 #[derive(Clone, Debug, Default)]
-struct Available {
+struct ClaimableSlots {
     /// The ids of the earliest due, unclaimed slots. There are several if they fire at the same time, and none if no
     /// slot is available.
     earliest: Vec<i64>,
@@ -38,16 +38,16 @@ struct Available {
 
 #[derive(Default)]
 pub struct Model {
-    slots: BTreeMap<i64, Slot>,
+    slots: BTreeMap<i64, SlotRow>,
     /// Each session's pending statement, with its parameters and the slots that it may claim. If the statement was
     /// paused before it picked a slot, the slots are `None` and are computed when its reply arrives.
-    pending: BTreeMap<CaseSession, (Vec<Arg>, Option<Available>)>,
+    pending: BTreeMap<CaseSession, (Vec<Arg>, Option<ClaimableSlots>)>,
     /// Claims in open transactions.
     open: BTreeMap<CaseSession, Vec<Claim>>,
     /// Committed claims that have not appeared in the audit log yet.
     unconfirmed: Vec<Claim>,
     /// Row changes from the audit log that have not been matched to a claim yet.
-    changes: Vec<Change>,
+    changes: Vec<RowChange>,
 }
 
 impl SqlJudge for Model {
@@ -70,7 +70,7 @@ impl SqlJudge for Model {
                 let available = (*gate != Some(LOOK)).then(|| self.available(seen.ended_us, seen.ended_us));
                 self.pending.insert(learner(by), (args.clone(), available));
             }
-            CaseStep::Submit(by, args) => self.answered(learner(by), args, None, seen.answer.as_ref())?,
+            CaseStep::Submit(by, args) => self.check_reply(learner(by), args, None, seen.answer.as_ref())?,
             CaseStep::SendGraderSql(by, sql) => {
                 let held = self.slots.keys().filter(|id| locked_above(sql).is_some_and(|above| **id > above));
                 let held = held.map(|id| (*id, (*by).to_owned(), String::new())).collect();
@@ -78,7 +78,7 @@ impl SqlJudge for Model {
             }
             CaseStep::ReadReply(by) if !by.is_grader => {
                 let (args, available) = self.pending.remove(by).unwrap_or_default();
-                self.answered(*by, &args, available, seen.answer.as_ref())?;
+                self.check_reply(*by, &args, available, seen.answer.as_ref())?;
             }
             CaseStep::WaitUntilDoneOrBlocked(by) if seen.is_blocked => {
                 return Err(Violation::new(
@@ -89,7 +89,7 @@ impl SqlJudge for Model {
             }
             _ => {}
         }
-        if self.pending.is_empty() { self.compare() } else { Ok(()) }
+        if self.pending.is_empty() { self.check_changes() } else { Ok(()) }
     }
 }
 
@@ -101,11 +101,11 @@ impl Model {
     }
 
     /// Returns the slots that a statement running from `from_us` to `to_us` may claim.
-    fn available(&self, from_us: i64, to_us: i64) -> Available {
+    fn available(&self, from_us: i64, to_us: i64) -> ClaimableSlots {
         let free =
             || self.slots.iter().filter(|(id, slot)| slot.is_due && slot.fire_us <= to_us && !self.is_held(**id));
-        let Some(first_us) = free().map(|(_, slot)| slot.fire_us).min() else { return Available::default() };
-        Available {
+        let Some(first_us) = free().map(|(_, slot)| slot.fire_us).min() else { return ClaimableSlots::default() };
+        ClaimableSlots {
             earliest: free().filter(|(_, slot)| slot.fire_us == first_us).map(|(id, _)| *id).collect(),
             is_optional: first_us + ROUNDING_US > from_us,
         }
@@ -118,11 +118,11 @@ impl Model {
         self.unconfirmed.push(claim);
     }
 
-    fn answered(
+    fn check_reply(
         &mut self,
         by: CaseSession,
         args: &[Arg],
-        available: Option<Available>,
+        available: Option<ClaimableSlots>,
         answer: Option<&QueryResult>,
     ) -> Result<(), Violation> {
         let Some(answer) = answer else { return Ok(()) };
@@ -134,7 +134,7 @@ impl Model {
             false => format!("the statement returns one row, with the id {ids}"),
         };
         // A statement writes its token into each row that it claims, so the token identifies its slots.
-        let has_token = |change: &&Change| {
+        let has_token = |change: &&RowChange| {
             change.new.as_ref().is_some_and(|row| row.get("token").map(plain_text).as_ref() == Some(token))
         };
         let claimed = answer.rows.len().max(self.changes.iter().filter(has_token).count());
@@ -171,7 +171,7 @@ impl Model {
     }
 
     /// Checks that the row changes in the audit log match the claims that the statements returned.
-    fn compare(&mut self) -> Result<(), Violation> {
+    fn check_changes(&mut self) -> Result<(), Violation> {
         for change in std::mem::take(&mut self.changes) {
             let row = change.new.unwrap_or_default();
             let of = |column: &str| row.get(column).map(plain_text).unwrap_or_default();
@@ -201,8 +201,8 @@ fn in_words((id, by, token): &Claim) -> String {
     format!("tick {id}: state claimed, claimed_by {by}, token {token}")
 }
 
-fn slot(row: &RowMap) -> Option<(i64, Slot)> {
+fn slot(row: &RowMap) -> Option<(i64, SlotRow)> {
     let fire = DateTime::parse_from_rfc3339(row.get("fire_at")?.as_str()?).ok()?;
     let is_due = row.get("state")?.as_str()? == "due";
-    Some((row.get("id")?.as_i64()?, Slot { fire_us: fire.timestamp_micros(), is_due }))
+    Some((row.get("id")?.as_i64()?, SlotRow { fire_us: fire.timestamp_micros(), is_due }))
 }

@@ -7,7 +7,7 @@ pub mod test_cases;
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::sql::{FUNCTIONS, SqlExercise, Tables};
+use super::sql::{ExerciseTables, FUNCTIONS, SqlExercise};
 use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
@@ -39,7 +39,7 @@ pub const SQL: SqlExercise = SqlExercise {
         lock: "slot",
         arguments: &["replica", "token"],
     },
-    tables: Tables {
+    tables: ExerciseTables {
         schema: include_str!("schema.sql"),
         clear: "truncate slot, audit.change, gate.closed restart identity; analyze slot; \
                 alter table slot disable row level security",

@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 
-use crate::homework::aim::align_to_tenth;
 use crate::homework::conditions::{
     Call, Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write, in_zones,
     look_alike_names, rival_after_read,
 };
 use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, grader, learner};
+use crate::homework::timing_window::align_to_tenth;
 use crate::homework::trace::with_note;
 
 /// The number of randomly generated test cases.

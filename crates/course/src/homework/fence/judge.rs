@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use super::reasons::Rule;
 use crate::homework::reason::Violation;
-use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
+use crate::homework::sql::{Observation, QueryResult, RowChange, RowMap, SqlJudge, column, row_in_words};
 use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
 /// A row of the table `ledger`, which the learner's statement writes to.
 #[derive(Clone, Debug, PartialEq)]
-struct Entry {
+struct LedgerEntry {
     id: String,
     lock: String,
     slot: String,
@@ -21,9 +21,9 @@ struct Entry {
     replica: String,
 }
 
-impl Entry {
+impl LedgerEntry {
     fn words(&self) -> String {
-        let Entry { id, lock, slot, epoch, cents, replica } = self;
+        let LedgerEntry { id, lock, slot, epoch, cents, replica } = self;
         format!("entry {id}: lock {lock}, tick {slot}, fencing token {epoch}, {cents} cents, replica {replica}")
     }
 }
@@ -37,11 +37,11 @@ pub struct Model {
     /// The parameters of each session's pending statement.
     pending: BTreeMap<CaseSession, Vec<Arg>>,
     /// Accepted writes in open transactions.
-    open: BTreeMap<CaseSession, Vec<Entry>>,
+    open: BTreeMap<CaseSession, Vec<LedgerEntry>>,
     /// Committed writes that have not appeared in the audit log yet.
-    unconfirmed: Vec<Entry>,
+    unconfirmed: Vec<LedgerEntry>,
     /// Row changes from the audit log that have not been matched to an accepted write yet.
-    changes: Vec<Change>,
+    changes: Vec<RowChange>,
 }
 
 impl SqlJudge for Model {
@@ -60,16 +60,16 @@ impl SqlJudge for Model {
             CaseStep::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
             CaseStep::Rollback(by) => _ = self.open.remove(by),
             CaseStep::Send(by, args, _) => _ = self.pending.insert(learner(by), args.clone()),
-            CaseStep::Submit(by, args) => self.answered(learner(by), args, seen.answer.as_ref())?,
+            CaseStep::Submit(by, args) => self.check_reply(learner(by), args, seen.answer.as_ref())?,
             CaseStep::ReadReply(by) if !by.is_grader => {
                 let args = self.pending.remove(by).unwrap_or_default();
-                self.answered(*by, &args, seen.answer.as_ref())?;
+                self.check_reply(*by, &args, seen.answer.as_ref())?;
             }
             CaseStep::WaitUntilDoneOrBlocked(by)
                 if by.is_grader && !seen.is_blocked && self.open.values().any(|entries| !entries.is_empty()) =>
             {
                 return Err(Violation::new(
-                    Rule::TakeoverSlipped,
+                    Rule::TakeoverBeforeCommit,
                     "replica B cannot take over the lock until A's write is committed or rolled back",
                     "replica B took over the lock after A's write passed your check, but before it committed",
                 ));
@@ -79,12 +79,12 @@ impl SqlJudge for Model {
         if is_rejected && touches.iter().any(|change| change.old != change.new) {
             return Err(Violation::new(Rule::TouchedWhenRejecting, "nothing is written", "the lock's row was changed"));
         }
-        if self.pending.is_empty() { self.compare() } else { Ok(()) }
+        if self.pending.is_empty() { self.check_changes() } else { Ok(()) }
     }
 }
 
 impl Model {
-    fn answered(&mut self, by: CaseSession, args: &[Arg], answer: Option<&QueryResult>) -> Result<(), Violation> {
+    fn check_reply(&mut self, by: CaseSession, args: &[Arg], answer: Option<&QueryResult>) -> Result<(), Violation> {
         let Some(answer) = answer else { return Ok(()) };
         let [Arg::Text(lock), Arg::Text(slot), Arg::Int(epoch), Arg::Int(cents), Arg::Text(replica)] = args else {
             return Ok(());
@@ -108,7 +108,7 @@ impl Model {
                     return Err(Violation::new(Rule::WrongReply, "one row: the id", row_in_words(row)));
                 };
                 self.written.insert(lock.clone(), *epoch);
-                let entry = Entry {
+                let entry = LedgerEntry {
                     id,
                     lock: lock.clone(),
                     slot: slot.clone(),
@@ -135,7 +135,7 @@ impl Model {
     }
 
     /// Checks that the row changes in the audit log match the accepted writes.
-    fn compare(&mut self) -> Result<(), Violation> {
+    fn check_changes(&mut self) -> Result<(), Violation> {
         for change in std::mem::take(&mut self.changes) {
             let entry = match (&change.old, &change.new) {
                 (None, Some(row)) => entry(row),
@@ -167,8 +167,8 @@ impl Model {
     }
 }
 
-fn entry(row: &RowMap) -> Entry {
+fn entry(row: &RowMap) -> LedgerEntry {
     let of = |name| column(row, name);
     let (id, lock, slot, epoch) = (of("id"), of("lock"), of("slot"), of("epoch"));
-    Entry { id, lock, slot, epoch, cents: of("cents"), replica: of("replica") }
+    LedgerEntry { id, lock, slot, epoch, cents: of("cents"), replica: of("replica") }
 }

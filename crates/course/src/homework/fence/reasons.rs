@@ -7,7 +7,7 @@ use crate::homework::reason::{Explain, Reason, without_comments_and_quotes};
 pub enum Rule {
     StaleAccepted,
     Rejected,
-    TakeoverSlipped,
+    TakeoverBeforeCommit,
     NotWritten,
     WrongReply,
     TouchedWhenRejecting,
@@ -79,7 +79,9 @@ impl Explain for Rule {
                 "The write carries the lock's newest fencing token, so it must be accepted. Even after its lease has \
                  expired, a replica stays the newest holder until another one takes the lock.",
             ),
-            (_, Rule::TakeoverSlipped) => ("takeover slipped between check and commit", why_slipped(sql)),
+            (_, Rule::TakeoverBeforeCommit) => {
+                ("takeover slipped between check and commit", why_takeover_did_not_wait(sql))
+            }
             (_, Rule::NotWritten) => {
                 ("not written", "The statement's result does not match what it wrote to the ledger.")
             }
@@ -92,7 +94,7 @@ impl Explain for Rule {
     }
 }
 
-fn why_slipped(sql: &str) -> &'static str {
+fn why_takeover_did_not_wait(sql: &str) -> &'static str {
     let code = without_comments_and_quotes(sql).to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
     if ["for share", "for update", "for no key update"].iter().any(|clause| code.contains(clause)) {
         "B took over the lock before A had committed its write, so your locking clause did not reach the lock's row. \

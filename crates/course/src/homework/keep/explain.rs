@@ -1,14 +1,14 @@
 //! Formats the model checker's counterexample for the page and the command line.
 
-use super::search::{MAX_FAULT_FREE_TICK, MAX_TICK, Trace, Violation};
-use super::state::{Call, Move, Phase, Row, State, StoreReply, Timer};
-use super::table::{Base, Table};
+use super::search::{BrokenRule, MAX_FAULT_FREE_SECOND, MAX_SECOND, Trace};
+use super::state::{CallState, HolderPhase, LockRow, ModelState, StoreReply, Timer, Transition};
+use super::table::{LeaseStart, TransitionTable};
 use crate::homework::result::Failure;
 
 /// One line of a counterexample: a transition of the model, and the resulting state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceLine {
-    pub tick: u8,
+    pub second: u8,
     pub what: String,
     /// Replica A's state and deadline, as text.
     pub a: String,
@@ -18,76 +18,80 @@ pub struct TraceLine {
 }
 
 /// Describes each transition of a counterexample in words, for display.
-pub fn trace_lines(trace: &Trace, table: &Table) -> Vec<TraceLine> {
-    let mut before = State::start();
+pub fn trace_lines(trace: &Trace, table: &TransitionTable) -> Vec<TraceLine> {
+    let mut before = ModelState::start();
     let mut lines = Vec::with_capacity(trace.len());
-    for (by, state) in trace {
+    for (transition, state) in trace {
         lines.push(TraceLine {
-            tick: state.now,
-            what: what_happens(*by, &before, state),
+            second: state.now,
+            what: what_happens(*transition, &before, state),
             a: what_a_does(state, table),
             row: row(state),
-            is_b_inside: state.row == Row::HeldByB,
+            is_b_inside: state.row == LockRow::HeldByB,
         });
         before = *state;
     }
     lines
 }
 
-fn what_happens(by: Move, before: &State, state: &State) -> String {
-    let is_asking = before.a == Phase::Asking;
-    match by {
-        Move::Tick => format!("time passes to second {}", state.now),
-        Move::Reaches(StoreReply::Ok) if is_asking => {
+fn what_happens(transition: Transition, before: &ModelState, state: &ModelState) -> String {
+    let is_asking = before.a == HolderPhase::Asking;
+    match transition {
+        Transition::SecondPasses => format!("time passes to second {}", state.now),
+        Transition::RequestArrives(StoreReply::Ok) if is_asking => {
             format!("A's request reaches the store: the lock is granted until second {}", state.expires)
         }
-        Move::Reaches(StoreReply::Ok) => {
+        Transition::RequestArrives(StoreReply::Ok) => {
             format!("A's renewal reaches the store: the lease is extended until second {}", state.expires)
         }
-        Move::Reaches(StoreReply::Zero) => {
+        Transition::RequestArrives(StoreReply::Zero) => {
             "A's renewal reaches the store, which answers that A no longer holds the lock".to_owned()
         }
-        Move::Reaches(StoreReply::Error) => "A's renewal fails with an error, so the lease is not extended".to_owned(),
-        Move::ReachesLate => "a renewal reaches the store after A has stopped waiting for the answer".to_owned(),
-        Move::Reads(StoreReply::Ok) if is_asking => {
+        Transition::RequestArrives(StoreReply::Error) => {
+            "A's renewal fails with an error, so the lease is not extended".to_owned()
+        }
+        Transition::LateRenewalArrives => {
+            "a renewal reaches the store after A has stopped waiting for the answer".to_owned()
+        }
+        Transition::ReplyArrives(StoreReply::Ok) if is_asking => {
             format!("A reads its grant and enters{}", a_continues(before, state))
         }
-        Move::Reads(StoreReply::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
-        Move::Reads(StoreReply::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
-        Move::Reads(StoreReply::Error) => format!("A reads `error`{}", a_continues(before, state)),
-        Move::ReadsTooLate => {
+        Transition::ReplyArrives(StoreReply::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
+        Transition::ReplyArrives(StoreReply::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
+        Transition::ReplyArrives(StoreReply::Error) => format!("A reads `error`{}", a_continues(before, state)),
+        Transition::GrantArrivesTooLate => {
             "A's deadline has passed when the grant arrives, so A does not enter the critical section".to_owned()
         }
-        Move::Due(Timer::Deadline) => format!("A's deadline is reached{}", a_continues(before, state)),
-        Move::Due(Timer::RenewDue) => format!("a renewal is due{}", a_continues(before, state)),
-        Move::Due(Timer::Timeout) => format!("A's call times out{}", a_continues(before, state)),
-        Move::Deletes => "an operator deletes the row".to_owned(),
-        Move::TakesOver => {
+        Transition::TimerFires(Timer::Deadline) => format!("A's deadline is reached{}", a_continues(before, state)),
+        Transition::TimerFires(Timer::RenewDue) => format!("a renewal is due{}", a_continues(before, state)),
+        Transition::TimerFires(Timer::Timeout) => format!("A's call times out{}", a_continues(before, state)),
+        Transition::RowDeleted => "an operator deletes the row".to_owned(),
+        Transition::BTakesOver => {
             "the lease has expired in the store, so B takes the lock and enters the critical section".to_owned()
         }
     }
 }
 
-fn a_continues(before: &State, state: &State) -> String {
-    let asks = state.call == Call::Asked && state.a == Phase::Renewing;
+fn a_continues(before: &ModelState, state: &ModelState) -> String {
+    let asks = state.call == CallState::RequestInFlight && state.a == HolderPhase::Renewing;
     match state.a {
-        Phase::Renewing if asks => ": it sends a renewal".to_owned(),
-        Phase::Stopped => ": it stops".to_owned(),
-        _ if before.a == Phase::Asking => String::new(),
-        Phase::Holding if state.deadline != before.deadline => {
+        HolderPhase::Renewing if asks => ": it sends a renewal".to_owned(),
+        HolderPhase::Stopped => ": it stops".to_owned(),
+        _ if before.a == HolderPhase::Asking => String::new(),
+        HolderPhase::Holding if state.deadline != before.deadline => {
             format!(": it continues in Holding, with its deadline moved to second {}", state.deadline)
         }
         phase => format!(": it continues in {phase:?}"),
     }
 }
 
-fn what_a_does(state: &State, table: &Table) -> String {
-    use super::table::Target::Ignore;
+fn what_a_does(state: &ModelState, table: &TransitionTable) -> String {
+    use super::table::Reaction::Ignore;
     let has_deadline = match state.a {
-        Phase::Asking => return "Asking".to_owned(),
-        Phase::Stopped => return "Stopped".to_owned(),
-        Phase::Holding => table.holding_deadline != Ignore,
-        Phase::Renewing => table.renewing_deadline != Ignore,
+        HolderPhase::Asking => return "Asking".to_owned(),
+        HolderPhase::Stopped => return "Stopped".to_owned(),
+        HolderPhase::Holding => table.holding_deadline != Ignore,
+        HolderPhase::Renewing => table.renewing_deadline != Ignore,
     };
     match has_deadline && !state.is_deadline_over {
         true => format!("{:?}, until second {}", state.a, state.deadline),
@@ -95,30 +99,30 @@ fn what_a_does(state: &State, table: &Table) -> String {
     }
 }
 
-fn row(state: &State) -> String {
+fn row(state: &ModelState) -> String {
     match state.row {
-        Row::Empty => "free".to_owned(),
-        Row::HeldByA if state.now < state.expires => format!("A, until second {}", state.expires),
-        Row::HeldByA => "A, expired".to_owned(),
-        Row::Deleted => format!("deleted; B waits until second {}", state.expires),
-        Row::HeldByB => "B".to_owned(),
+        LockRow::Empty => "free".to_owned(),
+        LockRow::HeldByA if state.now < state.expires => format!("A, until second {}", state.expires),
+        LockRow::HeldByA => "A, expired".to_owned(),
+        LockRow::Deleted => format!("deleted; B waits until second {}", state.expires),
+        LockRow::HeldByB => "B".to_owned(),
     }
 }
 
 /// Converts a violation to the failure that the learner sees.
-pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Failure {
+pub(super) fn failure(violation: BrokenRule, trace: &Trace, table: &TransitionTable) -> Failure {
     let lines = trace_lines(trace, table);
-    let last = trace.last().map(|(_, state)| *state).unwrap_or_else(State::start);
+    let last = trace.last().map(|(_, state)| *state).unwrap_or_else(ModelState::start);
     let (reason, why, expected, observed) = match violation {
-        Violation::BothInside => {
+        BrokenRule::BothInside => {
             let expected = match last.a {
-                Phase::Renewing => {
+                HolderPhase::Renewing => {
                     "A must leave the critical section before B gets the lock, even if A is waiting for a renewal."
                 }
                 _ => "A must leave the critical section before B gets the lock.",
             };
             let believed = match (table.base, last.deadline > last.expires) {
-                (Base::Answered, true) => {
+                (LeaseStart::Answered, true) => {
                     format!(" A counts its lease from the reply's arrival, so it works until second {}.", last.deadline)
                 }
                 _ => String::new(),
@@ -129,7 +133,7 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
             );
             ("both inside", "A and B are in the critical section at the same time.", expected.to_owned(), observed)
         }
-        Violation::IgnoredLoss => (
+        BrokenRule::IgnoredLoss => (
             "went on after \"not yours\"",
             "The store answered that A no longer holds the lock, but A kept working.",
             "A replica must stop immediately when its renewal returns `zero`, which means that it has lost the lock."
@@ -139,10 +143,10 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
                 last.now, last.a
             ),
         ),
-        Violation::NeedlessRelease => (
+        BrokenRule::NeedlessRelease => (
             "let go without trouble",
             "A gave up the lock needlessly: the store answered every call within one second.",
-            format!("If nothing fails, A must still be in the critical section at second {MAX_FAULT_FREE_TICK}."),
+            format!("If nothing fails, A must still be in the critical section at second {MAX_FAULT_FREE_SECOND}."),
             match trace.iter().any(|(_, state)| state.is_a_inside()) {
                 true => format!("A stopped at second {}.", last.now),
                 false => {
@@ -169,14 +173,14 @@ pub(super) fn failure(violation: Violation, trace: &Trace, table: &Table) -> Fai
 impl TraceLine {
     fn numbered(&self, n: usize) -> String {
         let b = if self.is_b_inside { "; B inside" } else { "" };
-        format!("{n:>2}. second {:>2}: {} | A: {}; row: {}{b}", self.tick, self.what, self.a, self.row)
+        format!("{n:>2}. second {:>2}: {} | A: {}; row: {}{b}", self.second, self.what, self.a, self.row)
     }
 }
 
 /// Tells the learner how many states were explored. Shown when a submission passes.
 pub(super) fn explored(states: u32) -> String {
     format!(
-        "All {states} states were explored: every order of events up to second {MAX_TICK}, and every run without \
-         failures up to second {MAX_FAULT_FREE_TICK}, with a lease of 6 seconds and at most two calls in flight."
+        "All {states} states were explored: every order of events up to second {MAX_SECOND}, and every run without \
+         failures up to second {MAX_FAULT_FREE_SECOND}, with a lease of 6 seconds and at most two calls in flight."
     )
 }

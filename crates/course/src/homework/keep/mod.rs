@@ -40,18 +40,18 @@ pub const EXERCISE: Exercise = Exercise {
 
 /// Model-checks the learner's transition table.
 pub fn grade(text: &str) -> Graded {
-    let table = match table::Table::read(text) {
+    let table = match table::TransitionTable::read(text) {
         Ok(table) => table,
         Err(mistake) => return Graded::YourError(mistake),
     };
     match search::search(&table) {
-        search::Outcome::Passed(states) => Graded::Passed {
+        search::SearchOutcome::Passed(states) => Graded::Passed {
             case_count: states,
             score: None,
             details: Some(explain::explored(states)),
             nights: Vec::new(),
         },
-        search::Outcome::Violation(violation, trace) => {
+        search::SearchOutcome::Violation(violation, trace) => {
             Graded::Failed(Box::new(explain::failure(violation, &trace, &table)))
         }
     }

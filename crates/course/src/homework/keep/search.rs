@@ -5,150 +5,156 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::state::{Call, Move, Phase, Row, State, StoreReply, Timer};
-use super::table::Table;
+use super::state::{CallState, HolderPhase, LockRow, ModelState, StoreReply, Timer, Transition};
+use super::table::TransitionTable;
 
-/// All interleavings are explored up to this tick.
-pub const MAX_TICK: u8 = 14;
+/// All interleavings are explored up to this second.
+pub const MAX_SECOND: u8 = 14;
 
-/// Fault-free runs are explored up to this tick.
-pub const MAX_FAULT_FREE_TICK: u8 = 40;
+/// Fault-free runs are explored up to this second.
+pub const MAX_FAULT_FREE_SECOND: u8 = 40;
 
 /// The rule that the learner's transition table breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Violation {
+pub enum BrokenRule {
     /// A and B are in the critical section at the same time.
     BothInside,
     /// A stays in the critical section although the store has told it that it lost the lock.
     IgnoredLoss,
-    /// A gave up the lock, or never used it, although the store answered every call within a tick.
+    /// A gave up the lock, or never used it, although the store answered every call within a second.
     NeedlessRelease,
 }
 
 /// A path from the initial state: each transition, paired with the resulting state.
-pub type Trace = Vec<(Move, State)>;
+pub type Trace = Vec<(Transition, ModelState)>;
 
 #[derive(Clone, Debug)]
-pub enum Outcome {
+pub enum SearchOutcome {
     /// No rule is broken. Contains the number of explored states.
     Passed(u32),
     /// A broken rule, and the shortest sequence of moves that breaks it.
-    Violation(Violation, Trace),
+    Violation(BrokenRule, Trace),
 }
 
-/// Explores all interleavings up to [`MAX_TICK`], then all fault-free runs up to [`MAX_FAULT_FREE_TICK`].
-pub fn search(table: &Table) -> Outcome {
-    let violation = |state: &State| match state.row {
+/// Explores all interleavings up to [`MAX_SECOND`], then all fault-free runs up to [`MAX_FAULT_FREE_SECOND`].
+pub fn search(table: &TransitionTable) -> SearchOutcome {
+    let violation = |state: &ModelState| match state.row {
         _ if !state.is_a_inside() => None,
-        Row::HeldByB => Some(Violation::BothInside),
-        _ => state.has_read_zero.then_some(Violation::IgnoredLoss),
+        LockRow::HeldByB => Some(BrokenRule::BothInside),
+        _ => state.has_read_zero.then_some(BrokenRule::IgnoredLoss),
     };
     // Once A has left the critical section, no rule can be broken any more.
-    let next = |state: &State| match state.a {
-        Phase::Stopped => Vec::new(),
-        _ => state.moves(table).into_iter().filter(|(_, state)| state.now <= MAX_TICK).collect(),
+    let next = |state: &ModelState| match state.a {
+        HolderPhase::Stopped => Vec::new(),
+        _ => state.moves(table).into_iter().filter(|(_, state)| state.now <= MAX_SECOND).collect(),
     };
-    let all = match breadth_first(State::start(), next, violation) {
-        Outcome::Passed(states) => states,
+    let all = match breadth_first(ModelState::start(), next, violation) {
+        SearchOutcome::Passed(states) => states,
         violated => return violated,
     };
     let violation =
-        |fault_free: &FaultFree| (fault_free.state.a == Phase::Stopped).then_some(Violation::NeedlessRelease);
-    let start = FaultFree { state: State::start(), is_answered: false };
-    let next = |fault_free: &FaultFree| match fault_free.state.now < MAX_FAULT_FREE_TICK {
+        |fault_free: &FaultFree| (fault_free.state.a == HolderPhase::Stopped).then_some(BrokenRule::NeedlessRelease);
+    let start = FaultFree { state: ModelState::start(), is_answered: false };
+    let next = |fault_free: &FaultFree| match fault_free.state.now < MAX_FAULT_FREE_SECOND {
         true => fault_free.moves(table),
         false => Vec::new(),
     };
     match breadth_first(start, next, violation) {
-        Outcome::Passed(states) => Outcome::Passed(all + states),
+        SearchOutcome::Passed(states) => SearchOutcome::Passed(all + states),
         violated => violated,
     }
 }
 
 /// A state that [`breadth_first`] can explore.
-trait Node: Copy + Eq + std::hash::Hash {
-    fn state(&self) -> State;
+trait SearchNode: Copy + Eq + std::hash::Hash {
+    fn state(&self) -> ModelState;
 }
 
-impl Node for State {
-    fn state(&self) -> State {
+impl SearchNode for ModelState {
+    fn state(&self) -> ModelState {
         *self
     }
 }
 
-impl Node for FaultFree {
-    fn state(&self) -> State {
+impl SearchNode for FaultFree {
+    fn state(&self) -> ModelState {
         self.state
     }
 }
 
-fn breadth_first<S: Node>(
+fn breadth_first<S: SearchNode>(
     start: S,
-    next: impl Fn(&S) -> Vec<(Move, S)>,
-    violation: impl Fn(&S) -> Option<Violation>,
-) -> Outcome {
+    next: impl Fn(&S) -> Vec<(Transition, S)>,
+    violation: impl Fn(&S) -> Option<BrokenRule>,
+) -> SearchOutcome {
     // Maps each visited state to its predecessor and the move between them.
-    let mut from: HashMap<S, Option<(S, Move)>> = HashMap::from([(start, None)]);
+    let mut from: HashMap<S, Option<(S, Transition)>> = HashMap::from([(start, None)]);
     let mut open = VecDeque::from([start]);
     while let Some(state) = open.pop_front() {
-        for (by, after) in next(&state) {
+        for (transition, after) in next(&state) {
             if from.contains_key(&after) {
                 continue;
             }
-            from.insert(after, Some((state, by)));
+            from.insert(after, Some((state, transition)));
             if let Some(violation) = violation(&after) {
-                return Outcome::Violation(violation, trace_to(&from, after));
+                return SearchOutcome::Violation(violation, trace_to(&from, after));
             }
             open.push_back(after);
         }
     }
-    Outcome::Passed(u32::try_from(from.len()).unwrap_or(u32::MAX))
+    SearchOutcome::Passed(u32::try_from(from.len()).unwrap_or(u32::MAX))
 }
 
-fn trace_to<S: Node>(from: &HashMap<S, Option<(S, Move)>>, to: S) -> Trace {
+fn trace_to<S: SearchNode>(from: &HashMap<S, Option<(S, Transition)>>, to: S) -> Trace {
     let (mut trace, mut at) = (Trace::new(), to);
-    while let Some((before, by)) = from.get(&at).copied().flatten() {
-        trace.push((by, at.state()));
+    while let Some((before, transition)) = from.get(&at).copied().flatten() {
+        trace.push((transition, at.state()));
         at = before;
     }
     trace.reverse();
     trace
 }
 
-/// A state of a fault-free run: the store replies within a tick, nobody deletes the lock's row, and replica B does not
-/// interfere. Within a tick, replica A handles its deadline first. If both a reply and a timeout are due, A handles the
-/// reply.
+/// A state of a fault-free run: the store replies within a second, nobody deletes the lock's row, and replica B does
+/// not interfere. Within a second, replica A handles its deadline first. If both a reply and a timeout are due, A
+/// handles the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct FaultFree {
-    state: State,
-    /// Whether the store's reply to A's pending call has already been in flight for one tick.
+    state: ModelState,
+    /// Whether the store's reply to A's pending call has already been in flight for one second.
     is_answered: bool,
 }
 
 impl FaultFree {
-    fn moves(&self, table: &Table) -> Vec<(Move, FaultFree)> {
+    fn moves(&self, table: &TransitionTable) -> Vec<(Transition, FaultFree)> {
         let state = self.state;
         let fault_free = |state| FaultFree { state, is_answered: false };
         let due = state.due(table);
         if due.contains(&Timer::Deadline) {
-            return vec![(Move::Due(Timer::Deadline), fault_free(state.after_timer(Timer::Deadline, table)))];
+            return vec![(
+                Transition::TimerFires(Timer::Deadline),
+                fault_free(state.after_timer(Timer::Deadline, table)),
+            )];
         }
-        // The reply was already delayed by one tick, so A must read it now.
+        // The reply was already delayed by one second, so A must read it now.
         if self.is_answered {
-            return state.read(table).into_iter().map(|(by, state)| (by, fault_free(state))).collect();
+            return state.read(table).into_iter().map(|(transition, state)| (transition, fault_free(state))).collect();
         }
         match state.call {
-            Call::Asked => vec![(Move::Reaches(StoreReply::Ok), fault_free(state.reached(StoreReply::Ok)))],
-            Call::Answered(_) => {
-                let tick = State { now: state.now + 1, ..state };
-                let mut moves: Vec<(Move, FaultFree)> =
-                    state.read(table).into_iter().map(|(by, state)| (by, fault_free(state))).collect();
-                moves.push((Move::Tick, FaultFree { state: tick, is_answered: true }));
+            CallState::RequestInFlight => vec![(
+                Transition::RequestArrives(StoreReply::Ok),
+                fault_free(state.after_request_arrives(StoreReply::Ok)),
+            )],
+            CallState::ReplyInFlight(_) => {
+                let second = ModelState { now: state.now + 1, ..state };
+                let mut moves: Vec<(Transition, FaultFree)> =
+                    state.read(table).into_iter().map(|(transition, state)| (transition, fault_free(state))).collect();
+                moves.push((Transition::SecondPasses, FaultFree { state: second, is_answered: true }));
                 moves
             }
-            Call::None => match due.first() {
-                Some(timer) => vec![(Move::Due(*timer), fault_free(state.after_timer(*timer, table)))],
-                None => vec![(Move::Tick, fault_free(State { now: state.now + 1, ..state }))],
+            CallState::None => match due.first() {
+                Some(timer) => vec![(Transition::TimerFires(*timer), fault_free(state.after_timer(*timer, table)))],
+                None => vec![(Transition::SecondPasses, fault_free(ModelState { now: state.now + 1, ..state }))],
             },
         }
     }

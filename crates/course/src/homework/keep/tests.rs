@@ -102,7 +102,7 @@ fn a_table_that_releases_the_lock_without_need_fails() {
     }
 }
 
-/// Timers must not fire repeatedly within one tick. Otherwise the model's clock would stop, and the search would miss
+/// Timers must not fire repeatedly within one second. Otherwise the model's clock would stop, and the search would miss
 /// violations.
 #[test]
 fn a_timer_that_changes_nothing_cannot_stop_the_time() {

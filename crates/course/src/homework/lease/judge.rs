@@ -9,14 +9,14 @@ use chrono::DateTime;
 
 use super::reasons::Rule;
 use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
-use crate::homework::sql::{Change, Observation, QueryResult, RowMap, SqlJudge, plain_text, row_in_words};
+use crate::homework::sql::{Observation, QueryResult, RowChange, RowMap, SqlJudge, plain_text, row_in_words};
 use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
 /// The tolerance for timestamps, because the learner's SQL may round times to milliseconds.
 const ROUNDING_US: i64 = 1000;
 
 #[derive(Clone, Debug)]
-struct Grant {
+struct LeaseGrant {
     lock: String,
     holder: String,
     token: String,
@@ -35,11 +35,11 @@ pub struct Model {
     /// same lock while the statement was pending.
     pending: BTreeMap<CaseSession, (Vec<Arg>, bool)>,
     /// The lock grants in each session's uncommitted transaction.
-    open: BTreeMap<CaseSession, Vec<Grant>>,
+    open: BTreeMap<CaseSession, Vec<LeaseGrant>>,
     /// Committed grants that have not appeared in the audit log yet.
-    unconfirmed: Vec<Grant>,
+    unconfirmed: Vec<LeaseGrant>,
     /// Row changes from the audit log that have not been matched to a grant yet.
-    changes: Vec<Change>,
+    changes: Vec<RowChange>,
 }
 
 impl SqlJudge for Model {
@@ -66,17 +66,17 @@ impl SqlJudge for Model {
                 }
                 self.pending.insert(learner(by), (args.clone(), overlaps));
             }
-            CaseStep::Submit(by, args) => self.answered(learner(by), args, false, seen.answer.as_ref())?,
+            CaseStep::Submit(by, args) => self.check_reply(learner(by), args, false, seen.answer.as_ref())?,
             CaseStep::ReadReply(by) => {
                 // Another replica may have committed while this statement was blocked. Apply those changes before
                 // judging the reply.
-                self.compare(false)?;
+                self.check_changes(false)?;
                 let (args, overlaps) = self.pending.remove(by).unwrap_or_default();
-                self.answered(*by, &args, overlaps, seen.answer.as_ref())?;
+                self.check_reply(*by, &args, overlaps, seen.answer.as_ref())?;
             }
             _ => {}
         }
-        self.compare(self.pending.is_empty())
+        self.check_changes(self.pending.is_empty())
     }
 }
 
@@ -86,7 +86,7 @@ impl Model {
         others.flat_map(|(_, grants)| grants).any(|grant| grant.lock == lock)
     }
 
-    fn answered(
+    fn check_reply(
         &mut self,
         by: CaseSession,
         args: &[Arg],
@@ -125,11 +125,11 @@ impl Model {
                     // returned a row.
                     let has_written = self.open.contains_key(&by) || !self.changes.is_empty();
                     let was_own =
-                        |change: &Change| change.old.as_ref().is_some_and(|row| text(row, "holder") == *holder);
+                        |change: &RowChange| change.old.as_ref().is_some_and(|row| text(row, "holder") == *holder);
                     let rule = if own.is_some() || self.changes.iter().any(was_own) {
                         Rule::TakenAgain
                     } else if has_written {
-                        Rule::TakenWhileLive
+                        Rule::TakenWhileValid
                     } else {
                         Rule::WrongReply
                     };
@@ -158,12 +158,12 @@ impl Model {
                     answer.answered_us + lease_ms * 1000 + ROUNDING_US,
                 );
                 let (lock, holder, token) = (lock.clone(), holder.clone(), token.clone());
-                let grant = Grant { lock, holder, token, epoch, expires_us };
+                let grant = LeaseGrant { lock, holder, token, epoch, expires_us };
                 self.open.get_mut(&by).unwrap_or(&mut self.unconfirmed).push(grant);
                 Ok(())
             }
             rows => {
-                let is_other = |change: &Change| change.new.as_ref().is_some_and(|row| text(row, "name") != *lock);
+                let is_other = |change: &RowChange| change.new.as_ref().is_some_and(|row| text(row, "name") != *lock);
                 let rule = if self.changes.iter().any(is_other) { Rule::OtherRowChanged } else { Rule::WrongReply };
                 Err(Violation::new(rule, granted, format!("{} rows", rows.len())))
             }
@@ -172,7 +172,7 @@ impl Model {
 
     /// Matches the row changes in the audit log to the grants. `is_complete` means that no statement is pending, so any
     /// unmatched change or grant is a violation.
-    fn compare(&mut self, is_complete: bool) -> Result<(), Violation> {
+    fn check_changes(&mut self, is_complete: bool) -> Result<(), Violation> {
         let mut unmatched = Vec::new();
         for change in std::mem::take(&mut self.changes) {
             let Some(row) = &change.new else {
@@ -180,7 +180,7 @@ impl Model {
             };
             let Some((name, expires_us, epoch)) = read(row) else { continue };
             let of = |column: &str| text(row, column);
-            let is_same = |grant: &Grant| grant.lock == name && grant.token == of("token");
+            let is_same = |grant: &LeaseGrant| grant.lock == name && grant.token == of("token");
             let Some(at) = self.unconfirmed.iter().position(is_same) else {
                 unmatched.push(change);
                 continue;

@@ -8,7 +8,7 @@ pub mod test_cases;
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::sql::{FUNCTIONS, SqlExercise, Tables};
+use super::sql::{ExerciseTables, FUNCTIONS, SqlExercise};
 use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
@@ -40,7 +40,7 @@ pub const SQL: SqlExercise = SqlExercise {
         lock: "settle",
         arguments: &["lock", "holder", "token", "lease in ms", "clock"],
     },
-    tables: Tables {
+    tables: ExerciseTables {
         schema: include_str!("schema.sql"),
         clear: "truncate lease, audit.change, gate.closed restart identity; alter table lease disable row level security",
         read: "select to_jsonb(lease)::text from lease",

@@ -9,7 +9,7 @@ pub enum Rule {
     NotWritten,
     OtherRowChanged,
     EpochNotIncreased,
-    TakenWhileLive,
+    TakenWhileValid,
     WrongLength,
     LengthSlightlyOff,
     NotInserted,
@@ -65,12 +65,12 @@ impl Explain for Rule {
                     "A's transaction had been open for a while, and your statement still used the time at which it began.",
                 )
             }
-            (Condition::RivalUncommitted | Condition::BothBeforeWrite, Rule::TakenWhileLive) => (
+            (Condition::RivalUncommitted | Condition::BothBeforeWrite, Rule::TakenWhileValid) => (
                 "both hold",
                 "B's check did not see that A had taken the lease, because A had not committed yet. After waiting for A, \
                  B took the lease anyway.",
             ),
-            (Condition::RivalAfterRead, Rule::TakenWhileLive) => (
+            (Condition::RivalAfterRead, Rule::TakenWhileValid) => (
                 "both hold",
                 "B saw an expired lease, but A took it over before B locked the row, so both hold the lease. Check the \
                  expiry in the part of your statement that locks the row.",
@@ -86,7 +86,7 @@ impl Explain for Rule {
                 "The requested lock was free, but your statement did not take it, because it looked at another lock's row. \
                  Check only the row of the requested lock.",
             ),
-            (_, Rule::TakenWhileLive) => {
+            (_, Rule::TakenWhileValid) => {
                 ("taken while live", "The lease had not expired, and the statement gave it to another replica.")
             }
             (_, Rule::TakenAgain) => (

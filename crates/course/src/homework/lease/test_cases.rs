@@ -1,10 +1,10 @@
-use crate::homework::aim::align_to_tenth;
 use crate::homework::conditions::{
     Call, Condition, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_MS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write, in_zones,
     look_alike_names, rival_uncommitted,
 };
 use crate::homework::sql::{LOOK, install_look_gate};
 use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, learner};
+use crate::homework::timing_window::align_to_tenth;
 use crate::homework::trace::with_note;
 
 /// The number of randomly generated test cases.

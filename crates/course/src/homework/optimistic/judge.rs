@@ -7,7 +7,7 @@ use crate::homework::reason::Violation;
 use crate::homework::sql::{Observation, QueryResult, RowMap, SqlJudge, column, row_in_words};
 use crate::homework::test_case::{Arg, CaseSession, CaseStep, learner};
 
-struct Claim {
+struct VersionClaim {
     id: i64,
     /// The slot's version after the claim.
     version: i64,
@@ -20,11 +20,11 @@ pub struct Model {
     versions: BTreeMap<i64, i64>,
     pending: BTreeMap<CaseSession, Vec<Arg>>,
     /// The claims of each open transaction.
-    open: BTreeMap<CaseSession, Vec<Claim>>,
+    open: BTreeMap<CaseSession, Vec<VersionClaim>>,
     /// The rows that committed claims should have written, in words.
-    promised: Vec<String>,
+    expected_rows: Vec<String>,
     /// The rows that were really written.
-    written: Vec<String>,
+    written_rows: Vec<String>,
 }
 
 impl SqlJudge for Model {
@@ -34,7 +34,7 @@ impl SqlJudge for Model {
             self.versions = rows.iter().filter_map(version).collect();
         }
         let changes = seen.changes.iter().filter(|change| change.old != change.new);
-        self.written.extend(changes.filter_map(|change| change.new.as_ref()).map(describe));
+        self.written_rows.extend(changes.filter_map(|change| change.new.as_ref()).map(describe));
         match (step, &seen.answer) {
             (CaseStep::Begin(by), _) => _ = self.open.entry(*by).or_default(),
             (CaseStep::Commit(by), _) => {
@@ -64,10 +64,10 @@ impl Model {
                 row_in_words(row),
             ));
         }
-        let claim = Claim { id: *id, version: read + 1, replica: replica.clone() };
+        let claim = VersionClaim { id: *id, version: read + 1, replica: replica.clone() };
         let expected = format!("one row, with the version {}", claim.version);
         match answer.rows.as_slice() {
-            [] if self.promised.is_empty() && !self.written.is_empty() => {
+            [] if self.expected_rows.is_empty() && !self.written_rows.is_empty() => {
                 return Err(Violation::new(Rule::NoReply, expected, "no row"));
             }
             [] => return Err(Violation::new(Rule::NotClaimed, expected, "no row")),
@@ -82,23 +82,25 @@ impl Model {
         Ok(())
     }
 
-    fn commit(&mut self, Claim { id, version, replica }: Claim) {
+    fn commit(&mut self, VersionClaim { id, version, replica }: VersionClaim) {
         self.versions.insert(id, version);
-        self.promised.push(format!("tick {id}: state claimed, version {version}, claimed_by {replica}"));
+        self.expected_rows.push(format!("tick {id}: state claimed, version {version}, claimed_by {replica}"));
     }
 
     fn check_changes(&mut self) -> Result<(), Violation> {
-        for expected in std::mem::take(&mut self.promised) {
-            let Some(at) = self.written.iter().position(|row| *row == expected) else {
+        for expected in std::mem::take(&mut self.expected_rows) {
+            let Some(at) = self.written_rows.iter().position(|row| *row == expected) else {
                 return Err(Violation::new(
                     Rule::NotWritten,
                     expected,
-                    self.written.first().map_or("nothing was changed", String::as_str),
+                    self.written_rows.first().map_or("nothing was changed", String::as_str),
                 ));
             };
-            self.written.remove(at);
+            self.written_rows.remove(at);
         }
-        self.written.first().map_or(Ok(()), |row| Err(Violation::new(Rule::OtherRowChanged, "no other change", row)))
+        self.written_rows
+            .first()
+            .map_or(Ok(()), |row| Err(Violation::new(Rule::OtherRowChanged, "no other change", row)))
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::query_tree::{Id, Tree};
+use super::query_tree::{NodeId, QueryTree};
 
 /// The object ids of `date`, `time`, `timestamp`, `timestamptz` and `timetz`.
 const TIME_TYPES: [usize; 5] = [1082, 1083, 1114, 1184, 1266];
@@ -15,7 +15,7 @@ const TIME_TYPES: [usize; 5] = [1082, 1083, 1114, 1184, 1266];
 const OTHER_CLOCKS: [usize; 3] = [1386, 2059, 274];
 
 pub fn reads_clock(tree: &str) -> bool {
-    let Some(tree) = Tree::read(tree) else { return false };
+    let Some(tree) = QueryTree::read(tree) else { return false };
     let mut open = column(&tree, 0, 1);
     let mut seen = BTreeSet::new();
     while let Some(id) = open.pop() {
@@ -29,7 +29,7 @@ pub fn reads_clock(tree: &str) -> bool {
     false
 }
 
-fn is_clock(tree: &Tree, id: Id) -> bool {
+fn is_clock(tree: &QueryTree, id: NodeId) -> bool {
     let is_time = |field| tree.number(id, field).is_some_and(|oid| TIME_TYPES.contains(&oid));
     match tree.kind(id) {
         // Such as `current_date`.
@@ -46,7 +46,7 @@ fn is_clock(tree: &Tree, id: Id) -> bool {
 }
 
 /// The nodes from which this one gets its value.
-fn sources(tree: &Tree, id: Id) -> Option<Vec<Id>> {
+fn sources(tree: &QueryTree, id: NodeId) -> Option<Vec<NodeId>> {
     match tree.kind(id) {
         "QUERY" => Some(column(tree, id, 0)),
         "VAR" => {
@@ -59,7 +59,7 @@ fn sources(tree: &Tree, id: Id) -> Option<Vec<Id>> {
 }
 
 /// The expressions of a query's column, counted from 1. Column 0 is the whole row.
-fn column(tree: &Tree, query: Id, number: usize) -> Vec<Id> {
+fn column(tree: &QueryTree, query: NodeId, number: usize) -> Vec<NodeId> {
     let mut found = Vec::new();
     let mut queries = vec![query];
     while let Some(query) = queries.pop() {
@@ -74,7 +74,7 @@ fn column(tree: &Tree, query: Id, number: usize) -> Vec<Id> {
 }
 
 /// The same for an entry of a `from` clause.
-fn table_column(tree: &Tree, table: Id, number: usize) -> Option<Vec<Id>> {
+fn table_column(tree: &QueryTree, table: NodeId, number: usize) -> Option<Vec<NodeId>> {
     if let Some(query) = tree.child(table, "subquery") {
         return Some(column(tree, query, number));
     }
@@ -93,7 +93,7 @@ fn table_column(tree: &Tree, table: Id, number: usize) -> Option<Vec<Id>> {
 }
 
 /// One column of rows that are `width` wide, or all of them for 0.
-fn pick(cells: &[Id], number: usize, width: usize) -> Vec<Id> {
+fn pick(cells: &[NodeId], number: usize, width: usize) -> Vec<NodeId> {
     match number {
         0 => cells.to_vec(),
         _ => cells.iter().copied().skip(number - 1).step_by(width.max(1)).collect(),

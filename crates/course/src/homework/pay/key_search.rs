@@ -79,16 +79,16 @@ pub fn step_with(sql: &str) -> Option<CaseStep> {
 }
 
 /// A search through one kind of invoices. It always tries the same ones, in the same order.
-pub struct Search {
+pub struct KeySearch {
     kind: fn(i64) -> Invoice,
     random: Random,
     keys: BTreeMap<String, Invoice>,
 }
 
-impl Search {
-    pub fn all() -> [Search; 2] {
+impl KeySearch {
+    pub fn all() -> [KeySearch; 2] {
         let kinds: [fn(i64) -> Invoice; 2] = [Invoice::WithNumber, Invoice::OfCustomer];
-        kinds.map(|kind| Search { kind, random: Random::from_seed(1), keys: BTreeMap::new() })
+        kinds.map(|kind| KeySearch { kind, random: Random::from_seed(1), keys: BTreeMap::new() })
     }
 
     /// The invoices to try next, or `None` if the search is over.
@@ -103,7 +103,7 @@ impl Search {
     }
 
     /// Returns the test case with this invoice and an earlier one, if they have the same key.
-    pub fn note(&mut self, invoice: Invoice, key: String) -> Option<TestCase> {
+    pub fn record_key(&mut self, invoice: Invoice, key: String) -> Option<TestCase> {
         let earlier = self.keys.insert(key, invoice)?;
         Some(case_of([earlier, invoice]))
     }
@@ -127,12 +127,12 @@ mod tests {
 
     /// The number of invoices that the search has tried, and whether it has found two.
     fn search(key: impl Fn(i64) -> String) -> (usize, bool) {
-        let [mut search, _] = Search::all();
+        let [mut search, _] = KeySearch::all();
         let mut count = 0;
         while let Some(batch) = search.next_batch() {
             for invoice in batch {
                 count += 1;
-                if search.note(invoice, key(invoice.customer_and_number().1)).is_some() {
+                if search.record_key(invoice, key(invoice.customer_and_number().1)).is_some() {
                     return (count, true);
                 }
             }

@@ -10,7 +10,7 @@ mod test_cases;
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::sql::{SqlExercise, Tables};
+use super::sql::{ExerciseTables, SqlExercise};
 use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
@@ -41,7 +41,7 @@ pub const SQL: SqlExercise = SqlExercise {
         lock: "invoice",
         arguments: &["customer", "number", "token"],
     },
-    tables: Tables {
+    tables: ExerciseTables {
         schema: include_str!("schema.sql"),
         clear: "truncate invoice, audit.change, gate.closed restart identity",
         read: "select to_jsonb(invoice)::text from invoice order by id",

@@ -3,27 +3,27 @@
 //!
 //! The nodes are kept in one list, so that a deeply nested statement needs no recursion.
 
-/// The position of a node in its [`Tree`]. The root has 0.
-pub type Id = usize;
+/// The position of a node in its [`QueryTree`]. The root has 0.
+pub type NodeId = usize;
 
 #[derive(Default)]
-struct Node<'a> {
+struct QueryNode<'a> {
     kind: &'a str,
-    parent: Option<Id>,
+    parent: Option<NodeId>,
     /// Each word and each child stands with the name of its field. Lists are flattened.
     words: Vec<(&'a str, &'a str)>,
-    children: Vec<(&'a str, Id)>,
+    children: Vec<(&'a str, NodeId)>,
     /// The field that is being read.
     field: &'a str,
 }
 
-pub struct Tree<'a>(Vec<Node<'a>>);
+pub struct QueryTree<'a>(Vec<QueryNode<'a>>);
 
-impl<'a> Tree<'a> {
+impl<'a> QueryTree<'a> {
     /// `None` if the text has no node.
-    pub fn read(text: &'a str) -> Option<Tree<'a>> {
-        let mut nodes: Vec<Node> = Vec::new();
-        let mut open: Option<Id> = None;
+    pub fn read(text: &'a str) -> Option<QueryTree<'a>> {
+        let mut nodes: Vec<QueryNode> = Vec::new();
+        let mut open: Option<NodeId> = None;
         for token in tokens(text) {
             let next = nodes.len();
             match (token, open.map(|id| &mut nodes[id])) {
@@ -31,7 +31,7 @@ impl<'a> Tree<'a> {
                     if let Some(parent) = parent {
                         parent.children.push((parent.field, next));
                     }
-                    nodes.push(Node { parent: open, ..Node::default() });
+                    nodes.push(QueryNode { parent: open, ..QueryNode::default() });
                     open = Some(next);
                 }
                 (_, None) => {}
@@ -43,35 +43,35 @@ impl<'a> Tree<'a> {
                 },
             }
         }
-        (!nodes.is_empty()).then_some(Tree(nodes))
+        (!nodes.is_empty()).then_some(QueryTree(nodes))
     }
 
-    pub fn kind(&self, id: Id) -> &str {
+    pub fn kind(&self, id: NodeId) -> &str {
         self.0[id].kind
     }
 
-    pub fn words(&self, id: Id, field: &str) -> impl Iterator<Item = &str> {
+    pub fn words(&self, id: NodeId, field: &str) -> impl Iterator<Item = &str> {
         self.0[id].words.iter().filter(move |(name, _)| *name == field).map(|(_, word)| *word)
     }
 
-    pub fn number(&self, id: Id, field: &str) -> Option<usize> {
+    pub fn number(&self, id: NodeId, field: &str) -> Option<usize> {
         self.words(id, field).next()?.parse().ok()
     }
 
-    pub fn list(&self, id: Id, field: &str) -> Vec<Id> {
+    pub fn list(&self, id: NodeId, field: &str) -> Vec<NodeId> {
         self.0[id].children.iter().filter(|(name, _)| *name == field).map(|(_, child)| *child).collect()
     }
 
-    pub fn child(&self, id: Id, field: &str) -> Option<Id> {
+    pub fn child(&self, id: NodeId, field: &str) -> Option<NodeId> {
         self.list(id, field).first().copied()
     }
 
-    pub fn children(&self, id: Id) -> Vec<Id> {
+    pub fn children(&self, id: NodeId) -> Vec<NodeId> {
         self.0[id].children.iter().map(|(_, child)| *child).collect()
     }
 
     /// The query that contains the node, or the one that is `levels` further out.
-    pub fn query_around(&self, id: Id, levels: usize) -> Option<Id> {
+    pub fn query_around(&self, id: NodeId, levels: usize) -> Option<NodeId> {
         std::iter::successors(Some(id), |id| self.0[*id].parent).filter(|id| self.kind(*id) == "QUERY").nth(levels)
     }
 }
@@ -108,7 +108,7 @@ mod tests {
             let parts = ["a", "ü", "\\{", "\\}", "\\(", "\\\\", "\\ ", "\\\n", ":", "\\\""];
             let name: String = (0..8).map(|_| random.choose(&parts)).collect();
             let text = format!("{{QUERY :list ({{ALIAS :name {name}}} {{VAR :varno\n{seed}}}) :last 3}}");
-            let tree = Tree::read(&text).unwrap();
+            let tree = QueryTree::read(&text).unwrap();
             assert_eq!(tree.list(0, "list"), [1, 2], "{text}");
             assert_eq!((tree.number(2, "varno"), tree.number(0, "last")), (Some(seed as usize), Some(3)));
         }
@@ -117,6 +117,6 @@ mod tests {
     #[test]
     fn a_deep_or_broken_tree_is_read() {
         let text = format!("}} x {{QUERY {}", ":arg {OP ".repeat(50_000));
-        assert_eq!(Tree::read(&text).unwrap().query_around(50_000, 0), Some(0));
+        assert_eq!(QueryTree::read(&text).unwrap().query_around(50_000, 0), Some(0));
     }
 }

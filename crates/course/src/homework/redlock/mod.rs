@@ -36,4 +36,4 @@ pub const NODE_DEAD: &str = include_str!("node-dead.toml");
 /// Scenario: all nodes answer late.
 pub const NODES_SLOW: &str = include_str!("nodes-slow.toml");
 /// Scenario: a replica is paused while it acquires the lock, until its lease has expired.
-pub const PAUSED_ASKING: &str = include_str!("paused-asking.toml");
+pub const PAUSED_WHILE_ACQUIRING: &str = include_str!("paused-asking.toml");

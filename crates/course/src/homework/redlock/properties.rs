@@ -1,6 +1,6 @@
 //! Checks the learner's Redlock formulas against a fixed list of properties, and reports the first counterexample.
 
-use super::expression::{self, Expression, RequiredFormula, Type, Value};
+use super::expression::{self, FormulaValue, ParsedFormula, RequiredFormula, Type};
 use crate::homework::result::{Failure, Graded, Mistake};
 
 /// The variables that the `validity` formula may use.
@@ -42,9 +42,9 @@ const MAX_DELAY_MS: u64 = 120;
 /// The learner's parsed formulas and timeouts.
 #[derive(Clone, Debug)]
 pub struct Formulas {
-    quorum: Expression,
-    validity: Expression,
-    acquired: Expression,
+    quorum: ParsedFormula,
+    validity: ParsedFormula,
+    acquired: ParsedFormula,
     /// How long a replica waits for one node.
     pub node_timeout_ms: i64,
     /// The longest random delay before a retry.
@@ -53,7 +53,7 @@ pub struct Formulas {
 
 /// The inputs of one attempt to acquire the lock: node count, granting nodes, lease and elapsed time in milliseconds.
 #[derive(Clone, Copy)]
-struct Acquisition {
+struct FormulaInputs {
     n: i64,
     granted: i64,
     lease: i64,
@@ -62,13 +62,13 @@ struct Acquisition {
 
 impl Formulas {
     pub fn read(text: &str) -> Result<Formulas, Mistake> {
-        let read: [Expression; 5] = match expression::read(text, REQUIRED_FORMULAS)?.try_into() {
+        let read: [ParsedFormula; 5] = match expression::read(text, REQUIRED_FORMULAS)?.try_into() {
             Ok(read) => read,
             // Should never happen: `expression::read` returns one expression for each of the five names.
             Err(_) => return Err(Mistake { message: "the answer could not be read".to_owned(), ..Mistake::default() }),
         };
         let [quorum, validity, acquired, timeout, jitter] = read;
-        let settings = |name: &str| Some(Value::Number(if name == "n" { 5 } else { LEASE_MS }));
+        let settings = |name: &str| Some(FormulaValue::Number(if name == "n" { 5 } else { LEASE_MS }));
         let node_timeout_ms = timeout.value(&settings)?.number();
         let retry_jitter_ms = jitter.value(&settings)?.number();
         Ok(Formulas { quorum, validity, acquired, node_timeout_ms, retry_jitter_ms })
@@ -77,26 +77,30 @@ impl Formulas {
     /// Evaluates the learner's `acquired` formula for `granted` out of five nodes. `lease` and `elapsed` are in
     /// milliseconds.
     pub fn holds(&self, granted: i64, lease: i64, elapsed: i64) -> Result<bool, Mistake> {
-        self.acquired(&Acquisition { n: 5, granted, lease, elapsed })
+        self.acquired(&FormulaInputs { n: 5, granted, lease, elapsed })
     }
 
     fn quorum(&self, n: i64) -> Result<i64, Mistake> {
-        let value = self.quorum.value(&|name| (name == "n").then_some(Value::Number(n)));
+        let value = self.quorum.value(&|name| (name == "n").then_some(FormulaValue::Number(n)));
         Ok(value.map_err(|mistake| with_numbers(mistake, &format!("n = {n}")))?.number())
     }
 
-    fn validity(&self, of: &Acquisition) -> Result<i64, Mistake> {
-        Ok(self.validity.value(&|name| of.number(name)).map_err(|mistake| with_numbers(mistake, &of.words()))?.number())
+    fn validity(&self, inputs: &FormulaInputs) -> Result<i64, Mistake> {
+        Ok(self
+            .validity
+            .value(&|name| inputs.number(name))
+            .map_err(|mistake| with_numbers(mistake, &inputs.words()))?
+            .number())
     }
 
-    fn acquired(&self, of: &Acquisition) -> Result<bool, Mistake> {
-        let (quorum, validity) = (self.quorum(of.n)?, self.validity(of)?);
+    fn acquired(&self, inputs: &FormulaInputs) -> Result<bool, Mistake> {
+        let (quorum, validity) = (self.quorum(inputs.n)?, self.validity(inputs)?);
         let known = |name: &str| match name {
-            "quorum" => Some(Value::Number(quorum)),
-            "validity" => Some(Value::Number(validity)),
-            name => of.number(name),
+            "quorum" => Some(FormulaValue::Number(quorum)),
+            "validity" => Some(FormulaValue::Number(validity)),
+            name => inputs.number(name),
         };
-        Ok(self.acquired.value(&known).map_err(|mistake| with_numbers(mistake, &of.words()))?.bool())
+        Ok(self.acquired.value(&known).map_err(|mistake| with_numbers(mistake, &inputs.words()))?.bool())
     }
 }
 
@@ -105,9 +109,9 @@ fn with_numbers(mistake: Mistake, numbers: &str) -> Mistake {
     Mistake { message: format!("{}, with {numbers}", mistake.message), ..mistake }
 }
 
-impl Acquisition {
-    fn number(&self, name: &str) -> Option<Value> {
-        Some(Value::Number(match name {
+impl FormulaInputs {
+    fn number(&self, name: &str) -> Option<FormulaValue> {
+        Some(FormulaValue::Number(match name {
             "n" => self.n,
             "granted" => self.granted,
             "lease" => self.lease,
@@ -117,7 +121,7 @@ impl Acquisition {
     }
 
     fn words(&self) -> String {
-        let Acquisition { n, granted, lease, elapsed } = self;
+        let FormulaInputs { n, granted, lease, elapsed } = self;
         format!("n = {n}, granted = {granted}, lease = {lease}, elapsed = {elapsed}")
     }
 }
@@ -151,7 +155,7 @@ pub fn grade(text: &str) -> Graded {
     Graded::Passed { case_count: checked, score: None, details: Some(details), nights: Vec::new() }
 }
 
-type Checked = Result<Option<Failure>, Mistake>;
+type PropertyResult = Result<Option<Failure>, Mistake>;
 
 fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String, observed: String) -> Failure {
     Failure {
@@ -169,12 +173,12 @@ fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String,
 }
 
 /// Checks that two replicas cannot both acquire the lock from disjoint sets of nodes.
-fn quorums_overlap(answer: &Formulas, checked: &mut u32) -> Checked {
+fn quorums_overlap(answer: &Formulas, checked: &mut u32) -> PropertyResult {
     for n in NODES {
         let quorum = answer.quorum(n)?;
         for granted in 1..=n / 2 {
-            let of = Acquisition { n, granted, lease: 3000, elapsed: 5 };
-            let both = answer.acquired(&of)?;
+            let inputs = FormulaInputs { n, granted, lease: 3000, elapsed: 5 };
+            let both = answer.acquired(&inputs)?;
             *checked += 1;
             if both || quorum <= granted {
                 let steps = format!(
@@ -202,18 +206,18 @@ fn quorums_overlap(answer: &Formulas, checked: &mut u32) -> Checked {
 }
 
 /// Checks that a majority of the nodes is enough to acquire the lock while the lease is valid.
-fn majority_suffices(answer: &Formulas, checked: &mut u32) -> Checked {
+fn majority_suffices(answer: &Formulas, checked: &mut u32) -> PropertyResult {
     for n in NODES {
         let quorum = answer.quorum(n)?;
         for granted in n / 2 + 1..=n {
-            let of = Acquisition { n, granted, lease: 3000, elapsed: 5 };
+            let inputs = FormulaInputs { n, granted, lease: 3000, elapsed: 5 };
             *checked += 1;
-            if quorum > granted || !answer.acquired(&of)? {
+            if quorum > granted || !answer.acquired(&inputs)? {
                 return Ok(Some(failure(
                     "majority",
                     "majority refused",
                     "A majority of the nodes granted the lock, but your answer says that it was not acquired.",
-                    format!("{}\nquorum = {quorum}\n", of.words()),
+                    format!("{}\nquorum = {quorum}\n", inputs.words()),
                     format!(
                         "The replica must get the lock: {granted} of {n} nodes are a majority, so no other replica can \
                          have a majority."
@@ -230,8 +234,8 @@ fn majority_suffices(answer: &Formulas, checked: &mut u32) -> Checked {
 
 /// The longest validity that is still safe. If a node's clock runs 1 % fast, the lease expires after `lease / 1.01`.
 /// One more millisecond is subtracted for rounding.
-fn max_validity(of: &Acquisition) -> i64 {
-    (100 * of.lease).div_euclid(101) - 1 - of.elapsed
+fn max_validity(inputs: &FormulaInputs) -> i64 {
+    (100 * inputs.lease).div_euclid(101) - 1 - inputs.elapsed
 }
 
 /// The lease lengths to test: every value from 10 to 1200 ms, then steps of 97 ms to cover every remainder modulo 100.
@@ -240,17 +244,17 @@ fn leases() -> impl Iterator<Item = i64> {
 }
 
 /// Checks that the validity is safe if a node's clock runs fast, and is not much shorter than necessary.
-fn validity_is_exact(answer: &Formulas, checked: &mut u32) -> Checked {
-    for of in tries() {
-        let Acquisition { lease, elapsed, .. } = of;
-        let validity = answer.validity(&of)?;
+fn validity_is_exact(answer: &Formulas, checked: &mut u32) -> PropertyResult {
+    for inputs in sample_inputs() {
+        let FormulaInputs { lease, elapsed, .. } = inputs;
+        let validity = answer.validity(&inputs)?;
         *checked += 1;
         if validity <= 0 {
             continue;
         }
         // Compute the lower bound for `validity` in hundredths of a millisecond, to avoid rounding.
-        let (max, min_hundredths) = (max_validity(&of), 98 * lease - 100 * elapsed - 1000);
-        let at = format!("{}\nvalidity = {validity}\n", of.words());
+        let (max, min_hundredths) = (max_validity(&inputs), 98 * lease - 100 * elapsed - 1000);
+        let at = format!("{}\nvalidity = {validity}\n", inputs.words());
         if validity > max {
             return Ok(Some(failure(
                 "validity",
@@ -288,29 +292,29 @@ fn validity_is_exact(answer: &Formulas, checked: &mut u32) -> Checked {
 
 /// Generates test inputs that combine each lease length with many elapsed times. The node and grant counts vary too, to
 /// catch a `validity` formula that wrongly depends on them.
-fn tries() -> impl Iterator<Item = Acquisition> {
+fn sample_inputs() -> impl Iterator<Item = FormulaInputs> {
     leases().flat_map(|lease| {
         let elapsed = [0, 1, 2, lease / 100, lease / 10, lease / 3, lease / 2, lease - 3, lease - 1, lease, 2 * lease];
         let nodes = [(5, 5), (5, 3), (3, 2), (9, 7)];
         elapsed
             .into_iter()
-            .flat_map(move |elapsed| nodes.map(|(n, granted)| Acquisition { n, granted, lease, elapsed }))
+            .flat_map(move |elapsed| nodes.map(|(n, granted)| FormulaInputs { n, granted, lease, elapsed }))
     })
 }
 
 /// Checks that `acquired` is false whenever `validity <= 0`, even if all nodes granted the lock.
-fn validity_is_checked(answer: &Formulas, checked: &mut u32) -> Checked {
+fn validity_is_checked(answer: &Formulas, checked: &mut u32) -> PropertyResult {
     for lease in [10, 99, 100, 101, 1500, 3000] {
         for elapsed in 0..=lease + 5 {
-            let of = Acquisition { n: 5, granted: 5, lease, elapsed };
-            let validity = answer.validity(&of)?;
+            let inputs = FormulaInputs { n: 5, granted: 5, lease, elapsed };
+            let validity = answer.validity(&inputs)?;
             *checked += 1;
-            if validity <= 0 && answer.acquired(&of)? {
+            if validity <= 0 && answer.acquired(&inputs)? {
                 return Ok(Some(failure(
                     "acquired",
                     "grant without validity",
                     "The lock counts as acquired although its lease has expired.",
-                    format!("{}\nvalidity = {validity}\n", of.words()),
+                    format!("{}\nvalidity = {validity}\n", inputs.words()),
                     "`acquired` must be false, so that the replica releases the lock on all nodes and tries again."
                         .to_owned(),
                     "The lock counts as acquired, although the nodes may have granted it to another replica by now."
@@ -323,7 +327,7 @@ fn validity_is_checked(answer: &Formulas, checked: &mut u32) -> Checked {
 }
 
 /// Checks that the node timeout is long enough for slow nodes, but does not let a dead node use up the lease.
-fn node_timeout(answer: &Formulas, checked: &mut u32) -> Checked {
+fn node_timeout(answer: &Formulas, checked: &mut u32) -> PropertyResult {
     let timeout = answer.node_timeout_ms;
     *checked += 2;
     if timeout <= SLOW_REPLY_MS {
@@ -336,14 +340,14 @@ fn node_timeout(answer: &Formulas, checked: &mut u32) -> Checked {
             format!("No node answers within the timeout of {timeout} ms, so the replica can never acquire the lock."),
         )));
     }
-    let of = Acquisition { n: 5, granted: 4, lease: LEASE_MS, elapsed: timeout };
-    let left = answer.validity(&of)?;
+    let inputs = FormulaInputs { n: 5, granted: 4, lease: LEASE_MS, elapsed: timeout };
+    let left = answer.validity(&inputs)?;
     if left < WORK_MS {
         return Ok(Some(failure(
             "one node dead",
             "nothing left",
             "One of five nodes is dead, and waiting for it uses up the lease.",
-            format!("one node is dead, the others answer at once\n{}\nvalidity = {left}\n", of.words()),
+            format!("one node is dead, the others answer at once\n{}\nvalidity = {left}\n", inputs.words()),
             format!("At least {WORK_MS} ms of the {LEASE_MS} ms lease must be left for the work."),
             format!("{} ms are left.", left.max(0)),
         )));
@@ -353,7 +357,7 @@ fn node_timeout(answer: &Formulas, checked: &mut u32) -> Checked {
 
 /// Checks that retries have jitter. Three simultaneous replicas can split the nodes 2:2:1, so that none has a quorum.
 /// Without jitter, every retry repeats the split.
-fn retry_jitter(answer: &Formulas, checked: &mut u32) -> Checked {
+fn retry_jitter(answer: &Formulas, checked: &mut u32) -> PropertyResult {
     *checked += 1;
     if answer.retry_jitter_ms > 0 && answer.retry_jitter_ms <= LEASE_MS {
         return Ok(None);
@@ -383,7 +387,7 @@ fn retry_jitter(answer: &Formulas, checked: &mut u32) -> Checked {
 
 /// Checks the formulas with one dead node and four nodes with random latency. The lock must count as acquired if and
 /// only if a majority replied in time.
-fn random_delays(answer: &Formulas, checked: &mut u32) -> Checked {
+fn random_delays(answer: &Formulas, checked: &mut u32) -> PropertyResult {
     for seed in 1..=SEEDS {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let mut below = |limit: u64| {
@@ -395,12 +399,12 @@ fn random_delays(answer: &Formulas, checked: &mut u32) -> Checked {
         let timeout = answer.node_timeout_ms;
         let answered = delays_ms.iter().enumerate().filter(|(node, ms)| *node != dead && **ms <= timeout);
         // The dead node never replies, so acquiring takes the full node timeout.
-        let of = Acquisition { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
-        let (acquired, validity) = (answer.acquired(&of)?, answer.validity(&of)?);
+        let inputs = FormulaInputs { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
+        let (acquired, validity) = (answer.acquired(&inputs)?, answer.validity(&inputs)?);
         *checked += 1;
         // If the lease has almost expired, the check accepts both `true` and `false` from the `acquired` formula.
-        let (is_valid, is_expired) = (98 * lease - 100 * timeout - 1000 > 0, max_validity(&of) <= 0);
-        let expected = match of.granted >= 3 {
+        let (is_valid, is_expired) = (98 * lease - 100 * timeout - 1000 > 0, max_validity(&inputs) <= 0);
+        let expected = match inputs.granted >= 3 {
             true if is_valid => true,
             true if !is_expired => continue,
             _ => false,
@@ -417,7 +421,7 @@ fn random_delays(answer: &Formulas, checked: &mut u32) -> Checked {
                     "the nodes answer after {} ms; node {} is dead\n{}\nvalidity = {validity}\n",
                     delays_ms.join(", "),
                     dead + 1,
-                    of.words()
+                    inputs.words()
                 ),
                 says(expected).to_owned(),
                 says(acquired).to_owned(),

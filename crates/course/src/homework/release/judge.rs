@@ -1,8 +1,8 @@
-//! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release must
-//! delete its own key and change nothing else.
+//! Judges submissions to exercise `check_release`. The model knows all keys with their tokens and expiries. A release
+//! must delete its own key and change nothing else.
 
 use super::reasons::Rule;
-use crate::homework::lua::{Keys, LuaJudge, Observation, Response, reply_in_words};
+use crate::homework::lua::{Keys, LuaJudge, Observation, RedisResponse, reply_in_words};
 use crate::homework::reason::Violation;
 use crate::homework::test_case::{Arg, CaseStep, escape};
 
@@ -18,13 +18,13 @@ impl LuaJudge for Model {
         match step {
             CaseStep::Submit(_, args) => {
                 self.begin(args);
-                self.release(seen, true)
+                self.check_release(seen, true)
             }
             CaseStep::Send(_, args, _) => {
                 self.begin(args);
-                self.release(seen, false)
+                self.check_release(seen, false)
             }
-            CaseStep::ReadReply(_) => self.release(seen, true),
+            CaseStep::ReadReply(_) => self.check_release(seen, true),
             _ => {
                 // The grader made this change itself, so accept it without checking.
                 self.keys.clone_from(&seen.keys);
@@ -41,7 +41,7 @@ impl Model {
     }
 
     /// Checks the keys after the learner's release code has finished or paused between two scripts.
-    fn release(&mut self, seen: &Observation, is_finished: bool) -> Result<(), Violation> {
+    fn check_release(&mut self, seen: &Observation, is_finished: bool) -> Result<(), Violation> {
         let Some((key, token, freed)) = &mut self.pending else { return Ok(()) };
         let is_own = self.keys.get(key).is_some_and(|(value, _)| value == token);
         if is_own && !seen.keys.contains_key(key) {
@@ -58,7 +58,7 @@ impl Model {
         }
         let freed = *freed;
         let (key, token) = (key.clone(), token.clone());
-        self.compare(seen, &key, &token)?;
+        self.check_other_changes(seen, &key, &token)?;
         if !is_finished {
             return Ok(());
         }
@@ -71,8 +71,8 @@ impl Model {
         }
         let expected = i64::from(freed);
         match &seen.answer {
-            Some(Response::Int(answer)) if *answer == expected => Ok(()),
-            Some(Response::Int(1)) => Err(Violation::new(Rule::FalseSuccess, "the integer 0", "the integer 1")),
+            Some(RedisResponse::Int(answer)) if *answer == expected => Ok(()),
+            Some(RedisResponse::Int(1)) => Err(Violation::new(Rule::FalseSuccess, "the integer 0", "the integer 1")),
             answer => Err(Violation::new(
                 Rule::WrongReply,
                 format!("the integer {expected}"),
@@ -82,7 +82,7 @@ impl Model {
     }
 
     /// Checks that the script changed no other lock, and did not overwrite or extend its own.
-    fn compare(&mut self, seen: &Observation, key: &[u8], token: &[u8]) -> Result<(), Violation> {
+    fn check_other_changes(&mut self, seen: &Observation, key: &[u8], token: &[u8]) -> Result<(), Violation> {
         for (name, (value, expires)) in &self.keys {
             let is_own = name == key && value == token;
             let observed = || self.describe(seen, name);

@@ -2,7 +2,9 @@
 //! and must return a deadline that is still safe if the reply arrives late.
 
 use super::reasons::Rule;
-use crate::homework::lua::{Keys, LuaJudge, Observation, ROUNDING_MS, Response, describe, is_changed, reply_in_words};
+use crate::homework::lua::{
+    Keys, LuaJudge, Observation, ROUNDING_MS, RedisResponse, describe, is_changed, reply_in_words,
+};
 use crate::homework::reason::{BEYOND_ROUNDING_MS, Violation};
 use crate::homework::test_case::{Arg, CaseStep, escape};
 
@@ -25,7 +27,7 @@ impl LuaJudge for Model {
         }
         let reply = reply_in_words(seen.answer.as_ref());
         let Some((_, expiry)) = own else {
-            let is_refusal = matches!(seen.answer, Some(Response::Int(0)));
+            let is_refusal = matches!(seen.answer, Some(RedisResponse::Int(0)));
             return if is_refusal { Ok(()) } else { Err(Violation::new(Rule::NoRefusal, "the integer 0", reply)) };
         };
         // The script ran at some time during the step.
@@ -54,8 +56,8 @@ impl LuaJudge for Model {
         let trusted_ms = lease_ms.saturating_sub(tolerance_ms)..=(had_ms + tolerance_ms).max(*lease_ms);
         let expected = format!("the integer {}", sent_ms.saturating_add(*lease_ms));
         match seen.answer {
-            Some(Response::Int(deadline)) if trusted_ms.contains(&deadline.saturating_sub(*sent_ms)) => Ok(()),
-            Some(Response::Int(0)) => Err(Violation::new(Rule::RefusedOwn, expected, reply)),
+            Some(RedisResponse::Int(deadline)) if trusted_ms.contains(&deadline.saturating_sub(*sent_ms)) => Ok(()),
+            Some(RedisResponse::Int(0)) => Err(Violation::new(Rule::RefusedOwn, expected, reply)),
             _ => Err(Violation::new(Rule::WrongDeadline, expected, reply)),
         }
     }

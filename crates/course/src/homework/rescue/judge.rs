@@ -87,7 +87,7 @@ impl Model {
             let (rule, expected, observed) = match (returned.contains(id), state == "claimed", is_dead) {
                 (true, false, _) => (Rule::RescuedUnclaimed, format!("is left alone: it is {state}"), "was rescued"),
                 (true, true, false) => (Rule::RescuedLive, format!("stays claimed: {silence}"), "was rescued"),
-                (false, true, true) => (Rule::DeadLeft, format!("is rescued: {silence}"), "was not returned"),
+                (false, true, true) => (Rule::DeadClaimLeft, format!("is rescued: {silence}"), "was not returned"),
                 _ => continue,
             };
             return Err(Violation::new(rule, format!("tick {id} {expected}"), format!("tick {id} {observed}")));

@@ -7,7 +7,7 @@ mod test_cases;
 use domain::ids::Endpoint;
 
 use super::definition::{Exercise, Language};
-use super::sql::{FUNCTIONS, SqlExercise, Tables};
+use super::sql::{ExerciseTables, FUNCTIONS, SqlExercise};
 use super::test_case::ExerciseSettings;
 
 pub const EXERCISE: Exercise = Exercise {
@@ -38,7 +38,7 @@ pub const SQL: SqlExercise = SqlExercise {
         lock: "slot",
         arguments: &["limit in ms", "clock"],
     },
-    tables: Tables {
+    tables: ExerciseTables {
         schema: include_str!("schema.sql"),
         clear: "truncate slot, audit.change, gate.closed; alter table slot disable row level security",
         read: "select to_jsonb(slot)::text from slot order by id",

@@ -7,7 +7,7 @@ use crate::homework::reason::{Explain, ROUNDED_TIME, Reason, dropped_zone};
 pub enum Rule {
     RescuedLive,
     RescuedUnclaimed,
-    DeadLeft,
+    DeadClaimLeft,
     Waited,
     NotWritten,
     WrongReply,
@@ -19,18 +19,18 @@ impl Explain for Rule {
             return ("zone-less time", why);
         }
         match (condition, self) {
-            (Condition::UnevenTimes, Rule::RescuedLive | Rule::DeadLeft) => ROUNDED_TIME,
-            (Condition::LongTime, Rule::RescuedLive | Rule::DeadLeft) => (
+            (Condition::UnevenTimes, Rule::RescuedLive | Rule::DeadClaimLeft) => ROUNDED_TIME,
+            (Condition::LongTime, Rule::RescuedLive | Rule::DeadClaimLeft) => (
                 "long limit misjudged",
                 "Your statement misjudges a heartbeat when the limit is a month. Compare the whole silence with the whole \
                  limit, without a cap and without dropping the days.",
             ),
-            (Condition::ManyRows, Rule::DeadLeft) => (
+            (Condition::ManyRows, Rule::DeadClaimLeft) => (
                 "dead claim left",
                 "Your statement rescued only some of the dead claims. The task asks for every one, so it must not have a \
                  limit.",
             ),
-            (Condition::WrongClock, Rule::RescuedLive | Rule::DeadLeft) => (
+            (Condition::WrongClock, Rule::RescuedLive | Rule::DeadClaimLeft) => (
                 "application clock",
                 "The clock of the replica that runs your statement is wrong. Heartbeats carry the database's time, so \
                  compare them with the database's clock.",
@@ -40,7 +40,7 @@ impl Explain for Rule {
                 "The worker changed its row after your statement had read it. When a row has changed, Postgres rechecks \
                  only the conditions of the SELECT that locks the row. Put all conditions in that SELECT.",
             ),
-            (Condition::RowRewritten, Rule::DeadLeft) => (
+            (Condition::RowRewritten, Rule::DeadClaimLeft) => (
                 "dead claim left",
                 "The claim was still dead, but its row had been rewritten since your statement began. Every update gives a \
                  row a new `ctid` and a new `xmin`, so find the rows that you picked by their ids.",
@@ -55,7 +55,7 @@ impl Explain for Rule {
                 "Your statement may requeue only claimed ticks. A finished tick also has an old heartbeat, but it must not \
                  run again.",
             ),
-            (_, Rule::DeadLeft) => (
+            (_, Rule::DeadClaimLeft) => (
                 "dead claim left",
                 "Your statement did not requeue a dead worker's tick, or did not return the tick's id. That tick would \
                  never run.",

@@ -1,11 +1,11 @@
 //! The test cases of the exercise `rescue`.
 
-use crate::homework::aim::align_to_tenth;
 use crate::homework::conditions::{
     Condition, LOOK_ALIKE_NUMBERS, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_MS, ZONES, ZONES_AT_END_OF_SUMMER,
     both_before_write, in_zones, rival_after_read,
 };
 use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, grader, learner};
+use crate::homework::timing_window::align_to_tenth;
 use crate::homework::trace::with_note;
 
 const MINUTE_MS: i64 = 60_000;

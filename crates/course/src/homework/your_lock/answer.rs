@@ -14,7 +14,7 @@ pub const LEASES_MS: [u64; 3] = [60_000, 300_000, 3_600_000];
 pub const WAITS_MS: [u64; 3] = [0, 30_000, 600_000];
 
 #[derive(Clone, Debug)]
-pub struct Lock {
+pub struct LockAnswer {
     pub lease_ms: u64,
     /// How long a replica may wait for the lock.
     pub wait_ms: u64,
@@ -22,8 +22,8 @@ pub struct Lock {
     pub scripts: Scripts,
 }
 
-impl Lock {
-    pub fn read(text: &str) -> Result<Lock, Mistake> {
+impl LockAnswer {
+    pub fn read(text: &str) -> Result<LockAnswer, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
         let lock = if problems.is_empty() { tables(&root, &mut problems) } else { None };
@@ -68,7 +68,7 @@ pub fn exercise_of(script: Script) -> &'static LuaExercise {
     }
 }
 
-fn tables(root: &Node, problems: &mut Problems) -> Option<Lock> {
+fn tables(root: &Node, problems: &mut Problems) -> Option<LockAnswer> {
     let mut all = Table::of(root, "the answer", problems)?;
     let mut settings = Table::of(all.need("settings", problems)?, "[settings]", problems)?;
     let mut scripts = Table::of(all.need("scripts", problems)?, "[scripts]", problems)?;
@@ -83,7 +83,7 @@ fn tables(root: &Node, problems: &mut Problems) -> Option<Lock> {
     for table in [all, settings, scripts] {
         table.done(problems);
     }
-    Some(Lock {
+    Some(LockAnswer {
         lease_ms: lease_ms?,
         wait_ms: wait_ms?,
         done_mark,
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn a_file_from_windows_is_read() {
-        let lock = Lock::read(&EXERCISE.model.replace('\n', "\r\n")).unwrap();
+        let lock = LockAnswer::read(&EXERCISE.model.replace('\n', "\r\n")).unwrap();
         assert_eq!((lock.lease_ms, lock.wait_ms), (300_000, 30_000));
         assert_eq!(lock.scripts.renew.replace('\r', ""), renew::EXERCISE.model);
     }
@@ -120,7 +120,7 @@ mod tests {
     fn a_script_loses_its_byte_order_mark() {
         let marked = EXERCISE.model.replace("= '''\n", "= '''\n\u{feff}");
         assert_eq!(marked.matches('\u{feff}').count(), 3);
-        assert_eq!(Lock::read(&marked).unwrap().scripts, Lock::read(EXERCISE.model).unwrap().scripts);
+        assert_eq!(LockAnswer::read(&marked).unwrap().scripts, LockAnswer::read(EXERCISE.model).unwrap().scripts);
         assert_eq!(take_home::file(&marked), take_home::file(EXERCISE.model));
     }
 
@@ -134,7 +134,7 @@ mod tests {
             ("  return redis.call('DEL'", "---\n", "three dashes"),
             ("return 1", &" ".repeat(5000), "4096 bytes"),
         ] {
-            let message = Lock::read(&EXERCISE.model.replace(right, wrong)).unwrap_err().message;
+            let message = LockAnswer::read(&EXERCISE.model.replace(right, wrong)).unwrap_err().message;
             assert!(message.contains(says), "{message}");
         }
     }

@@ -16,29 +16,29 @@ const SAME_EXPIRY_MS: u64 = 3000;
 const READING_LAG_MS: u64 = 500;
 
 /// Times are milliseconds on the log's clock, plus the time that the night has skipped.
-pub(super) struct Call<'a> {
+pub(super) struct ObservedCall<'a> {
     pub script: Script,
     pub replica: &'a str,
     /// The event of the reply.
     pub seq: u64,
     token: &'a str,
-    says_yes: bool,
+    reports_success: bool,
     /// When the script may have run.
     during_ms: RangeInclusive<u64>,
-    before: Option<Key<'a>>,
-    after: Option<Key<'a>>,
+    before: Option<KeyState<'a>>,
+    after: Option<KeyState<'a>>,
     /// Whose token the key held before.
     holder: Option<&'a str>,
 }
 
 #[derive(Clone, Copy)]
-struct Key<'a> {
+struct KeyState<'a> {
     token: &'a str,
     expiry_ms: Option<u64>,
 }
 
 /// The calls that have a step to themselves, as nearly all have. The key is read after each step.
-pub(super) fn calls(log: &[Event]) -> Vec<Call<'_>> {
+pub(super) fn calls(log: &[Event]) -> Vec<ObservedCall<'_>> {
     let mut all = Vec::new();
     let mut tokens = BTreeMap::new();
     let mut skipped_ms = 0_u64;
@@ -63,21 +63,21 @@ pub(super) fn calls(log: &[Event]) -> Vec<Call<'_>> {
         let time_ms = |event: &Event| (event.at_us / 1000).saturating_add(skipped_ms);
         let readings = step.iter().filter(|event| matches!(event.kind, Kind::Key { .. }));
         let Some(reading) = readings.max_by_key(|event| event.at_us) else { continue };
-        let before = std::mem::replace(&mut key, Key::of(reading, time_ms(reading)));
+        let before = std::mem::replace(&mut key, KeyState::of(reading, time_ms(reading)));
         // If the key was about to expire, the log cannot tell what the script has found or removed.
         let around_ms =
             time_ms(&step[0]).saturating_sub(READING_LAG_MS)..=time_ms(reading).saturating_add(READING_LAG_MS);
         if before.and_then(|key| key.expiry_ms).is_some_and(|ms| around_ms.contains(&ms)) {
             continue;
         }
-        if let [(event, attempt, script, says_yes)] = replies[..] {
+        if let [(event, attempt, script, reports_success)] = replies[..] {
             let holder = tokens.iter().find(|(_, token)| before.is_some_and(|key| key.token == **token));
-            all.push(Call {
+            all.push(ObservedCall {
                 script,
                 replica: &attempt.replica,
                 seq: event.seq,
                 token: tokens.get(attempt).copied().unwrap_or_default(),
-                says_yes,
+                reports_success,
                 during_ms: time_ms(&step[0])..=time_ms(event),
                 before: before.filter(|key| key.expiry_ms.is_none_or(|ms| ms > time_ms(event))),
                 after: key,
@@ -88,51 +88,53 @@ pub(super) fn calls(log: &[Event]) -> Vec<Call<'_>> {
     all
 }
 
-impl Key<'_> {
-    fn of(reading: &Event, time_ms: u64) -> Option<Key<'_>> {
+impl KeyState<'_> {
+    fn of(reading: &Event, time_ms: u64) -> Option<KeyState<'_>> {
         let Kind::Key { value, pttl_ms, .. } = &reading.kind else { return None };
         let expiry_ms = u64::try_from(*pttl_ms).ok().map(|ms| time_ms.saturating_add(ms));
-        Some(Key { token: value.as_deref()?, expiry_ms })
+        Some(KeyState { token: value.as_deref()?, expiry_ms })
     }
 
-    fn expires_with(self, other: Key) -> bool {
+    fn expires_with(self, other: KeyState) -> bool {
         self.expiry_ms.unwrap_or(u64::MAX).abs_diff(other.expiry_ms.unwrap_or(u64::MAX)) <= SAME_EXPIRY_MS
     }
 }
 
-impl Call<'_> {
+impl ObservedCall<'_> {
     /// What the script has done wrong, as a sentence for the learner.
     pub fn mistake(&self, lease_ms: u64) -> Option<String> {
         let name = self.replica;
         let what = match (self.script, self.before) {
-            (_, Some(key)) if key.token != self.token => self.on_foreign_key(key)?,
-            (Script::Acquire, None) if !self.says_yes => format!("told {name} no, although the lock was free"),
-            (Script::Acquire, None) => self.in_own_key(lease_ms)?,
-            (Script::Renew, Some(_)) if !self.says_yes => format!("told {name} no, although the lock was its own"),
+            (_, Some(key)) if key.token != self.token => self.mistake_on_foreign_key(key)?,
+            (Script::Acquire, None) if !self.reports_success => format!("told {name} no, although the lock was free"),
+            (Script::Acquire, None) => self.mistake_in_own_key(lease_ms)?,
+            (Script::Renew, Some(_)) if !self.reports_success => {
+                format!("told {name} no, although the lock was its own")
+            }
             // A renewal need not shorten a key that lasts too long.
             (Script::Renew, Some(key)) if self.is_too_long(key, lease_ms) => return None,
-            (Script::Renew, Some(_)) => self.in_own_key(lease_ms)?,
-            (Script::Renew, None) if self.says_yes => format!("told {name} yes, although its key had expired"),
+            (Script::Renew, Some(_)) => self.mistake_in_own_key(lease_ms)?,
+            (Script::Renew, None) if self.reports_success => format!("told {name} yes, although its key had expired"),
             (Script::Release, Some(_)) if self.after.is_some() => format!("left {name}’s key in Redis"),
             _ => return None,
         };
         Some(format!("Your `{}` {what}.", self.script.name()))
     }
 
-    fn on_foreign_key(&self, before: Key) -> Option<String> {
+    fn mistake_on_foreign_key(&self, before: KeyState) -> Option<String> {
         let name = self.replica;
         let key = self.holder.map_or_else(|| "a key with another token".to_owned(), |holder| format!("{holder}’s key"));
         Some(match self.after {
             None => format!("let {name} delete {key}"),
             Some(after) if after.token != before.token => format!("let {name} overwrite {key}"),
             Some(after) if !after.expires_with(before) => format!("let {name} change the expiry of {key}"),
-            Some(_) if self.says_yes => format!("told {name} yes, although it found {key}"),
+            Some(_) if self.reports_success => format!("told {name} yes, although it found {key}"),
             Some(_) => return None,
         })
     }
 
     /// After a yes, the key must hold the caller's token for one lease.
-    fn in_own_key(&self, lease_ms: u64) -> Option<String> {
+    fn mistake_in_own_key(&self, lease_ms: u64) -> Option<String> {
         let Some(key) = self.after else {
             return Some("said yes, but soon afterwards Redis had no key of the name in `KEYS[1]`".to_owned());
         };
@@ -147,7 +149,7 @@ impl Call<'_> {
         is_wrong.then(|| format!("left the key with an expiry of {left}, but the lease is {}", span(lease_ms)))
     }
 
-    fn is_too_long(&self, key: Key, lease_ms: u64) -> bool {
+    fn is_too_long(&self, key: KeyState, lease_ms: u64) -> bool {
         key.expiry_ms
             .is_none_or(|ms| ms.saturating_sub(*self.during_ms.end()).saturating_sub(SAME_EXPIRY_MS) > lease_ms)
     }

@@ -1,6 +1,6 @@
-//! The steps of the nights. All replicas have the learner's settings, and the same story fits right and wrong locks.
+//! The steps of the nights. All replicas have the learner's settings, and the same script fits right and wrong locks.
 //!
-//! Each try of a waiting replica stops at a gate, so the story decides when it asks. It never skips past the end of a
+//! Each try of a waiting replica stops at a gate, so the script decides when it asks. It never skips past the end of a
 //! wait without such a try, because the replica could then get a lock that it would have given up on.
 
 use domain::action::{Action, Direction, Fire, Links, Milestone};
@@ -12,19 +12,19 @@ use domain::setup::{Gated, ReplicaSetup, Setup};
 use domain::strategy::your_lock;
 use scenario::{Expect, Scenario, Step};
 
-use super::answer::Lock;
+use super::answer::LockAnswer;
 
 /// This long after a crash, somebody must have taken over.
 pub(super) const TAKEOVER_MS: u64 = 600_000;
 
 /// After this time, a replica must have stopped waiting for the lock.
-pub(super) const PATIENCE_MS: u64 = 60_000;
+pub(super) const MAX_WAIT_MS: u64 = 60_000;
 
 /// A request that is held up must not time out, even on a busy machine.
 const STORE_TIMEOUT_MS: u64 = 30_000;
 
 /// Shorter than any wait, and than the time between two renewals.
-const MOMENT_MS: u64 = 10_000;
+const SHORT_GAP_MS: u64 = 10_000;
 
 /// How far a skip goes beyond the end of a lease.
 const SLACK_MS: u64 = 1000;
@@ -41,7 +41,7 @@ pub fn is_current(setup: &Setup) -> bool {
 
 /// What must be true for a step to be played.
 #[derive(Clone, Copy, Debug)]
-pub enum When {
+pub enum StepCondition {
     Always,
     /// The replica has a tick, and has neither got the lock nor given up.
     Asking(&'static str),
@@ -51,7 +51,7 @@ pub enum When {
     Unpaid,
 }
 
-impl When {
+impl StepCondition {
     pub fn holds<'a>(self, mut log: impl DoubleEndedIterator<Item = &'a Event> + Clone) -> bool {
         let latest = |name: &str| {
             let own = log.clone().filter(|event| event.replica() == Some(name));
@@ -59,10 +59,10 @@ impl When {
                 .rfind(|kind| matches!(kind, Kind::SlotDue { .. } | Kind::Granted { .. } | Kind::Finished { .. }))
         };
         match self {
-            When::Always => true,
-            When::Asking(name) => matches!(latest(name), Some(Kind::SlotDue { .. })),
-            When::Holding(name) => matches!(latest(name), Some(Kind::Granted { .. })),
-            When::Unpaid => {
+            StepCondition::Always => true,
+            StepCondition::Asking(name) => matches!(latest(name), Some(Kind::SlotDue { .. })),
+            StepCondition::Holding(name) => matches!(latest(name), Some(Kind::Granted { .. })),
+            StepCondition::Unpaid => {
                 matches!(latest("B"), None | Some(Kind::Finished { .. }))
                     && !log.any(|event| matches!(event.kind, Kind::EffectSent { .. }))
             }
@@ -70,14 +70,14 @@ impl When {
     }
 }
 
-pub struct Story {
+pub struct NightScript {
     night: Night,
     setup: Setup,
-    pub steps: Vec<(When, Action)>,
+    pub steps: Vec<(StepCondition, Action)>,
 }
 
-impl Story {
-    pub fn of(night: Night, lock: &Lock) -> Story {
+impl NightScript {
+    pub fn of(night: Night, lock: &LockAnswer) -> NightScript {
         let setup = Setup {
             strategy: your_lock::INFO.name.into(),
             lease_ms: lock.lease_ms,
@@ -90,22 +90,22 @@ impl Story {
             gated: Gated::Yes(vec![CommandName::Acquire]),
             ..Setup::by_hand()
         };
-        let mut story = Story { night, setup, steps: Vec::new() };
+        let mut night_script = NightScript { night, setup, steps: Vec::new() };
         match night {
-            Night::WakeTogether => story.wake_together(),
-            Night::Crash => story.crash(),
-            Night::LongJob => story.long_job(),
-            Night::LateRenewal => story.late_renewal(),
-            Night::LateRelease => story.late_release(),
-            Night::BusyLock => story.busy_lock(),
-            Night::LongPause => story.long_pause(),
-            Night::LostReply => story.lost_reply(),
+            Night::WakeTogether => night_script.wake_together(),
+            Night::Crash => night_script.crash(),
+            Night::LongJob => night_script.long_job(),
+            Night::LateRenewal => night_script.late_renewal(),
+            Night::LateRelease => night_script.late_release(),
+            Night::BusyLock => night_script.busy_lock(),
+            Night::LongPause => night_script.long_pause(),
+            Night::LostReply => night_script.lost_reply(),
             Night::LostReplyWithKey => {
-                story.setup.guard = vec![Guard::UniqueSlot];
-                story.lost_reply();
+                night_script.setup.guard = vec![Guard::UniqueSlot];
+                night_script.lost_reply();
             }
         }
-        story
+        night_script
     }
 
     /// The set-up, with all steps that may be played.
@@ -122,11 +122,11 @@ impl Story {
     }
 
     fn wake_together(&mut self) {
-        self.tick(&["A", "B"]);
-        self.ask("A", Milestone::Effect);
-        self.ask("B", Milestone::Effect);
-        self.run("A", Milestone::Done);
-        self.wait_out("B", 0, Milestone::Done);
+        self.fire_tick(&["A", "B"]);
+        self.try_acquire("A", Milestone::Effect);
+        self.try_acquire("B", Milestone::Effect);
+        self.run_holder("A", Milestone::Done);
+        self.try_acquire_until_timeout("B", 0, Milestone::Done);
     }
 
     /// B begins to wait shortly before the crash. So it also asks after the crash, and even the shortest lease outlasts
@@ -135,29 +135,29 @@ impl Story {
         const LEAD_MS: u64 = 20_000;
         let lease_ms = self.setup.lease_ms;
         self.begin_job(lease_ms);
-        self.pass(lease_ms / 3 - LEAD_MS);
-        self.same_tick_on_b(When::Always);
-        self.ask("B", Milestone::Done);
-        self.pass(LEAD_MS);
+        self.skip_time(lease_ms / 3 - LEAD_MS);
+        self.same_tick_on_b(StepCondition::Always);
+        self.try_acquire("B", Milestone::Done);
+        self.skip_time(LEAD_MS);
         self.always(Action::Kill(vec!["A".to_owned()]));
 
-        let rest_of_wait_ms = self.setup.acquire_timeout_ms.min(PATIENCE_MS).saturating_sub(LEAD_MS);
-        self.pass(rest_of_wait_ms);
-        self.ask("B", Milestone::Done);
-        self.pass((lease_ms + SLACK_MS).min(TAKEOVER_MS) - rest_of_wait_ms);
-        self.ask("B", Milestone::Done);
-        self.same_tick_on_b(When::Unpaid);
-        self.wait_out("B", 0, Milestone::Done);
+        let rest_of_wait_ms = self.setup.acquire_timeout_ms.min(MAX_WAIT_MS).saturating_sub(LEAD_MS);
+        self.skip_time(rest_of_wait_ms);
+        self.try_acquire("B", Milestone::Done);
+        self.skip_time((lease_ms + SLACK_MS).min(TAKEOVER_MS) - rest_of_wait_ms);
+        self.try_acquire("B", Milestone::Done);
+        self.same_tick_on_b(StepCondition::Unpaid);
+        self.try_acquire_until_timeout("B", 0, Milestone::Done);
     }
 
     fn long_job(&mut self) {
         let lease_ms = self.setup.lease_ms;
         self.begin_job(lease_ms / 2 * 3);
         for _ in 0..4 {
-            self.pass(lease_ms / 3);
+            self.skip_time(lease_ms / 3);
         }
-        self.pass(lease_ms / 6 - MOMENT_MS);
-        self.same_tick_on_b(When::Always);
+        self.skip_time(lease_ms / 6 - SHORT_GAP_MS);
+        self.same_tick_on_b(StepCondition::Always);
         self.end_job_before_b();
     }
 
@@ -165,101 +165,102 @@ impl Story {
         let lease_ms = self.setup.lease_ms;
         self.begin_job(lease_ms / 2 * 3);
         self.hold_a();
-        self.pass(lease_ms / 3);
-        self.pass(lease_ms / 3 * 2 + SLACK_MS);
-        self.same_tick_on_b(When::Unpaid);
-        self.wait_out("B", 0, Milestone::Effect);
+        self.skip_time(lease_ms / 3);
+        self.skip_time(lease_ms / 3 * 2 + SLACK_MS);
+        self.same_tick_on_b(StepCondition::Unpaid);
+        self.try_acquire_until_timeout("B", 0, Milestone::Effect);
         // B uses some of its lease, so that it shows if A's script starts that lease again.
-        self.pass(MOMENT_MS);
+        self.skip_time(SHORT_GAP_MS);
         self.always(let_go());
-        self.run("B", Milestone::Done);
-        self.run("A", Milestone::Done);
+        self.run_holder("B", Milestone::Done);
+        self.run_holder("A", Milestone::Done);
     }
 
     fn late_release(&mut self) {
         self.setup.replicas.push("C".to_owned());
-        self.tick(&["A"]);
-        self.wait_out("A", 0, Milestone::Leave);
-        self.run("A", Milestone::Send);
+        self.fire_tick(&["A"]);
+        self.try_acquire_until_timeout("A", 0, Milestone::Leave);
+        self.run_holder("A", Milestone::Send);
         self.hold_a();
-        self.steps.push((When::Holding("A"), step("A", None)));
-        self.pass(self.setup.lease_ms + SLACK_MS);
-        self.tick(&["B", "C"]);
-        self.wait_out("B", 0, Milestone::Effect);
-        self.steps.push((When::Holding("B"), let_go()));
-        self.ask("C", Milestone::Effect);
-        self.run("B", Milestone::Done);
-        self.wait_out("C", 0, Milestone::Done);
+        self.steps.push((StepCondition::Holding("A"), step("A", None)));
+        self.skip_time(self.setup.lease_ms + SLACK_MS);
+        self.fire_tick(&["B", "C"]);
+        self.try_acquire_until_timeout("B", 0, Milestone::Effect);
+        self.steps.push((StepCondition::Holding("B"), let_go()));
+        self.try_acquire("C", Milestone::Effect);
+        self.run_holder("B", Milestone::Done);
+        self.try_acquire_until_timeout("C", 0, Milestone::Done);
     }
 
     fn busy_lock(&mut self) {
         const PERIOD_MS: u64 = 20_000;
-        self.begin_job(PERIOD_MS + MOMENT_MS);
-        self.pass(PERIOD_MS);
-        self.tick(&["B"]);
+        self.begin_job(PERIOD_MS + SHORT_GAP_MS);
+        self.skip_time(PERIOD_MS);
+        self.fire_tick(&["B"]);
         self.end_job_before_b();
     }
 
     fn long_pause(&mut self) {
         // After the pause, the payment races with the overdue renewal. This gate lets the payment win.
         self.setup.gated = Gated::Yes(vec![CommandName::Acquire, CommandName::Renew]);
-        self.tick(&["A"]);
-        self.ask("A", Milestone::Effect);
+        self.fire_tick(&["A"]);
+        self.try_acquire("A", Milestone::Effect);
         self.always(Action::Pause(vec!["A".to_owned()]));
-        self.pass(self.setup.lease_ms + SLACK_MS);
-        self.same_tick_on_b(When::Unpaid);
-        self.ask("B", Milestone::Done);
+        self.skip_time(self.setup.lease_ms + SLACK_MS);
+        self.same_tick_on_b(StepCondition::Unpaid);
+        self.try_acquire("B", Milestone::Done);
         self.always(Action::Resume(vec!["A".to_owned()]));
-        self.run("A", Milestone::Done);
+        self.run_holder("A", Milestone::Done);
     }
 
     /// Nobody crashes, and nobody fires the tick again: B only waits, as in the first night.
     fn lost_reply(&mut self) {
-        self.tick(&["A", "B"]);
-        self.ask("A", Milestone::Effect);
-        self.ask("B", Milestone::Effect);
+        self.fire_tick(&["A", "B"]);
+        self.try_acquire("A", Milestone::Effect);
+        self.try_acquire("B", Milestone::Effect);
         self.always(Action::LoseReply(Links { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Bank] }));
-        self.run("A", Milestone::Done);
-        self.ask("B", Milestone::Done);
+        self.run_holder("A", Milestone::Done);
+        self.try_acquire("B", Milestone::Done);
     }
 
     fn begin_job(&mut self, work_ms: u64) {
         self.setup.replica.insert("A".to_owned(), ReplicaSetup { work_ms: Some(work_ms), ..ReplicaSetup::default() });
-        self.tick(&["A"]);
-        self.wait_out("A", 0, Milestone::Work);
+        self.fire_tick(&["A"]);
+        self.try_acquire_until_timeout("A", 0, Milestone::Work);
     }
 
     /// B asks a moment before A's job ends.
     fn end_job_before_b(&mut self) {
-        self.ask("B", Milestone::Effect);
-        self.pass(MOMENT_MS);
-        self.run("A", Milestone::Done);
-        self.wait_out("B", MOMENT_MS, Milestone::Done);
+        self.try_acquire("B", Milestone::Effect);
+        self.skip_time(SHORT_GAP_MS);
+        self.run_holder("A", Milestone::Done);
+        self.try_acquire_until_timeout("B", SHORT_GAP_MS, Milestone::Done);
     }
 
     /// Gives the replica one try, and lets it run if it has the lock then.
-    fn ask(&mut self, name: &'static str, until: Milestone) {
-        self.steps.push((When::Asking(name), step(name, None)));
-        self.run(name, until);
+    fn try_acquire(&mut self, name: &'static str, until: Milestone) {
+        self.steps.push((StepCondition::Asking(name), step(name, None)));
+        self.run_holder(name, until);
     }
 
-    /// Like `ask`, with another try at the end of the wait.
-    fn wait_out(&mut self, name: &'static str, waited_ms: u64, until: Milestone) {
+    /// Like `try_acquire`, with another try at the end of the wait.
+    fn try_acquire_until_timeout(&mut self, name: &'static str, waited_ms: u64, until: Milestone) {
         if let ms @ 1.. = self.setup.acquire_timeout_ms.saturating_sub(waited_ms) {
-            self.steps.extend([step(name, None), Action::Elapse { ms }].map(|action| (When::Asking(name), action)));
+            self.steps
+                .extend([step(name, None), Action::Elapse { ms }].map(|action| (StepCondition::Asking(name), action)));
         }
-        self.ask(name, until);
+        self.try_acquire(name, until);
     }
 
-    fn run(&mut self, name: &'static str, until: Milestone) {
-        self.steps.push((When::Holding(name), step(name, Some(until))));
+    fn run_holder(&mut self, name: &'static str, until: Milestone) {
+        self.steps.push((StepCondition::Holding(name), step(name, Some(until))));
     }
 
-    fn tick(&mut self, replicas: &[&str]) {
+    fn fire_tick(&mut self, replicas: &[&str]) {
         self.always(Action::Fire(self.fire(replicas)));
     }
 
-    fn same_tick_on_b(&mut self, when: When) {
+    fn same_tick_on_b(&mut self, when: StepCondition) {
         self.steps.push((when, Action::Fire(Fire { again: true, ..self.fire(&["B"]) })));
     }
 
@@ -268,7 +269,7 @@ impl Story {
         Fire { test_case: self.setup.test_cases[0].name.clone(), to, again: false }
     }
 
-    fn pass(&mut self, ms: u64) {
+    fn skip_time(&mut self, ms: u64) {
         if ms > 0 {
             self.always(Action::Elapse { ms });
         }
@@ -279,7 +280,7 @@ impl Story {
     }
 
     fn always(&mut self, action: Action) {
-        self.steps.push((When::Always, action));
+        self.steps.push((StepCondition::Always, action));
     }
 }
 
@@ -305,9 +306,9 @@ mod tests {
     #[test]
     fn every_night_is_a_valid_scenario_file_with_one_lock_for_all() {
         for (lease_ms, wait_ms) in LEASES_MS.into_iter().zip(WAITS_MS) {
-            let lock = Lock { lease_ms, wait_ms, ..Lock::read(EXERCISE.model).unwrap() };
+            let lock = LockAnswer { lease_ms, wait_ms, ..LockAnswer::read(EXERCISE.model).unwrap() };
             for night in Night::all() {
-                let text = Story::of(night, &lock).scenario().to_toml();
+                let text = NightScript::of(night, &lock).scenario().to_toml();
                 let setup = Scenario::parse(&text).expect(&text).setup;
                 assert!(is_current(&setup));
                 for own in setup.replicas.iter().map(|name| setup.of_replica(name)) {

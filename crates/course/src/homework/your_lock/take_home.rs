@@ -1,6 +1,6 @@
 //! What a learner takes home: which failures the lock covers, and its file with the job that belongs around it.
 
-use super::answer::Lock;
+use super::answer::LockAnswer;
 use crate::homework::{Exercise, fence, lease, pay};
 
 /// The failures that a lock has been through when it passes.
@@ -14,15 +14,15 @@ pub const COVERED: [&str; 4] = [
 pub const COVERED_BY_MARK: &str =
     "Replicas that get the same tick, together or late: one pays, and the others find its done mark.";
 
-/// What the nights have taken for granted.
-pub const DUTIES: [&str; 2] = [
+/// What the nights have assumed, and the learner must provide in production.
+pub const REQUIREMENTS: [&str; 2] = [
     "Keep the done marks in durable storage that all replicas share, such as a table in your database. Name each mark \
      after the job and the tick’s planned time.",
     "Give every call in the job a timeout. A job that hangs keeps renewing its lease, and blocks all replicas for good.",
 ];
 
 /// A failure that no such lock covers.
-pub struct Gap {
+pub struct Limitation {
     pub failure: &'static str,
     pub consequence: &'static str,
     pub remedy: &'static str,
@@ -30,8 +30,8 @@ pub struct Gap {
     pub exercises: &'static [&'static Exercise],
 }
 
-pub const GAPS: [Gap; 3] = [
-    Gap {
+pub const LIMITATIONS: [Limitation; 3] = [
+    Limitation {
         failure: "The payment or the done mark fails or times out.",
         consequence: "The bank may have paid, but there is no mark, so the next replica that waits pays again. A crash \
                       between the payment and the mark does the same if somebody fires the tick again.",
@@ -39,7 +39,7 @@ pub const GAPS: [Gap; 3] = [
                  key from the job’s name and the tick’s planned time. Exercise 7 closes this gap at the bank.",
         exercises: &[&pay::EXERCISE],
     },
-    Gap {
+    Limitation {
         failure: "A former holder still writes, after a long pause or after Redis has lost the key.",
         consequence: "An idempotency key stops its second payment, but it takes a fencing token to refuse any other \
                       late write.",
@@ -47,7 +47,7 @@ pub const GAPS: [Gap; 3] = [
                  Postgres that numbers its holders, and a write that checks the number.",
         exercises: &[&lease::EXERCISE, &fence::EXERCISE],
     },
-    Gap {
+    Limitation {
         failure: "A tick is left unpaid by a crash or an error before the payment.",
         consequence: "Only a replica that is still waiting can take the tick over, and after a crash the lease outlasts \
                       the wait. In the nights, the grader fired such a tick again for you.",
@@ -91,15 +91,17 @@ pub fn file(answer: &str) -> String {
     // The notes of an earlier download may no longer be true.
     let answer =
         answer.split_once(NOTES_END).filter(|_| answer.starts_with(NOTES_BEGIN)).map_or(answer, |(_, own)| own);
-    let Ok(lock) = Lock::read(answer) else { return answer.to_owned() };
+    let Ok(lock) = LockAnswer::read(answer) else { return answer.to_owned() };
     let mut notes = Vec::new();
     if lock.waits_without_mark() {
         notes.extend(["WARNING", WARNING, ADD_MARK, ""]);
     }
     notes.extend(["With the done mark, the job around these scripts looks like this:", JOB, TERMS]);
-    notes.extend(DUTIES);
+    notes.extend(REQUIREMENTS);
     notes.extend(["", "The lock does not cover:"]);
-    notes.extend(GAPS.iter().flat_map(|gap| ["", gap.failure, gap.consequence, gap.remedy]));
+    notes.extend(
+        LIMITATIONS.iter().flat_map(|limitation| ["", limitation.failure, limitation.consequence, limitation.remedy]),
+    );
     let lines = notes.join("\n").replace(". ", ".\n");
     let comment: String = lines.lines().map(|line| format!("# {line}").trim_end().to_owned() + "\n").collect();
     let file = format!("{NOTES_BEGIN}{comment}\n{NOTES_END}{answer}");
@@ -113,9 +115,9 @@ mod tests {
 
     #[test]
     fn a_remedy_names_its_exercises_by_their_numbers() {
-        for gap in GAPS {
-            let named: Vec<u8> = gap.remedy.split(' ').filter_map(|word| word.parse().ok()).collect();
-            assert_eq!(named, gap.exercises.iter().map(|exercise| exercise.number).collect::<Vec<_>>());
+        for limitation in LIMITATIONS {
+            let named: Vec<u8> = limitation.remedy.split(' ').filter_map(|word| word.parse().ok()).collect();
+            assert_eq!(named, limitation.exercises.iter().map(|exercise| exercise.number).collect::<Vec<_>>());
         }
     }
 
@@ -127,7 +129,7 @@ mod tests {
             assert!(text.contains("isDone(JOB, tick)") && text.contains("markDone(JOB, tick)"));
             assert!(text.contains("bank.pay(total, key(JOB, tick))"));
             assert_eq!(text.contains("WARNING"), !has_mark);
-            assert_eq!(Lock::read(&text).unwrap().done_mark, has_mark);
+            assert_eq!(LockAnswer::read(&text).unwrap().done_mark, has_mark);
             assert_eq!(file(&text), text);
         }
         let mended = file(&old).replace("[settings]\n", "[settings]\ndone_mark = true\n");

@@ -8,19 +8,19 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `token` | splits a line into tokens |
-//! | `own_names` | replaces the names that the learner has added by their expressions |
+//! | `custom_names` | replaces the names that the learner has added by their expressions |
 //! | `parse` | builds the syntax tree, and checks types |
 //! | `eval` | computes the value |
 
+mod custom_names;
 mod eval;
-mod own_names;
 mod parse;
 #[cfg(test)]
 mod tests;
 mod token;
 
-pub use eval::Value;
-use parse::Tree;
+pub use eval::FormulaValue;
+use parse::SyntaxTree;
 
 use crate::homework::result::Mistake;
 
@@ -44,12 +44,12 @@ impl Type {
 
 /// A position in the text. Lines and columns (in characters) start at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct SourcePosition {
     pub line: u32,
     pub column: u32,
 }
 
-impl Position {
+impl SourcePosition {
     fn mistake(self, message: impl Into<String>) -> Mistake {
         Mistake { message: message.into(), line: Some(self.line), column: Some(self.column), ..Mistake::default() }
     }
@@ -66,32 +66,32 @@ pub struct RequiredFormula {
 
 /// A parsed and type-checked expression.
 #[derive(Clone, Debug)]
-pub struct Expression(Tree);
+pub struct ParsedFormula(SyntaxTree);
 
-impl Expression {
+impl ParsedFormula {
     /// Evaluates the expression. Fails on overflow or division by zero.
-    pub fn value(&self, variables: &dyn Fn(&str) -> Option<Value>) -> Result<Value, Mistake> {
+    pub fn value(&self, variables: &dyn Fn(&str) -> Option<FormulaValue>) -> Result<FormulaValue, Mistake> {
         eval::value(&self.0, variables)
     }
 }
 
 /// Parses a submission, and returns its expressions in the order of `wanted`. Each name must be defined exactly once.
-pub fn read(text: &str, wanted: &[RequiredFormula]) -> Result<Vec<Expression>, Mistake> {
-    let mut found: Vec<Option<Expression>> = vec![None; wanted.len()];
-    let mut own_names = own_names::OwnNames::default();
+pub fn read(text: &str, wanted: &[RequiredFormula]) -> Result<Vec<ParsedFormula>, Mistake> {
+    let mut found: Vec<Option<ParsedFormula>> = vec![None; wanted.len()];
+    let mut custom_names = custom_names::CustomNames::default();
     for (line, number) in text.lines().zip(1..) {
-        let tokens = own_names.expand(token::tokens(line, number)?)?;
-        if own_names.define(&tokens, wanted)? {
+        let tokens = custom_names.expand(token::tokens(line, number)?)?;
+        if custom_names.define(&tokens, wanted)? {
             continue;
         }
         let Some(definition) = parse::definition(&tokens, number, wanted)? else { continue };
         let at = &mut found[definition.index];
         if at.is_some() {
-            return Err(definition.place.mistake(format!("`{}` is defined twice", wanted[definition.index].name)));
+            return Err(definition.position.mistake(format!("`{}` is defined twice", wanted[definition.index].name)));
         }
-        *at = Some(Expression(definition.tree));
+        *at = Some(ParsedFormula(definition.tree));
     }
-    let end = Position { line: text.lines().count().max(1).try_into().unwrap_or(u32::MAX), column: 1 };
+    let end = SourcePosition { line: text.lines().count().max(1).try_into().unwrap_or(u32::MAX), column: 1 };
     let missing = |wanted: &RequiredFormula| end.mistake(format!("`{}` is not defined", wanted.name));
     found.into_iter().zip(wanted).map(|(found, wanted)| found.ok_or_else(|| missing(wanted))).collect()
 }

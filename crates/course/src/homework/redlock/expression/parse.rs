@@ -1,30 +1,30 @@
 //! Builds the syntax tree of a line and checks its types, so that `eval` fails only on overflow or division by zero.
 
-use super::token::{Token, TokenKind};
-use super::{Position, RequiredFormula, Type};
+use super::token::{FormulaToken, TokenKind};
+use super::{RequiredFormula, SourcePosition, Type};
 use crate::homework::result::Mistake;
 
 /// The maximum nesting depth of brackets and unary operators. The limit prevents a stack overflow.
 const MAX_DEPTH: u8 = 40;
 
 #[derive(Clone, Debug)]
-pub(super) struct Tree {
-    pub place: Position,
-    pub node: Node,
+pub(super) struct SyntaxTree {
+    pub position: SourcePosition,
+    pub node: SyntaxNode,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Node {
+pub(super) enum SyntaxNode {
     Number(i64),
     Bool(bool),
     Variable(String),
-    Negative(Box<Tree>),
-    Not(Box<Tree>),
+    Negative(Box<SyntaxTree>),
+    Not(Box<SyntaxTree>),
     /// Numerator and denominator of a decimal fraction.
     Fraction(i64, i64),
     /// A value times a fraction (numerator, denominator), rounded down.
-    Scaled(Box<Tree>, i64, i64),
-    Binary(Operator, Box<[Tree; 2]>),
+    Scaled(Box<SyntaxTree>, i64, i64),
+    Binary(Operator, Box<[SyntaxTree; 2]>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,69 +48,71 @@ pub(super) enum Operator {
 pub(super) struct Definition {
     /// Which of the required formulas this line defines, as an index into the `wanted` slice.
     pub index: usize,
-    pub place: Position,
-    pub tree: Tree,
+    pub position: SourcePosition,
+    pub tree: SyntaxTree,
 }
 
 /// Parses one line. Returns `None` for an empty line.
 pub(super) fn definition(
-    tokens: &[Token],
+    tokens: &[FormulaToken],
     line: u32,
     wanted: &[RequiredFormula],
 ) -> Result<Option<Definition>, Mistake> {
     let Some(first) = tokens.first() else { return Ok(None) };
     let names = || wanted.iter().map(|wanted| format!("`{}`", wanted.name)).collect::<Vec<_>>().join(", ");
-    let index = match &first.word {
+    let index = match &first.kind {
         TokenKind::Name(name) => wanted.iter().position(|wanted| wanted.name == name),
         _ => None,
     };
     let index = index.ok_or_else(|| {
-        first.place.mistake(format!("`{}` cannot be defined (allowed: {})", first.word.text(), names()))
+        first.position.mistake(format!("`{}` cannot be defined (allowed: {})", first.kind.text(), names()))
     })?;
-    let (tree, is) = right_side(tokens, line, wanted[index].variables)?;
-    let of = wanted[index].value_type;
-    if is != of {
-        let what = format!("`{}` must be {}, but this is {}", wanted[index].name, of.words(), is.words());
-        return Err(tree.place.mistake(what));
+    let (tree, value_type) = right_side(tokens, line, wanted[index].variables)?;
+    let expected = wanted[index].value_type;
+    if value_type != expected {
+        let what = format!("`{}` must be {}, but this is {}", wanted[index].name, expected.words(), value_type.words());
+        return Err(tree.position.mistake(what));
     }
-    Ok(Some(Definition { index, place: first.place, tree }))
+    Ok(Some(Definition { index, position: first.position, tree }))
 }
 
 /// Parses what follows the name at the start of a line.
-pub(super) fn right_side(tokens: &[Token], line: u32, variables: &[(&'static str, Type)]) -> Parsed {
+pub(super) fn right_side(tokens: &[FormulaToken], line: u32, variables: &[(&'static str, Type)]) -> Parsed {
     let mut parser = Parser { tokens, at: 1, line, variables, depth: 0 };
     parser.expect("=")?;
-    let (tree, is) = parser.expression()?;
+    let (tree, value_type) = parser.expression()?;
     if let Some(token) = parser.tokens.get(parser.at) {
-        return Err(token.place.mistake(format!("unexpected `{}` after the end of the expression", token.word.text())));
+        return Err(token
+            .position
+            .mistake(format!("unexpected `{}` after the end of the expression", token.kind.text())));
     }
-    Ok((tree, is))
+    Ok((tree, value_type))
 }
 
 struct Parser<'a> {
-    tokens: &'a [Token],
+    tokens: &'a [FormulaToken],
     at: usize,
     line: u32,
     variables: &'a [(&'static str, Type)],
     depth: u8,
 }
 
-type Parsed = Result<(Tree, Type), Mistake>;
+type Parsed = Result<(SyntaxTree, Type), Mistake>;
 
 impl Parser<'_> {
     fn next(&self) -> Option<&TokenKind> {
-        self.tokens.get(self.at).map(|token| &token.word)
+        self.tokens.get(self.at).map(|token| &token.kind)
     }
 
     /// The position of the next token, or the end of the line.
-    fn place(&self) -> Position {
+    fn position(&self) -> SourcePosition {
         match (self.tokens.get(self.at), self.tokens.last()) {
-            (Some(token), _) => token.place,
+            (Some(token), _) => token.position,
             (None, Some(last)) => {
-                let length = u32::try_from(last.word.text().chars().count()).unwrap_or_default();
-                Position { column: last.place.column + length, ..last.place }
+                let length = u32::try_from(last.kind.text().chars().count()).unwrap_or_default();
+                SourcePosition { column: last.position.column + length, ..last.position }
             }
-            (None, None) => Position { line: self.line, column: 1 },
+            (None, None) => SourcePosition { line: self.line, column: 1 },
         }
     }
 
@@ -120,19 +122,19 @@ impl Parser<'_> {
                 self.at += 1;
                 Ok(())
             }
-            Some(other) => Err(self.place().mistake(format!("`{sign}` expected, not `{}`", other.text()))),
-            None => Err(self.place().mistake(format!("`{sign}` expected"))),
+            Some(other) => Err(self.position().mistake(format!("`{sign}` expected, not `{}`", other.text()))),
+            None => Err(self.position().mistake(format!("`{sign}` expected"))),
         }
     }
 
     /// Takes the next token if it is one of these operators.
-    fn operator(&mut self, of: &[(&str, Operator)]) -> Option<Operator> {
+    fn operator(&mut self, operators: &[(&str, Operator)]) -> Option<Operator> {
         let text = match self.next()? {
             TokenKind::Symbol(sign) => (*sign).to_owned(),
             TokenKind::Name(name) => name.clone(),
             TokenKind::Number(_) | TokenKind::Fraction(..) => return None,
         };
-        let (_, operator) = of.iter().find(|(name, _)| *name == text)?;
+        let (_, operator) = operators.iter().find(|(name, _)| *name == text)?;
         self.at += 1;
         Some(*operator)
     }
@@ -140,7 +142,7 @@ impl Parser<'_> {
     fn expression(&mut self) -> Parsed {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(self.place().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
+            return Err(self.position().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
         let read = self.left_associative(&[("or", Operator::Or)], |parser| {
             parser.left_associative(&[("and", Operator::And)], Parser::comparison)
@@ -150,32 +152,32 @@ impl Parser<'_> {
     }
 
     /// Parses a left-associative chain of operators of equal precedence.
-    fn left_associative(&mut self, of: &[(&str, Operator)], operand: fn(&mut Self) -> Parsed) -> Parsed {
-        let (mut tree, mut is) = operand(self)?;
+    fn left_associative(&mut self, operators: &[(&str, Operator)], operand: fn(&mut Self) -> Parsed) -> Parsed {
+        let (mut tree, mut value_type) = operand(self)?;
         loop {
-            let place = self.place();
-            let Some(operator) = self.operator(of) else { return Ok((tree, is)) };
+            let position = self.position();
+            let Some(operator) = self.operator(operators) else { return Ok((tree, value_type)) };
             let right = operand(self)?;
-            (tree, is) = binary(operator, place, (tree, is), right)?;
+            (tree, value_type) = binary(operator, position, (tree, value_type), right)?;
         }
     }
 
     fn comparison(&mut self) -> Parsed {
         if self.next() == Some(&TokenKind::Name("not".to_owned())) {
-            let place = self.place();
+            let position = self.position();
             self.at += 1;
-            let (tree, is) = self.nested(Parser::comparison)?;
-            check_type(&tree, is, Type::Bool, "`not`")?;
-            return Ok((Tree { place, node: Node::Not(Box::new(tree)) }, Type::Bool));
+            let (tree, value_type) = self.nested(Parser::comparison)?;
+            check_type(&tree, value_type, Type::Bool, "`not`")?;
+            return Ok((SyntaxTree { position, node: SyntaxNode::Not(Box::new(tree)) }, Type::Bool));
         }
         let left = self.sum()?;
-        let place = self.place();
+        let position = self.position();
         match self.operator(COMPARISONS) {
             Some(operator) => {
                 let right = self.sum()?;
-                let both = binary(operator, place, left, right)?;
+                let both = binary(operator, position, left, right)?;
                 match self.operator(COMPARISONS) {
-                    Some(_) => Err(place.mistake("two comparisons cannot be chained; join them with `and`")),
+                    Some(_) => Err(position.mistake("two comparisons cannot be chained; join them with `and`")),
                     None => Ok(both),
                 }
             }
@@ -192,7 +194,7 @@ impl Parser<'_> {
     fn nested(&mut self, read: fn(&mut Self) -> Parsed) -> Parsed {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(self.place().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
+            return Err(self.position().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
         let parsed = read(self);
         self.depth -= 1;
@@ -200,49 +202,49 @@ impl Parser<'_> {
     }
 
     fn operand(&mut self) -> Parsed {
-        let place = self.place();
-        let Some(word) = self.next().cloned() else {
-            return Err(place.mistake("a value is missing at the end of the expression"));
+        let position = self.position();
+        let Some(kind) = self.next().cloned() else {
+            return Err(position.mistake("a value is missing at the end of the expression"));
         };
         self.at += 1;
-        match word {
-            TokenKind::Number(n) => Ok((Tree { place, node: Node::Number(n) }, Type::Number)),
+        match kind {
+            TokenKind::Number(n) => Ok((SyntaxTree { position, node: SyntaxNode::Number(n) }, Type::Number)),
             TokenKind::Fraction(_, numerator, denominator) => {
-                Ok((Tree { place, node: Node::Fraction(numerator, denominator) }, Type::Fraction))
+                Ok((SyntaxTree { position, node: SyntaxNode::Fraction(numerator, denominator) }, Type::Fraction))
             }
             TokenKind::Symbol("-") => {
-                let (tree, is) = self.nested(Parser::operand)?;
-                check_type(&tree, is, Type::Number, "`-`")?;
-                Ok((Tree { place, node: Node::Negative(Box::new(tree)) }, Type::Number))
+                let (tree, value_type) = self.nested(Parser::operand)?;
+                check_type(&tree, value_type, Type::Number, "`-`")?;
+                Ok((SyntaxTree { position, node: SyntaxNode::Negative(Box::new(tree)) }, Type::Number))
             }
             TokenKind::Symbol("(") => {
                 let inner = self.expression()?;
                 self.expect(")")?;
                 Ok(inner)
             }
-            TokenKind::Name(name) => self.name(name, place),
-            TokenKind::Symbol("=") => Err(place.mistake("`=` defines a name; use `==` to compare")),
-            TokenKind::Symbol(sign) => Err(place.mistake(format!("a value is missing before `{sign}`"))),
+            TokenKind::Name(name) => self.name(name, position),
+            TokenKind::Symbol("=") => Err(position.mistake("`=` defines a name; use `==` to compare")),
+            TokenKind::Symbol(sign) => Err(position.mistake(format!("a value is missing before `{sign}`"))),
         }
     }
 
-    fn name(&mut self, name: String, place: Position) -> Parsed {
+    fn name(&mut self, name: String, position: SourcePosition) -> Parsed {
         match name.as_str() {
-            "true" | "false" => Ok((Tree { place, node: Node::Bool(name == "true") }, Type::Bool)),
+            "true" | "false" => Ok((SyntaxTree { position, node: SyntaxNode::Bool(name == "true") }, Type::Bool)),
             "min" | "max" => {
                 self.expect("(")?;
                 let left = self.expression()?;
                 self.expect(",")?;
                 let right = self.expression()?;
                 self.expect(")")?;
-                binary(if name == "min" { Operator::Min } else { Operator::Max }, place, left, right)
+                binary(if name == "min" { Operator::Min } else { Operator::Max }, position, left, right)
             }
             _ => match self.variables.iter().find(|(known, _)| *known == name) {
-                Some((_, is)) => Ok((Tree { place, node: Node::Variable(name) }, *is)),
+                Some((_, value_type)) => Ok((SyntaxTree { position, node: SyntaxNode::Variable(name) }, *value_type)),
                 None => {
                     let known: Vec<String> = self.variables.iter().map(|(known, _)| format!("`{known}`")).collect();
                     let allowed = if known.is_empty() { "numbers only".to_owned() } else { known.join(", ") };
-                    Err(place.mistake(format!("`{name}` is not known here (allowed: {allowed})")))
+                    Err(position.mistake(format!("`{name}` is not known here (allowed: {allowed})")))
                 }
             },
         }
@@ -258,43 +260,45 @@ const COMPARISONS: &[(&str, Operator)] = &[
     ("!=", Operator::Unequal),
 ];
 
-fn check_type(tree: &Tree, is: Type, expected: Type, by: &str) -> Result<(), Mistake> {
-    match is == expected {
+fn check_type(tree: &SyntaxTree, value_type: Type, expected: Type, by: &str) -> Result<(), Mistake> {
+    match value_type == expected {
         true => Ok(()),
-        false if is == Type::Fraction => Err(tree.place.mistake(
+        false if value_type == Type::Fraction => Err(tree.position.mistake(
             "a decimal fraction can only be used to multiply or divide a whole number, \
              as in `lease * 0.99` or `lease / 1.01`",
         )),
-        false => Err(tree.place.mistake(format!("{by} takes {}, but this is {}", expected.words(), is.words()))),
+        false => {
+            Err(tree.position.mistake(format!("{by} takes {}, but this is {}", expected.words(), value_type.words())))
+        }
     }
 }
 
-fn binary(operator: Operator, place: Position, left: (Tree, Type), right: (Tree, Type)) -> Parsed {
+fn binary(operator: Operator, position: SourcePosition, left: (SyntaxTree, Type), right: (SyntaxTree, Type)) -> Parsed {
     use Operator::*;
     let (takes, gives) = match operator {
         Add | Subtract | Multiply | Divide | Min | Max => (Type::Number, Type::Number),
         Less | LessOrEqual | Greater | GreaterOrEqual | Equal | Unequal => (Type::Number, Type::Bool),
         And | Or => (Type::Bool, Type::Bool),
     };
-    let scaled = |operand: Tree, numerator, denominator| {
-        Ok((Tree { place, node: Node::Scaled(Box::new(operand), numerator, denominator) }, gives))
+    let scaled = |operand: SyntaxTree, numerator, denominator| {
+        Ok((SyntaxTree { position, node: SyntaxNode::Scaled(Box::new(operand), numerator, denominator) }, gives))
     };
     match (operator, (&left.0.node, left.1), (&right.0.node, right.1)) {
-        (Multiply, (_, Type::Number), (&Node::Fraction(numerator, denominator), _)) => {
+        (Multiply, (_, Type::Number), (&SyntaxNode::Fraction(numerator, denominator), _)) => {
             return scaled(left.0, numerator, denominator);
         }
-        (Multiply, (&Node::Fraction(numerator, denominator), _), (_, Type::Number)) => {
+        (Multiply, (&SyntaxNode::Fraction(numerator, denominator), _), (_, Type::Number)) => {
             return scaled(right.0, numerator, denominator);
         }
-        (Divide, (_, Type::Number), (&Node::Fraction(numerator, denominator), _)) => {
+        (Divide, (_, Type::Number), (&SyntaxNode::Fraction(numerator, denominator), _)) => {
             return scaled(left.0, denominator, numerator);
         }
         _ => {}
     }
-    for (tree, is) in [&left, &right] {
-        check_type(tree, *is, takes, &format!("`{}`", operator.text()))?;
+    for (tree, value_type) in [&left, &right] {
+        check_type(tree, *value_type, takes, &format!("`{}`", operator.text()))?;
     }
-    Ok((Tree { place, node: Node::Binary(operator, Box::new([left.0, right.0])) }, gives))
+    Ok((SyntaxTree { position, node: SyntaxNode::Binary(operator, Box::new([left.0, right.0])) }, gives))
 }
 
 impl Operator {

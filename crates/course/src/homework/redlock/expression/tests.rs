@@ -1,4 +1,4 @@
-use super::{RequiredFormula, Type, Value, read};
+use super::{FormulaValue, RequiredFormula, Type, read};
 
 const REQUIRED_FORMULAS: &[RequiredFormula] = &[
     RequiredFormula { name: "x", value_type: Type::Number, variables: &[("n", Type::Number)] },
@@ -8,13 +8,13 @@ const REQUIRED_FORMULAS: &[RequiredFormula] = &[
 fn x(expression: &str) -> i64 {
     let read =
         read(&format!("x = {expression}\nok = true\n"), REQUIRED_FORMULAS).unwrap_or_else(|why| panic!("{why:?}"));
-    read[0].value(&|name| (name == "n").then_some(Value::Number(7))).unwrap().number()
+    read[0].value(&|name| (name == "n").then_some(FormulaValue::Number(7))).unwrap().number()
 }
 
 fn ok(expression: &str) -> bool {
     let read = read(&format!("ok = {expression}\n\n# a comment\nx = 1"), REQUIRED_FORMULAS)
         .unwrap_or_else(|why| panic!("{why:?}"));
-    read[1].value(&|name| (name == "n").then_some(Value::Number(7))).unwrap().bool()
+    read[1].value(&|name| (name == "n").then_some(FormulaValue::Number(7))).unwrap().bool()
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn failed_computations_are_reported_with_their_position() {
         [("n / (n - 7)", 7, "zero"), ("n * 9000000000000000000", 7, "too large"), ("n / 0.0", 7, "zero")]
     {
         let read = read(&format!("x = {expression}\nok = true"), REQUIRED_FORMULAS).unwrap();
-        let why = read[0].value(&|_| Some(Value::Number(7))).unwrap_err();
+        let why = read[0].value(&|_| Some(FormulaValue::Number(7))).unwrap_err();
         assert!(why.message.contains(says), "{why:?}");
         assert_eq!((why.line, why.column), (Some(1), Some(column)));
     }
@@ -108,9 +108,9 @@ fn nesting_and_length_are_limited() {
 }
 
 #[test]
-fn an_own_name_stands_for_its_expression_in_brackets() {
+fn a_custom_name_stands_for_its_expression_in_brackets() {
     let formulas = read("half = 0.5\nsum = n + 3\nx = sum * half\nok = true", REQUIRED_FORMULAS).unwrap();
-    assert_eq!(formulas[0].value(&|_| Some(Value::Number(7))), Ok(Value::Number(5)));
+    assert_eq!(formulas[0].value(&|_| Some(FormulaValue::Number(7))), Ok(FormulaValue::Number(5)));
     let doubling: String = (1..60).map(|n| format!("a{n} = a{0} + a{0}\n", n - 1)).collect();
     for (text, says) in [("a = 1\na = 2", "twice"), ("a = a", "not known"), (&format!("a0 = 1\n{doubling}"), "1000")] {
         assert!(read(text, REQUIRED_FORMULAS).unwrap_err().message.contains(says), "{text}");

@@ -1,12 +1,12 @@
 //! Splits a line into tokens.
 
-use super::Position;
+use super::SourcePosition;
 use crate::homework::result::Mistake;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Token {
-    pub place: Position,
-    pub word: TokenKind,
+pub(super) struct FormulaToken {
+    pub position: SourcePosition,
+    pub kind: TokenKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ const SYMBOLS: [&str; 16] = ["<=", ">=", "==", "!=", "<", ">", "=", "+", "-", "*
 /// The maximum number of tokens in a line. It also limits the depth of the syntax tree.
 pub(super) const MAX_TOKENS: usize = 1000;
 
-pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
+pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<FormulaToken>, Mistake> {
     let mut tokens = Vec::new();
     let mut rest = line;
     let mut column = 1;
@@ -55,33 +55,33 @@ pub(super) fn tokens(line: &str, number: u32) -> Result<Vec<Token>, Mistake> {
         if first == '#' {
             break;
         }
-        let place = Position { line: number, column };
+        let position = SourcePosition { line: number, column };
         if tokens.len() == MAX_TOKENS {
-            return Err(place
+            return Err(position
                 .mistake(format!("the line is too long: it has more than {MAX_TOKENS} names, numbers and operators")));
         }
         let length = if first.is_whitespace() {
             first.len_utf8()
         } else if first.is_ascii_digit() {
             let length = prefix_length(rest, |c| c.is_ascii_alphanumeric() || c == '_' || c == '.');
-            let word = TokenKind::number(&rest[..length]);
-            let invalid = || place.mistake(format!("`{}` is not a number of at most 18 digits", &rest[..length]));
-            tokens.push(Token { place, word: word.ok_or_else(invalid)? });
+            let kind = TokenKind::number(&rest[..length]);
+            let invalid = || position.mistake(format!("`{}` is not a number of at most 18 digits", &rest[..length]));
+            tokens.push(FormulaToken { position, kind: kind.ok_or_else(invalid)? });
             length
         } else if first.is_ascii_alphabetic() || first == '_' {
             let length = prefix_length(rest, |c| c.is_ascii_alphanumeric() || c == '_');
-            tokens.push(Token { place, word: TokenKind::Name(rest[..length].to_owned()) });
+            tokens.push(FormulaToken { position, kind: TokenKind::Name(rest[..length].to_owned()) });
             length
         } else {
             let sign = SYMBOLS.iter().find(|sign| rest.starts_with(**sign));
-            let sign =
-                sign.ok_or_else(|| place.mistake(format!("the character `{first}` is not allowed in an expression")))?;
+            let sign = sign
+                .ok_or_else(|| position.mistake(format!("the character `{first}` is not allowed in an expression")))?;
             let symbol = match *sign {
                 "≤" => "<=",
                 "≥" => ">=",
                 sign => sign,
             };
-            tokens.push(Token { place, word: TokenKind::Symbol(symbol) });
+            tokens.push(FormulaToken { position, kind: TokenKind::Symbol(symbol) });
             sign.len()
         };
         column += u32::try_from(rest[..length].chars().count()).unwrap_or(u32::MAX);

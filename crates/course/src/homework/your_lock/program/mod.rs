@@ -5,46 +5,46 @@
 use domain::strategy::your_lock::Script;
 use film::span;
 
-use super::answer::Lock;
+use super::answer::LockAnswer;
 
 const ADDED_MARK: &str = "\nYour lock passed without the done mark, in an earlier release. This job has the mark all the same, \
     because without it a replica that gets the lock after the payment would pay again.\n";
 
 /// How the wait compares with the lease. The test's short times keep this, so that it has the same outcomes.
 #[derive(Clone, Copy)]
-enum Wait {
+enum WaitLength {
     Zero,
     ShorterThanLease,
     LongerThanLease,
 }
 
-impl Wait {
-    fn of(lock: &Lock) -> Wait {
+impl WaitLength {
+    fn of(lock: &LockAnswer) -> WaitLength {
         if lock.wait_ms == 0 {
-            Wait::Zero
+            WaitLength::Zero
         } else if lock.wait_ms < lock.lease_ms {
-            Wait::ShorterThanLease
+            WaitLength::ShorterThanLease
         } else {
-            Wait::LongerThanLease
+            WaitLength::LongerThanLease
         }
     }
 
     /// The wait beside the test's lease of 6 s.
     fn in_test_s(self) -> u64 {
         match self {
-            Wait::Zero => 0,
-            Wait::ShorterThanLease => 3,
-            Wait::LongerThanLease => 30,
+            WaitLength::Zero => 0,
+            WaitLength::ShorterThanLease => 3,
+            WaitLength::LongerThanLease => 30,
         }
     }
 
     fn without_key(self) -> &'static str {
         match self {
-            Wait::Zero => {
+            WaitLength::Zero => {
                 "Your lock does not wait, so only a replica whose timer is late would pay again. To see the tick paid \
                  twice, also set `WAIT_S=3` in `aegis.toml`."
             }
-            Wait::ShorterThanLease | Wait::LongerThanLease => {
+            WaitLength::ShorterThanLease | WaitLength::LongerThanLease => {
                 "The replica that was waiting gets the lock and pays again, so the test fails with \"paid twice\"."
             }
         }
@@ -52,10 +52,10 @@ impl Wait {
 
     fn after_crash(self) -> &'static str {
         match self {
-            Wait::Zero | Wait::ShorterThanLease => {
+            WaitLength::Zero | WaitLength::ShorterThanLease => {
                 "The other replica gives up before the crashed holder's lease ends, so the report says \"never paid\"."
             }
-            Wait::LongerThanLease => {
+            WaitLength::LongerThanLease => {
                 "Your wait is longer than your lease, so the other replica takes over and pays late. If that one \
                  fails too, the tick is lost."
             }
@@ -64,11 +64,11 @@ impl Wait {
 }
 
 /// The name and the content of each file in the program's folder.
-pub fn files(lock: &Lock) -> Vec<(String, String)> {
+pub fn files(lock: &LockAnswer) -> Vec<(String, String)> {
     let job = include_str!("job.py")
         .replace("\"LEASE_S\", 300,", &format!("\"LEASE_S\", {},", lock.lease_ms / 1000))
         .replace("\"WAIT_S\", 30,", &format!("\"WAIT_S\", {},", lock.wait_ms / 1000));
-    let test = include_str!("aegis.toml").replace("WAIT_S=3", &format!("WAIT_S={}", Wait::of(lock).in_test_s()));
+    let test = include_str!("aegis.toml").replace("WAIT_S=3", &format!("WAIT_S={}", WaitLength::of(lock).in_test_s()));
     let mut files = vec![
         ("README.md".to_owned(), readme(lock)),
         ("job.py".to_owned(), job),
@@ -82,8 +82,8 @@ pub fn files(lock: &Lock) -> Vec<(String, String)> {
     files
 }
 
-fn readme(lock: &Lock) -> String {
-    let wait = Wait::of(lock);
+fn readme(lock: &LockAnswer) -> String {
+    let wait = WaitLength::of(lock);
     include_str!("README.md")
         .replace("{lease}", &span(lock.lease_ms))
         .replace("{wait}", &span(lock.wait_ms))
@@ -103,7 +103,7 @@ mod tests {
     use crate::homework::your_lock::EXERCISE;
 
     fn files_of(answer: &str) -> BTreeMap<String, String> {
-        files(&Lock::read(answer).unwrap()).into_iter().collect()
+        files(&LockAnswer::read(answer).unwrap()).into_iter().collect()
     }
 
     #[test]

@@ -2,32 +2,32 @@
 
 use std::collections::BTreeMap;
 
-use super::token::{MAX_TOKENS, Token, TokenKind};
+use super::token::{FormulaToken, MAX_TOKENS, TokenKind};
 use super::{RequiredFormula, parse};
 use crate::homework::result::Mistake;
 
 const KEYWORDS: [&str; 7] = ["and", "or", "not", "min", "max", "true", "false"];
 
 #[derive(Default)]
-pub(super) struct OwnNames(BTreeMap<String, Vec<Token>>);
+pub(super) struct CustomNames(BTreeMap<String, Vec<FormulaToken>>);
 
-impl OwnNames {
-    /// Replaces the own names in a line, except the one that it defines.
-    pub fn expand(&self, line: Vec<Token>) -> Result<Vec<Token>, Mistake> {
+impl CustomNames {
+    /// Replaces the custom names in a line, except the one that it defines.
+    pub fn expand(&self, line: Vec<FormulaToken>) -> Result<Vec<FormulaToken>, Mistake> {
         let mut expanded = Vec::new();
         for token in line {
-            let place = token.place;
-            match self.0.get(&token.word.text()).filter(|_| !expanded.is_empty()) {
+            let position = token.position;
+            match self.0.get(&token.kind.text()).filter(|_| !expanded.is_empty()) {
                 Some(expression) => {
-                    expanded.push(Token { place, word: TokenKind::Symbol("(") });
+                    expanded.push(FormulaToken { position, kind: TokenKind::Symbol("(") });
                     expanded.extend_from_slice(expression);
-                    expanded.push(Token { place, word: TokenKind::Symbol(")") });
+                    expanded.push(FormulaToken { position, kind: TokenKind::Symbol(")") });
                 }
                 None => expanded.push(token),
             }
             if expanded.len() > MAX_TOKENS {
                 return Err(
-                    place.mistake(format!("with your own names written out, the line has over {MAX_TOKENS} parts"))
+                    position.mistake(format!("with your own names written out, the line has over {MAX_TOKENS} parts"))
                 );
             }
         }
@@ -35,16 +35,18 @@ impl OwnNames {
     }
 
     /// Takes the line if it defines a name that the exercise does not have, and returns whether it did.
-    pub fn define(&mut self, line: &[Token], wanted: &[RequiredFormula]) -> Result<bool, Mistake> {
-        let [Token { word: TokenKind::Name(name), place }, _, expression @ ..] = line else { return Ok(false) };
+    pub fn define(&mut self, line: &[FormulaToken], wanted: &[RequiredFormula]) -> Result<bool, Mistake> {
+        let [FormulaToken { kind: TokenKind::Name(name), position }, _, expression @ ..] = line else {
+            return Ok(false);
+        };
         let variables: BTreeMap<_, _> = wanted.iter().flat_map(|formula| formula.variables).copied().collect();
         let is_wanted = wanted.iter().any(|formula| formula.name == name);
         if is_wanted || variables.contains_key(name.as_str()) || KEYWORDS.contains(&name.as_str()) {
             return Ok(false);
         }
-        parse::right_side(line, place.line, &Vec::from_iter(variables))?;
+        parse::right_side(line, position.line, &Vec::from_iter(variables))?;
         if self.0.insert(name.clone(), expression.to_vec()).is_some() {
-            return Err(place.mistake(format!("`{name}` is defined twice")));
+            return Err(position.mistake(format!("`{name}` is defined twice")));
         }
         Ok(true)
     }

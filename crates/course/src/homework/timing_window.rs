@@ -1,7 +1,7 @@
-//! Test cases that aim at a moment within a second, to catch statements that round times.
+//! Some steps must run in a certain part of a second, to catch statements that round times.
 //!
-//! Postgres' clock cannot be held, so a busy machine can miss that moment. A judge reports only definite violations, so
-//! a miss never fails a right statement. But it can let a wrong one pass, so such a pass does not count.
+//! Postgres' clock cannot be stopped, so a busy machine can miss that window. A judge reports only definite violations,
+//! so a miss never fails a right statement. But it can let a wrong one pass, so such a pass does not count.
 
 use std::ops::Range;
 
@@ -10,7 +10,7 @@ use super::test_case::CaseStep;
 use super::trace::with_note;
 
 const TENTH_US: i64 = 100_000;
-/// The part of a second in which the aimed steps must run. A time in it is rounded down to seconds, and the time 600 ms
+/// The part of a second in which the steps must run. A time in it is rounded down to seconds, and the time 600 ms
 /// later is still in the same second.
 const WINDOW_US: Range<i64> = TENTH_US..4 * TENTH_US;
 /// The number of steps that the window has room for.
@@ -25,27 +25,27 @@ pub fn align_to_tenth() -> CaseStep {
     CaseStep::Sql(with_note(SQL, "waits until the clock is just past a tenth of a second"))
 }
 
-/// The aim of one test case, and the times at which its steps ran.
-pub struct Aim {
+/// The steps of a test case that must run within [`WINDOW_US`], and the times at which they ran.
+pub struct TimingWindow {
     /// The index of the step [`align_to_tenth`], and of the steps that must follow it promptly.
     pub steps: Range<usize>,
     aligned_us: i64,
-    /// When each aimed statement was sent and answered.
+    /// When each statement of these steps was sent and answered.
     statements_us: Vec<(i64, i64)>,
 }
 
-impl Aim {
-    pub fn of(steps: &[CaseStep]) -> Aim {
+impl TimingWindow {
+    pub fn of(steps: &[CaseStep]) -> TimingWindow {
         let align = align_to_tenth();
-        let aimed = steps.iter().rposition(|step| *step == align).map_or(0..0, |first| {
-            let is_prompt = |step: &&CaseStep| matches!(step, CaseStep::Sql(_) | CaseStep::Submit(..));
-            first..first + steps[first..].iter().take(1 + MAX_STEPS).take_while(is_prompt).count()
+        let in_window = steps.iter().rposition(|step| *step == align).map_or(0..0, |first| {
+            let runs_without_waiting = |step: &&CaseStep| matches!(step, CaseStep::Sql(_) | CaseStep::Submit(..));
+            first..first + steps[first..].iter().take(1 + MAX_STEPS).take_while(runs_without_waiting).count()
         });
-        Aim { steps: aimed, aligned_us: 0, statements_us: Vec::new() }
+        TimingWindow { steps: in_window, aligned_us: 0, statements_us: Vec::new() }
     }
 
     /// Records the step with this index.
-    pub fn note(&mut self, index: usize, ended_us: i64, answer: Option<&QueryResult>) {
+    pub fn record_step(&mut self, index: usize, ended_us: i64, answer: Option<&QueryResult>) {
         if index == self.steps.start {
             self.aligned_us = ended_us;
         }
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn aim_is_missed_if_rounding_could_go_unnoticed() {
+    fn the_window_is_missed_if_rounding_could_go_unnoticed() {
         for (aligned_ms, statements_ms, is_missed) in [
             (103, [(105, 110), (112, 120)], false),
             (103, [(150, 250), (310, 390)], false),
@@ -84,20 +84,23 @@ mod tests {
             (103, [(1105, 1110), (1112, 1120)], true),
             (50, [(105, 110), (112, 120)], true),
         ] {
-            let mut aim = Aim::of(&[align_to_tenth(), submit(), submit()]);
-            aim.note(0, aligned_ms * 1000, None);
+            let mut window = TimingWindow::of(&[align_to_tenth(), submit(), submit()]);
+            window.record_step(0, aligned_ms * 1000, None);
             for (index, (sent_ms, answered_ms)) in (1..).zip(statements_ms) {
                 let answer =
                     QueryResult { sent_us: sent_ms * 1000, answered_us: answered_ms * 1000, ..QueryResult::default() };
-                aim.note(index, answer.answered_us, Some(&answer));
+                window.record_step(index, answer.answered_us, Some(&answer));
             }
-            assert_eq!(aim.is_missed(), is_missed, "{aligned_ms}, {statements_ms:?}");
+            assert_eq!(window.is_missed(), is_missed, "{aligned_ms}, {statements_ms:?}");
         }
     }
 
     #[test]
-    fn aim_ends_at_a_step_that_waits() {
-        assert_eq!(Aim::of(&[submit(), align_to_tenth(), submit(), CaseStep::Wait(900), submit()]).steps, 1..3);
-        assert!(Aim::of(&[submit()]).steps.is_empty());
+    fn the_window_ends_at_a_step_that_waits() {
+        assert_eq!(
+            TimingWindow::of(&[submit(), align_to_tenth(), submit(), CaseStep::Wait(900), submit()]).steps,
+            1..3
+        );
+        assert!(TimingWindow::of(&[submit()]).steps.is_empty());
     }
 }
