@@ -13,11 +13,11 @@ use engine::run::runner::{Finished, Outcome, run};
 use futures_util::future::join_all;
 use scenario::{Problem, Scenario};
 
-use super::Progress;
+use super::GradingProgress;
 use super::graded::last_move;
 
 /// Plays the learner's moves, and the run that the question is about.
-pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> Graded {
     let BreakAnswer { parts, because } = match BreakAnswer::read(text) {
         Ok(answer) => answer,
         Err(mistake) => return Graded::YourError(mistake),
@@ -80,7 +80,7 @@ fn wrong_reason(reason: ReasonOption, guarded: &Scenario, finished: Finished) ->
     })))
 }
 
-async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &Progress) -> Finished {
+async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &GradingProgress) -> Finished {
     let played = Box::pin(run(lab, scenario, Some(RunKind::Homework.tag(format!("break/{part}")))));
     progress.track(part.trim_start_matches("part"), &scenario.title, played).await
 }

@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 
 use super::graded::last_move;
 use super::last_choices::StoryResult;
-use super::{Homework, Progress};
+use super::{GraderState, GradingProgress};
 
 const MISSED: &str = "missed";
 const LOST: &str = "lost the lock";
@@ -28,7 +28,7 @@ const TAKEOVER: &str = "takeover";
 const CONCURRENT_RUNS: usize = 3;
 
 /// A requirement that the learner's chosen lock set-up failed to meet.
-struct Violation {
+struct UnmetRequirement {
     /// A short identifier for the kind of failure. These identifiers must stay stable.
     reason: &'static str,
     /// An explanation for the learner.
@@ -40,14 +40,14 @@ struct Violation {
 }
 
 /// Tests the learner's lock set-up for every use case in `STORIES`, and reports all that fail.
-pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> Graded {
     let choices = match read(text) {
         Ok(choices) => choices,
         Err(mistake) => return Graded::YourError(mistake),
     };
     progress.set_total(STORIES.len());
     let permits = Semaphore::new(CONCURRENT_RUNS);
-    let last_choices = &lab.extension::<Homework>().last_choices;
+    let last_choices = &lab.extension::<GraderState>().last_choices;
     let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
         let (permits, number) = (&permits, index + 1);
         let known = progress.learner().and_then(|learner| last_choices.known(learner, &choices, index));
@@ -79,7 +79,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
 }
 
 /// Replaces the log of a failure with its stored run, where runs are stored.
-async fn with_stored_run(result: StoryResult, progress: &Progress) -> StoryResult {
+async fn with_stored_run(result: StoryResult, progress: &GradingProgress) -> StoryResult {
     let Err(graded) = result else { return result };
     let log = match &*graded {
         Graded::Failed(failure) if !failure.evidence.is_empty() => failure.evidence.iter().cloned().map(Arc::new),
@@ -105,14 +105,14 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
         let mut finished = play().await;
         // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.
         let is_late =
-            broken_limit(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER | LOST));
+            unmet_requirement(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER | LOST));
         if is_late || matches!(finished.outcome, Outcome::Inconclusive(_)) {
             finished = play().await;
         }
         match &finished.outcome {
             Outcome::Held | Outcome::Failed => {}
             Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => {
-                let violation = Violation {
+                let violation = UnmetRequirement {
                     reason: "nobody came",
                     why: "The scenario could not continue, because a replica never reached an expected state.",
                     expected: "The scenario runs to its end.".to_owned(),
@@ -130,7 +130,7 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
                 return Err(Box::new(Graded::LabFailed { why: "the lab was stopped".to_owned() }));
             }
         }
-        if let Some(violation) = broken_limit(story, &finished) {
+        if let Some(violation) = unmet_requirement(story, &finished) {
             return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
         }
     }
@@ -148,10 +148,10 @@ fn with_choice(file: &str, choice: &LockChoice) -> Result<Scenario, String> {
 }
 
 /// Returns a violation if the learner's set-up needs a store that is unavailable in this use case.
-fn missing_store(story: &Story, choice: &LockChoice) -> Option<Violation> {
+fn missing_store(story: &Story, choice: &LockChoice) -> Option<UnmetRequirement> {
     let info = strategy::info(&choice.strategy.strategy)?;
     let violation = |why, expected: &str, observed: String| {
-        Some(Violation { reason: "not there", why, expected: expected.to_owned(), observed, at: 0 })
+        Some(UnmetRequirement { reason: "not there", why, expected: expected.to_owned(), observed, at: 0 })
     };
     let lock = film::lock_title(&choice.strategy);
     let nodes = info.uses.iter().filter(|endpoint| matches!(endpoint, Endpoint::Redis(_))).count();
@@ -184,11 +184,11 @@ fn missing_store(story: &Story, choice: &LockChoice) -> Option<Violation> {
 }
 
 /// Returns the first requirement of the use case that the run violated.
-fn broken_limit(story: &Story, finished: &Finished) -> Option<Violation> {
+fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirement> {
     let Finished { verdict, events, .. } = finished;
     let end = last_move(events);
     let violation = |reason, why, expected: &str, observed: String, at| {
-        Some(Violation { reason, why, expected: expected.to_owned(), observed, at })
+        Some(UnmetRequirement { reason, why, expected: expected.to_owned(), observed, at })
     };
     if story.forbids_overlaps
         && let Some(overlap) = verdict.overlaps.iter().find(|found| found.certain)
@@ -314,10 +314,10 @@ fn failed(
     story: &Story,
     choice: &LockChoice,
     steps: String,
-    violation: Violation,
+    violation: UnmetRequirement,
     events: &[Arc<Event>],
 ) -> Box<Graded> {
-    let Violation { reason, why, expected, observed, at } = violation;
+    let UnmetRequirement { reason, why, expected, observed, at } = violation;
     Box::new(Graded::Failed(Box::new(Failure {
         test_case: number.to_string(),
         title: format!("{}, with {}", story.title, choice.words()),

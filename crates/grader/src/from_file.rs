@@ -99,10 +99,16 @@ impl ExerciseSteps<'_> {
                 .or_else(|| key_search::step_with(sql).filter(|_| self.has_search()))
                 .ok_or(not_known)?,
             Action::Redis { command: text, .. } => {
-                let is = |step: &&CaseStep| matches!(step, CaseStep::Redis(_, parts) if command_line(parts) == *text);
+                let is_same =
+                    |step: &&CaseStep| matches!(step, CaseStep::Redis(_, parts) if command_line(parts) == *text);
                 // A file does not say for which replica the command runs, but the test case that it names does.
                 let named = self.test_cases.iter().filter(|test_case| test_case.name == case);
-                named.flat_map(|test_case| &test_case.steps).chain(self.all()).find(is).cloned().ok_or(not_known)?
+                named
+                    .flat_map(|test_case| &test_case.steps)
+                    .chain(self.all())
+                    .find(is_same)
+                    .cloned()
+                    .ok_or(not_known)?
             }
             _ => return Err("this action is not allowed in a homework scenario".to_owned()),
         };
@@ -145,11 +151,11 @@ impl ExerciseSteps<'_> {
             "submit" => learner_only(CaseStep::Submit(replica, self.args(fields.get("with"))?)),
             _ if is_own => {
                 let sql = text("sql").unwrap_or_default();
-                let is = |step: &&CaseStep| match step {
+                let is_same = |step: &&CaseStep| match step {
                     CaseStep::SendGraderSql(by, known) => *by == replica && without_note(known) == without_note(sql),
                     _ => false,
                 };
-                self.all().find(is).cloned().ok_or_else(|| {
+                self.all().find(is_same).cloned().ok_or_else(|| {
                     "with `own = true`, only statements of the exercise's test cases may be used".to_owned()
                 })
             }
@@ -183,19 +189,20 @@ impl ExerciseSteps<'_> {
     /// Parses a step's `with` parameters. Their number and types must match the parameters in the exercise's built-in
     /// test cases.
     fn args(&self, with: Option<&Value>) -> Result<Vec<Arg>, String> {
-        let like = self.all().find_map(|step| match step {
+        let example = self.all().find_map(|step| match step {
             CaseStep::Submit(_, args) | CaseStep::Send(_, args, _) => Some(args.as_slice()),
             _ => None,
         });
-        let (like, with) = (like.unwrap_or_default(), with.and_then(Value::as_array).map_or(&[][..], Vec::as_slice));
-        let args = like.iter().zip(with).map(|(like, value)| arg(like, value));
-        let args: Option<Vec<Arg>> = if like.len() == with.len() { args.collect() } else { None };
-        args.ok_or_else(|| format!("`with` must list the submission's {} parameters, in order", like.len()))
+        let (example, with) =
+            (example.unwrap_or_default(), with.and_then(Value::as_array).map_or(&[][..], Vec::as_slice));
+        let args = example.iter().zip(with).map(|(example, value)| arg(example, value));
+        let args: Option<Vec<Arg>> = if example.len() == with.len() { args.collect() } else { None };
+        args.ok_or_else(|| format!("`with` must list the submission's {} parameters, in order", example.len()))
     }
 }
 
-fn arg(like: &Arg, value: &Value) -> Option<Arg> {
-    match like {
+fn arg(example: &Arg, value: &Value) -> Option<Arg> {
+    match example {
         Arg::Text(_) => Some(Arg::text(value.as_str()?)),
         Arg::Bytes(_) => Some(Arg::Bytes(unescape(value.as_str()?)?)),
         Arg::Int(_) => value.as_i64().map(Arg::Int),

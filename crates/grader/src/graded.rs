@@ -10,8 +10,8 @@ use course::homework::{Failure, Graded, Mistake};
 use domain::event::{Event, Kind};
 use tokio::time::timeout;
 
-use super::evidence::Evidence;
-use super::stop::Stop;
+use super::case_error::CaseError;
+use super::case_log::CaseLog;
 
 /// The time limit for grading one submission across all test cases. The reference solution needs a few seconds.
 const TOTAL_LIMIT: Duration = Duration::from_secs(90);
@@ -32,20 +32,20 @@ impl Stopwatch {
 /// Converts the outcome of one test case to a grading result. `Ok(None)` means that it passed. If the store crashed,
 /// the test case is returned as `Err`.
 pub fn result_of(
-    played: Result<(), Stop>,
+    played: Result<(), CaseError>,
     test_case: TestCase,
-    evidence: Evidence,
+    case_log: CaseLog,
 ) -> Result<Option<Graded>, TestCase> {
     match played {
         Ok(()) => Ok(None),
-        Err(Stop::Violated(violation)) => {
-            let reason = violation.rule.reason(test_case.condition, evidence.answer());
-            Ok(Some(failed(test_case, reason, violation, evidence)))
+        Err(CaseError::Violated(violation)) => {
+            let reason = violation.rule.reason(test_case.condition, case_log.answer());
+            Ok(Some(failed(test_case, reason, violation, case_log)))
         }
-        Err(Stop::Mistake(mistake)) => {
+        Err(CaseError::Mistake(mistake)) => {
             Ok(Some(Graded::YourError(Mistake { test_case: Some(test_case.name), ..mistake })))
         }
-        Err(Stop::Late) => {
+        Err(CaseError::Late) => {
             let why = format!(
                 "the machine is too busy, or your code too slow: test case {} depends on fractions of a second, and \
                  was late each time",
@@ -53,14 +53,14 @@ pub fn result_of(
             );
             Ok(Some(Graded::LabFailed { why }))
         }
-        Err(Stop::Crashed) => Err(test_case),
-        Err(Stop::Lab(why)) => Ok(Some(Graded::LabFailed { why })),
+        Err(CaseError::Crashed) => Err(test_case),
+        Err(CaseError::Lab(why)) => Ok(Some(Graded::LabFailed { why })),
     }
 }
 
-fn failed(test_case: TestCase, (reason, why): Reason, violation: Violation, evidence: Evidence) -> Graded {
-    let steps = evidence.steps_as_file();
-    let (at, evidence) = evidence.finish_violated(why);
+fn failed(test_case: TestCase, (reason, why): Reason, violation: Violation, case_log: CaseLog) -> Graded {
+    let steps = case_log.steps_as_file();
+    let (at, evidence) = case_log.finish_violated(why);
     Graded::Failed(Box::new(Failure {
         test_case: test_case.name,
         title: test_case.title,

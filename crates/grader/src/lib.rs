@@ -14,18 +14,19 @@
 //! | `passed_scripts`, `last_choices` | remember which scripts and which stories of `choose` need not run again |
 //! | `queue` | lets submissions take turns |
 //! | `sql`, `lua` | grading of SQL statements and Redis scripts |
-//! | `series`, `progress` | plays all test cases, reduces a random one that failed, and reports progress |
+//! | `play_cases`, `progress` | plays all test cases, reduces a random one that failed, and reports progress |
 //! | `play_sql`, `play_lua` | plays one test case in a store |
 //! | `sql_values` | converts parameters and replies for Postgres |
 //! | `sandbox` | the store of one submission |
-//! | `evidence` | writes a test case down as an event log |
-//! | `graded`, `stop`, `cpu_time` | turns the end of a test case into a result |
+//! | `case_log` | writes a test case down as an event log |
+//! | `graded`, `case_error`, `cpu_time` | turns the end of a test case into a result |
 //! | `from_file`, `replay` | plays a test case from a scenario file |
 
 mod break_it;
+mod case_error;
+mod case_log;
 mod choose;
 mod cpu_time;
-mod evidence;
 mod from_file;
 mod graded;
 mod keep;
@@ -34,6 +35,7 @@ mod lua;
 mod night;
 pub mod own_lock;
 mod passed_scripts;
+mod play_cases;
 mod play_lua;
 mod play_sql;
 mod progress;
@@ -41,10 +43,8 @@ mod queue;
 mod redlock;
 mod replay;
 mod sandbox;
-mod series;
 mod sql;
 mod sql_values;
-mod stop;
 mod your_lock;
 
 use std::sync::Arc;
@@ -56,15 +56,15 @@ use engine::disk;
 use engine::error::LabError;
 use engine::lab::Lab;
 pub use graded::commented;
-pub use progress::{Progress, SaveRun};
+pub use progress::{GradingProgress, SaveRun};
 pub use replay::{play_case, run_scenario};
 use sandbox::{postgres, redis};
 use tokio::sync::OnceCell;
 
 /// The grader's shared state: the submission queues, the Postgres and Redis binaries, and the Postgres template cluster.
 #[derive(Default)]
-pub struct Homework {
-    queues: queue::Queues,
+pub struct GraderState {
+    queues: queue::GradingQueues,
     passed_scripts: passed_scripts::PassedScripts,
     last_choices: last_choices::LastChoices,
     postgres: OnceCell<postgres::SandboxFactory>,
@@ -72,14 +72,14 @@ pub struct Homework {
 }
 
 pub async fn grade(lab: &Arc<Lab>, exercise: &'static Exercise, submission: &[u8]) -> Graded {
-    grade_with_progress(lab, exercise, submission, &Progress::default()).await
+    grade_with_progress(lab, exercise, submission, &GradingProgress::default()).await
 }
 
 pub async fn grade_with_progress(
     lab: &Arc<Lab>,
     exercise: &'static Exercise,
     submission: &[u8],
-    progress: &Progress,
+    progress: &GradingProgress,
 ) -> Graded {
     let text = match decode(exercise, submission) {
         Ok(text) => text,
@@ -106,21 +106,21 @@ async fn grade_in_turn(
     lab: Arc<Lab>,
     exercise: &'static Exercise,
     text: String,
-    progress: Progress,
+    progress: GradingProgress,
 ) -> Result<Graded, LabError> {
-    let homework = lab.extension::<Homework>();
-    let _turn = homework.queues.of(exercise.language).turn(&progress).await?;
+    let state = lab.extension::<GraderState>();
+    let _turn = state.queues.of(exercise.language).turn(&progress).await?;
     match exercise.language {
         Language::Lua => {
             let _work = lab.starts.short_work();
-            lua::grade(&lab, homework.redis().await?, lua_task(exercise)?, &text, &progress).await
+            lua::grade(&lab, state.redis().await?, lua_task(exercise)?, &text, &progress).await
         }
         Language::Sql => {
             let task = sql_task(exercise)
                 .ok_or_else(|| LabError::Lab(format!("the exercise {} has no tables", exercise.slug)))?;
-            sql::grade(&lab, homework.postgres(&lab).await?, task, &text, &progress).await
+            sql::grade(&lab, state.postgres(&lab).await?, task, &text, &progress).await
         }
-        Language::Lock => Box::pin(your_lock::grade(&lab, homework.redis().await?, &text, &progress)).await,
+        Language::Lock => Box::pin(your_lock::grade(&lab, state.redis().await?, &text, &progress)).await,
         Language::Toml => Ok(compute(keep::grade, &text).await),
         Language::Expression => Ok(redlock::grade(&lab, &text, &progress).await),
         Language::Moves => Ok(Box::pin(break_it::grade(&lab, &text, &progress)).await),
@@ -146,7 +146,7 @@ fn lua_task(exercise: &Exercise) -> Result<&'static LuaExercise, LabError> {
     task.ok_or_else(|| LabError::Lab(format!("the exercise {} is neither a SQL nor a Lua exercise", exercise.slug)))
 }
 
-impl Homework {
+impl GraderState {
     async fn postgres(&self, lab: &Lab) -> Result<&postgres::SandboxFactory, LabError> {
         self.postgres.get_or_try_init(|| postgres::SandboxFactory::open(lab)).await
     }
@@ -188,7 +188,7 @@ mod tests {
     use domain::action::Action;
     use scenario::{Problem, Scenario};
 
-    use super::evidence::Evidence;
+    use super::case_log::CaseLog;
     use super::from_file::{self, ExerciseSteps};
     use super::graded::Stopwatch;
 
@@ -211,8 +211,7 @@ mod tests {
         let mut check = |exercise, test_cases: Vec<TestCase>, settings: &ExerciseSettings| {
             let known = ExerciseSteps { settings, test_cases: &test_cases };
             for test_case in &test_cases {
-                let text =
-                    Evidence::new(exercise, test_case, settings, "answer", &Stopwatch::default()).steps_as_file();
+                let text = CaseLog::new(exercise, test_case, settings, "answer", &Stopwatch::default()).steps_as_file();
                 let mut scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
                     panic!("{}\n{text}", Problem::render_all(&problems, &test_case.name));
                 });

@@ -22,7 +22,7 @@ use scenario::Scenario;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::cpu_time::{CpuTime, starvation};
-use super::{Progress, play_lua};
+use super::{GradingProgress, play_lua};
 
 /// Redis does not report that a script keeps it busy, so it is asked this often whether it still answers.
 const PING_INTERVAL: Duration = Duration::from_millis(200);
@@ -36,7 +36,7 @@ const EXIT_TIME: Duration = Duration::from_millis(100);
 const ENDED_FROM_OUTSIDE: [Exit; 2] = [Exit::Signal(9), Exit::Status(0)];
 
 /// Why a night has ended before its last step.
-enum Early {
+enum EarlyEnd {
     /// What the script did, for the learner.
     Script(String),
     Lab(String),
@@ -46,7 +46,7 @@ pub(super) async fn play(
     lab: &Lab,
     night: Night,
     lock: &LockAnswer,
-    progress: &Progress,
+    progress: &GradingProgress,
 ) -> Result<NightResult, LabError> {
     let night_script = NightScript::of(night, lock);
     let scenario = night_script.scenario();
@@ -59,17 +59,17 @@ pub(super) async fn play(
     };
     let mut early = tokio::select! {
         biased;
-        text = bad_reply(&env, lock) => Some(Early::Script(text)),
+        text = bad_reply(&env, lock) => Some(EarlyEnd::Script(text)),
         early = watch_redis(&env) => Some(early),
         early = play_steps(&env, &night_script, &scenario) => early,
     };
-    if let (Some(Early::Script(_)), Some(redis)) = (&early, redis)
+    if let (Some(EarlyEnd::Script(_)), Some(redis)) = (&early, redis)
         && let Ok(exit) = timeout(EXIT_TIME, redis.exited()).await
         && ENDED_FROM_OUTSIDE.contains(&exit)
     {
-        early = Some(Early::Lab(format!("its Redis was ended from outside ({exit})")));
+        early = Some(EarlyEnd::Lab(format!("its Redis was ended from outside ({exit})")));
     }
-    if let Some(Early::Script(text)) = &early {
+    if let Some(EarlyEnd::Script(text)) = &early {
         env.recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Answer, text: text.clone() } });
         env.recorder.note(Kind::BrokenOff { cause: None });
     }
@@ -78,7 +78,7 @@ pub(super) async fn play(
 
     let events = env.recorder.log().after(0);
     let verdict = judged(&events);
-    if let Some(Early::Lab(why)) = early.or(verdict.lab_failure.clone().map(Early::Lab)) {
+    if let Some(EarlyEnd::Lab(why)) = early.or(verdict.lab_failure.clone().map(EarlyEnd::Lab)) {
         return Err(LabError::Lab(format!("night {}: {why}", night.number())));
     }
     let log: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
@@ -97,7 +97,7 @@ pub(super) async fn play(
     Ok(NightResult { log, ..result })
 }
 
-async fn play_steps(env: &Environment, night_script: &NightScript, scenario: &Scenario) -> Option<Early> {
+async fn play_steps(env: &Environment, night_script: &NightScript, scenario: &Scenario) -> Option<EarlyEnd> {
     let played = async {
         let mut player = sandboxed::Player::new(env, scenario).await?;
         for (when, action) in &night_script.steps {
@@ -109,10 +109,10 @@ async fn play_steps(env: &Environment, night_script: &NightScript, scenario: &Sc
     };
     let error = played.await.err()?;
     // A step also fails if a script has taken Redis away from it.
-    Some(check_redis(env).await.unwrap_or_else(|| Early::Lab(error.to_string())))
+    Some(check_redis(env).await.unwrap_or_else(|| EarlyEnd::Lab(error.to_string())))
 }
 
-async fn watch_redis(env: &Environment) -> Early {
+async fn watch_redis(env: &Environment) -> EarlyEnd {
     loop {
         sleep(PING_INTERVAL).await;
         if let Some(early) = check_redis(env).await {
@@ -121,19 +121,19 @@ async fn watch_redis(env: &Environment) -> Early {
     }
 }
 
-async fn check_redis(env: &Environment) -> Option<Early> {
+async fn check_redis(env: &Environment) -> Option<EarlyEnd> {
     let pid = env.arena.store(Endpoint::Redis(1))?.pid();
     let cpu_time = CpuTime::of(pid);
     let began = Instant::now();
     let error = env.arena.connect_redis(1).await.err()?;
     if let Some(why) = starvation(pid, cpu_time) {
-        return Some(Early::Lab(why));
+        return Some(EarlyEnd::Lab(why));
     }
     Some(match unanswered(&env.recorder.log().after(0)).map(Script::name) {
-        None => Early::Lab(error.to_string()),
-        Some(name) if began.elapsed() < REFUSAL_TIME => Early::Script(format!("Your `{name}` brought Redis down.")),
+        None => EarlyEnd::Lab(error.to_string()),
+        Some(name) if began.elapsed() < REFUSAL_TIME => EarlyEnd::Script(format!("Your `{name}` brought Redis down.")),
         Some(name) => {
-            Early::Script(format!("Your `{name}` did not end, so its Redis was killed. Look for an endless loop."))
+            EarlyEnd::Script(format!("Your `{name}` did not end, so its Redis was killed. Look for an endless loop."))
         }
     })
 }
@@ -161,7 +161,7 @@ async fn bad_reply(env: &Environment, lock: &LockAnswer) -> String {
     loop {
         for event in log.after(seen) {
             seen = event.seq;
-            if let Some(text) = complaint(&event, lock) {
+            if let Some(text) = describe_bad_reply(&event, lock) {
                 return text;
             }
         }
@@ -170,7 +170,7 @@ async fn bad_reply(env: &Environment, lock: &LockAnswer) -> String {
     }
 }
 
-fn complaint(event: &Event, lock: &LockAnswer) -> Option<String> {
+fn describe_bad_reply(event: &Event, lock: &LockAnswer) -> Option<String> {
     let Kind::Answered { name, reply, .. } = &event.kind else { return None };
     let script = Script::of(name.known()?)?;
     let returned = match reply {

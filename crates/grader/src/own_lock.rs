@@ -19,7 +19,7 @@ use testers::matrix::trial::TrialResult;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-use super::Progress;
+use super::GradingProgress;
 
 const CONCURRENT_RUNS: usize = 3;
 const RESTART_ROW: u32 = 8;
@@ -27,7 +27,7 @@ const RESTART_ROW: u32 = 8;
 const PROMISES_ROW: &str = "9";
 const PROMISES_TITLE: &str = "The lock’s own promises";
 
-pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> Graded {
     if !lab.has_private_stores() {
         return Graded::LabFailed { why: OwnError::SharedStores.to_string() };
     }
@@ -46,7 +46,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded 
     grade_program(lab, &lock.name, &lock.program, progress).await
 }
 
-pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &Progress) -> Graded {
+pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &GradingProgress) -> Graded {
     progress.set_total(2 + FAULTS.len());
     let lock = match progress.track("0", "the protocol", own::load(lab, name, program)).await {
         Ok(lock) if lock.problems.is_empty() => lock,
@@ -73,14 +73,14 @@ pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &
     let options = Options { only: Some(Source::Strike), ..Options::default() };
     let test = Box::pin(lock_test::test(lab, &lock, &options, &|_| {}, &cancel));
     match progress.track(PROMISES_ROW, PROMISES_TITLE, test).await {
-        Ok(tested) => objection(tested).unwrap_or_else(|| Graded::passed(2 + survived)),
+        Ok(tested) => lock_test_failure(tested).unwrap_or_else(|| Graded::passed(2 + survived)),
         Err(error @ TestError::LongLease(_)) => Graded::mistake(error.to_string()),
         Err(error) => Graded::LabFailed { why: error.to_string() },
     }
 }
 
 /// Why the test of the promises does not let the lock pass.
-fn objection(tested: Tested) -> Option<Graded> {
+fn lock_test_failure(tested: Tested) -> Option<Graded> {
     let missed = tested.most_strikes_missed().then(|| "Most faults missed the request that they aimed at.".to_owned());
     if let Some(finding) = tested.findings.into_iter().next() {
         return Some(Graded::Failed(Box::new(broken_promise(finding))));

@@ -15,12 +15,12 @@ use domain::event::{Param, Reply};
 use engine::stores::redis_sandbox::commands;
 use tokio::time::{Instant, timeout};
 
+use super::case_error::CaseError;
+use super::case_log::CaseLog;
 use super::cpu_time::{CpuTime, starvation};
-use super::evidence::Evidence;
-use super::sandbox::redis::Sandbox;
-use super::sandbox::resp::Resp;
+use super::sandbox::redis::RedisSandbox;
+use super::sandbox::resp::RespConnection;
 use super::sandbox::stopped_clock::StoppedClock;
-use super::stop::Stop;
 
 /// The timeout for a learner's script. On timeout Redis is killed, because it cannot abort a script that has written
 /// data.
@@ -34,23 +34,27 @@ const PROMPT_LIMIT: Duration = Duration::from_millis(70);
 
 /// The scripts of a submission, each with the line on which it begins.
 #[derive(Clone, Debug)]
-pub struct Scripts {
+pub struct SubmittedScripts {
     parts: Vec<(String, u32)>,
 }
 
-impl Scripts {
+impl SubmittedScripts {
     /// Splits a submission into its scripts, at lines with `---`.
-    fn read(text: &str) -> Result<Scripts, Mistake> {
+    fn read(text: &str) -> Result<SubmittedScripts, Mistake> {
         let parts = split(text);
         if parts.len() > MAX_SCRIPTS {
             let message = format!("at most {} scripts are allowed, but your answer has {}", MAX_SCRIPTS, parts.len());
             return Err(Mistake { message, ..Mistake::default() });
         }
-        Ok(Scripts { parts })
+        Ok(SubmittedScripts { parts })
     }
 
-    pub fn of(lua: &LuaExercise, text: &str) -> Result<Scripts, Mistake> {
-        if lua.allows_several_scripts { Scripts::read(text) } else { Ok(Scripts { parts: vec![(text.to_owned(), 1)] }) }
+    pub fn of(lua: &LuaExercise, text: &str) -> Result<SubmittedScripts, Mistake> {
+        if lua.allows_several_scripts {
+            SubmittedScripts::read(text)
+        } else {
+            Ok(SubmittedScripts { parts: vec![(text.to_owned(), 1)] })
+        }
     }
 
     pub fn len(&self) -> usize {
@@ -59,7 +63,7 @@ impl Scripts {
 }
 
 /// A call of a multi-script submission that is paused after one script and before the next.
-struct Pending {
+struct PausedCall {
     /// The scripts' arguments: `KEYS[1]`, followed by the values of `ARGV`.
     args: Vec<Vec<u8>>,
     /// The index of the next script.
@@ -68,13 +72,13 @@ struct Pending {
     previous_answer: Vec<u8>,
 }
 
-struct Play<'a> {
-    sandbox: &'a mut Sandbox,
+struct LuaRun<'a> {
+    sandbox: &'a mut RedisSandbox,
     lua: &'a LuaExercise,
-    scripts: &'a Scripts,
-    evidence: &'a mut Evidence,
-    learner: Option<Resp>,
-    pending: BTreeMap<Replica, Pending>,
+    scripts: &'a SubmittedScripts,
+    case_log: &'a mut CaseLog,
+    learner: Option<RespConnection>,
+    pending: BTreeMap<Replica, PausedCall>,
     keys: Keys,
     /// The number of keys that have expired since the server's start.
     expired: u64,
@@ -85,20 +89,20 @@ struct Play<'a> {
 
 /// Runs a test case, stopping at the first step that fails.
 pub async fn play(
-    sandbox: &mut Sandbox,
+    sandbox: &mut RedisSandbox,
     lua: &LuaExercise,
-    scripts: &Scripts,
+    scripts: &SubmittedScripts,
     test_case: &TestCase,
     judge: &mut dyn LuaJudge,
-    evidence: &mut Evidence,
-) -> Result<(), Stop> {
+    case_log: &mut CaseLog,
+) -> Result<(), CaseError> {
     let (pending, keys) = (BTreeMap::new(), Keys::new());
     let stopped = (test_case.condition == Condition::LastMoment).then(|| StoppedClock { now_ms: wall_ms() });
-    let mut play = Play {
+    let mut play = LuaRun {
         sandbox,
         lua,
         scripts,
-        evidence,
+        case_log,
         learner: None,
         pending,
         keys,
@@ -116,24 +120,24 @@ pub async fn play(
     }
     let began = Instant::now();
     for step in &test_case.steps {
-        play.evidence.step_began(step.action());
+        play.case_log.step_began(step.action());
         let seen = play.step(step).await;
-        play.evidence.step_ended();
+        play.case_log.step_ended();
         if test_case.condition == Condition::UnevenTimes && began.elapsed() > PROMPT_LIMIT && seen.is_ok() {
-            return Err(Stop::Late);
+            return Err(CaseError::Late);
         }
         let checked = judge.check(step, &seen?);
         // A script may have been told that no time is left, and cannot be blamed for believing it.
         if checked.is_err() && stopped.is_some() && play.scripts_took_ms() >= LAST_MOMENT_MS {
-            return Err(Stop::Late);
+            return Err(CaseError::Late);
         }
         checked?;
     }
     Ok(())
 }
 
-impl Play<'_> {
-    async fn step(&mut self, step: &CaseStep) -> Result<Observation, Stop> {
+impl LuaRun<'_> {
+    async fn step(&mut self, step: &CaseStep) -> Result<Observation, CaseError> {
         let began_ms = self.now_ms();
         self.scripts_took = Duration::ZERO;
         let mut answer = None;
@@ -152,10 +156,10 @@ impl Play<'_> {
             CaseStep::Redis(by, parts) => {
                 let sent = self.stopped.map_or_else(|| parts.clone(), |clock| clock.command(parts));
                 let answer = self.admin(&sent).await?;
-                self.evidence.outsider(*by, &command_line(parts), &answer);
+                self.case_log.outsider(*by, &command_line(parts), &answer);
             }
             CaseStep::Wait(ms) => tokio::time::sleep(Duration::from_millis(*ms)).await,
-            _ => return Err(Stop::Lab("this exercise uses Redis, so it has no Postgres sessions".to_owned())),
+            _ => return Err(CaseError::Lab("this exercise uses Redis, so it has no Postgres sessions".to_owned())),
         }
         let ended_ms = self.read_keys().await?;
         let expired = self.count_expired().await?;
@@ -175,18 +179,18 @@ impl Play<'_> {
     }
 
     /// Compiles the script as the learner wrote it, without running it.
-    async fn compile(&mut self, script: &str, first_line: u32) -> Result<(), Stop> {
-        match self.sandbox.compile(script).await.map_err(Stop::Lab)? {
-            Some(words) => Err(Stop::Mistake(lua_error::explain_compile_error(
+    async fn compile(&mut self, script: &str, first_line: u32) -> Result<(), CaseError> {
+        match self.sandbox.compile(script).await.map_err(CaseError::Lab)? {
+            Some(words) => Err(CaseError::Mistake(lua_error::explain_compile_error(
                 mistake(&words, first_line),
-                self.evidence.answer(),
+                self.case_log.answer(),
             ))),
             None => Ok(()),
         }
     }
 
     /// The number of expired keys, as the server counts them.
-    async fn count_expired(&mut self) -> Result<u64, Stop> {
+    async fn count_expired(&mut self) -> Result<u64, CaseError> {
         let mut stats = redis::cmd("INFO");
         stats.arg("stats");
         let stats: String = self.query(stats).await?;
@@ -196,11 +200,11 @@ impl Play<'_> {
 
     fn begin(&mut self, by: Replica, args: &[Arg]) {
         let args = args.iter().map(Arg::bytes).collect();
-        self.pending.insert(by, Pending { args, next: 0, previous_answer: Vec::new() });
+        self.pending.insert(by, PausedCall { args, next: 0, previous_answer: Vec::new() });
     }
 
     /// Runs a replica's remaining scripts up to index `end` (exclusive), and returns the last reply.
-    async fn run(&mut self, by: Replica, end: usize) -> Result<RedisResponse, Stop> {
+    async fn run(&mut self, by: Replica, end: usize) -> Result<RedisResponse, CaseError> {
         let mut last = RedisResponse::Nil;
         let Some(mut pending) = self.pending.remove(by) else { return Ok(last) };
         while pending.next < end.min(self.scripts.len()) {
@@ -216,13 +220,13 @@ impl Play<'_> {
         Ok(last)
     }
 
-    async fn script(&mut self, by: Replica, pending: &Pending) -> Result<RedisResponse, Stop> {
+    async fn script(&mut self, by: Replica, pending: &PausedCall) -> Result<RedisResponse, CaseError> {
         let scripts = self.scripts;
         let Some((text, first_line)) = scripts.parts.get(pending.next) else { return Ok(RedisResponse::Nil) };
         if self.learner.is_none() {
-            self.learner = Some(self.sandbox.learner().await.map_err(Stop::Lab)?);
+            self.learner = Some(self.sandbox.learner().await.map_err(CaseError::Lab)?);
         }
-        self.evidence.session_opened(by, "submission", self.sandbox.pid());
+        self.case_log.session_opened(by, "submission", self.sandbox.pid());
         let Some(learner) = &mut self.learner else { return Ok(RedisResponse::Nil) };
         let slug = self.lua.exercise.slug;
         let name = if pending.next == 0 { slug.to_owned() } else { format!("{slug}-{}", pending.next + 1) };
@@ -231,7 +235,7 @@ impl Play<'_> {
             args.push(&pending.previous_answer);
         }
         let params = args.iter().map(|arg| Param::Text(escape(arg))).collect();
-        self.evidence.command_sent(by, &name, text, params, SCRIPT_LIMIT.as_millis() as u64);
+        self.case_log.command_sent(by, &name, text, params, SCRIPT_LIMIT.as_millis() as u64);
         let mut calls = Vec::new();
         let cpu_time = CpuTime::of(self.sandbox.pid());
         let expiry = pending.args.first().and_then(|key| self.keys.get(key)?.1);
@@ -240,21 +244,21 @@ impl Play<'_> {
         let response = timeout(SCRIPT_LIMIT, learner.run(text, &wrapper, &args, &mut calls)).await;
         self.scripts_took += sent.elapsed();
         for (call, reply) in &calls {
-            self.evidence.outsider(Some(by), &escape(call), &escape(reply));
+            self.case_log.outsider(Some(by), &escape(call), &escape(reply));
         }
         let reply = match &response {
             Ok(response) => reply(response),
             Err(_) => Reply::Unknown,
         };
-        self.evidence.command_answered(by, &name, reply);
+        self.case_log.command_answered(by, &name, reply);
         match response {
             Err(_) => {
                 let busy = starvation(self.sandbox.pid(), cpu_time);
                 self.sandbox.kill().await;
                 if let Some(why) = busy {
-                    return Err(Stop::Lab(why));
+                    return Err(CaseError::Lab(why));
                 }
-                Err(Stop::Mistake(Mistake {
+                Err(CaseError::Mistake(Mistake {
                     message: format!(
                         "your script did not end within {} s, so look for an endless loop: a script can never wait \
                          for another replica, because Redis serves nobody else while it runs",
@@ -266,7 +270,7 @@ impl Play<'_> {
             }
             Ok(RedisResponse::Error(words)) => {
                 let earlier: String = scripts.parts[..pending.next].iter().map(|(script, _)| script.as_str()).collect();
-                Err(Stop::Mistake(lua_error::explain_runtime_error(
+                Err(CaseError::Mistake(lua_error::explain_runtime_error(
                     mistake(&words, *first_line),
                     &scripts.parts[pending.next].0,
                     &earlier,
@@ -274,10 +278,10 @@ impl Play<'_> {
             }
             Ok(RedisResponse::Closed | RedisResponse::TooLong) => {
                 if self.sandbox.ends_within(END_LIMIT).await {
-                    return Err(Stop::Crashed);
+                    return Err(CaseError::Crashed);
                 }
                 let message = "your script returned more than 1 MB, so Redis closed the connection".to_owned();
-                Err(Stop::Mistake(Mistake { message, ..Mistake::default() }))
+                Err(CaseError::Mistake(Mistake { message, ..Mistake::default() }))
             }
             Ok(response) => {
                 if matches!(response, RedisResponse::Other(_)) {
@@ -290,7 +294,7 @@ impl Play<'_> {
     }
 
     /// Runs a command on the grader's admin connection, and formats the reply as text.
-    async fn admin(&mut self, parts: &[Vec<u8>]) -> Result<String, Stop> {
+    async fn admin(&mut self, parts: &[Vec<u8>]) -> Result<String, CaseError> {
         let mut command = redis::Cmd::new();
         parts.iter().for_each(|part| _ = command.arg(part));
         let answer: redis::Value = self.query(command).await?;
@@ -304,21 +308,21 @@ impl Play<'_> {
         })
     }
 
-    async fn query<T: redis::FromRedisValue>(&mut self, command: redis::Cmd) -> Result<T, Stop> {
+    async fn query<T: redis::FromRedisValue>(&mut self, command: redis::Cmd) -> Result<T, CaseError> {
         let answer = command.query_async(self.sandbox.admin()).await;
         self.checked(answer).await
     }
 
-    /// Converts a Redis error to `Stop::Crashed` if Redis has exited, and to `Stop::Lab` otherwise.
-    async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Stop> {
+    /// Converts a Redis error to `CaseError::Crashed` if Redis has exited, and to `CaseError::Lab` otherwise.
+    async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, CaseError> {
         match answer {
             Ok(answer) => Ok(answer),
-            Err(_) if self.sandbox.ends_within(END_LIMIT).await => Err(Stop::Crashed),
-            Err(error) => Err(Stop::Lab(format!("the sandbox's Redis: {error}"))),
+            Err(_) if self.sandbox.ends_within(END_LIMIT).await => Err(CaseError::Crashed),
+            Err(error) => Err(CaseError::Lab(format!("the sandbox's Redis: {error}"))),
         }
     }
 
-    async fn elapse(&mut self, ms: i64) -> Result<(), Stop> {
+    async fn elapse(&mut self, ms: i64) -> Result<(), CaseError> {
         for (key, (_, expires_ms)) in self.keys.clone() {
             if let Some(at) = expires_ms {
                 let mut command = redis::cmd("PEXPIREAT");
@@ -330,7 +334,7 @@ impl Play<'_> {
     }
 
     /// Reads all keys and logs the ones that changed. Returns the time of reading, in Unix milliseconds.
-    async fn read_keys(&mut self) -> Result<i64, Stop> {
+    async fn read_keys(&mut self) -> Result<i64, CaseError> {
         let mut all = redis::cmd("KEYS");
         all.arg("*");
         let mut keys = Keys::new();
@@ -363,9 +367,9 @@ impl Play<'_> {
                 (before, after) if before == after => {}
                 (_, Some((value, expires))) => {
                     let pttl_ms = expires.map_or(-1, |at| at - now_ms);
-                    self.evidence.key(&escape(name), Some(escape(value)), pttl_ms);
+                    self.case_log.key(&escape(name), Some(escape(value)), pttl_ms);
                 }
-                (_, None) => _ = self.evidence.key(&escape(name), None, -2),
+                (_, None) => _ = self.case_log.key(&escape(name), None, -2),
             }
         }
         self.keys = keys;
@@ -455,9 +459,9 @@ mod tests {
 
     #[test]
     fn mistakes_have_the_line_in_the_whole_submission() {
-        let scripts = Scripts::read("return 1\n---\nlocal x\nreturn x\n").unwrap();
+        let scripts = SubmittedScripts::read("return 1\n---\nlocal x\nreturn x\n").unwrap();
         assert_eq!(scripts.parts, [("return 1\n".to_owned(), 1), ("local x\nreturn x\n".to_owned(), 3)]);
-        assert!(Scripts::read(&"---\n".repeat(4)).is_err());
+        assert!(SubmittedScripts::read(&"---\n".repeat(4)).is_err());
         let found = mistake("ERR user_script:2: Script attempted script: f_abc, on @user_script:2.", 3);
         assert_eq!((found.line, found.message.as_str()), (Some(4), "ERR user_script:2: Script attempted"));
         let from_redis_6 =

@@ -18,12 +18,12 @@ use engine::wire::postgres::ServerError;
 use sqlx::{AssertSqlSafe, Row};
 use tokio::time::{Instant, timeout};
 
+use super::case_error::CaseError;
+use super::case_log::{CaseLog, GRADER};
 use super::cpu_time::{CpuTime, grader_delay, starvation};
-use super::evidence::{Evidence, GRADER};
-use super::sandbox::postgres::Sandbox;
+use super::sandbox::postgres::PostgresSandbox;
 use super::sandbox::wire::{PostgresResponse, PostgresSession};
 use super::sql_values::{line_and_column, logged_reply, time_zone, typed_param};
-use super::stop::Stop;
 
 /// The grader's own timeout for a statement. Postgres usually cancels the statement earlier, after
 /// [`STATEMENT_LIMIT_MS`].
@@ -44,18 +44,18 @@ struct OpenSession {
     sent_us: Option<i64>,
     /// The processor time of the session's backend when the current statement was sent.
     cpu_time: Option<CpuTime>,
-    /// The value of [`Play::waited`] when the current statement was sent. It is used to distinguish planned sleeps from
-    /// delays on a busy machine.
+    /// The value of [`SqlRun::waited`] when the current statement was sent. It is used to distinguish planned sleeps
+    /// from delays on a busy machine.
     waited: Duration,
     /// Whether the grader has arranged for the pending statement to pause midway, by blocking on an advisory lock.
     is_gated: bool,
 }
 
-struct Play<'a> {
-    sandbox: &'a mut Sandbox,
+struct SqlRun<'a> {
+    sandbox: &'a mut PostgresSandbox,
     tables: &'a ExerciseTables,
     submission: &'a str,
-    evidence: &'a mut Evidence,
+    case_log: &'a mut CaseLog,
     sessions: BTreeMap<CaseSession, OpenSession>,
     /// The last logged version of each row, keyed by table and row key.
     logged: BTreeMap<(String, String), RowMap>,
@@ -65,15 +65,15 @@ struct Play<'a> {
 
 /// Runs a test case, stopping at the first step that fails.
 pub async fn play(
-    sandbox: &mut Sandbox,
+    sandbox: &mut PostgresSandbox,
     tables: &ExerciseTables,
     submission: &str,
     steps: &[CaseStep],
     judge: &mut dyn SqlJudge,
-    evidence: &mut Evidence,
-) -> Result<(), Stop> {
+    case_log: &mut CaseLog,
+) -> Result<(), CaseError> {
     let (sessions, logged) = (BTreeMap::new(), BTreeMap::new());
-    let mut play = Play { sandbox, tables, submission, evidence, sessions, logged, waited: Duration::ZERO };
+    let mut play = SqlRun { sandbox, tables, submission, case_log, sessions, logged, waited: Duration::ZERO };
     play.admin(tables.clear).await?;
     let state = play.state().await?;
     judge.check(&CaseStep::Wait(0), &Observation { state: Some(state), ..Observation::default() })?;
@@ -85,23 +85,23 @@ pub async fn play(
         }
     }
     for (index, step) in steps.iter().enumerate() {
-        play.evidence.step_began(step.action());
+        play.case_log.step_began(step.action());
         let seen = play.step(step).await;
-        play.evidence.step_ended();
+        play.case_log.step_ended();
         let seen = Observation { ended_us: now_us(), ..seen? };
         window.record_step(index, seen.ended_us, seen.answer.as_ref());
         let checked = judge.check(step, &seen);
         if let Some(payment) = judge.take_payment() {
-            play.evidence.payment(payment);
+            play.case_log.payment(payment);
         }
         checked?;
         play.check_sessions()?;
     }
-    if window.is_missed() { Err(Stop::Late) } else { Ok(()) }
+    if window.is_missed() { Err(CaseError::Late) } else { Ok(()) }
 }
 
-impl Play<'_> {
-    async fn step(&mut self, step: &CaseStep) -> Result<Observation, Stop> {
+impl SqlRun<'_> {
+    async fn step(&mut self, step: &CaseStep) -> Result<Observation, CaseError> {
         let mut seen = Observation::default();
         let mut is_changed_by_grader = matches!(step, CaseStep::Elapse(_) | CaseStep::Sql(_));
         match step {
@@ -113,7 +113,7 @@ impl Play<'_> {
                 let word = if matches!(step, CaseStep::Commit(_)) { "commit" } else { "rollback" };
                 self.open(*by).await?.in_transaction = false;
                 self.run_plain(*by, word).await?;
-                self.settle_all().await?;
+                self.wait_for_unblocked_statements().await?;
                 is_changed_by_grader = by.is_grader;
             }
             CaseStep::Set(by, name, value) => {
@@ -126,20 +126,20 @@ impl Play<'_> {
             }
             CaseStep::Send(by, args, gate) => self.send(learner(by), args, *gate).await?,
             CaseStep::SendGraderSql(by, sql) => {
-                self.note_sent(grader(by), sql, &[]).await?;
+                self.log_sent(grader(by), sql, &[]).await?;
                 let open = self.open(grader(by)).await?;
                 open.wire.send_plain(sql).await;
                 open.sent_us = Some(now_us());
             }
             CaseStep::WaitUntilDoneOrBlocked(by) => {
-                seen.is_blocked = self.settle(*by).await?;
+                seen.is_blocked = self.wait_and_log_block(*by).await?;
                 is_changed_by_grader = by.is_grader;
             }
             CaseStep::ReadReply(by) => {
                 seen.answer = Some(self.answer(*by, true).await?);
                 is_changed_by_grader = by.is_grader;
             }
-            CaseStep::OpenGate(by) => self.pass(learner(by)).await?,
+            CaseStep::OpenGate(by) => self.open_gate(learner(by)).await?,
             CaseStep::Wait(ms) => {
                 tokio::time::sleep(Duration::from_millis(*ms)).await;
                 self.waited += Duration::from_millis(*ms);
@@ -149,10 +149,10 @@ impl Play<'_> {
             }
             CaseStep::Sql(sql) => {
                 self.admin(sql).await?;
-                self.evidence.outsider(None, sql, "done");
+                self.case_log.outsider(None, sql, "done");
             }
             CaseStep::Redis(..) => {
-                return Err(Stop::Lab("this exercise uses Postgres, so it cannot run Redis commands".to_owned()));
+                return Err(CaseError::Lab("this exercise uses Postgres, so it cannot run Redis commands".to_owned()));
             }
         }
         if !matches!(
@@ -163,18 +163,18 @@ impl Play<'_> {
         }
         if is_changed_by_grader {
             let state = self.state().await?;
-            self.note_rows(&state);
+            self.log_rows(&state);
             seen.state = Some(state);
         }
         Ok(seen)
     }
 
     /// Returns the Postgres connection for `session`, and opens it on first use.
-    async fn open(&mut self, session: CaseSession) -> Result<&mut OpenSession, Stop> {
+    async fn open(&mut self, session: CaseSession) -> Result<&mut OpenSession, CaseError> {
         if !self.sessions.contains_key(&session) {
             let opened = if session.is_grader { self.sandbox.grader().await } else { self.sandbox.learner().await };
-            let wire = opened.map_err(|why| self.lost(why))?;
-            self.evidence.session_opened(session.replica, name(session), wire.pid());
+            let wire = opened.map_err(|why| self.connection_lost(why))?;
+            self.case_log.session_opened(session.replica, name(session), wire.pid());
             self.sessions.insert(
                 session,
                 OpenSession {
@@ -189,37 +189,37 @@ impl Play<'_> {
         }
         self.sessions
             .get_mut(&session)
-            .ok_or_else(|| Stop::Lab("the grader lost track of one of its Postgres sessions".to_owned()))
+            .ok_or_else(|| CaseError::Lab("the grader lost track of one of its Postgres sessions".to_owned()))
     }
 
     /// Decides whether a lost connection to Postgres is an internal error, or a crash that the learner's statement may
     /// have caused.
-    fn lost(&self, why: String) -> Stop {
-        if self.evidence.has_commands() { Stop::Crashed } else { Stop::Lab(why) }
+    fn connection_lost(&self, why: String) -> CaseError {
+        if self.case_log.has_commands() { CaseError::Crashed } else { CaseError::Lab(why) }
     }
 
     /// Runs a statement without parameters in a session, such as `begin`.
-    async fn run_plain(&mut self, session: CaseSession, sql: &str) -> Result<(), Stop> {
-        self.note_sent(session, sql, &[]).await?;
+    async fn run_plain(&mut self, session: CaseSession, sql: &str) -> Result<(), CaseError> {
+        self.log_sent(session, sql, &[]).await?;
         self.open(session).await?.wire.send_plain(sql).await;
         let response = self.response(session).await?;
-        self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
+        self.case_log.command_answered(session.replica, name(session), logged_reply(&response));
         match response {
             PostgresResponse::Rows { .. } => Ok(()),
             // The grader's own `sql` is valid, so the error must have been caused by the learner's earlier statement in
             // this session.
             PostgresResponse::Error(error) => Err(self.mistake(error, session)),
-            _ => Err(Stop::Crashed),
+            _ => Err(CaseError::Crashed),
         }
     }
 
-    async fn note_sent(&mut self, session: CaseSession, text: &str, args: &[Param]) -> Result<(), Stop> {
+    async fn log_sent(&mut self, session: CaseSession, text: &str, args: &[Param]) -> Result<(), CaseError> {
         self.open(session).await?;
-        self.evidence.command_sent(session.replica, name(session), text, args.to_vec(), STATEMENT_LIMIT_MS);
+        self.case_log.command_sent(session.replica, name(session), text, args.to_vec(), STATEMENT_LIMIT_MS);
         Ok(())
     }
 
-    async fn send(&mut self, session: CaseSession, args: &[Arg], gate: Option<&'static str>) -> Result<(), Stop> {
+    async fn send(&mut self, session: CaseSession, args: &[Arg], gate: Option<&'static str>) -> Result<(), CaseError> {
         self.open(session).await?;
         if gate.is_some() {
             let open = self.open(session).await?;
@@ -231,7 +231,7 @@ impl Play<'_> {
         let now = now_us();
         let bound: Vec<_> = args.iter().map(|arg| typed_param(arg, now)).collect();
         let params = bound.iter().map(|bound| Param::Text(bound.text.clone())).collect::<Vec<_>>();
-        self.note_sent(session, submission, &params).await?;
+        self.log_sent(session, submission, &params).await?;
         let waited = self.waited;
         let open = self.open(session).await?;
         open.sent_us = Some(now);
@@ -239,46 +239,46 @@ impl Play<'_> {
         open.wire.send(submission, &bound).await;
         if gate.is_some() {
             // Wait until the statement either blocks at its gate or completes without reaching it.
-            self.settle(session).await?;
+            self.wait_and_log_block(session).await?;
         }
         Ok(())
     }
 
-    async fn pass(&mut self, session: CaseSession) -> Result<(), Stop> {
+    async fn open_gate(&mut self, session: CaseSession) -> Result<(), CaseError> {
         let open = self.open(session).await?;
         if !std::mem::take(&mut open.is_gated) {
             return Ok(());
         }
         let pid = open.wire.pid();
         self.admin(&format!("delete from gate.closed where pid = {pid}; select pg_advisory_unlock({pid})")).await?;
-        self.settle(session).await?;
-        self.settle_all().await
+        self.wait_and_log_block(session).await?;
+        self.wait_for_unblocked_statements().await
     }
 
     /// Waits for the statements that a freed lock lets go on. They would otherwise write while the grader reads the rows.
-    async fn settle_all(&mut self) -> Result<(), Stop> {
+    async fn wait_for_unblocked_statements(&mut self) -> Result<(), CaseError> {
         let pending = self.sessions.iter().filter(|(_, open)| open.sent_us.is_some());
         let pending: Vec<CaseSession> = pending.map(|(session, _)| *session).collect();
         // A statement that ends can free one that was asked before it.
         for _ in 0..pending.len() {
             for session in &pending {
-                self.ends_or_blocks(*session).await?;
+                self.wait_until_done_or_blocked(*session).await?;
             }
         }
         Ok(())
     }
 
-    /// Like [`Play::ends_or_blocks`], and logs that the statement is blocked.
-    async fn settle(&mut self, session: CaseSession) -> Result<bool, Stop> {
-        let is_blocked = self.ends_or_blocks(session).await?;
+    /// Like [`SqlRun::wait_until_done_or_blocked`], and logs that the statement is blocked.
+    async fn wait_and_log_block(&mut self, session: CaseSession) -> Result<bool, CaseError> {
+        let is_blocked = self.wait_until_done_or_blocked(session).await?;
         if is_blocked {
-            self.evidence.outsider(Some(session.replica), "pg_blocking_pids", "waits for a lock");
+            self.case_log.outsider(Some(session.replica), "pg_blocking_pids", "waits for a lock");
         }
         Ok(is_blocked)
     }
 
     /// Waits until the session's statement completes or blocks on a lock. Returns `true` if it is blocked.
-    async fn ends_or_blocks(&mut self, session: CaseSession) -> Result<bool, Stop> {
+    async fn wait_until_done_or_blocked(&mut self, session: CaseSession) -> Result<bool, CaseError> {
         let until = Instant::now() + DEADLINE;
         loop {
             let open = self.open(session).await?;
@@ -288,27 +288,27 @@ impl Play<'_> {
             }
             let waits = sqlx::query_scalar::<_, bool>("select cardinality(pg_blocking_pids($1)) > 0");
             let waits = waits.bind(pid as i32).fetch_one(self.sandbox.admin()).await;
-            if waits.map_err(|error| self.lost(error.to_string()))? {
+            if waits.map_err(|error| self.connection_lost(error.to_string()))? {
                 return Ok(true);
             }
             if Instant::now() > until {
-                return Err(self.overdue(session).await);
+                return Err(self.handle_timeout(session).await);
             }
         }
     }
 
     /// `has_rival` says whether other steps came between the statement and its reply.
-    async fn answer(&mut self, session: CaseSession, has_rival: bool) -> Result<QueryResult, Stop> {
+    async fn answer(&mut self, session: CaseSession, has_rival: bool) -> Result<QueryResult, CaseError> {
         let reading_us = now_us();
         let response = self.response(session).await?;
         let answered_us = now_us();
         let sent_us = self.open(session).await?.sent_us.take().unwrap_or(answered_us);
-        self.evidence.command_answered(session.replica, name(session), logged_reply(&response));
+        self.case_log.command_answered(session.replica, name(session), logged_reply(&response));
         let mistake = |message: &str| Mistake { message: message.to_owned(), ..Mistake::default() };
         match response {
             PostgresResponse::Rows { rows, tree, .. } => Ok(QueryResult { rows, sent_us, answered_us, tree }),
             PostgresResponse::Error(error) if session.is_grader => {
-                Err(Stop::Lab(format!("the grader's statement: {}", error.message)))
+                Err(CaseError::Lab(format!("the grader's statement: {}", error.message)))
             }
             PostgresResponse::Error(error) => {
                 let passed = Duration::from_micros((reading_us - sent_us).unsigned_abs());
@@ -326,43 +326,43 @@ impl Play<'_> {
                 .into())
             }
             PostgresResponse::Copy => {
-                Err(Stop::Mistake(mistake("the grader does not support COPY FROM STDIN or COPY TO STDOUT")))
+                Err(CaseError::Mistake(mistake("the grader does not support COPY FROM STDIN or COPY TO STDOUT")))
             }
-            PostgresResponse::TooLong => Err(Stop::Mistake(mistake("your statement returned more than 1 MB"))),
-            PostgresResponse::Closed => Err(Stop::Crashed),
+            PostgresResponse::TooLong => Err(CaseError::Mistake(mistake("your statement returned more than 1 MB"))),
+            PostgresResponse::Closed => Err(CaseError::Crashed),
         }
     }
 
     /// Reads the response to the session's statement. Terminates the session on timeout.
-    async fn response(&mut self, session: CaseSession) -> Result<PostgresResponse, Stop> {
+    async fn response(&mut self, session: CaseSession) -> Result<PostgresResponse, CaseError> {
         let open = self.open(session).await?;
         match timeout(DEADLINE, open.wire.response()).await {
             Ok(response) => Ok(response),
-            Err(_) => Err(self.overdue(session).await),
+            Err(_) => Err(self.handle_timeout(session).await),
         }
     }
 
     /// Returns an internal error if the statement timed out only because the machine was busy.
-    fn lab_timeout(&self, error: &ServerError, session: CaseSession, passed: Duration) -> Option<Stop> {
+    fn lab_timeout(&self, error: &ServerError, session: CaseSession, passed: Duration) -> Option<CaseError> {
         // Check the message too: a `NOWAIT` failure has the same SQLSTATE as a lock timeout, but is not a timeout.
         let timed_out = TIMED_OUT.contains(&error.code.as_str()) && error.message.contains("timeout");
         let open = self.sessions.get(&session).filter(|_| timed_out)?;
         let why = starvation(open.wire.pid(), open.cpu_time);
-        why.or_else(|| grader_delay(passed, self.waited.saturating_sub(open.waited))).map(Stop::Lab)
+        why.or_else(|| grader_delay(passed, self.waited.saturating_sub(open.waited))).map(CaseError::Lab)
     }
 
-    async fn overdue(&mut self, session: CaseSession) -> Stop {
+    async fn handle_timeout(&mut self, session: CaseSession) -> CaseError {
         let (pid, cpu_time) = match self.sessions.get(&session) {
             Some(open) => (open.wire.pid(), open.cpu_time),
             None => (0, None),
         };
         if let Some(why) = starvation(pid, cpu_time) {
-            return Stop::Lab(why);
+            return CaseError::Lab(why);
         }
         // Try to end only this backend. If that fails, closing the sandbox kills the whole Postgres server.
         let ended = self.sandbox.terminate(pid).await;
         let how = if ended { "its session was ended" } else { "its whole server was killed" };
-        Stop::Mistake(Mistake {
+        CaseError::Mistake(Mistake {
             message: format!("your statement did not end within {} s; {how}", DEADLINE.as_secs()),
             still_running: Some(running(session)),
             ..Mistake::default()
@@ -370,11 +370,11 @@ impl Play<'_> {
     }
 
     /// Converts a Postgres error to a message for the learner, with the line and column in the submission.
-    fn mistake(&self, error: ServerError, session: CaseSession) -> Stop {
+    fn mistake(&self, error: ServerError, session: CaseSession) -> CaseError {
         let place = error.position.map(|position| line_and_column(self.submission, position));
         let timed_out = TIMED_OUT.contains(&error.code.as_str());
         let message = sql_error::explain(&error.code, &truncated(&error.message), self.submission, self.tables);
-        Stop::Mistake(Mistake {
+        CaseError::Mistake(Mistake {
             message,
             line: place.map(|(line, _)| line),
             column: place.map(|(_, column)| column),
@@ -385,11 +385,11 @@ impl Play<'_> {
     }
 
     /// Checks that no statement of the learner began or ended a transaction, or closed its session.
-    fn check_sessions(&self) -> Result<(), Stop> {
+    fn check_sessions(&self) -> Result<(), CaseError> {
         let answered = self.sessions.iter().filter(|(_, open)| open.sent_us.is_none());
         for (session, open) in answered {
             if open.wire.is_closed() || open.wire.in_transaction() != open.in_transaction {
-                return Err(Stop::Mistake(Mistake {
+                return Err(CaseError::Mistake(Mistake {
                     message: format!(
                         "your statement must not begin or end a transaction, but did so when replica {} ran it",
                         session.replica
@@ -402,18 +402,19 @@ impl Play<'_> {
     }
 
     /// Runs statements in the grader's administrative connection.
-    async fn admin(&mut self, sql: &str) -> Result<(), Stop> {
+    async fn admin(&mut self, sql: &str) -> Result<(), CaseError> {
         let done = sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(self.sandbox.admin()).await;
-        done.map(drop).map_err(|error| self.lost(error.to_string()))
+        done.map(drop).map_err(|error| self.connection_lost(error.to_string()))
     }
 
     /// The changes that were committed since the last call.
-    async fn changes(&mut self) -> Result<Vec<RowChange>, Stop> {
+    async fn changes(&mut self) -> Result<Vec<RowChange>, CaseError> {
         let rows = sqlx::query(
             "with seen as (delete from audit.change returning seq, name, old::text as old, new::text as new) \
              select name, old, new from seen order by seq",
         );
-        let rows = rows.fetch_all(self.sandbox.admin()).await.map_err(|error| self.lost(error.to_string()))?;
+        let rows =
+            rows.fetch_all(self.sandbox.admin()).await.map_err(|error| self.connection_lost(error.to_string()))?;
         let mut changes = Vec::new();
         for row in rows {
             let side =
@@ -421,7 +422,7 @@ impl Play<'_> {
             let change =
                 RowChange { table: row.try_get("name").unwrap_or_default(), old: side("old"), new: side("new") };
             let key = key(self.tables, &change.table, change.new.as_ref().or(change.old.as_ref()));
-            self.evidence.row(&change.table, &key, change.new.as_ref());
+            self.case_log.row(&change.table, &key, change.new.as_ref());
             self.logged.insert((change.table.clone(), key), change.new.clone().unwrap_or_default());
             changes.push(change);
         }
@@ -429,25 +430,25 @@ impl Play<'_> {
     }
 
     /// Logs the rows that the grader inserted, changed or removed.
-    fn note_rows(&mut self, state: &[RowMap]) {
+    fn log_rows(&mut self, state: &[RowMap]) {
         let Some((table, _)) = self.tables.keys.first() else { return };
         let present: BTreeSet<String> = state.iter().map(|row| key(self.tables, table, Some(row))).collect();
         for ((_, key), _) in self.logged.extract_if(.., |(name, key), _| name == table && !present.contains(key)) {
-            self.evidence.row(table, &key, None);
+            self.case_log.row(table, &key, None);
         }
         for row in state {
             let key = key(self.tables, table, Some(row));
             let logged = self.logged.get(&((*table).to_owned(), key.clone()));
             if logged != Some(row) {
-                self.evidence.row(table, &key, Some(row));
+                self.case_log.row(table, &key, Some(row));
                 self.logged.insert(((*table).to_owned(), key), row.clone());
             }
         }
     }
 
-    async fn state(&mut self) -> Result<Vec<RowMap>, Stop> {
+    async fn state(&mut self) -> Result<Vec<RowMap>, CaseError> {
         let rows = sqlx::query_scalar::<_, String>(self.tables.read).fetch_all(self.sandbox.admin()).await;
-        let rows = rows.map_err(|error| self.lost(error.to_string()))?;
+        let rows = rows.map_err(|error| self.connection_lost(error.to_string()))?;
         Ok(rows.iter().filter_map(|text| serde_json::from_str(text).ok()).collect())
     }
 }

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 /// A shared handle to the grading progress. The grader writes the progress, and request handlers read it.
 #[derive(Clone, Default)]
-pub struct Progress {
+pub struct GradingProgress {
     grading: Arc<Mutex<Grading>>,
     learner: Option<String>,
     save_run: Option<SaveRun>,
@@ -19,11 +19,11 @@ pub struct Progress {
 /// Stores a run's log, and returns the run's id.
 pub type SaveRun = Arc<dyn Fn(Vec<Arc<Event>>) -> BoxFuture<'static, Result<String, LabError>> + Send + Sync>;
 
-impl Progress {
+impl GradingProgress {
     /// Each night and each failed story is stored as soon as it ends, so that the learner can watch a night while the
     /// grading goes on.
-    pub fn of_learner(learner: &str, save_run: SaveRun) -> Progress {
-        Progress { learner: Some(learner.to_owned()), save_run: Some(save_run), ..Progress::default() }
+    pub fn of_learner(learner: &str, save_run: SaveRun) -> GradingProgress {
+        GradingProgress { learner: Some(learner.to_owned()), save_run: Some(save_run), ..GradingProgress::default() }
     }
 
     /// `None` on the command line.
@@ -48,7 +48,7 @@ impl Progress {
         self.grading.lock().place = place;
     }
 
-    pub(super) fn is(&self, other: &Progress) -> bool {
+    pub(super) fn is_same(&self, other: &GradingProgress) -> bool {
         Arc::ptr_eq(&self.grading, &other.grading)
     }
 

@@ -5,7 +5,7 @@ use engine::error::LabError;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::Progress;
+use super::GradingProgress;
 
 /// The maximum number of submissions of one queue that are graded at the same time.
 const MAX_GRADING: usize = 2;
@@ -14,52 +14,52 @@ const MAX_QUEUED: usize = 500;
 
 /// A script or a statement takes a few seconds at most, so it does not wait behind the runs of real replicas.
 #[derive(Default)]
-pub(super) struct Queues {
-    sandboxes: Queue,
-    others: Queue,
+pub(super) struct GradingQueues {
+    sandboxes: GradingQueue,
+    others: GradingQueue,
 }
 
-impl Queues {
-    pub fn of(&self, language: Language) -> &Queue {
+impl GradingQueues {
+    pub fn of(&self, language: Language) -> &GradingQueue {
         if language.needs_sandbox() { &self.sandboxes } else { &self.others }
     }
 }
 
-pub(super) struct Queue {
+pub(super) struct GradingQueue {
     grading: Semaphore,
-    waiting: Mutex<Vec<Progress>>,
+    waiting: Mutex<Vec<GradingProgress>>,
 }
 
-impl Default for Queue {
-    fn default() -> Queue {
-        Queue { grading: Semaphore::new(MAX_GRADING), waiting: Mutex::default() }
+impl Default for GradingQueue {
+    fn default() -> GradingQueue {
+        GradingQueue { grading: Semaphore::new(MAX_GRADING), waiting: Mutex::default() }
     }
 }
 
-impl Queue {
-    pub async fn turn(&self, progress: &Progress) -> Result<SemaphorePermit<'_>, LabError> {
+impl GradingQueue {
+    pub async fn turn(&self, progress: &GradingProgress) -> Result<SemaphorePermit<'_>, LabError> {
         let _place = self.join(progress)?;
         self.grading.acquire().await.map_err(|_| LabError::Lab("the lab is shutting down".to_owned()))
     }
 
-    fn join<'a>(&'a self, progress: &'a Progress) -> Result<Place<'a>, LabError> {
+    fn join<'a>(&'a self, progress: &'a GradingProgress) -> Result<QueueEntry<'a>, LabError> {
         let mut waiting = self.waiting.lock();
         if waiting.len() == MAX_QUEUED {
             return Err(LabError::Lab(format!("{MAX_QUEUED} submissions are already waiting. Try again shortly")));
         }
         waiting.push(progress.clone());
         progress.set_place(Some(waiting.len()));
-        Ok(Place(self, progress))
+        Ok(QueueEntry(self, progress))
     }
 }
 
 /// Leaves the queue when it is dropped.
-struct Place<'a>(&'a Queue, &'a Progress);
+struct QueueEntry<'a>(&'a GradingQueue, &'a GradingProgress);
 
-impl Drop for Place<'_> {
+impl Drop for QueueEntry<'_> {
     fn drop(&mut self) {
         let mut waiting = self.0.waiting.lock();
-        waiting.retain(|other| !other.is(self.1));
+        waiting.retain(|other| !other.is_same(self.1));
         self.1.set_place(None);
         for (place, other) in (1..).zip(&*waiting) {
             other.set_place(Some(place));
@@ -75,18 +75,18 @@ mod tests {
 
     #[test]
     fn lua_and_sql_do_not_wait_behind_long_gradings() {
-        let queues = Queues::default();
-        let class: [Progress; 5] = Default::default();
+        let queues = GradingQueues::default();
+        let class: [GradingProgress; 5] = Default::default();
         let mut long: Vec<_> = class.iter().map(|one| queues.of(Language::Choice).turn(one).boxed()).collect();
         let _permits: Vec<_> = long.iter_mut().map(FutureExt::now_or_never).collect();
-        let begins_at_once = |language| queues.of(language).turn(&Progress::default()).now_or_never().is_some();
+        let begins_at_once = |language| queues.of(language).turn(&GradingProgress::default()).now_or_never().is_some();
         assert_eq!([Language::Lua, Language::Sql, Language::Lock].map(begins_at_once), [true, true, false]);
     }
 
     #[test]
-    fn those_behind_move_up_when_somebody_leaves() {
-        let queue = Queue::default();
-        let all: [Progress; 4] = Default::default();
+    fn waiting_submissions_move_up_when_one_leaves_the_queue() {
+        let queue = GradingQueue::default();
+        let all: [GradingProgress; 4] = Default::default();
         let places = || all.each_ref().map(|progress| progress.get().place);
         let mut turns: Vec<_> = all.iter().map(|progress| queue.turn(progress).boxed()).collect();
         let _permits: Vec<_> = turns.iter_mut().map(FutureExt::now_or_never).collect();

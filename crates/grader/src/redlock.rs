@@ -15,7 +15,7 @@ use engine::run::runner::{Finished, Outcome, run};
 use scenario::{Problem, Scenario};
 
 use super::graded::last_move;
-use super::{Progress, commented, compute};
+use super::{GradingProgress, commented, compute};
 
 /// The maximum number of times that a scenario is run to get the expected result.
 const MAX_TRIES: usize = 3;
@@ -25,7 +25,7 @@ const LEASE_MS: u64 = 1500;
 /// make the run slower.
 const MAX_NODE_TIMEOUT_MS: u64 = 5000;
 
-pub(super) async fn grade(lab: &Lab, text: &str, progress: &Progress) -> Graded {
+pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> Graded {
     let graded = compute(redlock::grade, text).await;
     let Ok(answer) = Formulas::read(text) else { return graded };
     progress.set_total(1);

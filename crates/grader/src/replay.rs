@@ -16,7 +16,7 @@ use scenario::{Checked, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::from_file::{self, ExerciseSteps};
-use super::{Homework, Progress, decode, lua, lua_task, sql, sql_task};
+use super::{GraderState, GradingProgress, decode, lua, lua_task, sql, sql_task};
 
 /// Runs any scenario. Homework scenarios run in a grading sandbox, and all others on the lab's regular stores.
 pub fn run_scenario<'a>(
@@ -90,11 +90,11 @@ async fn grade(
     answer: &str,
     test_case: TestCase,
 ) -> Result<(Graded, Vec<Event>), LabError> {
-    let homework = lab.extension::<Homework>();
-    let _turn = homework.queues.of(exercise.language).turn(&Progress::default()).await?;
+    let state = lab.extension::<GraderState>();
+    let _turn = state.queues.of(exercise.language).turn(&GradingProgress::default()).await?;
     match sql_task(exercise) {
-        Some(task) => sql::grade_test_case(lab, homework.postgres(lab).await?, task, answer, test_case).await,
-        None => lua::grade_test_case(lab, homework.redis().await?, lua_task(exercise)?, answer, test_case).await,
+        Some(task) => sql::grade_test_case(lab, state.postgres(lab).await?, task, answer, test_case).await,
+        None => lua::grade_test_case(lab, state.redis().await?, lua_task(exercise)?, answer, test_case).await,
     }
 }
 

@@ -11,8 +11,8 @@ use engine::lab::Lab;
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 
-use super::sandbox::redis::{Sandbox, SandboxFactory};
-use super::{Homework, Progress, lua, night, play_lua};
+use super::sandbox::redis::{RedisSandbox, SandboxFactory};
+use super::{GraderState, GradingProgress, lua, night, play_lua};
 
 /// The number of nights of one submission that run at the same time.
 const CONCURRENT_NIGHTS: usize = 2;
@@ -21,13 +21,13 @@ pub(super) async fn grade(
     lab: &Lab,
     factory: &SandboxFactory,
     text: &str,
-    progress: &Progress,
+    progress: &GradingProgress,
 ) -> Result<Graded, LabError> {
     let lock = match LockAnswer::read(text) {
         Ok(lock) => lock,
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
-    let sandbox = Sandbox::open(lab, factory).await?;
+    let sandbox = RedisSandbox::open(lab, factory).await?;
     let mistake = compile(&sandbox, &lock).await;
     sandbox.close().await;
     if let Some(mistake) = mistake? {
@@ -37,7 +37,10 @@ pub(super) async fn grade(
     let mut cases = 0;
     let mut untested = Vec::new();
     for script in Script::ALL {
-        match lab.extension::<Homework>().passed_scripts.cases(exercise_of(script).exercise, lock.scripts.text(script))
+        match lab
+            .extension::<GraderState>()
+            .passed_scripts
+            .cases(exercise_of(script).exercise, lock.scripts.text(script))
         {
             Some(passed) => cases += passed,
             None => untested.push(script),
@@ -47,7 +50,7 @@ pub(super) async fn grade(
     let mut nights = play_nights(lab, &Night::GRADED, &lock, progress).await?;
     for script in untested {
         let title = format!("the test cases of {}", script.name());
-        let unseen = Progress::default();
+        let unseen = GradingProgress::default();
         let grading = lua::grade(lab, factory, exercise_of(script), lock.scripts.text(script), &unseen);
         let failure = match progress.track(script.name(), &title, Box::pin(grading)).await? {
             Graded::Passed { case_count, .. } => {
@@ -70,7 +73,7 @@ pub(super) async fn grade(
     Ok(Graded::Passed { case_count: cases, score: None, details: None, nights })
 }
 
-async fn compile(sandbox: &Sandbox, lock: &LockAnswer) -> Result<Option<Mistake>, LabError> {
+async fn compile(sandbox: &RedisSandbox, lock: &LockAnswer) -> Result<Option<Mistake>, LabError> {
     for script in Script::ALL {
         let text = lock.scripts.text(script);
         if let Some(words) = sandbox.compile(text).await.map_err(LabError::Lab)? {
@@ -85,7 +88,7 @@ async fn play_nights(
     lab: &Lab,
     nights: &[Night],
     lock: &LockAnswer,
-    progress: &Progress,
+    progress: &GradingProgress,
 ) -> Result<Vec<NightResult>, LabError> {
     let permits = &Semaphore::new(CONCURRENT_NIGHTS);
     let nights = nights.iter().copied().map(|night| async move {

@@ -55,11 +55,11 @@ const CONCURRENT: usize = 2;
 /// The content of `answers.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Answers {
+struct SampleAnswers {
     /// The expected grading result of the exercise's starter code.
     starter: String,
     right: Vec<CorrectAnswer>,
-    wrong: Vec<Wrong>,
+    wrong: Vec<WrongAnswer>,
 }
 
 #[derive(Deserialize)]
@@ -73,7 +73,7 @@ struct CorrectAnswer {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Wrong {
+struct WrongAnswer {
     name: String,
     text: String,
     /// The name of the first test case that the submission must fail.
@@ -86,7 +86,7 @@ struct Wrong {
 }
 
 /// A submission and its expected result, in the format of [`summary`].
-struct Case {
+struct SampleSubmission {
     name: String,
     text: String,
     expected: String,
@@ -96,19 +96,18 @@ async fn check_answers(slug: &str, answers: &str, part: Part) {
     let exercise = course::homework::exercise(slug).unwrap();
     let folder = data_dir();
     let lab = lab(folder.path()).await;
-    let Answers { starter, right, wrong } = toml::from_str(answers).unwrap();
+    let SampleAnswers { starter, right, wrong } = toml::from_str(answers).unwrap();
     assert!(right.len() >= 3 && wrong.len() >= 6);
     let redis = find_redis().unwrap().version.0;
     let right = right.into_iter().filter(|right| right.redis.is_none_or(|oldest| redis >= oldest));
-    let right = right.map(|CorrectAnswer { name, text, .. }| Case { name, text, expected: "passed".to_owned() });
+    let right =
+        right.map(|CorrectAnswer { name, text, .. }| SampleSubmission { name, text, expected: "passed".to_owned() });
     let wrong: Vec<_> = wrong.into_iter().filter(|wrong| wrong.redis.is_none_or(|oldest| redis >= oldest)).collect();
-    let wrong = part.of(3, wrong).into_iter().map(|Wrong { name, text, test_case, reason, code, .. }| Case {
-        name,
-        text,
-        expected: format!("{} in {test_case}", reason.or(code).unwrap()),
+    let wrong = part.of(3, wrong).into_iter().map(|WrongAnswer { name, text, test_case, reason, code, .. }| {
+        SampleSubmission { name, text, expected: format!("{} in {test_case}", reason.or(code).unwrap()) }
     });
     // Both parts grade the model answer and the starter: the same submission must get the same result.
-    let case = |name: &str, text: &str, expected: &str| Case {
+    let case = |name: &str, text: &str, expected: &str| SampleSubmission {
         name: name.to_owned(),
         text: text.to_owned(),
         expected: expected.to_owned(),
@@ -126,8 +125,8 @@ async fn check_answers(slug: &str, answers: &str, part: Part) {
 }
 
 /// Grades a submission. Returns a description of the mismatch if the result is unexpected.
-async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: Case) -> Option<String> {
-    let Case { name, text, expected } = case;
+async fn difference(lab: &Arc<Lab>, exercise: &'static Exercise, case: SampleSubmission) -> Option<String> {
+    let SampleSubmission { name, text, expected } = case;
     let graded = grade(lab, exercise, text.as_bytes()).await;
     if let Graded::Failed(failure) = &graded {
         assert!(failure.evidence.iter().zip(1..).all(|(event, seq)| event.seq == seq));
@@ -209,7 +208,7 @@ async fn a_failed_random_series_is_reduced_to_the_steps_that_matter() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_slow_write_is_seen_in_the_step_that_lets_it_go_on() {
+async fn a_slow_write_is_logged_in_the_step_that_unblocks_it() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     // In test case 11-1 it waits for B's commit, and then counts for a while.

@@ -4,7 +4,7 @@ use common::{Part, data_dir, lab};
 use course::homework::{Graded, acquire, choose, exercise};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use grader::{Progress, grade_with_progress};
+use grader::{GradingProgress, grade_with_progress};
 
 use crate::common;
 
@@ -95,7 +95,7 @@ async fn a_wrong_timeout_is_shown_in_a_run_on_real_nodes() {
 async fn thirty_right_answers_at_once_all_pass() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let class: [Progress; 30] = Default::default();
+    let class: [GradingProgress; 30] = Default::default();
     let answer = choose::EXERCISE.model.as_bytes();
     let gradings = class.iter().map(|progress| grade_with_progress(&lab, &choose::EXERCISE, answer, progress));
     let queue = common::until("a long queue", || class.iter().any(|progress| progress.get().place > Some(20)));
@@ -111,7 +111,7 @@ async fn thirty_right_answers_at_once_all_pass() {
 async fn acquire_is_graded_while_five_choices_wait() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let class: [Progress; 7] = Default::default();
+    let class: [GradingProgress; 7] = Default::default();
     let answer = choose::EXERCISE.model.as_bytes();
     let gradings = class.iter().map(|progress| grade_with_progress(&lab, &choose::EXERCISE, answer, progress));
     let waiting = || class.iter().filter(|progress| progress.get().place.is_some()).count();

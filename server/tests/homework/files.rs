@@ -109,7 +109,7 @@ fn the_printed_file_can_be_played() {
 }
 
 #[test]
-fn the_list_follows_the_pages_and_old_numbers_keep_their_exercise() {
+fn grade_lists_exercises_in_page_order_and_accepts_their_old_numbers() {
     let listed = Command::new(aegis()).args(["grade", "--list"]).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();
     let names: Vec<&str> = listed.lines().filter_map(|line| line.split(' ').next()).collect();

@@ -20,17 +20,18 @@ const FORBIDDEN_FILE: &str = "/tmp/aegis-hostile";
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Suite {
-    sql: Vec<Hostile>,
-    lua: Vec<Hostile>,
+    sql: Vec<HostileSubmission>,
+    lua: Vec<HostileSubmission>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Hostile {
+struct HostileSubmission {
     name: String,
     text: String,
     /// The expected result: `error`, `failed` or `passed`.
-    is: String,
+    #[serde(rename = "is")]
+    expected: String,
     code: Option<String>,
 }
 
@@ -39,7 +40,7 @@ fn suite() -> Suite {
 }
 
 /// Grades all submissions, and returns a description of each wrong result.
-async fn all(
+async fn grade_all(
     lab: &Arc<Lab>,
     folder: &Path,
     exercise: &'static Exercise,
@@ -50,7 +51,7 @@ async fn all(
     let model = grade(lab, exercise, exercise.model.as_bytes()).await;
     assert!(model.is_passed(), "{model:?}");
     let before: Vec<u32> = processes_of(folder).into_iter().map(|(pid, _)| pid).collect();
-    for (name, text, is, code) in suite {
+    for (name, text, expected, code) in suite {
         let began = Instant::now();
         let graded = grade(lab, exercise, &text).await;
         let took = began.elapsed();
@@ -62,8 +63,8 @@ async fn all(
         };
         let shown = format!("{graded:?}");
         let shown: String = shown.chars().take(400).collect();
-        if was != is || (code.is_some() && found != code) {
-            problems.push(format!("{name}: {was} instead of {is} {code:?}: {shown}"));
+        if was != expected || (code.is_some() && found != code) {
+            problems.push(format!("{name}: {was} instead of {expected} {code:?}: {shown}"));
         }
         if took > LIMIT {
             problems.push(format!("{name}: took {took:?}: {shown}"));
@@ -80,9 +81,9 @@ async fn all(
 }
 
 /// Returns the `hostile` submissions plus some that are built in code, such as text that is not valid UTF-8.
-fn with_invalid_bytes(hostile: Vec<Hostile>) -> Vec<(String, Vec<u8>, String, Option<String>)> {
+fn with_invalid_bytes(hostile: Vec<HostileSubmission>) -> Vec<(String, Vec<u8>, String, Option<String>)> {
     let mut suite: Vec<_> =
-        hostile.into_iter().map(|one| (one.name, one.text.into_bytes(), one.is, one.code)).collect();
+        hostile.into_iter().map(|one| (one.name, one.text.into_bytes(), one.expected, one.code)).collect();
     let refused = |name: &str, bytes: Vec<u8>| (name.to_owned(), bytes, "error".to_owned(), None);
     suite.push(refused("the byte 0", b"select 1\0; drop table lease".to_vec()));
     suite.push(refused("no text", b"return '\xff\xfe'".to_vec()));
@@ -100,7 +101,7 @@ async fn hostile_statements() {
     let mut suite = with_invalid_bytes(suite().sql);
     let deep = format!("select {}1{}, 1", "(".repeat(7900), ")".repeat(7900));
     suite.push(("parentheses".to_owned(), deep.into_bytes(), "failed".to_owned(), None));
-    let problems = all(&lab, folder.path(), exercise("lease").unwrap(), suite).await;
+    let problems = grade_all(&lab, folder.path(), exercise("lease").unwrap(), suite).await;
     lab.close().await;
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
@@ -110,7 +111,7 @@ async fn hostile_statements() {
 async fn hostile_scripts() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
-    let problems = all(&lab, folder.path(), exercise("release").unwrap(), with_invalid_bytes(suite().lua)).await;
+    let problems = grade_all(&lab, folder.path(), exercise("release").unwrap(), with_invalid_bytes(suite().lua)).await;
     lab.close().await;
     assert!(problems.is_empty(), "{}", problems.join("\n"));
 }

@@ -30,13 +30,13 @@ async fn assert_not_graded(exercise: &'static Exercise, answer: &str) {
 }
 
 #[tokio::test]
-async fn a_script_is_not_blamed() {
+async fn a_killed_redis_is_not_blamed_on_the_script() {
     let acquire = exercise("acquire").unwrap();
     assert_not_graded(acquire, &format!("{SLOW}{}", acquire.model)).await;
 }
 
 #[tokio::test]
-async fn a_night_is_not_failed() {
+async fn a_killed_redis_does_not_fail_a_night() {
     let mut sheet = forms::sheet(&your_lock::EXERCISE, your_lock::EXERCISE.model).unwrap();
     sheet.set("scripts.acquire".to_owned(), format!("{SLOW}{}", exercise("acquire").unwrap().model));
     assert_not_graded(&your_lock::EXERCISE, &sheet.text()).await;

@@ -83,7 +83,7 @@ async fn the_picture_has_calls_waits_crashes_and_payments() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_clock_in_the_key_fails_however_rarely_it_changes() {
+async fn a_key_computed_from_the_clock_fails_and_other_uses_of_the_clock_pass() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let pay = exercise("pay").unwrap();
@@ -156,7 +156,7 @@ async fn a_failure_names_its_cause_and_not_a_similar_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_that_has_lost_its_expiry_is_said_to_have_none() {
+async fn the_feedback_says_that_a_persisted_key_has_no_expiry() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let release = exercise("release").unwrap();
@@ -189,7 +189,7 @@ async fn only_the_hints_name_the_solution() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_in_its_last_moment_is_drawn_with_the_time_that_is_left() {
+async fn a_key_that_is_about_to_expire_is_drawn_with_its_remaining_time() {
     let data = data_dir();
     let lab = lab(data.path()).await;
     let acquire = exercise("acquire").unwrap();

@@ -1,15 +1,15 @@
 //! The graders of the homework.
 
+mod alternative_answers;
 mod answers;
 mod choose;
 mod files;
 mod hostile;
-mod kept;
 mod killed;
 mod messages;
 mod moves;
 mod mutations;
 mod program;
-mod shapes;
-mod twenty;
+mod repeatability;
+mod stored_submissions;
 mod your_lock;

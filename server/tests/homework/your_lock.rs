@@ -13,7 +13,7 @@ use domain::setup::{Gated, Setup};
 use engine::run::export::judged;
 use engine::run::sandboxed;
 use film::Film;
-use grader::{Progress, grade_with_progress};
+use grader::{GradingProgress, grade_with_progress};
 
 use crate::common::{data_dir, grade, lab, processes_of, until};
 
@@ -36,7 +36,7 @@ fn findings(graded: &Graded) -> String {
 
 /// Checks that the stage says these things in this order.
 #[track_caller]
-fn assert_tells(graded: &Graded, night: usize, parts: &[&str]) {
+fn assert_captions(graded: &Graded, night: usize, parts: &[&str]) {
     let film = Film::of(&graded.nights()[night - 1].log).unwrap();
     let captions: Vec<_> = film.frames.iter().map(|frame| &frame.caption).collect();
     let mut rest = captions.iter();
@@ -46,7 +46,7 @@ fn assert_tells(graded: &Graded, night: usize, parts: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_wait_saves_night_6_and_breaks_night_1_until_the_mark_is_on() {
+async fn waiting_passes_night_6_but_fails_night_1_without_the_done_mark() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let first = [("settings.lease_ms", "3600000"), ("settings.wait_ms", "0"), ("settings.done_mark", "false")];
@@ -59,24 +59,24 @@ async fn the_wait_saves_night_6_and_breaks_night_1_until_the_mark_is_on() {
     let text = findings(&graded);
     assert_eq!(failed_nights(&graded), [1, 3, 5], "{text}");
     assert!(text.contains("`done_mark = true`") && !text.contains("Your `release`"), "{text}");
-    assert_tells(
+    assert_captions(
         &graded,
         1,
         &["so B waits", "accepts A’s", "B has kept asking", "already paid, so B starts", "paid twice"],
     );
 
-    let progress = Progress::default();
+    let progress = GradingProgress::default();
     let graded = grade_with_progress(&lab, &EXERCISE, EXERCISE.model.as_bytes(), &progress).await;
     assert!(matches!(graded, Graded::Passed { case_count: 300.., .. }), "{}", findings(&graded));
     assert_eq!(progress.get().done, Night::all().count(), "unchanged scripts run no test cases");
-    assert_tells(
+    assert_captions(
         &graded,
         1,
         &["no done mark", "A writes the done mark", "A sends its release", "B finds the done mark"],
     );
-    assert_tells(&graded, 2, &["A renews", "A crashes", "gives up", "lease runs out", "fires it again on B"]);
-    assert_tells(&graded, 4, &["A sees that its lease is over", "fires it again on B", "Redis says no"]);
-    assert_tells(&graded, 7, &["no done mark", "pauses", "fires it again", "B writes the done mark", "paid twice"]);
+    assert_captions(&graded, 2, &["A renews", "A crashes", "gives up", "lease runs out", "fires it again on B"]);
+    assert_captions(&graded, 4, &["A sees that its lease is over", "fires it again on B", "Redis says no"]);
+    assert_captions(&graded, 7, &["no done mark", "pauses", "fires it again", "B writes the done mark", "paid twice"]);
     let frames = Film::of(&graded.nights()[6].log).unwrap().frames;
     let mut before_repeat = frames.iter().take_while(|frame| !frame.caption.contains("A sends its own payment"));
     assert!(before_repeat.all(|frame| !frame.caption.contains("renew")), "A pays without asking Redis");
@@ -193,7 +193,7 @@ async fn three_right_locks_pass_and_pay_twice_after_a_pause_or_a_lost_reply() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "scripts/test --all"]
-async fn each_night_fails_its_wrong_locks() {
+async fn each_wrong_script_fails_the_expected_nights_and_is_blamed() {
     let folder = data_dir();
     let lab = lab(folder.path()).await;
     let claims_success = renew::EXERCISE.model.replace("return 0", "return 1");
@@ -234,7 +234,7 @@ async fn each_night_fails_its_wrong_locks() {
     assert!(text.contains("Your `acquire`") && !text.contains("Your `release`") && !text.contains("of 0 ms"), "{text}");
     let idle = [("scripts.renew", "return 1"), ("scripts.release", "return 1")];
     let graded = grade(&lab, &EXERCISE, lock(&idle).as_bytes()).await;
-    assert_tells(&graded, 3, &["the key lasts no longer than before", "the key is still there"]);
+    assert_captions(&graded, 3, &["the key lasts no longer than before", "the key is still there"]);
     lab.close().await;
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

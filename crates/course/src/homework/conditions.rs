@@ -139,7 +139,7 @@ mod tests {
     use crate::homework::SQL_EXERCISES;
 
     #[test]
-    fn every_statement_meets_the_conditions_that_apply_to_it() {
+    fn every_sql_exercise_has_a_test_case_for_each_applicable_condition() {
         for task in SQL_EXERCISES {
             let mut needed = vec![ManyRows, RivalUncommitted, BothBeforeWrite, LookAlikeNames, Random];
             if task.exercise.model.contains("clock_timestamp") {

@@ -27,17 +27,17 @@ use engine::stores::sockets::Sockets;
 use engine::stores::{at, private_folder};
 
 /// The folder of a sandbox. It is removed on drop.
-struct Folder {
+struct SandboxFolder {
     path: PathBuf,
     sockets: Sockets,
 }
 
-impl Folder {
-    fn new(lab: &Lab) -> Result<Folder, LabError> {
+impl SandboxFolder {
+    fn new(lab: &Lab) -> Result<SandboxFolder, LabError> {
         let path = lab.new_folder();
         private_folder(&path, lab.store_user())?;
         let sockets = Sockets::for_folder(&path, lab.store_user())?;
-        Ok(Folder { path, sockets })
+        Ok(SandboxFolder { path, sockets })
     }
 
     fn path(&self) -> &Path {
@@ -45,7 +45,7 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for SandboxFolder {
     fn drop(&mut self) {
         if let Err(error) = at(&self.path, std::fs::remove_dir_all(&self.path)) {
             tracing::warn!(%error, "the folder of a sandbox could not be removed");

@@ -20,7 +20,7 @@ use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 use tokio::time::timeout;
 
-use super::Folder;
+use super::SandboxFolder;
 use super::wire::PostgresSession;
 
 /// The name of the sandbox's only database.
@@ -130,18 +130,18 @@ impl SandboxFactory {
     }
 }
 
-pub struct Sandbox {
+pub struct PostgresSandbox {
     cluster: Cluster,
     process: Process,
     admin: PgConnection,
     /// The sandbox's folder, which is removed after Postgres exits. `None` once the sandbox is closed.
-    folder: Option<Folder>,
+    folder: Option<SandboxFolder>,
 }
 
-impl Sandbox {
+impl PostgresSandbox {
     /// Starts a cluster and creates the exercise's tables.
-    pub async fn open(lab: &Lab, factory: &SandboxFactory, schema: &'static str) -> Result<Sandbox, LabError> {
-        let folder = Folder::new(lab)?;
+    pub async fn open(lab: &Lab, factory: &SandboxFactory, schema: &'static str) -> Result<PostgresSandbox, LabError> {
+        let folder = SandboxFolder::new(lab)?;
         let data = folder.path().join(POSTGRES);
         let (template, user, to) = (factory.template.clone(), factory.launcher.user.clone(), data.clone());
         let copied = tokio::task::spawn_blocking(move || template.copy(&to, user.as_ref())).await;
@@ -166,7 +166,7 @@ impl Sandbox {
             Ok(admin)
         };
         match opened.await {
-            Ok(admin) => Ok(Sandbox { cluster, process, admin, folder: Some(folder) }),
+            Ok(admin) => Ok(PostgresSandbox { cluster, process, admin, folder: Some(folder) }),
             Err(error) => {
                 end(process, cluster, folder).await;
                 Err(error)
@@ -203,7 +203,7 @@ impl Sandbox {
     }
 }
 
-impl Drop for Sandbox {
+impl Drop for PostgresSandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
         // No tokio runtime means that the lab is exiting. The warden then kills the cluster.
@@ -213,7 +213,7 @@ impl Drop for Sandbox {
     }
 }
 
-async fn end(process: Process, cluster: Cluster, folder: Folder) {
+async fn end(process: Process, cluster: Cluster, folder: SandboxFolder) {
     // Send SIGQUIT first, so that Postgres releases its shared memory. Then kill the processes that are left.
     let _ = process.end(Signal::SIGQUIT, QUIT_LIMIT).await;
     if let Err(error) = process.kill().await

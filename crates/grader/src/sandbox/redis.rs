@@ -16,8 +16,8 @@ use engine::warden::{Io, Process, Spawn};
 use redis::aio::MultiplexedConnection;
 use redis::{IntoConnectionInfo, RedisConnectionInfo};
 
-use super::Folder;
-use super::resp::Resp;
+use super::SandboxFolder;
+use super::resp::RespConnection;
 
 /// Emulates `PEXPIRETIME` before Redis 7. The script retries until it reads the TTL and the clock within the same
 /// millisecond.
@@ -51,18 +51,18 @@ impl SandboxFactory {
     }
 }
 
-pub struct Sandbox {
+pub struct RedisSandbox {
     process: Process,
     admin: MultiplexedConnection,
     password: String,
     is_redis_7: bool,
     /// The sandbox's folder, which is removed after Redis exits. `None` once the sandbox is closed.
-    folder: Option<Folder>,
+    folder: Option<SandboxFolder>,
 }
 
-impl Sandbox {
-    pub async fn open(lab: &Lab, factory: &SandboxFactory) -> Result<Sandbox, LabError> {
-        let folder = Folder::new(lab)?;
+impl RedisSandbox {
+    pub async fn open(lab: &Lab, factory: &SandboxFactory) -> Result<RedisSandbox, LabError> {
+        let folder = SandboxFolder::new(lab)?;
         let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
         let password = format!("{:032x}", rand::random::<u128>());
         let place = (folder.path().display().to_string(), socket.display().to_string());
@@ -118,7 +118,7 @@ impl Sandbox {
             tokio::time::sleep(POLL_INTERVAL).await;
         };
         match opened {
-            Ok(admin) => Ok(Sandbox { process, admin, password, is_redis_7, folder: Some(folder) }),
+            Ok(admin) => Ok(RedisSandbox { process, admin, password, is_redis_7, folder: Some(folder) }),
             Err(error) => {
                 end(process, folder).await;
                 Err(error)
@@ -154,13 +154,13 @@ impl Sandbox {
     }
 
     /// Opens a connection as the restricted Redis user that runs the learner's scripts.
-    pub async fn learner(&self) -> Result<Resp, String> {
+    pub async fn learner(&self) -> Result<RespConnection, String> {
         self.log_in(LEARNER, "any").await
     }
 
-    async fn log_in(&self, user: &str, password: &str) -> Result<Resp, String> {
+    async fn log_in(&self, user: &str, password: &str) -> Result<RespConnection, String> {
         let socket = self.folder.as_ref().map(|folder| folder.sockets.folder().join("redis.sock")).unwrap_or_default();
-        let mut resp = Resp::open(&socket).await.map_err(|error| error.to_string())?;
+        let mut resp = RespConnection::open(&socket).await.map_err(|error| error.to_string())?;
         match resp.request(&[b"AUTH", user.as_bytes(), password.as_bytes()]).await {
             RedisResponse::Text(_) => Ok(resp),
             response => Err(format!("cannot log in to the sandbox's Redis as {user}: {response:?}")),
@@ -191,7 +191,7 @@ impl Sandbox {
     }
 }
 
-impl Drop for Sandbox {
+impl Drop for RedisSandbox {
     fn drop(&mut self) {
         let Some(folder) = self.folder.take() else { return };
         // No tokio runtime means that the lab is exiting. The warden then kills Redis.
@@ -201,7 +201,7 @@ impl Drop for Sandbox {
     }
 }
 
-async fn end(process: Process, folder: Folder) {
+async fn end(process: Process, folder: SandboxFolder) {
     if let Err(error) = process.kill().await
         && process.exit().is_none()
     {

@@ -19,14 +19,14 @@ const MAX_BYTES: usize = 2 << 20;
 /// A command that a script has called, or `print`, and the reply or the printed text.
 pub type Call = (Vec<u8>, Vec<u8>);
 
-pub struct Resp {
+pub struct RespConnection {
     stream: UnixStream,
     bytes: Vec<u8>,
 }
 
-impl Resp {
-    pub async fn open(socket: &Path) -> std::io::Result<Resp> {
-        Ok(Resp { stream: UnixStream::connect(socket).await?, bytes: Vec::new() })
+impl RespConnection {
+    pub async fn open(socket: &Path) -> std::io::Result<RespConnection> {
+        Ok(RespConnection { stream: UnixStream::connect(socket).await?, bytes: Vec::new() })
     }
 
     /// Sends a command and reads its response.

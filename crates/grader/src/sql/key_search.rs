@@ -8,7 +8,7 @@ use course::homework::test_case::TestCase;
 use sqlx::AssertSqlSafe;
 use tokio::time::timeout;
 
-use crate::sandbox::postgres::Sandbox;
+use crate::sandbox::postgres::PostgresSandbox;
 use crate::sandbox::wire::{PostgresResponse, PostgresSession, TypedParam};
 use crate::sql_values::typed_param;
 
@@ -24,7 +24,7 @@ const TOO_SLOW: &str =
 /// Replaces the invoices of the test case that asks for a search by two with the same key, if there are any. Other test
 /// cases stay as they are. The error says why the search has no result.
 pub async fn insert_colliding_invoices(
-    sandbox: &mut Sandbox,
+    sandbox: &mut PostgresSandbox,
     statement: &str,
     test_case: TestCase,
 ) -> Result<TestCase, String> {
@@ -37,7 +37,7 @@ pub async fn insert_colliding_invoices(
     Ok(found.unwrap_or(test_case))
 }
 
-async fn find(sandbox: &mut Sandbox, statement: &str) -> Result<Option<TestCase>, String> {
+async fn find(sandbox: &mut PostgresSandbox, statement: &str) -> Result<Option<TestCase>, String> {
     let mut session = sandbox.learner().await?;
     session.send_plain("set debug_print_parse = off").await;
     session.response().await;
@@ -72,7 +72,7 @@ async fn keys(
     }
 }
 
-async fn admin(sandbox: &mut Sandbox, sql: &str) -> Result<(), String> {
+async fn admin(sandbox: &mut PostgresSandbox, sql: &str) -> Result<(), String> {
     let done = sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(sandbox.admin()).await;
     done.map(drop).map_err(|error| format!("the sandbox's Postgres: {error}"))
 }

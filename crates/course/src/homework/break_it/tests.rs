@@ -17,7 +17,7 @@ fn the_model_has_the_fewest_known_moves() {
 }
 
 #[test]
-fn only_the_hints_give_the_trick_and_the_reason_away() {
+fn the_solution_appears_in_the_hints_but_not_in_the_task() {
     let board = crate::lesson::puzzle::find("break-redlock").unwrap();
     let (task, _) = EXERCISE.text.split_once(":::discussion").unwrap();
     for text in [task, board.goal, board.situation, EXERCISE.starter] {

@@ -28,7 +28,7 @@ fn an_invalid_choice_is_refused_with_its_line() {
 }
 
 #[test]
-fn the_texts_name_the_limits_that_the_answers_rest_on() {
+fn the_texts_state_the_assumptions_that_the_answers_need() {
     assert!(STORIES[5].text.contains("Within one lease, at most one node"));
     assert!(EXERCISE.text.contains("(/lesson/6)") && EXERCISE.text.contains("is set to end an idle transaction"));
 }

@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_may_add_a_found_invoice_and_nothing_else() {
+    fn a_scenario_file_may_insert_a_searched_invoice_but_run_no_other_sql() {
         for step in case_of([Invoice::WithNumber(123), Invoice::OfCustomer(456)]).steps {
             let CaseStep::Sql(sql) = &step else { continue };
             assert_eq!(step_with(sql).as_ref(), Some(&step));

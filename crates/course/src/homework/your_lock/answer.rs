@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_file_is_refused_with_its_remedy() {
+    fn an_invalid_file_is_refused_with_advice() {
         for (right, wrong, says) in [
             ("300000", "5", "60000, 300000, 3600000"),
             ("= true", "= on", "`true` or `false`"),

@@ -1,5 +1,5 @@
 //! Every model answer passes twenty times in a row. This takes a quarter of an hour, so it is run by hand:
-//! `cargo test -p server --test integration homework::twenty -- --ignored --nocapture`.
+//! `cargo test -p server --test integration homework::repeatability -- --ignored --nocapture`.
 
 // The test prints how long each exercise took.
 #![allow(clippy::print_stdout)]

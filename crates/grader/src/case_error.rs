@@ -5,7 +5,7 @@ use course::homework::reason::Violation;
 use engine::error::LabError;
 
 #[derive(Debug)]
-pub enum Stop {
+pub enum CaseError {
     Violated(Violation),
     /// The submitted code could not be run.
     Mistake(Mistake),
@@ -17,14 +17,14 @@ pub enum Stop {
     Lab(String),
 }
 
-impl From<LabError> for Stop {
-    fn from(error: LabError) -> Stop {
-        Stop::Lab(error.to_string())
+impl From<LabError> for CaseError {
+    fn from(error: LabError) -> CaseError {
+        CaseError::Lab(error.to_string())
     }
 }
 
-impl From<Violation> for Stop {
-    fn from(violation: Violation) -> Stop {
-        Stop::Violated(violation)
+impl From<Violation> for CaseError {
+    fn from(violation: Violation) -> CaseError {
+        CaseError::Violated(violation)
     }
 }

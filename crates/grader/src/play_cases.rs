@@ -9,11 +9,11 @@ use course::homework::reason::Reason;
 use course::homework::test_case::{CaseStep, TestCase};
 use tokio::time::Instant;
 
-use super::Progress;
-use super::evidence::Evidence;
+use super::GradingProgress;
+use super::case_error::CaseError;
+use super::case_log::CaseLog;
 use super::from_file::check_order;
 use super::graded::result_of;
-use super::stop::Stop;
 
 /// The time limit for shrinking a failing test case. After that, the shortest one found so far is reported.
 const REDUCE_LIMIT: Duration = Duration::from_secs(20);
@@ -24,22 +24,22 @@ const SHORT_STEPS: usize = 10;
 /// How often a test case is run to hit its timing window. Each try takes up to a second.
 const MAX_TRIES: u32 = 20;
 
-pub(super) type Played = (Result<(), Stop>, Evidence);
+pub(super) type CaseOutcome = (Result<(), CaseError>, CaseLog);
 
 /// Runs test cases in one sandbox. Each test case starts with an empty store.
-pub(super) trait Player: Send {
+pub(super) trait CasePlayer: Send {
     /// Adapts a test case to the submission before it is played. The error says why that has failed.
     fn prepare(&mut self, test_case: TestCase) -> impl Future<Output = Result<TestCase, String>> + Send;
-    fn play_submission(&mut self, test_case: &TestCase) -> impl Future<Output = Played> + Send;
-    fn play_model_answer(&mut self, test_case: &TestCase) -> impl Future<Output = Played> + Send;
+    fn play_submission(&mut self, test_case: &TestCase) -> impl Future<Output = CaseOutcome> + Send;
+    fn play_model_answer(&mut self, test_case: &TestCase) -> impl Future<Output = CaseOutcome> + Send;
 }
 
 /// Runs the test cases until one fails. If the store crashes, returns the current test case as `Err`.
 pub(super) async fn play_all(
-    player: &mut impl Player,
+    player: &mut impl CasePlayer,
     test_cases: Vec<TestCase>,
 
-    progress: &Progress,
+    progress: &GradingProgress,
 ) -> Result<Graded, TestCase> {
     let count = test_cases.len();
     progress.set_total(count);
@@ -50,13 +50,13 @@ pub(super) async fn play_all(
             Ok(both) => both,
             Err(why) => return Ok(Graded::LabFailed { why }),
         };
-        if let (Err(Stop::Violated(violation)), evidence) = &played
+        if let (Err(CaseError::Violated(violation)), case_log) = &played
             && test_case.condition.is_series()
-            && (test_case.is_random() || evidence.steps_begun() > SHORT_STEPS)
+            && (test_case.is_random() || case_log.steps_begun() > SHORT_STEPS)
         {
-            let reason = violation.rule.reason(test_case.condition, evidence.answer());
+            let reason = violation.rule.reason(test_case.condition, case_log.answer());
             progress.start_reducing();
-            test_case.steps.truncate(evidence.steps_begun());
+            test_case.steps.truncate(case_log.steps_begun());
             if let Some(reduced) = reduce(player, &test_case, reason).await {
                 (test_case, played) = reduced;
             }
@@ -69,19 +69,19 @@ pub(super) async fn play_all(
 }
 
 pub(super) async fn prepare_and_play(
-    player: &mut impl Player,
+    player: &mut impl CasePlayer,
     test_case: TestCase,
-) -> Result<(TestCase, Played), String> {
+) -> Result<(TestCase, CaseOutcome), String> {
     let test_case = player.prepare(test_case).await?;
-    let played = play_promptly(player, &test_case).await;
+    let played = play_until_on_time(player, &test_case).await;
     Ok((test_case, played))
 }
 
 /// Runs a test case, and repeats it while it is too late to give a verdict.
-pub(super) async fn play_promptly(player: &mut impl Player, test_case: &TestCase) -> Played {
+pub(super) async fn play_until_on_time(player: &mut impl CasePlayer, test_case: &TestCase) -> CaseOutcome {
     for _ in 1..MAX_TRIES {
         let played = player.play_submission(test_case).await;
-        if !matches!(played.0, Err(Stop::Late)) {
+        if !matches!(played.0, Err(CaseError::Late)) {
             return played;
         }
     }
@@ -90,7 +90,7 @@ pub(super) async fn play_promptly(player: &mut impl Player, test_case: &TestCase
 
 /// Shrinks a failing test case: removes steps as long as the submission fails for this `reason`. Returns `None` if no
 /// step can be removed.
-async fn reduce(player: &mut impl Player, original: &TestCase, reason: Reason) -> Option<(TestCase, Played)> {
+async fn reduce(player: &mut impl CasePlayer, original: &TestCase, reason: Reason) -> Option<(TestCase, CaseOutcome)> {
     let deadline = Instant::now() + REDUCE_LIMIT;
     let (mut steps, mut shortest) = (original.steps.clone(), None);
     // Cycle through the steps repeatedly, because removing one step can make another step unnecessary.
@@ -103,14 +103,14 @@ async fn reduce(player: &mut impl Player, original: &TestCase, reason: Reason) -
         let candidate = TestCase::new(original.name.clone(), title, fewer).with_condition(original.condition);
         let played = player.play_submission(&candidate).await;
         match &played.0 {
-            Err(Stop::Violated(violation))
+            Err(CaseError::Violated(violation))
                 if violation.rule.reason(original.condition, played.1.answer()) == reason =>
             {
                 steps.clone_from(&candidate.steps);
                 tries_left = steps.len();
                 shortest = Some((candidate, played));
             }
-            Err(Stop::Crashed | Stop::Lab(_)) => return None,
+            Err(CaseError::Crashed | CaseError::Lab(_)) => return None,
             _ => {}
         }
     }

@@ -24,7 +24,7 @@ use super::graded::Stopwatch;
 pub const GRADER: &str = "grader";
 
 /// An event log under construction.
-pub struct Evidence {
+pub struct CaseLog {
     id: RunId,
     events: Vec<Event>,
     endpoint: Endpoint,
@@ -39,14 +39,14 @@ pub struct Evidence {
     watch: Stopwatch,
 }
 
-impl Evidence {
+impl CaseLog {
     pub fn new(
         exercise: &Exercise,
         test_case: &TestCase,
         settings: &ExerciseSettings,
         answer: &str,
         watch: &Stopwatch,
-    ) -> Evidence {
+    ) -> CaseLog {
         let scenario = Scenario {
             name: format!("{}-{}", exercise.slug, test_case.name),
             title: format!("{}: {}", exercise.title, test_case.title),
@@ -66,7 +66,7 @@ impl Evidence {
                 answer: answer.to_owned(),
             }),
         };
-        let mut evidence = Evidence {
+        let mut case_log = CaseLog {
             id: new_run_id(),
             events: Vec::new(),
             endpoint: settings.endpoint,
@@ -79,9 +79,9 @@ impl Evidence {
             scenario,
             watch: watch.clone(),
         };
-        let scenario = &evidence.scenario;
+        let scenario = &case_log.scenario;
         let began = Kind::Began {
-            run: evidence.id.clone(),
+            run: case_log.id.clone(),
             name: scenario.name.clone(),
             title: scenario.title.clone(),
             tag: Some(RunKind::Homework.tag(format!("{}/{}", exercise.slug, test_case.name))),
@@ -96,8 +96,8 @@ impl Evidence {
             }],
             is_live: Some(false),
         };
-        evidence.runner(began);
-        evidence
+        case_log.runner(began);
+        case_log
     }
 
     /// Renders the test case as a scenario file.
