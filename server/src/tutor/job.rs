@@ -3,7 +3,7 @@
 use app::lesson::job::JobPage;
 use app::lesson::pages::decision::Decision;
 use app::lesson::pages::guide::{self, Guide};
-use course::lesson::advice::Job;
+use course::lesson::advice::JobProfile;
 
 use super::progress::{DECISION_KEY, JOB_KEY};
 use super::service::{Tutor, TutorError};
@@ -18,17 +18,17 @@ impl Tutor {
         })
     }
 
-    pub async fn job(&self, learner: &str) -> Result<Job, TutorError> {
+    pub async fn job(&self, learner: &str) -> Result<JobProfile, TutorError> {
         Ok(self.stored(learner, JOB_KEY).await?)
     }
 
     pub async fn job_page(&self, learner: &str) -> Result<JobPage, TutorError> {
         let job = self.job(learner).await?;
-        let tested = recorded::find(&job.plan().measured_name());
+        let tested = recorded::find(&job.recommendation().measured_name());
         Ok(guide::job_page(&job, tested, chrono::Utc::now().timestamp_millis()))
     }
 
-    pub async fn describe_job(&self, learner: &str, job: Job) -> Result<(), TutorError> {
+    pub async fn describe_job(&self, learner: &str, job: JobProfile) -> Result<(), TutorError> {
         Ok(self.store(learner, JOB_KEY, &job).await?)
     }
 

@@ -7,7 +7,7 @@ use app::lesson::pages::{Lesson, LessonProgress, ProofAt};
 use app::lesson::scenes::data::StoredResult;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
-use course::lesson::advice::Job;
+use course::lesson::advice::JobProfile;
 use course::lesson::{Check, STEPS, earlier, finale};
 use engine::error::LabError;
 use serde::{Deserialize, Serialize};
@@ -48,7 +48,7 @@ pub struct File {
     #[serde(default, skip_serializing_if = "Decision::is_empty")]
     decision: Decision,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    job: Option<Job>,
+    job: Option<JobProfile>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     homework: SavedHomework,
 }

@@ -2,46 +2,47 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`plan`] | the smallest change that meets the answers, and what the page says about it |
+//! | [`recommendation`] | the smallest change that meets the answers, and what the page says about it |
 //! | [`recipe`], `shedlock` | the code to copy: from `examples/`, or an annotation for Spring |
-//! | [`duties`] | the limits of that code |
+//! | [`precautions`] | the limits of that code |
 //! | [`schedule`] | reads the learner's schedule and zone, and computes their ticks |
-//! | [`library`] | writes that schedule for each language's cron library |
+//! | [`cron_library`] | writes that schedule for each language's cron library |
 
-pub mod duties;
-pub mod library;
-pub mod plan;
+pub mod cron_library;
+pub mod precautions;
 pub mod recipe;
+pub mod recommendation;
 pub mod schedule;
 mod shedlock;
 
 use serde::{Deserialize, Serialize};
 
-use self::recipe::{Key, Language};
+use self::recipe::{KeySupport, RecipeLanguage};
 
 /// The learner's answers. They are stored with the learner's progress, hence the fixed names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Job {
-    pub worse: Worse,
-    pub store: Store,
-    pub key: Key,
-    pub length: Length,
-    pub language: Language,
-    pub cron: Typed,
-    pub zone: Typed,
+pub struct JobProfile {
+    #[serde(rename = "worse")]
+    pub worst_failure: WorstFailure,
+    pub store: JobStore,
+    pub key: KeySupport,
+    pub length: RunLength,
+    pub language: RecipeLanguage,
+    pub cron: ShortText,
+    pub zone: ShortText,
 }
 
-impl Default for Job {
-    fn default() -> Job {
-        Job {
-            worse: Worse::default(),
-            store: Store::default(),
-            key: Key::default(),
-            length: Length::default(),
-            language: Language::default(),
-            cron: Typed(super::scripts::CRON.to_owned()),
-            zone: Typed("UTC".to_owned()),
+impl Default for JobProfile {
+    fn default() -> JobProfile {
+        JobProfile {
+            worst_failure: WorstFailure::default(),
+            store: JobStore::default(),
+            key: KeySupport::default(),
+            length: RunLength::default(),
+            language: RecipeLanguage::default(),
+            cron: ShortText(super::scripts::CRON.to_owned()),
+            zone: ShortText("UTC".to_owned()),
         }
     }
 }
@@ -49,26 +50,26 @@ impl Default for Job {
 /// A short text that the learner has typed. It is kept even if it is wrong, so that they can correct it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Typed(pub String);
+pub struct ShortText(pub String);
 
-impl Typed {
+impl ShortText {
     pub const MAX_CHARS: usize = 200;
 }
 
-impl TryFrom<String> for Typed {
+impl TryFrom<String> for ShortText {
     type Error = String;
 
-    fn try_from(text: String) -> Result<Typed, String> {
-        match text.chars().count() > Typed::MAX_CHARS || text.contains('\0') {
-            true => Err(format!("a schedule or zone may have at most {} characters, and no NUL", Typed::MAX_CHARS)),
-            false => Ok(Typed(text)),
+    fn try_from(text: String) -> Result<ShortText, String> {
+        match text.chars().count() > ShortText::MAX_CHARS || text.contains('\0') {
+            true => Err(format!("a schedule or zone may have at most {} characters, and no NUL", ShortText::MAX_CHARS)),
+            false => Ok(ShortText(text)),
         }
     }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Worse {
+pub enum WorstFailure {
     #[default]
     Twice,
     Miss,
@@ -78,7 +79,7 @@ pub enum Worse {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Store {
+pub enum JobStore {
     #[default]
     Postgres,
     Redis,
@@ -86,7 +87,7 @@ pub enum Store {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Length {
+pub enum RunLength {
     Seconds,
     #[default]
     Minutes,
@@ -94,7 +95,7 @@ pub enum Length {
 }
 
 pub struct JobQuestion {
-    /// The field of [`Job`] that the question fills.
+    /// The field of [`JobProfile`] that the question fills.
     pub field: &'static str,
     pub text: &'static str,
     /// Each choice as its value, its text and some examples.
@@ -141,7 +142,7 @@ mod tests {
     fn every_choice_is_a_value_of_its_field() {
         for question in QUESTIONS {
             for (value, ..) in question.choices {
-                let job: Job = from_value(json!({ question.field: value })).unwrap();
+                let job: JobProfile = from_value(json!({ question.field: value })).unwrap();
                 assert_eq!(json!(job)[question.field], *value);
             }
         }
@@ -150,8 +151,8 @@ mod tests {
     #[test]
     fn answers_of_an_earlier_release_keep_their_nightly_tick() {
         let stored = json!({ "worse": "miss", "store": "redis", "key": "no", "length": "hour", "language": "go" });
-        let job: Job = from_value(stored).unwrap();
-        assert_eq!(job.plan().name(), "redis-lease-go-no-key");
+        let job: JobProfile = from_value(stored).unwrap();
+        assert_eq!(job.recommendation().name(), "redis-lease-go-no-key");
         assert_eq!([job.cron.0, job.zone.0], ["0 0 2 * * *", "UTC"]);
     }
 }

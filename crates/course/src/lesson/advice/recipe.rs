@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Store, shedlock};
+use super::{JobStore, shedlock};
 
 /// A recipe without its key lacks the line that contains this.
 pub const KEY_HEADER: &str = "Idempotency-Key";
@@ -21,22 +21,22 @@ const FOR_THE_LAB: &str = "Only the lab's bank needs redirects. Elsewhere, a log
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipe {
     /// Runs each tick at least once.
-    Lease(Store, Key),
+    Lease(JobStore, KeySupport),
     /// Runs each tick at most once.
-    Claim(Store),
+    Claim(JobStore),
     /// The finale's job: ShedLock with a done mark, a retry and a key. It has no helper, and exists only in Java.
     Finale,
 }
 
 /// A recipe in one language.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Form {
+pub struct RecipeVariant {
     pub recipe: Recipe,
-    pub language: Language,
+    pub language: RecipeLanguage,
 }
 
 /// What the page fills into a job's file.
-pub struct Settings {
+pub struct JobSettings {
     pub cron: String,
     pub zone: String,
     pub longest_run_s: u32,
@@ -47,7 +47,7 @@ pub struct Settings {
 /// Whether the receiver takes an idempotency key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Key {
+pub enum KeySupport {
     #[default]
     Yes,
     No,
@@ -55,7 +55,7 @@ pub enum Key {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
-pub enum Language {
+pub enum RecipeLanguage {
     #[default]
     Java,
     Python,
@@ -63,8 +63,9 @@ pub enum Language {
     Go,
 }
 
-impl Language {
-    pub const ALL: [Language; 4] = [Language::Java, Language::Python, Language::Node, Language::Go];
+impl RecipeLanguage {
+    pub const ALL: [RecipeLanguage; 4] =
+        [RecipeLanguage::Java, RecipeLanguage::Python, RecipeLanguage::Node, RecipeLanguage::Go];
 
     pub fn title(self) -> &'static str {
         self.into()
@@ -77,10 +78,10 @@ impl Language {
     /// How a job's file writes a number of seconds.
     fn seconds(self, count: u32) -> String {
         match self {
-            Language::Java => format!("ofSeconds({count})"),
-            Language::Python => format!("seconds={count}"),
-            Language::Node => format!("Seconds: {count}"),
-            Language::Go => format!("{count} * time.Second"),
+            RecipeLanguage::Java => format!("ofSeconds({count})"),
+            RecipeLanguage::Python => format!("seconds={count}"),
+            RecipeLanguage::Node => format!("Seconds: {count}"),
+            RecipeLanguage::Go => format!("{count} * time.Second"),
         }
     }
 
@@ -90,12 +91,12 @@ impl Language {
         let comment = format!("// {FOR_THE_LAB}\n");
         let Some((before, rest)) = job.split_once(&comment) else { return job.to_owned() };
         let moved = match self {
-            Language::Java | Language::Python => None,
-            Language::Node => rest.split_once(",\n").map(|(option, after)| {
+            RecipeLanguage::Java | RecipeLanguage::Python => None,
+            RecipeLanguage::Node => rest.split_once(",\n").map(|(option, after)| {
                 let body = option.trim_start().replacen("redirect:", "return", 1);
                 ("redirect: redirects(),", after, format!("function redirects() {{\n  {body};\n}}"))
             }),
-            Language::Go => rest.split_once("\n\t}\n").map(|(block, after)| {
+            RecipeLanguage::Go => rest.split_once("\n\t}\n").map(|(block, after)| {
                 let function = format!("func limitRedirects(client *http.Client) {{\n{block}\n\t}}\n}}");
                 ("limitRedirects(&client)", after, function)
             }),
@@ -106,22 +107,22 @@ impl Language {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum FileRole {
     Job,
     /// A class that only this job uses.
-    Part,
+    JobClass,
     Properties,
     /// Copied once, for any number of jobs.
     Helper,
     Tables,
     Libraries,
     /// Needed only to start the recipe on its own.
-    Frame,
+    Scaffolding,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct File {
-    pub role: Role,
+pub struct RecipeFile {
+    pub role: FileRole,
     /// The path within the application's folder.
     pub path: &'static str,
     pub text: String,
@@ -129,7 +130,7 @@ pub struct File {
 
 macro_rules! folder {
     ($folder:expr, $($role:ident $path:literal),*) => {
-        &[$((Role::$role, $path, include_str!(concat!("../../../../../examples/", $folder, "/", $path)))),*]
+        &[$((FileRole::$role, $path, include_str!(concat!("../../../../../examples/", $folder, "/", $path)))),*]
     };
 }
 
@@ -137,72 +138,75 @@ macro_rules! folder {
 macro_rules! files {
     ($recipe:literal, $language:expr $(, $tables:literal)?) => {
         match $language {
-            Language::Java => folder!(
+            RecipeLanguage::Java => folder!(
                 concat!($recipe, "/java"),
                 Job "src/main/java/com/example/demo/SettleInvoices.java",
                 Helper "src/main/java/com/example/demo/Ticks.java",
                 $(Tables $tables,)?
                 Libraries "pom.xml",
-                Frame "src/main/resources/application.properties",
-                Frame "src/main/java/com/example/demo/DemoApplication.java",
-                Frame "aegis.toml"
+                Scaffolding "src/main/resources/application.properties",
+                Scaffolding "src/main/java/com/example/demo/DemoApplication.java",
+                Scaffolding "aegis.toml"
             ),
-            Language::Python => folder!(
+            RecipeLanguage::Python => folder!(
                 concat!($recipe, "/python"),
                 Job "job.py",
                 Helper "ticks.py",
                 $(Tables $tables,)?
                 Libraries "requirements.txt",
-                Frame "aegis.toml"
+                Scaffolding "aegis.toml"
             ),
-            Language::Node => folder!(
+            RecipeLanguage::Node => folder!(
                 concat!($recipe, "/node"),
                 Job "job.mjs",
                 Helper "ticks.mjs",
                 $(Tables $tables,)?
                 Libraries "package.json",
-                Frame "aegis.toml"
+                Scaffolding "aegis.toml"
             ),
-            Language::Go => folder!(
+            RecipeLanguage::Go => folder!(
                 concat!($recipe, "/go"),
                 Job "job.go",
                 Helper "ticks/ticks.go",
                 $(Tables $tables,)?
                 Libraries "go.mod",
-                Frame "aegis.toml"
+                Scaffolding "aegis.toml"
             ),
         }
     };
 }
 
-impl Form {
-    pub const FINALE: Form = Form { recipe: Recipe::Finale, language: Language::Java };
+impl RecipeVariant {
+    pub const FINALE: RecipeVariant = RecipeVariant { recipe: Recipe::Finale, language: RecipeLanguage::Java };
 
-    pub fn all() -> impl Iterator<Item = Form> {
-        let on = |store| [Recipe::Lease(store, Key::Yes), Recipe::Lease(store, Key::No), Recipe::Claim(store)];
-        let recipes = [Store::Postgres, Store::Redis].into_iter().flat_map(on);
-        recipes.flat_map(|recipe| Language::ALL.map(|language| Form { recipe, language })).chain([Form::FINALE])
+    pub fn all() -> impl Iterator<Item = RecipeVariant> {
+        let on =
+            |store| [Recipe::Lease(store, KeySupport::Yes), Recipe::Lease(store, KeySupport::No), Recipe::Claim(store)];
+        let recipes = [JobStore::Postgres, JobStore::Redis].into_iter().flat_map(on);
+        recipes
+            .flat_map(|recipe| RecipeLanguage::ALL.map(|language| RecipeVariant { recipe, language }))
+            .chain([RecipeVariant::FINALE])
     }
 
     /// The name for `aegis app example`, such as `redis-lease-go-no-key`.
     pub fn name(self) -> String {
         let folder = match self.recipe {
-            Recipe::Lease(Store::Postgres, _) => "database-lease",
-            Recipe::Claim(Store::Postgres) => "claim-per-tick",
-            Recipe::Lease(Store::Redis, _) => "redis-lease",
-            Recipe::Claim(Store::Redis) => "redis-claim",
+            Recipe::Lease(JobStore::Postgres, _) => "database-lease",
+            Recipe::Claim(JobStore::Postgres) => "claim-per-tick",
+            Recipe::Lease(JobStore::Redis, _) => "redis-lease",
+            Recipe::Claim(JobStore::Redis) => "redis-claim",
             Recipe::Finale => return "shedlock".to_owned(),
         };
         format!("{folder}-{}{}", self.language.name(), if self.drops_key() { "-no-key" } else { "" })
     }
 
     fn drops_key(self) -> bool {
-        matches!(self.recipe, Recipe::Lease(_, Key::No))
+        matches!(self.recipe, Recipe::Lease(_, KeySupport::No))
     }
 
-    /// The form whose results stand for this one. Without its key, a recipe is measured only in Go.
-    pub fn measured(self) -> Form {
-        if self.drops_key() { Form { language: Language::Go, ..self } } else { self }
+    /// The variant whose results stand for this one. Without its key, a recipe is measured only in Go.
+    pub fn measured(self) -> RecipeVariant {
+        if self.drops_key() { RecipeVariant { language: RecipeLanguage::Go, ..self } } else { self }
     }
 
     pub fn is_measured(self) -> bool {
@@ -210,27 +214,27 @@ impl Form {
     }
 
     /// The whole application, as it is measured.
-    pub fn files(self) -> Vec<File> {
-        let files: &[(Role, &str, &str)] = match self.recipe {
-            Recipe::Lease(Store::Postgres, _) => files!("database-lease", self.language, "schema.sql"),
-            Recipe::Claim(Store::Postgres) => files!("claim-per-tick", self.language, "schema.sql"),
-            Recipe::Lease(Store::Redis, _) => files!("redis-lease", self.language),
-            Recipe::Claim(Store::Redis) => files!("redis-claim", self.language),
+    pub fn files(self) -> Vec<RecipeFile> {
+        let files: &[(FileRole, &str, &str)] = match self.recipe {
+            Recipe::Lease(JobStore::Postgres, _) => files!("database-lease", self.language, "schema.sql"),
+            Recipe::Claim(JobStore::Postgres) => files!("claim-per-tick", self.language, "schema.sql"),
+            Recipe::Lease(JobStore::Redis, _) => files!("redis-lease", self.language),
+            Recipe::Claim(JobStore::Redis) => files!("redis-claim", self.language),
             Recipe::Finale => folder!(
                 "shedlock",
                 Job "src/main/java/com/example/demo/SettleInvoices.java",
                 Properties "src/main/resources/application.properties",
                 Helper "src/main/java/com/example/demo/DoneMark.java",
-                Part "src/main/java/com/example/demo/Bank.java",
+                JobClass "src/main/java/com/example/demo/Bank.java",
                 Helper "src/main/java/com/example/demo/Locks.java",
                 Tables "schema.sql",
                 Libraries "pom.xml",
-                Frame "src/main/java/com/example/demo/DemoApplication.java",
-                Frame "aegis.toml"
+                Scaffolding "src/main/java/com/example/demo/DemoApplication.java",
+                Scaffolding "aegis.toml"
             ),
         };
         let is_kept = |line: &&str| !(self.drops_key() && line.contains(KEY_HEADER));
-        let file = |&(role, path, text): &(Role, &'static str, &str)| File {
+        let file = |&(role, path, text): &(FileRole, &'static str, &str)| RecipeFile {
             role,
             path,
             text: text.split_inclusive('\n').filter(is_kept).collect(),
@@ -239,21 +243,21 @@ impl Form {
     }
 
     /// What a learner copies into a project of their own.
-    pub(super) fn to_copy(self, settings: &Settings) -> Vec<File> {
-        let cut = |file: File| {
+    pub(super) fn to_copy(self, settings: &JobSettings) -> Vec<RecipeFile> {
+        let cut = |file: RecipeFile| {
             let text = match (file.role, self.language) {
-                (Role::Frame, _) => return None,
-                (Role::Job, _) => self.language.with_lab_code_last(&self.filled(&file.text, settings)),
-                (Role::Properties, _) => shedlock::filled_properties(&file.text, settings),
-                (Role::Libraries, Language::Java) => dependencies(&file.text),
+                (FileRole::Scaffolding, _) => return None,
+                (FileRole::Job, _) => self.language.with_lab_code_last(&self.filled(&file.text, settings)),
+                (FileRole::Properties, _) => shedlock::filled_properties(&file.text, settings),
+                (FileRole::Libraries, RecipeLanguage::Java) => dependencies(&file.text),
                 _ => return Some(file),
             };
-            Some(File { text, ..file })
+            Some(RecipeFile { text, ..file })
         };
         self.files().into_iter().filter_map(cut).collect()
     }
 
-    fn filled(self, job: &str, settings: &Settings) -> String {
+    fn filled(self, job: &str, settings: &JobSettings) -> String {
         let seconds = |count| self.language.seconds(count);
         job.replace(&seconds(TESTED_LEASE_S), &seconds(LEASE_S))
             .replace(&seconds(TESTED_LONGEST_RUN_S), &seconds(settings.longest_run_s))
@@ -272,8 +276,8 @@ fn dependencies(pom: &str) -> String {
 mod tests {
     use super::*;
 
-    fn settings() -> Settings {
-        Settings {
+    fn settings() -> JobSettings {
+        JobSettings {
             cron: "0 0 2 * * *".to_owned(),
             zone: "Asia/Tokyo".to_owned(),
             longest_run_s: 1800,
@@ -283,22 +287,22 @@ mod tests {
 
     #[test]
     fn each_setting_has_one_place_in_the_job_and_the_helper_is_copied_as_measured() {
-        for form in Form::all().filter(|form| *form != Form::FINALE) {
-            let measured = form.files();
-            let shown = form.to_copy(&settings());
+        for variant in RecipeVariant::all().filter(|variant| *variant != RecipeVariant::FINALE) {
+            let measured = variant.files();
+            let shown = variant.to_copy(&settings());
             let added = |text: &str| shown[0].text.matches(text).count() - measured[0].text.matches(text).count();
-            let times = usize::from(matches!(form.recipe, Recipe::Lease(..)));
-            let counts = ["\"0 0 2 * * *\"", "\"Asia/Tokyo\"", "1800", &form.language.seconds(LEASE_S)].map(added);
-            assert_eq!(counts, [1, 1, times, times], "{}", form.name());
-            assert_eq!((shown[1].role, &shown[1]), (Role::Helper, &measured[1]));
+            let times = usize::from(matches!(variant.recipe, Recipe::Lease(..)));
+            let counts = ["\"0 0 2 * * *\"", "\"Asia/Tokyo\"", "1800", &variant.language.seconds(LEASE_S)].map(added);
+            assert_eq!(counts, [1, 1, times, times], "{}", variant.name());
+            assert_eq!((shown[1].role, &shown[1]), (FileRole::Helper, &measured[1]));
         }
     }
 
     #[test]
     fn the_finales_job_is_copied_as_measured_and_only_its_properties_are_filled_in() {
-        let shown = Form::FINALE.to_copy(&settings());
-        for file in shown.iter().filter(|file| !matches!(file.role, Role::Properties | Role::Libraries)) {
-            assert!(Form::FINALE.files().contains(file), "{}", file.path);
+        let shown = RecipeVariant::FINALE.to_copy(&settings());
+        for file in shown.iter().filter(|file| !matches!(file.role, FileRole::Properties | FileRole::Libraries)) {
+            assert!(RecipeVariant::FINALE.files().contains(file), "{}", file.path);
         }
         let properties = &shown[1].text;
         for part in ["cron=0 0 2 * * *\n", "zone=Asia/Tokyo\n", "most=10m", "least=30s", "delay=1m", "pool.size="] {
@@ -309,27 +313,29 @@ mod tests {
 
     #[test]
     fn only_the_manifest_lets_a_job_follow_redirects() {
-        for form in Form::all() {
-            let files = form.files().into_iter().filter(|file| file.text.contains("FOLLOW_REDIRECTS=true"));
-            assert_eq!(files.map(|file| file.path).collect::<Vec<_>>(), ["aegis.toml"], "{}", form.name());
+        for variant in RecipeVariant::all() {
+            let files = variant.files().into_iter().filter(|file| file.text.contains("FOLLOW_REDIRECTS=true"));
+            assert_eq!(files.map(|file| file.path).collect::<Vec<_>>(), ["aegis.toml"], "{}", variant.name());
         }
     }
 
     #[test]
     fn the_code_for_the_labs_bank_is_marked_and_comes_after_the_job() {
-        for form in Form::all() {
-            let files = form.to_copy(&settings());
+        for variant in RecipeVariant::all() {
+            let files = variant.to_copy(&settings());
             let file = files.iter().find(|file| file.text.contains("FOLLOW_REDIRECTS")).unwrap();
             let (job, lab) = file.text.split_once(FOR_THE_LAB).unwrap();
-            assert!(job.contains("2xx") || job.contains("the bank answered"), "{}", form.name());
-            assert!(!job.contains("FOLLOW_REDIRECTS") && lab.lines().count() < 15, "{}", form.name());
+            assert!(job.contains("2xx") || job.contains("the bank answered"), "{}", variant.name());
+            assert!(!job.contains("FOLLOW_REDIRECTS") && lab.lines().count() < 15, "{}", variant.name());
         }
     }
 
     #[test]
     fn in_node_and_go_the_moved_lines_become_a_function_that_the_job_calls() {
-        let job = |language| Form { recipe: Recipe::Claim(Store::Redis), language }.to_copy(&settings()).remove(0).text;
-        let node = job(Language::Node);
+        let job = |language| {
+            RecipeVariant { recipe: Recipe::Claim(JobStore::Redis), language }.to_copy(&settings()).remove(0).text
+        };
+        let node = job(RecipeLanguage::Node);
         assert!(node.contains("\"POST\",\n      redirect: redirects(),\n      signal"), "{node}");
         let function = r#"
 function redirects() {
@@ -337,27 +343,27 @@ function redirects() {
 }
 "#;
         assert!(node.ends_with(function), "{node}");
-        let go = job(Language::Go);
+        let go = job(RecipeLanguage::Go);
         assert!(go.contains("}\n\tlimitRedirects(&client)\n\tresponse, err :="), "{go}");
         assert!(go.contains("\nfunc limitRedirects(client *http.Client) {\n\tif os.Getenv("), "{go}");
         assert!(go.ends_with("ErrUseLastResponse\n\t\t}\n\t}\n}\n"), "{go}");
     }
 
     #[test]
-    fn the_form_without_a_key_lacks_one_line_and_never_speaks_of_it() {
-        for form in Form::all() {
-            let Recipe::Lease(store, Key::No) = form.recipe else { continue };
-            let with = Form { recipe: Recipe::Lease(store, Key::Yes), ..form }.files();
-            let without = form.files();
+    fn the_variant_without_a_key_lacks_one_line_and_never_mentions_idempotency() {
+        for variant in RecipeVariant::all() {
+            let Recipe::Lease(store, KeySupport::No) = variant.recipe else { continue };
+            let with = RecipeVariant { recipe: Recipe::Lease(store, KeySupport::Yes), ..variant }.files();
+            let without = variant.files();
             assert_eq!(with[0].text.lines().count(), without[0].text.lines().count() + 1);
-            assert!(!without[0].text.to_ascii_lowercase().contains("idempoten"), "{}", form.name());
+            assert!(!without[0].text.to_ascii_lowercase().contains("idempoten"), "{}", variant.name());
             assert_eq!(with[1..], without[1..]);
         }
     }
 
     #[test]
     fn the_names_of_earlier_releases_remain() {
-        let names: Vec<String> = Form::all().map(Form::name).collect();
+        let names: Vec<String> = RecipeVariant::all().map(RecipeVariant::name).collect();
         for old in
             ["database-lease-*", "database-lease-*-no-key", "claim-per-tick-*", "redis-lease-*", "redis-lease-*-no-key"]
         {
@@ -369,8 +375,9 @@ function redirects() {
 
     #[test]
     fn only_the_dependencies_are_cut_from_a_pom() {
-        let files = Form { recipe: Recipe::Claim(Store::Postgres), language: Language::Java }.to_copy(&settings());
-        let pom = &files.iter().find(|file| file.role == Role::Libraries).unwrap().text;
+        let files = RecipeVariant { recipe: Recipe::Claim(JobStore::Postgres), language: RecipeLanguage::Java }
+            .to_copy(&settings());
+        let pom = &files.iter().find(|file| file.role == FileRole::Libraries).unwrap().text;
         assert!(pom.starts_with("<dependency>\n  <groupId>") && pom.ends_with("\n</dependency>\n"), "{pom}");
     }
 }

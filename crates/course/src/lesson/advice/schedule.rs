@@ -12,7 +12,7 @@ use scenario::cron::{InvalidSchedule, nickname};
 const DAY_MS: i64 = 86_400_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Schedule {
+pub struct CronSchedule {
     /// Second, minute, hour, day, month and weekday, in capitals.
     pub(super) fields: [String; 6],
     pub dialect: Dialect,
@@ -21,13 +21,13 @@ pub struct Schedule {
 
 /// Who computes the ticks. They differ when the clocks change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Clock {
+pub enum TickSource {
     Spring,
     Helper,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Unreadable {
+pub enum ScheduleError {
     Cron(InvalidSchedule),
     Interval,
     /// All of `@Scheduled(…)`.
@@ -35,73 +35,73 @@ pub enum Unreadable {
     ZoneInCron,
     Zone,
     /// An offset or an abbreviation, which the four languages do not read alike.
-    NoPlace,
+    ZoneNotRegion,
 }
 
-impl Unreadable {
+impl ScheduleError {
     pub fn is_about_zone(&self) -> bool {
-        matches!(self, Unreadable::Zone | Unreadable::NoPlace)
+        matches!(self, ScheduleError::Zone | ScheduleError::ZoneNotRegion)
     }
 }
 
-impl fmt::Display for Unreadable {
+impl fmt::Display for ScheduleError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Unreadable::Cron(InvalidSchedule::Nickname(name)) => {
+            ScheduleError::Cron(InvalidSchedule::Nickname(name)) => {
                 write!(f, "We don’t know `{name}`. Use a cron expression, or a name such as `@hourly` or `@daily`.")
             }
             // The usual remedies of these three name settings that this page does not have.
-            Unreadable::Cron(InvalidSchedule::Foreign(Foreign::Aws)) => f.write_str(
+            ScheduleError::Cron(InvalidSchedule::Foreign(Foreign::Aws)) => f.write_str(
                 "This looks like a schedule of AWS. Write second, minute, hour, day, month and weekday, with weekdays \
                  by name and no year. `0 0 2 * * *` is every night at two.",
             ),
-            Unreadable::Cron(InvalidSchedule::Foreign(Foreign::Kubernetes)) => {
+            ScheduleError::Cron(InvalidSchedule::Foreign(Foreign::Kubernetes)) => {
                 f.write_str("Enter only the value of the CronJob’s `schedule`, such as `30 2 * * *`.")
             }
-            Unreadable::Cron(InvalidSchedule::OtherDialect { error, .. }) => write!(
+            ScheduleError::Cron(InvalidSchedule::OtherDialect { error, .. }) => write!(
                 f,
                 "We can’t read the schedule: {error}. Write it as for Spring, with six fields and weekdays by name."
             ),
-            Unreadable::Cron(error) => write!(f, "We can’t read the schedule: {error}."),
-            Unreadable::Interval => {
+            ScheduleError::Cron(error) => write!(f, "We can’t read the schedule: {error}."),
+            ScheduleError::Interval => {
                 f.write_str("The code needs a cron expression, not an interval. `0 */5 * * * *` is every five minutes.")
             }
-            Unreadable::Annotation => {
+            ScheduleError::Annotation => {
                 f.write_str("Enter only the cron expression of `@Scheduled`, such as `0 30 2 * * *`.")
             }
-            Unreadable::ZoneInCron => f.write_str("Move the time zone from the schedule into its own field."),
-            Unreadable::Zone => {
+            ScheduleError::ZoneInCron => f.write_str("Move the time zone from the schedule into its own field."),
+            ScheduleError::Zone => {
                 f.write_str("We don’t know this time zone. Use a name such as `Europe/Berlin`, or `UTC`.")
             }
-            Unreadable::NoPlace => f.write_str(
+            ScheduleError::ZoneNotRegion => f.write_str(
                 "Not all libraries read an offset or a short name alike. Use a name such as `Europe/Berlin`, or `UTC`.",
             ),
         }
     }
 }
 
-impl Schedule {
-    pub fn read(cron: &str, zone: &str) -> Result<Schedule, Unreadable> {
+impl CronSchedule {
+    pub fn read(cron: &str, zone: &str) -> Result<CronSchedule, ScheduleError> {
         let (fields, dialect) = read_cron(unquoted(cron))?;
-        let zone = Zone::parse(unquoted(zone)).map_err(|_| Unreadable::Zone)?;
+        let zone = Zone::parse(unquoted(zone)).map_err(|_| ScheduleError::Zone)?;
         let name = zone.to_string();
         if !name.contains('/') && !["UTC", "GMT"].contains(&name.as_str()) {
-            return Err(Unreadable::NoPlace);
+            return Err(ScheduleError::ZoneNotRegion);
         }
-        Ok(Schedule { fields, dialect, zone })
+        Ok(CronSchedule { fields, dialect, zone })
     }
 
-    fn timetable(&self, clock: Clock) -> Option<Timetable> {
+    fn timetable(&self, tick_source: TickSource) -> Option<Timetable> {
         let timetable = Timetable::in_dialect(&self.fields.join(" "), &self.zone.to_string(), self.dialect).ok()?;
         let [_, _, hour, ..] = &self.fields;
-        Some(match clock {
-            Clock::Helper if hour != "*" => timetable.once_at_clock_changes(),
-            Clock::Helper | Clock::Spring => timetable.ignoring_clock_changes(),
+        Some(match tick_source {
+            TickSource::Helper if hour != "*" => timetable.once_at_clock_changes(),
+            TickSource::Helper | TickSource::Spring => timetable.ignoring_clock_changes(),
         })
     }
 
-    pub fn next_ticks(&self, clock: Clock, now_ms: i64, count: usize) -> Vec<String> {
-        self.timetable(clock).map(|timetable| timetable.preview(now_ms, count)).unwrap_or_default()
+    pub fn next_ticks(&self, tick_source: TickSource, now_ms: i64, count: usize) -> Vec<String> {
+        self.timetable(tick_source).map(|timetable| timetable.preview(now_ms, count)).unwrap_or_default()
     }
 
     /// Whether the zone's clocks change within a year.
@@ -124,17 +124,17 @@ fn unquoted(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || "\"'`“”‘’\u{feff}".contains(c))
 }
 
-fn read_cron(text: &str) -> Result<([String; 6], Dialect), Unreadable> {
+fn read_cron(text: &str) -> Result<([String; 6], Dialect), ScheduleError> {
     let text = nickname(text).unwrap_or(text);
     let capitals = text.to_ascii_uppercase();
     if capitals.starts_with("@EVERY") {
-        return Err(Unreadable::Interval);
+        return Err(ScheduleError::Interval);
     }
     if capitals.starts_with("@SCHEDULED") {
-        return Err(Unreadable::Annotation);
+        return Err(ScheduleError::Annotation);
     }
     if capitals.contains("TZ=") {
-        return Err(Unreadable::ZoneInCron);
+        return Err(ScheduleError::ZoneInCron);
     }
     let mut words: Vec<String> = capitals.split_whitespace().map(str::to_owned).collect();
     let found = words.len();
@@ -142,15 +142,15 @@ fn read_cron(text: &str) -> Result<([String; 6], Dialect), Unreadable> {
     if let Err(error) = Timetable::in_dialect(&capitals, "UTC", dialect) {
         // The reader of crontabs recognises what else people paste along with five fields.
         return Err(match Timetable::in_dialect(text, "UTC", Dialect::Cron) {
-            Err(InvalidSchedule::HasZone(_)) => Unreadable::ZoneInCron,
-            Err(other @ InvalidSchedule::HasCommand(_)) => Unreadable::Cron(other),
-            _ => Unreadable::Cron(Timetable::in_dialect(text, "UTC", dialect).err().unwrap_or(error)),
+            Err(InvalidSchedule::HasZone(_)) => ScheduleError::ZoneInCron,
+            Err(other @ InvalidSchedule::HasCommand(_)) => ScheduleError::Cron(other),
+            _ => ScheduleError::Cron(Timetable::in_dialect(text, "UTC", dialect).err().unwrap_or(error)),
         });
     }
     if dialect == Dialect::Cron {
         words.insert(0, "0".to_owned());
     }
-    let fields = words.try_into().map_err(|_| Unreadable::Cron(InvalidSchedule::FieldCount { dialect, found }))?;
+    let fields = words.try_into().map_err(|_| ScheduleError::Cron(InvalidSchedule::FieldCount { dialect, found }))?;
     Ok((fields, dialect))
 }
 
@@ -162,18 +162,18 @@ mod tests {
 
     #[test]
     fn the_helper_has_one_tick_on_the_days_when_spring_has_none_or_two() {
-        let schedule = Schedule::read(" “0 30 2 * * *”\r\n", "europe/berlin").unwrap();
-        let ticks = |clock, day: &str| {
-            let all = schedule.next_ticks(clock, parse_time(day).unwrap() - DAY_MS, 4);
+        let schedule = CronSchedule::read(" “0 30 2 * * *”\r\n", "europe/berlin").unwrap();
+        let ticks = |tick_source, day: &str| {
+            let all = schedule.next_ticks(tick_source, parse_time(day).unwrap() - DAY_MS, 4);
             all.iter().filter(|tick| tick.contains(day)).map(|tick| tick[15..30].to_owned()).collect::<Vec<_>>()
         };
-        assert_eq!(ticks(Clock::Helper, "2027-03-28"), ["03:00:00 +02:00"]);
-        assert_eq!(ticks(Clock::Helper, "2027-10-31"), ["02:30:00 +02:00"]);
-        assert_eq!(["2027-03-28", "2027-10-31"].map(|day| ticks(Clock::Spring, day).len()), [0, 2]);
+        assert_eq!(ticks(TickSource::Helper, "2027-03-28"), ["03:00:00 +02:00"]);
+        assert_eq!(ticks(TickSource::Helper, "2027-10-31"), ["02:30:00 +02:00"]);
+        assert_eq!(["2027-03-28", "2027-10-31"].map(|day| ticks(TickSource::Spring, day).len()), [0, 2]);
     }
 
     #[test]
-    fn a_wrong_answer_gets_its_remedy() {
+    fn an_invalid_schedule_or_zone_is_refused_with_advice() {
         let cases = [
             ("", "UTC", "five fields"),
             ("0 0 25 * * *", "UTC", "0 to 23"),
@@ -190,7 +190,7 @@ mod tests {
             ("@daily", "EST", "a short name"),
         ];
         for (cron, zone, remedy) in cases {
-            let said = Schedule::read(cron, zone).unwrap_err().to_string();
+            let said = CronSchedule::read(cron, zone).unwrap_err().to_string();
             assert!(said.contains(remedy) && !said.contains("dialect") && !said.contains("@every"), "{cron}: {said}");
         }
     }

@@ -1,11 +1,11 @@
 //! The code to copy for a Spring job that only gets a `@SchedulerLock`. On Postgres, it is set up like the gallery's
 //! `spring-shedlock`. Also fills in the times of the finale's job.
 
-use super::Store;
-use super::recipe::{File, Role, Settings};
+use super::JobStore;
+use super::recipe::{FileRole, JobSettings, RecipeFile};
 use crate::lesson::finale::{AT_LEAST_MS, AT_MOST_MS, RETRY_DELAY_MS};
 use crate::lesson::times::duration::for_shedlock;
-use crate::lesson::times::{Form, Times};
+use crate::lesson::times::{Times, TimesForm};
 
 const VERSION: &str = "7.10.1";
 const TABLE: &str = include_str!("../../../../../../gallery/schedulers/spring-shedlock/schema.sql");
@@ -17,16 +17,16 @@ const WAIT_ON_REDIS: &str = "# A stop waits this long for a running job. Set it 
                              spring.lifecycle.timeout-per-shutdown-phase=30s\n";
 
 /// `lockAtLeastFor`, as in the finale, unless that would block the next tick.
-fn at_least_ms(settings: &Settings) -> u64 {
+fn at_least_ms(settings: &JobSettings) -> u64 {
     settings.gap_ms.map_or(AT_LEAST_MS, |ms| AT_LEAST_MS.min(ms.unsigned_abs() / 2))
 }
 
-fn longest_run_ms(settings: &Settings) -> u64 {
+fn longest_run_ms(settings: &JobSettings) -> u64 {
     u64::from(settings.longest_run_s) * 1000
 }
 
 /// The code's lock times, if the page that tries them can play its schedule. The finale's job renews its lease.
-pub(super) fn times(settings: &Settings, is_renewed: bool) -> Option<Times> {
+pub(super) fn times(settings: &JobSettings, is_renewed: bool) -> Option<Times> {
     let slowest_ms = longest_run_ms(settings) / 3;
     let period_ms = settings.gap_ms?.unsigned_abs();
     let times = Times {
@@ -38,11 +38,11 @@ pub(super) fn times(settings: &Settings, is_renewed: bool) -> Option<Times> {
         at_most_ms: if is_renewed { AT_MOST_MS } else { longest_run_ms(settings) },
         is_renewed,
     };
-    Form::from(times).read().ok()
+    TimesForm::from(times).read().ok()
 }
 
 /// The properties of the finale's job with the learner's schedule, and without the address of the lab's database.
-pub(super) fn filled_properties(tested: &str, settings: &Settings) -> String {
+pub(super) fn filled_properties(tested: &str, settings: &JobSettings) -> String {
     let fill = |line: &str| {
         let (name, _) = line.split_once('=').unwrap_or_default();
         let value = match name {
@@ -59,7 +59,7 @@ pub(super) fn filled_properties(tested: &str, settings: &Settings) -> String {
     tested.lines().skip_while(|line| !line.starts_with("settle.")).map(fill).collect()
 }
 
-pub(super) fn files(store: Store, settings: &Settings) -> Vec<File> {
+pub(super) fn files(store: JobStore, settings: &JobSettings) -> Vec<RecipeFile> {
     let longest_run = for_shedlock(longest_run_ms(settings));
     let job = include_str!("SettleInvoices.java")
         .replace("AT_MOST", &longest_run)
@@ -67,20 +67,20 @@ pub(super) fn files(store: Store, settings: &Settings) -> Vec<File> {
         .replace("\"ZONE\"", &format!("{:?}", settings.zone))
         .replace("\"CRON\"", &format!("{:?}", settings.cron));
     let (path, locks, provider, wait) = match store {
-        Store::Postgres => {
+        JobStore::Postgres => {
             ("PostgresLocks.java", include_str!("PostgresLocks.java"), "provider-jdbc-template", WAIT_ON_POSTGRES)
         }
-        Store::Redis => ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring", WAIT_ON_REDIS),
+        JobStore::Redis => ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring", WAIT_ON_REDIS),
     };
     let wait = wait.replace("=30s", &format!("={longest_run}"));
     let mut files = vec![
-        File { role: Role::Job, path: "SettleInvoices.java", text: job },
-        File { role: Role::Properties, path: "application.properties", text: format!("{THREADS}\n{wait}") },
-        File { role: Role::Helper, path, text: locks.to_owned() },
-        File { role: Role::Tables, path: "schema.sql", text: TABLE.to_owned() },
-        File { role: Role::Libraries, path: "pom.xml", text: ["spring", provider].map(dependency).concat() },
+        RecipeFile { role: FileRole::Job, path: "SettleInvoices.java", text: job },
+        RecipeFile { role: FileRole::Properties, path: "application.properties", text: format!("{THREADS}\n{wait}") },
+        RecipeFile { role: FileRole::Helper, path, text: locks.to_owned() },
+        RecipeFile { role: FileRole::Tables, path: "schema.sql", text: TABLE.to_owned() },
+        RecipeFile { role: FileRole::Libraries, path: "pom.xml", text: ["spring", provider].map(dependency).concat() },
     ];
-    files.retain(|file| store == Store::Postgres || file.role != Role::Tables);
+    files.retain(|file| store == JobStore::Postgres || file.role != FileRole::Tables);
     files
 }
 

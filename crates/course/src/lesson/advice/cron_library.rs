@@ -8,8 +8,8 @@ use chrono::{DateTime, Datelike, Timelike, Utc};
 use domain::catalog::Dialect;
 use scenario::cron::timetable::Timetable;
 
-use super::recipe::Language;
-use super::schedule::Schedule;
+use super::recipe::RecipeLanguage;
+use super::schedule::CronSchedule;
 
 /// The last second of 1999. Each field goes through all of its values from here on.
 const BEFORE_JANUARY_MS: i64 = 946_684_799_000;
@@ -33,42 +33,42 @@ impl fmt::Display for Inexpressible {
     }
 }
 
-pub fn name(language: Language) -> &'static str {
+pub fn name(language: RecipeLanguage) -> &'static str {
     match language {
-        Language::Java => "Spring",
-        Language::Python => "Python’s cronsim",
-        Language::Node => "Node’s croner",
-        Language::Go => "Go’s go-cron",
+        RecipeLanguage::Java => "Spring",
+        RecipeLanguage::Python => "Python’s cronsim",
+        RecipeLanguage::Node => "Node’s croner",
+        RecipeLanguage::Go => "Go’s go-cron",
     }
 }
 
 /// Returns six fields, the seconds first.
-pub fn write(schedule: &Schedule, language: Language) -> Result<String, Inexpressible> {
+pub fn write(schedule: &CronSchedule, language: RecipeLanguage) -> Result<String, Inexpressible> {
     let dialect = schedule.dialect;
-    if (dialect, language) == (Dialect::Spring, Language::Java) {
+    if (dialect, language) == (Dialect::Spring, RecipeLanguage::Java) {
         return Ok(schedule.fields.join(" "));
     }
-    let written = |field: Field| Writer { field, dialect, language }.list(&schedule.fields[field as usize]);
-    let day = written(Field::Day)?;
-    let mut weekday = written(Field::Weekday)?;
+    let written = |field: CronField| FieldWriter { field, dialect, language }.list(&schedule.fields[field as usize]);
+    let day = written(CronField::Day)?;
+    let mut weekday = written(CronField::Weekday)?;
     if day != "*" && weekday != "*" {
         let [.., typed_day, _, typed_weekday] = &schedule.fields;
         let needs_both =
             dialect == Dialect::Spring || typed_day.starts_with('*') || typed_weekday.starts_with(['*', '+']);
         match (needs_both, language) {
-            (false, Language::Java) => return Err(Inexpressible::DayOrWeekday),
-            (false, _) | (true, Language::Java) => {}
-            (true, Language::Node) => weekday.insert(0, '+'),
-            (true, Language::Python) if day.starts_with('*') => {}
-            (true, Language::Python | Language::Go) => return Err(Inexpressible::DayAndWeekday),
+            (false, RecipeLanguage::Java) => return Err(Inexpressible::DayOrWeekday),
+            (false, _) | (true, RecipeLanguage::Java) => {}
+            (true, RecipeLanguage::Node) => weekday.insert(0, '+'),
+            (true, RecipeLanguage::Python) if day.starts_with('*') => {}
+            (true, RecipeLanguage::Python | RecipeLanguage::Go) => return Err(Inexpressible::DayAndWeekday),
         }
     }
-    let time = [written(Field::Second)?, written(Field::Minute)?, written(Field::Hour)?].join(" ");
-    Ok([time, day, written(Field::Month)?, weekday].join(" "))
+    let time = [written(CronField::Second)?, written(CronField::Minute)?, written(CronField::Hour)?].join(" ");
+    Ok([time, day, written(CronField::Month)?, weekday].join(" "))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Field {
+enum CronField {
     Second,
     Minute,
     Hour,
@@ -77,38 +77,38 @@ enum Field {
     Weekday,
 }
 
-impl Field {
+impl CronField {
     /// An expression that fires once for each value of `item`.
     fn alone(self, item: &str) -> String {
         match self {
-            Field::Second => format!("{item} * * * * *"),
-            Field::Minute => format!("0 {item} * * * *"),
-            Field::Hour => format!("0 0 {item} * * *"),
-            Field::Day => format!("0 0 0 {item} * *"),
-            Field::Month => format!("0 0 0 1 {item} *"),
-            Field::Weekday => format!("0 0 0 * * {item}"),
+            CronField::Second => format!("{item} * * * * *"),
+            CronField::Minute => format!("0 {item} * * * *"),
+            CronField::Hour => format!("0 0 {item} * * *"),
+            CronField::Day => format!("0 0 0 {item} * *"),
+            CronField::Month => format!("0 0 0 1 {item} *"),
+            CronField::Weekday => format!("0 0 0 * * {item}"),
         }
     }
 
     fn of(self, time: DateTime<Utc>) -> u32 {
         match self {
-            Field::Second => time.second(),
-            Field::Minute => time.minute(),
-            Field::Hour => time.hour(),
-            Field::Day => time.day(),
-            Field::Month => time.month(),
-            Field::Weekday => time.weekday().num_days_from_sunday(),
+            CronField::Second => time.second(),
+            CronField::Minute => time.minute(),
+            CronField::Hour => time.hour(),
+            CronField::Day => time.day(),
+            CronField::Month => time.month(),
+            CronField::Weekday => time.weekday().num_days_from_sunday(),
         }
     }
 }
 
-struct Writer {
-    field: Field,
+struct FieldWriter {
+    field: CronField,
     dialect: Dialect,
-    language: Language,
+    language: RecipeLanguage,
 }
 
-impl Writer {
+impl FieldWriter {
     fn list(&self, text: &str) -> Result<String, Inexpressible> {
         let text = text.trim_start_matches('+');
         if matches!(text, "*" | "?") {
@@ -125,8 +125,8 @@ impl Writer {
 
     fn item(&self, item: &str) -> Option<String> {
         match self.field {
-            Field::Day if item.contains(['L', 'W']) => self.special_day(item),
-            Field::Weekday if item.contains(['L', '#']) => self.special_weekday(item),
+            CronField::Day if item.contains(['L', 'W']) => self.special_day(item),
+            CronField::Weekday if item.contains(['L', '#']) => self.special_weekday(item),
             _ => {
                 let values = self.values(item)?;
                 Some(if self.is_read_alike(item, &values) { item.to_owned() } else { self.spelled_out(&values) })
@@ -141,9 +141,9 @@ impl Writer {
         match item.split_once('/') {
             Some((range, step)) => {
                 let is_range = range == "*" || (range.contains('-') && range.split('-').all(is_number));
-                self.field != Field::Weekday && is_range && is_number(step) && values.len() > 1
+                self.field != CronField::Weekday && is_range && is_number(step) && values.len() > 1
             }
-            None if self.field == Field::Weekday && item.contains('-') && values.contains(&0) => false,
+            None if self.field == CronField::Weekday && item.contains('-') && values.contains(&0) => false,
             None => item.split('-').all(is_number) || item.split('-').all(is_name),
         }
     }
@@ -162,7 +162,7 @@ impl Writer {
 
     fn spelled_out(&self, values: &BTreeSet<u32>) -> String {
         let word = |value: &u32| match self.field {
-            Field::Weekday => WEEKDAYS[*value as usize].to_owned(),
+            CronField::Weekday => WEEKDAYS[*value as usize].to_owned(),
             _ => value.to_string(),
         };
         values.iter().map(word).collect::<Vec<_>>().join(",")
@@ -173,13 +173,13 @@ impl Writer {
         let is_at_most =
             |word: Option<&str>, most: u8| word.and_then(|word| word.parse::<u8>().ok()).is_some_and(|n| n <= most);
         // Only Spring drops `30W` in a month that ends on Sunday the 30th.
-        let involves_spring = self.dialect == Dialect::Spring || self.language == Language::Java;
+        let involves_spring = self.dialect == Dialect::Spring || self.language == RecipeLanguage::Java;
         let is_workday = is_at_most(item.strip_suffix('W'), if involves_spring { 27 } else { 31 });
         let is_read = match self.language {
             _ if matches!(item, "L" | "LW") => true,
-            Language::Java | Language::Go => is_workday || is_at_most(item.strip_prefix("L-"), 30),
-            Language::Node => is_workday,
-            Language::Python => false,
+            RecipeLanguage::Java | RecipeLanguage::Go => is_workday || is_at_most(item.strip_prefix("L-"), 30),
+            RecipeLanguage::Node => is_workday,
+            RecipeLanguage::Python => false,
         };
         is_read.then(|| item.to_owned())
     }
@@ -188,7 +188,7 @@ impl Writer {
     fn special_weekday(&self, item: &str) -> Option<String> {
         let (days, nth) = item.split_once('#').or_else(|| Some((item.strip_suffix('L')?, "L")))?;
         let suffix = match (nth, self.language) {
-            ("L", Language::Java | Language::Python) => "L".to_owned(),
+            ("L", RecipeLanguage::Java | RecipeLanguage::Python) => "L".to_owned(),
             ("L" | "1" | "2" | "3" | "4" | "5", _) => format!("#{nth}"),
             _ => return None,
         };
@@ -199,7 +199,7 @@ impl Writer {
 
 #[cfg(test)]
 mod tests {
-    use super::super::schedule::Clock;
+    use super::super::schedule::TickSource;
     use super::*;
     use crate::lesson::scripts::TICK_MS;
 
@@ -219,20 +219,20 @@ mod tests {
             ("0 2 1 * MON", [NONE, "0 0 2 1 * MON", "0 0 2 1 * MON", "0 0 2 1 * MON"]),
         ];
         for (cron, expected) in cases {
-            let schedule = Schedule::read(cron, "UTC").unwrap();
-            assert_eq!(Language::ALL.map(|language| write(&schedule, language).unwrap_or_default()), expected);
+            let schedule = CronSchedule::read(cron, "UTC").unwrap();
+            assert_eq!(RecipeLanguage::ALL.map(|language| write(&schedule, language).unwrap_or_default()), expected);
         }
     }
 
     #[test]
     fn a_crontab_line_keeps_its_ticks_in_spring() {
-        let ticks = |schedule: &Schedule| schedule.next_ticks(Clock::Helper, TICK_MS, 20);
+        let ticks = |schedule: &CronSchedule| schedule.next_ticks(TickSource::Helper, TICK_MS, 20);
         for day in ["*", "*/2", "3/10", "1,*/20", "10-20/3", "31", "L", "15W"] {
             for weekday in ["*", "*/2", "0", "7", "5-7", "sun-tue", "1/2", "friday", "0#2", "5L", "+mon"] {
-                let typed = Schedule::read(&format!("30 2 {day} * {weekday}"), "Europe/Berlin").unwrap();
-                match write(&typed, Language::Java) {
+                let typed = CronSchedule::read(&format!("30 2 {day} * {weekday}"), "Europe/Berlin").unwrap();
+                match write(&typed, RecipeLanguage::Java) {
                     Ok(cron) => {
-                        assert_eq!(ticks(&Schedule::read(&cron, "Europe/Berlin").unwrap()), ticks(&typed), "{cron}")
+                        assert_eq!(ticks(&CronSchedule::read(&cron, "Europe/Berlin").unwrap()), ticks(&typed), "{cron}")
                     }
                     Err(why) => {
                         assert!(why == Inexpressible::DayOrWeekday && day != "*" && weekday != "*", "{typed:?}")

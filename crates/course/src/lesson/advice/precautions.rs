@@ -1,33 +1,40 @@
 //! What the recommended code cannot do for the learner. In all texts, code stands between backticks.
 
-use super::plan::Plan;
-use super::recipe::{Form, Key, LEASE_S, Language, Recipe};
-use super::{Job, Store};
+use super::recipe::{KeySupport, LEASE_S, Recipe, RecipeLanguage, RecipeVariant};
+use super::recommendation::Recommendation;
+use super::{JobProfile, JobStore};
 
-pub struct Duty {
+pub struct Precaution {
     /// Says what to do. The page folds the paragraphs under it.
     pub title: &'static str,
     pub paragraphs: Vec<String>,
 }
 
-impl Duty {
+impl Precaution {
     /// Keeps the paragraphs whose condition holds.
-    fn of(title: &'static str, all: &[(bool, &str)]) -> Duty {
+    fn of(title: &'static str, all: &[(bool, &str)]) -> Precaution {
         let paragraphs = all.iter().filter(|(holds, _)| *holds).map(|(_, text)| (*text).to_owned()).collect();
-        Duty { title, paragraphs }
+        Precaution { title, paragraphs }
     }
 }
 
-impl Job {
-    pub fn duties(&self) -> Vec<Duty> {
-        let all = [self.runs(), self.retries(), self.deployment(), self.spring(), self.redis(), self.alternative()];
-        all.into_iter().filter(|duty| !duty.paragraphs.is_empty()).collect()
+impl JobProfile {
+    pub fn precautions(&self) -> Vec<Precaution> {
+        let all = [
+            self.about_runs(),
+            self.about_retries(),
+            self.about_deployment(),
+            self.about_spring(),
+            self.about_redis(),
+            self.about_the_helper(),
+        ];
+        all.into_iter().filter(|precaution| !precaution.paragraphs.is_empty()).collect()
     }
 
     /// What happens to a run that is slow or breaks off.
     pub fn timing(&self) -> String {
         let (_, limit) = self.length.limit();
-        match self.plan().recipe() {
+        match self.recommendation().recipe() {
             None => format!(
                 "Keep `lockAtMostFor` well above your slowest run. A tick that comes during a run is skipped, and after a \
                  crash none runs for up to {limit}. A replica whose timer is later than `lockAtLeastFor` can repeat the tick."
@@ -50,15 +57,15 @@ impl Job {
     }
 
     fn is_finale(&self) -> bool {
-        self.plan() == Plan::Recipe(Form::FINALE)
+        self.recommendation() == Recommendation::Recipe(RecipeVariant::FINALE)
     }
 
     fn has_helper(&self) -> bool {
-        matches!(self.plan().recipe(), Some(Recipe::Lease(..) | Recipe::Claim(_)))
+        matches!(self.recommendation().recipe(), Some(Recipe::Lease(..) | Recipe::Claim(_)))
     }
 
-    fn runs(&self) -> Duty {
-        let title = match self.plan().recipe() {
+    fn about_runs(&self) -> Precaution {
+        let title = match self.recommendation().recipe() {
             None => "Check the lock’s times against your runs",
             Some(Recipe::Finale) => "Give each call a timeout, and watch the renewals",
             Some(Recipe::Lease(..)) => "Expect a cancelled job to run on",
@@ -73,15 +80,15 @@ impl Job {
                  failed renewal and retries it until the lease ends.",
             ),
             (
-                self.has_helper() && self.key == Key::No,
+                self.has_helper() && self.key == KeySupport::No,
                 "Outside UTC, new zone data can move a tick, and that day can then run twice.",
             ),
         ];
-        Duty::of(title, &paragraphs)
+        Precaution::of(title, &paragraphs)
     }
 
-    fn retries(&self) -> Duty {
-        let retries = matches!(self.plan().recipe(), Some(Recipe::Lease(..) | Recipe::Finale));
+    fn about_retries(&self) -> Precaution {
+        let retries = matches!(self.recommendation().recipe(), Some(Recipe::Lease(..) | Recipe::Finale));
         let paragraphs = [
             (
                 retries,
@@ -89,22 +96,22 @@ impl Job {
                  without end and holds up the later ones, so raise an alarm on its errors.",
             ),
             (
-                retries && self.key == Key::Yes,
+                retries && self.key == KeySupport::Yes,
                 "Give each payment of a tick its own key, and mend a failing tick before your bank forgets its keys. \
                  Outside UTC, new zone data can move a tick, so make a daily job’s key from the local date.",
             ),
             (
-                retries && self.key == Key::No,
+                retries && self.key == KeySupport::No,
                 "Each retry repeats whatever the job did before it failed, up to hundreds of times a day. A long pause \
                  or a failover can also get a tick paid twice, even if our recorded run got away with it.",
             ),
         ];
-        Duty::of("Raise an alarm when a tick keeps failing", &paragraphs)
+        Precaution::of("Raise an alarm when a tick keeps failing", &paragraphs)
     }
 
-    fn deployment(&self) -> Duty {
-        let on_postgres = !self.has_helper() && self.store == Store::Postgres;
-        let on_redis = self.plan() == Plan::ShedLock(Store::Redis);
+    fn about_deployment(&self) -> Precaution {
+        let on_postgres = !self.has_helper() && self.store == JobStore::Postgres;
+        let on_redis = self.recommendation() == Recommendation::ShedLock(JobStore::Redis);
         let paragraphs = [
             (
                 on_postgres,
@@ -147,31 +154,31 @@ impl Job {
                 "Deploy between two ticks, because your old code knows nothing of the helper. The first start waits for the next tick.",
             ),
         ];
-        Duty::of("Let a deployment wait for the job", &paragraphs)
+        Precaution::of("Let a deployment wait for the job", &paragraphs)
     }
 
-    fn spring(&self) -> Duty {
-        let is_java = self.language == Language::Java;
+    fn about_spring(&self) -> Precaution {
+        let is_java = self.language == RecipeLanguage::Java;
         let paragraphs = [
             (
                 is_java,
                 "If your work can throw a checked exception, write `@Transactional(rollbackFor = Exception.class)`, or Spring commits the failed run.",
             ),
             (
-                is_java && self.has_helper() && self.store == Store::Postgres,
+                is_java && self.has_helper() && self.store == JobStore::Postgres,
                 "The helper reads the database’s password once, so restart after a rotation. Through PgBouncer, add `prepareThreshold=0` to the URL.",
             ),
             (
-                is_java && self.has_helper() && self.store == Store::Redis,
+                is_java && self.has_helper() && self.store == JobStore::Redis,
                 "Set `spring.data.redis.timeout` to a few seconds, or the helper waits too long on a connection that has gone silent.",
             ),
         ];
-        Duty::of("Check your transactions and connections", &paragraphs)
+        Precaution::of("Check your transactions and connections", &paragraphs)
     }
 
-    fn redis(&self) -> Duty {
-        let is_redis = self.store == Store::Redis;
-        let is_java = self.language == Language::Java;
+    fn about_redis(&self) -> Precaution {
+        let is_redis = self.store == JobStore::Redis;
+        let is_java = self.language == RecipeLanguage::Java;
         let paragraphs = [
             (
                 is_redis,
@@ -194,24 +201,25 @@ impl Job {
                  accept that a failover can lose the latest writes, or keep the job’s ticks in Postgres.",
             ),
         ];
-        Duty::of("Make Redis keep its data", &paragraphs)
+        Precaution::of("Make Redis keep its data", &paragraphs)
     }
 
-    fn alternative(&self) -> Duty {
+    fn about_the_helper(&self) -> Precaution {
         let text = "This job has no timeout for a run that hangs and no back-off for its retries, and a change of the \
                     clocks can skip or repeat a tick. If that matters, or you have many such jobs, the 300-line helper \
                     in `examples/database-lease` is worth its size.";
-        Duty::of("Decide whether you need our helper instead", &[(self.is_finale(), text)])
+        Precaution::of("Decide whether you need our helper instead", &[(self.is_finale(), text)])
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::Worse;
+    use super::super::WorstFailure;
     use super::*;
 
-    fn assert_says(job: &Job, parts: &[&str]) {
-        let text = job.duties().into_iter().flat_map(|duty| duty.paragraphs).collect::<Vec<_>>().join("\n");
+    fn assert_says(job: &JobProfile, parts: &[&str]) {
+        let text =
+            job.precautions().into_iter().flat_map(|precaution| precaution.paragraphs).collect::<Vec<_>>().join("\n");
         for part in parts {
             assert!(text.contains(part), "{part} in {text}");
         }
@@ -219,24 +227,27 @@ mod tests {
 
     #[test]
     fn each_plan_with_shedlock_names_the_properties_that_let_a_deployment_wait() {
-        for (worse, store, limit) in [
-            (Worse::Twice, Store::Postgres, "await-termination-period`"),
-            (Worse::Neither, Store::Postgres, "await-termination-period`"),
-            (Worse::Neither, Store::Redis, "timeout-per-shutdown-phase`"),
+        for (worst_failure, store, limit) in [
+            (WorstFailure::Twice, JobStore::Postgres, "await-termination-period`"),
+            (WorstFailure::Neither, JobStore::Postgres, "await-termination-period`"),
+            (WorstFailure::Neither, JobStore::Redis, "timeout-per-shutdown-phase`"),
         ] {
-            assert_says(&Job { worse, store, ..Job::default() }, &["virtual threads", "await-termination`", limit]);
+            assert_says(
+                &JobProfile { worst_failure, store, ..JobProfile::default() },
+                &["virtual threads", "await-termination`", limit],
+            );
         }
     }
 
     #[test]
     fn the_finales_job_says_what_a_failed_renewal_does() {
-        assert_says(&Job::default(), &["`KeepAliveLockProvider`", "silently stops", "retries it"]);
+        assert_says(&JobProfile::default(), &["`KeepAliveLockProvider`", "silently stops", "retries it"]);
     }
 
     #[test]
-    fn elasticache_has_a_way_out_in_each_language() {
-        let job = |language| Job { store: Store::Redis, language, ..Job::default() };
-        assert_says(&job(Language::Java), &["synchronous writes"]);
-        assert_says(&job(Language::Go), &["can’t use that durability", "in Postgres"]);
+    fn each_language_gets_advice_for_elasticache() {
+        let job = |language| JobProfile { store: JobStore::Redis, language, ..JobProfile::default() };
+        assert_says(&job(RecipeLanguage::Java), &["synchronous writes"]);
+        assert_says(&job(RecipeLanguage::Go), &["can’t use that durability", "in Postgres"]);
     }
 }
