@@ -1,7 +1,7 @@
 //! Computes each strategy's costs (acquire latency, commands per slot, takeover time) from the learner's runs in the
 //! failure matrix.
 
-use course::lesson::{Record, cost_of};
+use course::lesson::{RunRecord, cost_of};
 use domain::strategy;
 use engine::error::LabError;
 use film::Cost;
@@ -42,7 +42,7 @@ impl Tutor {
             return *cost;
         }
         let cost = match self.0.archive.log(run).await {
-            Ok(log) => cost_of(&Record::of(log.after(0).iter().map(|event| &**event))),
+            Ok(log) => cost_of(&RunRecord::of(log.after(0).iter().map(|event| &**event))),
             // The run was deleted, so its costs are unknown.
             Err(RunArchiveError::NotFound) => Cost::default(),
             Err(error) => {

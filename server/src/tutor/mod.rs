@@ -9,7 +9,7 @@
 //! | `playback` | how much of a run the learner may see |
 //! | `line` | plays the runs of all learners in order of arrival, a few at a time |
 //! | [`puzzle`] | the moves that the learner makes on the stage |
-//! | [`trial`] | the test that the learner builds |
+//! | [`learner_test`] | the test that the learner builds |
 //! | `job` | the learner's own job, on the last page |
 //! | [`times`] | plays the user's own lock times |
 //! | `tasks` | checks activities, and stores proofs |
@@ -23,6 +23,7 @@ mod claims;
 mod costs;
 pub mod finale;
 mod job;
+pub mod learner_test;
 mod line;
 mod own;
 pub(crate) mod playback;
@@ -33,6 +34,5 @@ pub mod service;
 mod tasks;
 pub mod times;
 mod tradeoffs;
-pub mod trial;
 
 pub use crate::tutor::service::{Tutor, TutorError};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::lesson::scenes::data::{OwnRun, OwnState};
-use course::lesson::{Record, ScenarioRun};
+use course::lesson::{RunRecord, ScenarioRun};
 use domain::action::Action;
 use domain::event::{Event, Kind, RunKind};
 use domain::matrix::Figures;
@@ -212,14 +212,14 @@ fn script_id(scenario: &Scenario) -> String {
 
 /// Summarizes a run. The summary is stored with the learner's progress.
 fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, events: &[Arc<Event>]) -> ScenarioRun {
-    let record = Record::of(events.iter().map(|event| &**event));
+    let record = RunRecord::of(events.iter().map(|event| &**event));
     let has_chaos = scenario.steps.iter().any(|step| matches!(step.action, Action::Chaos { .. }));
     ScenarioRun {
         script: script_id(scenario),
         strategy: scenario.setup.strategy.to_string(),
         exit,
         replicas: scenario.setup.replicas.len(),
-        is_holder_hit: record.has_hit(),
+        is_holder_hit: record.has_fault_hit_holder(),
         has_chaos,
         is_chaos_idle: has_chaos && !has_chaos_hit(&record, events),
         figures: figures(events),
@@ -230,13 +230,13 @@ fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, eve
 }
 
 /// Whether a fault of a `chaos` step came while somebody held the lock.
-fn has_chaos_hit(record: &Record, events: &[Arc<Event>]) -> bool {
+fn has_chaos_hit(record: &RunRecord, events: &[Arc<Event>]) -> bool {
     let mut open = None;
     for event in events {
         match (&event.kind, open) {
             (Kind::StepBegan { step, action: Action::Chaos { .. } }, _) => open = Some((*step, event.seq)),
             (Kind::StepEnded { step, .. }, Some((chaos, began)))
-                if *step == chaos && record.has_hit_within(began..event.seq) =>
+                if *step == chaos && record.has_fault_hit_holder_within(began..event.seq) =>
             {
                 return true;
             }

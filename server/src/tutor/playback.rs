@@ -2,9 +2,9 @@
 
 use app::lesson::pages::Text;
 use app::stage::screening::RunStatus;
-use course::lesson::scene::Ending;
-use course::lesson::trial::Trial;
-use course::lesson::{Check, Evaluation, LessonStep, Proof, Record, Scene, earlier, scripts};
+use course::lesson::learner_test::LearnerTest;
+use course::lesson::scene::ExpectedEnding;
+use course::lesson::{Check, Evaluation, LessonStep, Proof, RunRecord, Scene, legacy, scripts};
 use domain::event::Blame;
 use domain::setup::Setup;
 use engine::clock;
@@ -23,14 +23,14 @@ pub(super) const CLOSED: &str =
 /// One run, as far as it has come.
 pub(crate) struct Recording {
     pub film: Film,
-    pub record: Record,
+    pub record: RunRecord,
     pub status: RunStatus,
 }
 
 impl Recording {
     /// A run that has no log.
     pub(crate) fn before(setup: &Setup, status: RunStatus) -> Recording {
-        Recording { film: Film::before(setup, scripts::TICK_MS), record: Record::default(), status }
+        Recording { film: Film::before(setup, scripts::TICK_MS), record: RunRecord::default(), status }
     }
 
     /// Reads a run of `scenario`. A stored result needs no scenario, because it has been checked before.
@@ -47,14 +47,14 @@ impl Recording {
         {
             film = Film::before(&scenario.setup, scripts::TICK_MS);
         }
-        let record = Record::of(events);
+        let record = RunRecord::of(events);
         let status = scenario.map_or(RunStatus::Ended, |scenario| status(&film, &record, scenario));
         Some(Recording { film, record, status })
     }
 
     /// Adds what only the name of its scenario tells: a script may retry in the place of the job.
     pub(super) fn of_script(mut self, script: &str) -> Recording {
-        let is_test = Trial::of_script(script).or_else(|| Trial::of_script(self.record.script())).is_some();
+        let is_test = LearnerTest::of_script(script).or_else(|| LearnerTest::of_script(self.record.script())).is_some();
         if is_test || scripts::retries(script) {
             self.film.scenery.add_retry();
         }
@@ -62,14 +62,14 @@ impl Recording {
     }
 
     /// Fails a run that has ended in another way than its text says.
-    pub(crate) fn expect(&mut self, ending: Ending) {
+    pub(crate) fn expect(&mut self, ending: ExpectedEnding) {
         if self.status == RunStatus::Ended && !ending.holds(&self.film, &self.record) {
             self.status = RunStatus::Failed(UNEXPECTED.to_owned());
         }
     }
 }
 
-fn status(film: &Film, record: &Record, scenario: &Scenario) -> RunStatus {
+fn status(film: &Film, record: &RunRecord, scenario: &Scenario) -> RunStatus {
     if let Some(why) = record.lab_failure() {
         return RunStatus::Failed(format!("The lab itself failed: {why}."));
     }
@@ -91,7 +91,7 @@ pub(super) struct Playback {
     pub text: &'static Text,
     pub scene: Scene,
     /// The learner's test, if the scene runs it.
-    pub trial: Option<Trial>,
+    pub learner_test: Option<LearnerTest>,
     /// Never empty.
     pub runs: Vec<Recording>,
 }
@@ -150,12 +150,15 @@ impl Playback {
             let marks: Vec<_> = proved.iter().copied().filter(|(of, _)| *of == task.id).map(|(_, mark)| mark).collect();
             let evaluation = match (task.check, &self.runs[..]) {
                 _ if marks.is_empty() => continue,
-                (Check::Trial(check), [broken, sound]) => check(&broken.record, &sound.record),
+                (Check::LearnerTest(check), [broken, correct]) => check(&broken.record, &correct.record),
                 (Check::Scenes, runs) => {
                     // A task with a mark for each run lists them in the order of the runs.
                     let records = runs.iter().cycle().map(|run| &run.record);
-                    let proof =
-                        |(mark, record): (_, &Record)| Proof { mark, event: record.seq, run: Some(record.run.clone()) };
+                    let proof = |(mark, record): (_, &RunRecord)| Proof {
+                        mark,
+                        event: record.seq,
+                        run: Some(record.run.clone()),
+                    };
                     Evaluation { proved: marks.into_iter().zip(records).map(proof).collect(), hint: None }
                 }
                 _ => continue,
@@ -179,11 +182,11 @@ impl Playback {
     fn beats(&self) -> Vec<Beat> {
         let is_whole = self.scene.picture.has_switches()
             || self.text.scene(self.scene.id).is_some_and(|scene| scene.runs.len() == self.runs.len());
-        if !is_whole || self.runs.iter().any(|run| earlier::is_retired_run(run.record.script())) {
+        if !is_whole || self.runs.iter().any(|run| legacy::is_retired_run(run.record.script())) {
             return Vec::new();
         }
-        match self.trial {
-            Some(trial) => trial.beats(&self.films()),
+        match self.learner_test {
+            Some(learner_test) => learner_test.beats(&self.films()),
             None => self.text.beats_of(self.scene.id, self.runs[0].record.script()),
         }
     }
@@ -242,7 +245,8 @@ mod tests {
             let mut run = Recording::before(&setup, status);
             run.film.frames.resize(5, run.film.frames[0].clone());
             let text = text(step).unwrap();
-            let playback = Playback { step, text, scene: *step.scene("reply").unwrap(), trial: None, runs: vec![run] };
+            let playback =
+                Playback { step, text, scene: *step.scene("reply").unwrap(), learner_test: None, runs: vec![run] };
             let (show, status) = playback.visible(true);
             assert!(matches!(status, RunStatus::Failed(_)));
             assert_eq!(show.cuts.len(), 1);

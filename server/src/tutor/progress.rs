@@ -8,7 +8,7 @@ use app::lesson::scenes::data::StoredResult;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
 use course::lesson::advice::JobProfile;
-use course::lesson::{Check, STEPS, earlier, finale};
+use course::lesson::{Check, STEPS, finale, legacy};
 use engine::error::LabError;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -137,7 +137,7 @@ fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
         .and_then(|(step, id)| Lesson::step(step)?.questions().find(|known| known.id == id || known.miss_id() == id));
     let is_possible = match known {
         Some(known) => known.accepts(&answer.split(',').collect::<Vec<_>>()),
-        None if earlier::is_retired_question(question) => is_short_text(answer),
+        None if legacy::is_retired_question(question) => is_short_text(answer),
         None => return Err(InvalidFile(format!("The lesson has no question {question:?}."))),
     };
     if !is_possible {
@@ -229,7 +229,7 @@ fn is_plausible(at: &DateTime<Utc>) -> bool {
 /// Returns whether only a run can prove the subgoal that `name` refers to, or `None` if the name is unknown. The name
 /// has the form `<lesson step>/<task>/<subgoal>`.
 fn needs_run(name: &str) -> Option<bool> {
-    if earlier::is_retired_mark(name) || finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
+    if legacy::is_retired_mark(name) || finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
         return Some(true);
     }
     let (step, rest) = split_step(name)?;

@@ -11,8 +11,8 @@ use std::time::Duration;
 use app::run::puzzle::{Click, Command, PuzzleState, Round, Stand};
 use app::run::state::RunState;
 use app::stage::screening::RunStatus;
-use course::lesson::puzzle::{Puzzle, Standing};
-use course::lesson::{Evaluation, Proof, Record, scripts};
+use course::lesson::puzzle::{Puzzle, PuzzleStatus};
+use course::lesson::{Evaluation, Proof, RunRecord, scripts};
 use domain::event::{Event, Kind, in_force};
 use engine::run::ActError;
 use engine::run::decisions::short_form;
@@ -82,7 +82,7 @@ impl Tutor {
         Ok(self.stored::<Game>(learner, &game_key(puzzle)).await?.round == Round::Shown)
     }
 
-    async fn prove_puzzle(&self, learner: &str, puzzle: &Puzzle, record: &Record) -> Result<(), TutorError> {
+    async fn prove_puzzle(&self, learner: &str, puzzle: &Puzzle, record: &RunRecord) -> Result<(), TutorError> {
         let Some((step, task)) = puzzle.task() else { return Ok(()) };
         // Without a selection, the page would move on to the first scene that is not done.
         self.select(learner, step, task.tab()).await?;
@@ -160,11 +160,11 @@ impl Turn<'_> {
         let Some(live) = shared.sessions.get(&self.game.run).filter(|live| !live.is_over()) else {
             return Ok(Session::Closed);
         };
-        if let Some(why) = Record::of(live.log().after(0).iter().map(Arc::as_ref)).lab_failure() {
+        if let Some(why) = RunRecord::of(live.log().after(0).iter().map(Arc::as_ref)).lab_failure() {
             return Err(self.abandon(format!("The lab itself failed: {why}.")));
         }
         if live.decision_summary().await.count != self.puzzle.opening().len() + self.game.actions().count() {
-            let failed = Record::of(live.log().after(0).iter().map(Arc::as_ref)).failed_step;
+            let failed = RunRecord::of(live.log().after(0).iter().map(Arc::as_ref)).failed_step;
             let why = failed.map(|(_, problem)| format!(": {}", problem.text)).unwrap_or_default();
             return Err(self.abandon(format!("The moves could not be played{why}.")));
         }
@@ -203,19 +203,19 @@ impl Turn<'_> {
 
     async fn judge(&mut self, live: &LiveSession, known: &Known) -> Result<PuzzleState, TutorError> {
         let log = live.log().after(0);
-        let record = Record::of(log.iter().map(Arc::as_ref));
-        let standing = self.puzzle.standing(&record);
-        if matches!(standing, Standing::Solved { .. }) && !self.game.is_done() {
+        let record = RunRecord::of(log.iter().map(Arc::as_ref));
+        let status = self.puzzle.status(&record);
+        if matches!(status, PuzzleStatus::Solved { .. }) && !self.game.is_done() {
             self.tutor.prove_puzzle(self.learner, self.puzzle, &record).await?;
         }
-        self.game.note(&standing);
-        let (stand, text) = match self.game.against_goal(self.puzzle, standing) {
-            Standing::Open => (Stand::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned())),
-            Standing::Halfway(text) => (Stand::Open, Some(text)),
-            Standing::Solved { text, .. } => (Stand::Solved, Some(text)),
-            Standing::OtherHarm(text) => (Stand::OtherHarm, Some(text)),
-            Standing::DeadEnd(text) => (Stand::DeadEnd, Some(text)),
-            Standing::Prevented(text) => (Stand::Prevented, Some(text)),
+        self.game.note(&status);
+        let (stand, text) = match self.game.against_goal(self.puzzle, status) {
+            PuzzleStatus::Open => (Stand::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned())),
+            PuzzleStatus::Halfway(text) => (Stand::Open, Some(text)),
+            PuzzleStatus::Solved { text, .. } => (Stand::Solved, Some(text)),
+            PuzzleStatus::OtherHarm(text) => (Stand::OtherHarm, Some(text)),
+            PuzzleStatus::DeadEnd(text) => (Stand::DeadEnd, Some(text)),
+            PuzzleStatus::Prevented(text) => (Stand::Prevented, Some(text)),
         };
         let is_step = |event: &&Arc<Event>| matches!(event.kind, Kind::StepBegan { step: 1.., .. });
         let first_move = in_force(&log).iter().filter(is_step).nth(self.puzzle.opening().len());

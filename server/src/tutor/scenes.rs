@@ -3,8 +3,8 @@
 
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
 use app::stage::screening::RunStatus;
-use course::lesson::trial::Trial;
-use course::lesson::{LessonStep, Scene, earlier, scripts};
+use course::lesson::learner_test::LearnerTest;
+use course::lesson::{LessonStep, Scene, legacy, scripts};
 use domain::event::RunKind;
 use engine::error::LabError;
 use engine::run::log::new_run_id;
@@ -16,7 +16,7 @@ use super::line::{Driver, Order};
 use super::playback::{CLOSED, Playback, Recording};
 use super::progress::{self, Results};
 use super::service::{LESSON, Tutor, TutorError, bad, text};
-use super::{tasks, trial};
+use super::{learner_test, tasks};
 use crate::control::archive::RunArchiveError;
 use crate::live::SessionLabel;
 
@@ -80,7 +80,7 @@ impl Tutor {
             }
         }
         if scene.picture == Picture::Test {
-            learned.test = Some(trial::form(&self.trial(learner).await?));
+            learned.test = Some(learner_test::form(&self.learner_test(learner).await?));
         }
         let take = take.or_else(|| replay(scene, &learned));
         let Some(take) = take.filter(|take| !take.runs.is_empty()) else {
@@ -125,12 +125,12 @@ impl Tutor {
         let scene = text(step)?
             .scene_of(script)
             // The runs of a test are named after the learner's choices.
-            .or_else(|| Trial::of_script(script).and(trial::test_scene(step).ok()))
+            .or_else(|| LearnerTest::of_script(script).and(learner_test::test_scene(step).ok()))
             .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
 
         let with_scenario = |script: String| scripts::find(&script).map(|scenario| (script, scenario));
         let names = if scene.picture.has_switches() {
-            scene.setting_of(earlier::run_today(script)).iter().map(|run| run.script.clone()).collect()
+            scene.setting_of(legacy::current_run_name(script)).iter().map(|run| run.script.clone()).collect()
         } else {
             self.scripts(learner, scene).await?
         };
@@ -230,7 +230,7 @@ impl Tutor {
         let names = playback.text.scene(&take.scene).into_iter().flat_map(|scene| &scene.runs);
         for ((name, run), result) in names.zip(take.runs).zip(playback.results()) {
             // The runs of a test are named after the learner's choices, but each test replaces the results of the last.
-            let script = if playback.trial.is_some() { name.script.clone() } else { run.script };
+            let script = if playback.learner_test.is_some() { name.script.clone() } else { run.script };
             results.insert(script, StoredResult { run: run.id, result });
         }
         Ok(self.store(learner, &key, &results).await?)
@@ -272,14 +272,15 @@ impl Tutor {
         // A puzzle has no rules for playing back the result of an earlier release.
         let scene = step.scene(&take.scene).copied().unwrap_or(Scene::new("", &[]));
         let is_new = take.state != TakeState::Replay;
-        let mut playback = Playback { step, text, scene, trial: None, runs: Vec::new() };
+        let mut playback = Playback { step, text, scene, learner_test: None, runs: Vec::new() };
         for run in &take.runs {
             let mut recording = self.recording(learner, run, scripts::find(&run.script), is_new).await?;
             if let Some(ending) = text.endings.get(&run.script).filter(|_| is_new) {
                 recording.expect(*ending);
             }
             // A stored test has its choices only in its log.
-            playback.trial = Trial::of_script(&run.script).or_else(|| Trial::of_script(recording.record.script()));
+            playback.learner_test =
+                LearnerTest::of_script(&run.script).or_else(|| LearnerTest::of_script(recording.record.script()));
             playback.runs.push(recording.of_script(&run.script));
         }
         Ok(playback)
@@ -296,14 +297,20 @@ impl Tutor {
             Some(Recording::before(&scripts::find(script)?.setup, RunStatus::Starting).of_script(script))
         };
         let runs = self.scripts(learner, scene).await?.iter().filter_map(before).collect();
-        let trial = if scene.picture == Picture::Test { Some(self.trial(learner).await?) } else { None };
-        Ok(Playback { step, text: text(step)?, scene: *step.scene(&scene.id).ok_or(TutorError::NoRun)?, trial, runs })
+        let learner_test = if scene.picture == Picture::Test { Some(self.learner_test(learner).await?) } else { None };
+        Ok(Playback {
+            step,
+            text: text(step)?,
+            scene: *step.scene(&scene.id).ok_or(TutorError::NoRun)?,
+            learner_test,
+            runs,
+        })
     }
 
     /// The names of the scenarios that a scene opens with for this learner.
     async fn scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
         Ok(match scene.picture {
-            Picture::Test => self.trial(learner).await?.scripts().into(),
+            Picture::Test => self.learner_test(learner).await?.scripts().into(),
             picture if picture.has_switches() => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
             _ => scene.runs.iter().map(|run| run.script.clone()).collect(),
         })
@@ -317,7 +324,7 @@ impl Tutor {
         let mut selection: Selection = self.stored(learner, &selection_key(step)).await?;
         // A retired run can only be watched as a stored result.
         selection.take.take_if(|take| {
-            take.state != TakeState::Replay && take.runs.iter().any(|run| earlier::is_retired_run(&run.script))
+            take.state != TakeState::Replay && take.runs.iter().any(|run| legacy::is_retired_run(&run.script))
         });
         // A scene may have gained a run since an earlier release opened it.
         selection.take.take_if(|take| take.state != TakeState::Replay && lacks_a_run(step, take));

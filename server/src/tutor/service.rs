@@ -8,7 +8,7 @@ use app::lesson::pages::certificate::CertificateData;
 use app::lesson::pages::{Lesson, LessonProgress, Text};
 use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, RouteStop, RunData, SceneData, ScenePage};
 use chrono::Utc;
-use course::lesson::{Check, LessonStep, earlier};
+use course::lesson::{Check, LessonStep, legacy};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::ActError;
@@ -161,7 +161,7 @@ impl Tutor {
     async fn results(&self, learner: &str, step: &LessonStep) -> Result<progress::Results, TutorError> {
         let text = text(step)?;
         let mut results = progress::Results::new();
-        for moved in earlier::MOVED_SCENES.iter().filter(|moved| moved.to.0 == step.number) {
+        for moved in legacy::MOVED_SCENES.iter().filter(|moved| moved.to.0 == step.number) {
             let before: progress::Results = self.stored(learner, &progress::results_key(moved.from.0)).await?;
             let is_moved = |script: &str| text.scene_of(script).is_some_and(|scene| scene.id == moved.to.1);
             results.extend(before.into_iter().filter(|(script, _)| is_moved(script)));
@@ -195,7 +195,7 @@ impl Tutor {
     pub async fn answer(&self, learner: &str, step: &LessonStep, id: &str, values: &[&str]) -> Result<(), TutorError> {
         let text = text(step)?;
         let answer = values.join(",");
-        if earlier::is_retired_question(&format!("{}/{id}", step.number)) && progress::is_short_text(&answer) {
+        if legacy::is_retired_question(&format!("{}/{id}", step.number)) && progress::is_short_text(&answer) {
             return self.save_answer(learner, step, id, answer, false).await;
         }
         let question = text.questions().find(|question| question.id == id);
@@ -269,16 +269,16 @@ fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, 
         return step.task_of_tab(&scene.id).is_some_and(|task| progress.is_done(step.number, task));
     };
     if !rules.goals.is_empty() {
-        let mut moved = earlier::MOVED_SCENES.iter().filter(|moved| moved.to == (step.number, rules.id));
+        let mut moved = legacy::MOVED_SCENES.iter().filter(|moved| moved.to == (step.number, rules.id));
         return has_all_marks(progress, (step.number, rules.id))
             || moved.any(|moved| has_all_marks(progress, moved.from));
     }
     let is_proved = rules.marks().filter(|(task, _)| step.required.contains(task)).all(|(task, mark)| {
         // The learner's test has results even if it has caught nothing.
-        let is_test = step.task(task).is_some_and(|task| matches!(task.check, Check::Trial(_)));
+        let is_test = step.task(task).is_some_and(|task| matches!(task.check, Check::LearnerTest(_)));
         progress.proof(step.number, task, mark).is_some() || (progress.is_step_done(step) && !is_test)
     });
-    let has_result = |run: &RunData| results.keys().any(|script| earlier::run_today(script) == run.script);
+    let has_result = |run: &RunData| results.keys().any(|script| legacy::current_run_name(script) == run.script);
     is_proved && scene.runs.iter().all(has_result)
 }
 

@@ -57,7 +57,7 @@ impl Tutor {
                 let questions = text(step)?.scene(task).map_or(&[][..], SceneData::quiz);
                 check(questions.iter().filter(|question| table.is_right(question)).count())
             }
-            Some(Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) | None => {
+            Some(Check::Scenes | Check::LearnerTest(_) | Check::Puzzle(_)) | None => {
                 return Err(bad("This step has no such activity. Reload the page."));
             }
         })

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use app::lesson::times::compose::{self, Request, WaitFor};
 use app::lesson::times::data::{Status, TimesPage};
-use course::lesson::times::{Findings, Plan};
+use course::lesson::times::{Findings, RunPlan};
 use domain::event::{Event, RunKind};
 use engine::run::runner::{Outcome, run_cancellable};
 use film::timeline::{Ticks, Timeline};
@@ -71,7 +71,7 @@ impl LockTimes {
     /// Starts the request's runs, and waits for as many of them as it asks for.
     pub async fn page(&self, learner: &str, request: &Request) -> Result<TimesPage, TooManyRuns> {
         let plans = request.plans();
-        let scenarios: Vec<Scenario> = plans.iter().map(Plan::scenario).collect();
+        let scenarios: Vec<Scenario> = plans.iter().map(RunPlan::scenario).collect();
         let mut ended = self.0.ended.subscribe();
         let wanted = match request.wait_for {
             WaitFor::Nothing => 0,
@@ -96,7 +96,7 @@ impl LockTimes {
     fn order(
         &self,
         learner: &str,
-        plans: &[Plan],
+        plans: &[RunPlan],
         scenarios: &[Scenario],
         wait_for: WaitFor,
     ) -> Result<(), TooManyRuns> {
@@ -149,7 +149,7 @@ impl Runs {
 }
 
 impl Shared {
-    async fn play(self: Arc<Self>, learner: String, plan: Plan, cancel: CancellationToken) {
+    async fn play(self: Arc<Self>, learner: String, plan: RunPlan, cancel: CancellationToken) {
         let Some(_place) = cancel.run_until_cancelled(self.places.take(&learner)).await else { return };
         let mut played = Box::pin(self.play_once(&plan, &cancel)).await;
         if played.is_err() && !cancel.is_cancelled() {
@@ -163,7 +163,7 @@ impl Shared {
         self.ended.send_replace(());
     }
 
-    async fn play_once(&self, plan: &Plan, cancel: &CancellationToken) -> Played {
+    async fn play_once(&self, plan: &RunPlan, cancel: &CancellationToken) -> Played {
         let tag = RunKind::Lesson.tag(format!("times/{}", plan.case.name()));
         let finished = run_cancellable(&self.tutor.0.lab, &plan.scenario(), Some(tag), cancel).await;
         match finished.outcome {
@@ -189,14 +189,14 @@ impl Shared {
 
 #[cfg(test)]
 mod tests {
-    use course::lesson::times::{Case, Times};
+    use course::lesson::times::{Times, TimesCase};
 
     use super::*;
 
     /// The four scenarios of a lease of so many minutes.
     fn scenarios(minutes: u64) -> Vec<Scenario> {
         let times = Times { at_least_ms: 0, at_most_ms: minutes * 60_000, ..Times::default() };
-        Case::ALL.map(|case| Plan::new(case, times).scenario()).into()
+        TimesCase::ALL.map(|case| RunPlan::new(case, times).scenario()).into()
     }
 
     /// Returns the tokens of the runs that it starts.
@@ -223,9 +223,9 @@ mod tests {
     }
 
     #[test]
-    fn a_crowd_is_refused_until_runs_have_ended_and_leaves_nothing_behind() {
+    fn too_many_learners_are_refused_until_runs_end_and_no_state_is_left() {
         let mut runs = Runs::default();
-        let crowd = (MAX_OPEN / Case::ALL.len()) as u64;
+        let crowd = (MAX_OPEN / TimesCase::ALL.len()) as u64;
         for learner in 1..=crowd {
             order(&mut runs, &learner.to_string(), learner).unwrap();
         }

@@ -5,12 +5,12 @@ use film::Cost;
 
 use domain::event::CommandName;
 
-use super::record::{AttemptRecord, Record};
+use super::record::{AttemptRecord, RunRecord};
 
 /// Commands that only serve the lab's own bookkeeping. They do not count towards a strategy's cost.
 const BOOKKEEPING_COMMANDS: [CommandName; 1] = [CommandName::Audit];
 
-pub fn cost_of(record: &Record) -> Cost {
+pub fn cost_of(record: &RunRecord) -> Cost {
     let sent = record.attempts.values().flat_map(|attempt| attempt.commands.values());
     let sent = sent
         .filter(|one| one.sent.is_some() && !one.name.is_some_and(|name| BOOKKEEPING_COMMANDS.contains(&name)))
@@ -50,7 +50,7 @@ mod tests {
     use crate::lesson::test_log::*;
 
     fn cost(log: &Log) -> Cost {
-        cost_of(&Record::of(&log.events))
+        cost_of(&RunRecord::of(&log.events))
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use film::{Beat, Change, Film, Moment, Show};
 
-use crate::lesson::scene::{self, Ending};
+use crate::lesson::scene::{self, ExpectedEnding};
 use crate::lesson::test_log::*;
 
 fn under(strategy: &str) -> Log {
@@ -31,15 +31,21 @@ fn in_turn(second: EffectAnswer) -> Log {
 #[test]
 fn results_and_endings_count_the_payments_of_a_tick() {
     for (second, words, ending) in [
-        (EffectAnswer::Accepted, "paid twice", Ending::Twice),
-        (EffectAnswer::Rejected(Guard::UniqueSlot), "paid once", Ending::Once),
+        (EffectAnswer::Accepted, "paid twice", ExpectedEnding::Twice),
+        (EffectAnswer::Rejected(Guard::UniqueSlot), "paid once", ExpectedEnding::Once),
     ] {
         let log = in_turn(second);
-        assert_eq!(scene::payments(&film(&log), &Record::of(&log.events)).words, words);
-        let all = [Ending::Once, Ending::Twice, Ending::Missed, Ending::Together, Ending::Apart];
+        assert_eq!(scene::payments(&film(&log), &RunRecord::of(&log.events)).words, words);
+        let all = [
+            ExpectedEnding::Once,
+            ExpectedEnding::Twice,
+            ExpectedEnding::Missed,
+            ExpectedEnding::Together,
+            ExpectedEnding::Apart,
+        ];
         assert_eq!(
-            all.into_iter().filter(|one| one.holds(&film(&log), &Record::of(&log.events))).collect::<Vec<_>>(),
-            [ending, Ending::Apart]
+            all.into_iter().filter(|one| one.holds(&film(&log), &RunRecord::of(&log.events))).collect::<Vec<_>>(),
+            [ending, ExpectedEnding::Apart]
         );
     }
 }

@@ -5,8 +5,8 @@
 use film::lease_choice::{LEASE_MINUTES, TAKEOVER_MINUTES};
 use film::{Film, RunResult};
 
-use super::Record;
-use super::scene::{self, Ending};
+use super::RunRecord;
+use super::scene::{self, ExpectedEnding};
 
 const MINUTE_MS: u64 = 60_000;
 const SLOW_JOB_MS: u64 = 15 * MINUTE_MS;
@@ -16,14 +16,14 @@ const CRASH_AFTER_MS: u64 = 30_000;
 const MARGIN_MS: u64 = 1000;
 
 /// A lease that is too short, one that is too long, and one that gets through both nights.
-pub(super) const GOALS: &[&[Ending]] = &[
-    &[Ending::Twice, Ending::Open],
-    &[Ending::Open, Ending::TakenOverAfter(TAKEOVER_MINUTES)],
-    &[Ending::Once, Ending::TakenOverWithin(TAKEOVER_MINUTES)],
+pub(super) const GOALS: &[&[ExpectedEnding]] = &[
+    &[ExpectedEnding::Twice, ExpectedEnding::Open],
+    &[ExpectedEnding::Open, ExpectedEnding::TakenOverAfter(TAKEOVER_MINUTES)],
+    &[ExpectedEnding::Once, ExpectedEnding::TakenOverWithin(TAKEOVER_MINUTES)],
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Night {
+pub enum LeaseNight {
     Slow,
     Crash,
 }
@@ -31,7 +31,7 @@ pub enum Night {
 /// One night with one lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaseRun {
-    pub night: Night,
+    pub night: LeaseNight,
     pub minutes: u64,
     pub is_renewed: bool,
 }
@@ -42,7 +42,7 @@ impl LeaseRun {
         let leases =
             [false, true].into_iter().flat_map(|is_renewed| LEASE_MINUTES.map(|minutes| (minutes, is_renewed)));
         leases.flat_map(|(minutes, is_renewed)| {
-            [Night::Slow, Night::Crash].map(|night| LeaseRun { night, minutes, is_renewed })
+            [LeaseNight::Slow, LeaseNight::Crash].map(|night| LeaseRun { night, minutes, is_renewed })
         })
     }
 
@@ -52,39 +52,43 @@ impl LeaseRun {
 
     /// The name under which the result is stored.
     pub fn script(self) -> String {
-        let night = if self.night == Night::Slow { "slow" } else { "crash" };
+        let night = if self.night == LeaseNight::Slow { "slow" } else { "crash" };
         format!("lease-{night}-{}{}", self.minutes, if self.is_renewed { "-renewed" } else { "" })
     }
 
     pub fn title(self) -> &'static str {
         match self.night {
-            Night::Slow => "The job needs 15 min",
-            Night::Crash => "A crashes after 30 s",
+            LeaseNight::Slow => "The job needs 15 min",
+            LeaseNight::Crash => "A crashes after 30 s",
         }
     }
 
     /// How the run must end for its explanation to be true.
-    pub fn ending(self) -> Ending {
-        if self.night == Night::Slow && self.runs_out_under_slow_job() { Ending::Twice } else { Ending::Once }
+    pub fn ending(self) -> ExpectedEnding {
+        if self.night == LeaseNight::Slow && self.runs_out_under_slow_job() {
+            ExpectedEnding::Twice
+        } else {
+            ExpectedEnding::Once
+        }
     }
 
     pub fn explanation(self) -> String {
         let minutes = self.minutes;
         match self.night {
-            Night::Slow if self.runs_out_under_slow_job() => {
+            LeaseNight::Slow if self.runs_out_under_slow_job() => {
                 format!("The lease ran out after {minutes} minutes, and B’s retry took over while A was working.")
             }
-            Night::Slow if self.is_renewed => "A kept renewing its lease, so B stayed out.".to_owned(),
-            Night::Slow => format!("A was done before its {minutes} minutes were over."),
-            Night::Crash if self.is_renewed => "The renewals died with A, so its lease ran out.".to_owned(),
-            Night::Crash => format!("B had to wait out all {minutes} minutes."),
+            LeaseNight::Slow if self.is_renewed => "A kept renewing its lease, so B stayed out.".to_owned(),
+            LeaseNight::Slow => format!("A was done before its {minutes} minutes were over."),
+            LeaseNight::Crash if self.is_renewed => "The renewals died with A, so its lease ran out.".to_owned(),
+            LeaseNight::Crash => format!("B had to wait out all {minutes} minutes."),
         }
     }
 
     pub fn file(self) -> String {
         let (work_ms, moves) = match self.night {
-            Night::Slow => (SLOW_JOB_MS, self.slow_night()),
-            Night::Crash => (USUAL_JOB_MS, self.crash_night()),
+            LeaseNight::Slow => (SLOW_JOB_MS, self.slow_night()),
+            LeaseNight::Crash => (USUAL_JOB_MS, self.crash_night()),
         };
         let opening = ["fire = { schedule = \"settle-invoices\" }".to_owned(), step("A", "work"), step("B", "done")];
         let steps: String = opening.iter().chain(&moves).map(|step| format!("\n[[step]]\n{step}\n")).collect();
@@ -112,10 +116,10 @@ impl LeaseRun {
     /// B retries when the lease could be over, or else shortly before A's job is.
     fn slow_night(self) -> Vec<String> {
         let retry_ms = self.lease_ms().min(SLOW_JOB_MS - MINUTE_MS) + MARGIN_MS;
-        let mut steps = vec![pass(retry_ms), RETRY.to_owned(), step("B", "work")];
-        steps.extend([pass(SLOW_JOB_MS + MARGIN_MS - retry_ms), step("A", "done")]);
+        let mut steps = vec![pass_time(retry_ms), RETRY.to_owned(), step("B", "work")];
+        steps.extend([pass_time(SLOW_JOB_MS + MARGIN_MS - retry_ms), step("A", "done")]);
         if self.runs_out_under_slow_job() {
-            steps.push(pass(retry_ms));
+            steps.push(pass_time(retry_ms));
         }
         steps.push(step("B", "done"));
         steps
@@ -124,12 +128,12 @@ impl LeaseRun {
     /// Even the shortest lease has had no renewal when A crashes.
     fn crash_night(self) -> Vec<String> {
         vec![
-            pass(CRASH_AFTER_MS),
+            pass_time(CRASH_AFTER_MS),
             "kill = \"A\"".to_owned(),
-            pass(self.lease_ms() + MARGIN_MS - CRASH_AFTER_MS),
+            pass_time(self.lease_ms() + MARGIN_MS - CRASH_AFTER_MS),
             RETRY.to_owned(),
             step("B", "work"),
-            pass(USUAL_JOB_MS + MARGIN_MS),
+            pass_time(USUAL_JOB_MS + MARGIN_MS),
             step("B", "done"),
         ]
     }
@@ -141,19 +145,19 @@ fn step(replica: &str, until: &str) -> String {
     format!("step = {{ replica = \"{replica}\", until = \"{until}\" }}")
 }
 
-fn pass(ms: u64) -> String {
+fn pass_time(ms: u64) -> String {
     format!("pass_time = {{ ms = {ms} }}")
 }
 
 /// Sums up the slow night by its payments, and the crash by the time until B took over.
-pub(super) fn result(film: &Film, record: &Record) -> RunResult {
+pub(super) fn result(film: &Film, record: &RunRecord) -> RunResult {
     let payments = scene::payments(film, record);
-    let is_crash = LeaseRun::of_script(record.script()).is_some_and(|run| run.night == Night::Crash);
+    let is_crash = LeaseRun::of_script(record.script()).is_some_and(|run| run.night == LeaseNight::Crash);
     let Some(ms) = scene::takeover_ms(film).filter(|_| is_crash) else { return payments };
     RunResult {
         words: format!("B waited {} min", (ms + MINUTE_MS / 2) / MINUTE_MS),
         note: payments.words,
-        is_harm: Ending::TakenOverAfter(TAKEOVER_MINUTES).holds(film, record),
+        is_harm: ExpectedEnding::TakenOverAfter(TAKEOVER_MINUTES).holds(film, record),
         ..RunResult::default()
     }
 }

@@ -13,14 +13,14 @@ pub const WORDS_PER_MOVE: usize = 13;
 pub const WORDS_PER_CONCLUSION: usize = 40;
 
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Effort {
+pub struct LearnerEffort {
     pub words: usize,
     pub clicks: usize,
     pub pictures: usize,
     pub puzzles: usize,
 }
 
-impl Effort {
+impl LearnerEffort {
     pub fn seconds(&self) -> f64 {
         let reading = self.words as f64 * 60.0 / WORDS_PER_MINUTE;
         reading + self.clicks as f64 * CLICK_S + self.pictures as f64 * PICTURE_S + self.puzzles as f64 * PUZZLE_S

@@ -14,24 +14,25 @@
 //! | [`scripts`] | finds the scenario of a run by its name |
 //! | [`puzzle`] | the goals that the learner reaches with the lab's controls |
 //! | [`lease_choice`] | the nights that run with the lease that the learner chooses in step 5 |
-//! | [`trial`] | the test that the learner builds in step 7 |
+//! | [`learner_test`] | the test that the learner builds in step 7 |
 //! | [`tradeoffs`] | the texts of the table that compares the five locks |
 //! | [`advice`] | the recommendation at the end of the lesson |
 //! | [`times`] | the runs that try the user's own lock times |
 //! | [`cost`] | what a strategy costs: grant time, commands, takeover time |
 //! | [`minutes`] | how long a learner needs for a text and its clicks |
-//! | [`earlier`] | the names that earlier releases have stored, and that the lesson no longer uses |
+//! | [`legacy`] | the names that earlier releases have stored, and that the lesson no longer uses |
 //! | `step1` … | one step: `text.md`, its tasks, and the scenario files that it opens |
 //!
 //! To add a step, create its folder, declare its module here, and list it in [`STEPS`].
 
 pub mod advice;
 pub mod cost;
-pub mod earlier;
 #[cfg(test)]
 mod film_tests;
 pub mod finale;
+pub mod learner_test;
 pub mod lease_choice;
+pub mod legacy;
 pub mod minutes;
 pub mod puzzle;
 pub mod record;
@@ -51,10 +52,9 @@ mod test_log;
 mod tests;
 pub mod times;
 pub mod tradeoffs;
-pub mod trial;
 
 pub use cost::cost_of;
-pub use record::Record;
+pub use record::RunRecord;
 pub use scene::Scene;
 use serde::{Deserialize, Serialize};
 
@@ -114,7 +114,7 @@ pub enum Check {
     /// A mark is reached when the runs of a scene that names it have ended as the scene's text says.
     Scenes,
     /// Checks the two runs of the test that the learner has built: first under the broken lock, then under the other.
-    Trial(fn(&Record, &Record) -> Evaluation),
+    LearnerTest(fn(&RunRecord, &RunRecord) -> Evaluation),
     /// Done when the learner has solved the [`puzzle`] with this id.
     Puzzle(&'static str),
     /// Checks the cells of the failure matrix that the learner predicted or measured.
@@ -231,8 +231,8 @@ impl Task {
     }
 
     /// The scene of earlier releases that this task's puzzle stands for.
-    pub fn stepped_scene(&self) -> Option<&'static earlier::SteppedScene> {
-        earlier::STEPPED_SCENES.iter().find(|scene| matches!(self.check, Check::Puzzle(id) if id == scene.puzzle))
+    pub fn stepped_scene(&self) -> Option<&'static legacy::SteppedScene> {
+        legacy::STEPPED_SCENES.iter().find(|scene| matches!(self.check, Check::Puzzle(id) if id == scene.puzzle))
     }
 }
 

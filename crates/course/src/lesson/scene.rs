@@ -5,22 +5,22 @@
 use domain::outcome::TickOutcome;
 use film::{Film, Frame, Part, Picture, RunResult, Tally};
 
-use super::Record;
+use super::RunRecord;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Scene {
     /// The scene's id, unique within its lesson step. Stored with the learner's progress.
     pub id: &'static str,
     /// Where the scene stops until the learner has answered or skipped a question, or has made a move.
-    pub stop: Option<Stop>,
+    pub stop: Option<QuestionStop>,
     /// Summarizes a run for the scene's tab.
-    pub result: fn(&Film, &Record) -> RunResult,
+    pub result: fn(&Film, &RunRecord) -> RunResult,
     /// Takes the place of the last caption, if the scene is about something that was measured.
-    pub measurement: Option<fn(&Record) -> String>,
+    pub measurement: Option<fn(&RunRecord) -> String>,
     /// The marks that the scene's runs prove, each as `task/subgoal`.
     pub proves: &'static [&'static str],
     /// If the learner chooses the run: for each mark, how the runs of a setting must end to prove it.
-    pub goals: &'static [&'static [Ending]],
+    pub goals: &'static [&'static [ExpectedEnding]],
     pub picture: Picture,
 }
 
@@ -36,8 +36,8 @@ impl Scene {
     }
 
     /// The marks that these runs prove.
-    pub fn marks_of(&self, runs: &[(&Film, &Record)]) -> Vec<(&'static str, &'static str)> {
-        let is_reached = |goal: &&[Ending]| {
+    pub fn marks_of(&self, runs: &[(&Film, &RunRecord)]) -> Vec<(&'static str, &'static str)> {
+        let is_reached = |goal: &&[ExpectedEnding]| {
             goal.len() == runs.len() && goal.iter().zip(runs).all(|(ending, (film, record))| ending.holds(film, record))
         };
         let is_proved = |index: usize| self.goals.get(index).is_none_or(is_reached);
@@ -46,14 +46,14 @@ impl Scene {
 
     /// Stops at the first frame of the scene's first run for which `at` is true.
     pub const fn stops(self, at: fn(&Frame) -> bool, look: Part) -> Scene {
-        Scene { stop: Some(Stop { run: 0, at, look }), ..self }
+        Scene { stop: Some(QuestionStop { run: 0, at, look }), ..self }
     }
 }
 
 /// The frame at which a scene stops for a question. The frame shows enough to work out the answer, but does not reveal
 /// it.
 #[derive(Clone, Copy, Debug)]
-pub struct Stop {
+pub struct QuestionStop {
     /// The index of the run that the question is about.
     pub run: usize,
     pub at: fn(&Frame) -> bool,
@@ -63,7 +63,7 @@ pub struct Stop {
 /// How a run must end for the text about it to be true. On a busy machine a lease can run out too early, and such a run
 /// does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub enum ExpectedEnding {
     /// Every tick had one payment, on time or late.
     Once,
     Twice,
@@ -87,41 +87,41 @@ pub enum Ending {
     Open,
 }
 
-impl Ending {
-    pub fn named(name: &str) -> Option<Ending> {
+impl ExpectedEnding {
+    pub fn named(name: &str) -> Option<ExpectedEnding> {
         Some(match name {
-            "once" => Ending::Once,
-            "twice" => Ending::Twice,
-            "missed" => Ending::Missed,
-            "together" => Ending::Together,
-            "apart" => Ending::Apart,
-            "taken-over" => Ending::TakenOver,
-            "kept" => Ending::Kept,
-            "open" => Ending::Open,
+            "once" => ExpectedEnding::Once,
+            "twice" => ExpectedEnding::Twice,
+            "missed" => ExpectedEnding::Missed,
+            "together" => ExpectedEnding::Together,
+            "apart" => ExpectedEnding::Apart,
+            "taken-over" => ExpectedEnding::TakenOver,
+            "kept" => ExpectedEnding::Kept,
+            "open" => ExpectedEnding::Open,
             _ => {
                 let (jobs, payments) = name.strip_suffix(" paid")?.split_once(" ran, ")?;
-                Ending::Counts { jobs: jobs.parse().ok()?, payments: payments.parse().ok()? }
+                ExpectedEnding::Counts { jobs: jobs.parse().ok()?, payments: payments.parse().ok()? }
             }
         })
     }
 
-    pub fn holds(self, film: &Film, record: &Record) -> bool {
+    pub fn holds(self, film: &Film, record: &RunRecord) -> bool {
         let outcome = record.verdict().summary().map(|summary| summary.outcome);
         let holders = record.attempts.values().filter(|attempt| attempt.granted.is_some()).count();
         match self {
-            Ending::Once => outcome.is_some_and(TickOutcome::is_good),
-            Ending::Twice => outcome == Some(TickOutcome::Twice),
-            Ending::Missed => outcome == Some(TickOutcome::Never),
-            Ending::Together => film.has_overlap(),
-            Ending::Apart => !film.has_overlap(),
-            Ending::TakenOver => holders > 1,
-            Ending::Kept => holders == 1,
-            Ending::TakenOverWithin(minutes) => takeover_ms(film).is_some_and(|ms| ms <= minutes * 60_000),
-            Ending::TakenOverAfter(minutes) => takeover_ms(film).is_some_and(|ms| ms > minutes * 60_000),
-            Ending::Counts { jobs, payments } => {
+            ExpectedEnding::Once => outcome.is_some_and(TickOutcome::is_good),
+            ExpectedEnding::Twice => outcome == Some(TickOutcome::Twice),
+            ExpectedEnding::Missed => outcome == Some(TickOutcome::Never),
+            ExpectedEnding::Together => film.has_overlap(),
+            ExpectedEnding::Apart => !film.has_overlap(),
+            ExpectedEnding::TakenOver => holders > 1,
+            ExpectedEnding::Kept => holders == 1,
+            ExpectedEnding::TakenOverWithin(minutes) => takeover_ms(film).is_some_and(|ms| ms <= minutes * 60_000),
+            ExpectedEnding::TakenOverAfter(minutes) => takeover_ms(film).is_some_and(|ms| ms > minutes * 60_000),
+            ExpectedEnding::Counts { jobs, payments } => {
                 tally(film).is_some_and(|tally| tally.jobs == jobs) && record.verdict().most_effects() == payments
             }
-            Ending::Open => true,
+            ExpectedEnding::Open => true,
         }
     }
 }
@@ -133,7 +133,7 @@ pub(super) fn takeover_ms(film: &Film) -> Option<u64> {
 }
 
 /// Summarizes a run by the outcome of its worst tick.
-pub fn payments(_: &Film, record: &Record) -> RunResult {
+pub fn payments(_: &Film, record: &RunRecord) -> RunResult {
     let Some(summary) = record.verdict().summary() else { return RunResult::default() };
     RunResult {
         words: summary.outcome.counted(summary.times.unwrap_or_default()).to_lowercase(),
@@ -145,7 +145,7 @@ pub fn payments(_: &Film, record: &Record) -> RunResult {
 }
 
 /// Like [`payments`], with what the last tick has cost.
-pub fn costs(film: &Film, record: &Record) -> RunResult {
+pub fn costs(film: &Film, record: &RunRecord) -> RunResult {
     RunResult { tally: tally(film), ..payments(film, record) }
 }
 
@@ -154,7 +154,7 @@ fn tally(film: &Film) -> Option<Tally> {
 }
 
 /// Summarizes a run that ends before anybody pays, by who was running the job.
-pub fn entries(film: &Film, _: &Record) -> RunResult {
+pub fn entries(film: &Film, _: &RunRecord) -> RunResult {
     let last = film.frames.last().map_or(&[][..], |frame| &frame.replicas);
     let words = match last.iter().filter(|replica| replica.is_running).collect::<Vec<_>>()[..] {
         [] => "nobody running".to_owned(),

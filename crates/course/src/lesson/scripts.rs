@@ -14,9 +14,9 @@ use domain::strategy::pg_claim;
 use scenario::Scenario;
 
 use super::STEPS;
+use super::learner_test::LearnerTest;
 use super::lease_choice::LeaseRun;
 use super::record::SCHEDULE;
-use super::trial::Trial;
 
 /// Every run of the lesson fires at this time, on a scripted clock.
 pub const TICK: &str = "2027-01-15T02:00:00Z";
@@ -33,7 +33,7 @@ pub fn find(name: &str) -> Option<Scenario> {
     let text = match (file(base), LeaseRun::of_script(name)) {
         (Some(text), _) => text.to_owned(),
         (None, Some(run)) => run.file(),
-        (None, None) => Trial::of_script(name)?.file(),
+        (None, None) => LearnerTest::of_script(name)?.file(),
     };
     let mut scenario = Scenario::parse(&text).ok()?;
     scenario.setup.start_time = Some(TICK.to_owned());
@@ -68,7 +68,7 @@ pub fn find(name: &str) -> Option<Scenario> {
     Some(scenario)
 }
 
-/// The files that tell an incident.
+/// The files that play an incident.
 const INCIDENTS: [(&str, Incident); 11] = [
     ("both", Incident::WakeTogether),
     ("m1", Incident::WakeTogether),
@@ -103,7 +103,7 @@ const RETRIED: [&str; 14] = [
 
 /// A run of the lesson that is also a cell of the matrix, and an incident in the lab.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct IncidentRun {
     pub step: u8,
     pub script: &'static str,
     pub incident: Incident,
@@ -112,13 +112,13 @@ pub struct Told {
     pub retry: bool,
 }
 
-/// The runs of all scenes that tell an incident.
-pub fn incidents() -> Vec<Told> {
-    let told = |step: u8, line: &'static str| {
+/// The runs of all scenes that play an incident.
+pub fn incidents() -> Vec<IncidentRun> {
+    let incident_run = |step: u8, line: &'static str| {
         let script = line.strip_prefix("+ ")?.split(' ').next()?;
         let &(_, incident) = INCIDENTS.iter().find(|(name, _)| *name == file_name(script))?;
         let setup = find(script)?.setup;
-        Some(Told {
+        Some(IncidentRun {
             step,
             script,
             incident,
@@ -127,7 +127,7 @@ pub fn incidents() -> Vec<Told> {
             retry: retries(script),
         })
     };
-    STEPS.iter().flat_map(|step| step.text.lines().filter_map(move |line| told(step.number, line))).collect()
+    STEPS.iter().flat_map(|step| step.text.lines().filter_map(move |line| incident_run(step.number, line))).collect()
 }
 
 /// Whether the script retries the tick in this run.
@@ -171,10 +171,10 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_tells_an_incident_has_its_title() {
+    fn a_run_of_an_incident_has_the_title_of_that_incident() {
         let all = incidents();
         for (name, incident) in INCIDENTS {
-            assert!(all.iter().any(|told| file_name(told.script) == name), "no scene plays {name}");
+            assert!(all.iter().any(|incident_run| file_name(incident_run.script) == name), "no scene plays {name}");
             assert_eq!(find(name).unwrap().title, incident.title());
         }
         assert!(RETRIED.iter().all(|name| file(name).is_some()));

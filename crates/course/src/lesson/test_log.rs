@@ -1,6 +1,6 @@
 //! Builds small event logs for the tests of the lesson steps.
 
-pub(super) use super::Record;
+pub(super) use super::RunRecord;
 use super::record::SCHEDULE;
 use domain::action::Direction;
 pub(super) use domain::event::{EffectAnswer, Fault, Kind, Param, ProcessName, Reply};

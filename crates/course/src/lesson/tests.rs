@@ -1,6 +1,6 @@
 //! Tests that apply to every lesson step.
 
-use super::{Check, Record, STEPS, Scene, puzzle};
+use super::{Check, RunRecord, STEPS, Scene, puzzle};
 
 #[test]
 fn steps_are_numbered_and_have_a_title() {
@@ -37,7 +37,7 @@ fn an_empty_log_proves_nothing_and_gives_a_listed_hint() {
     for step in STEPS {
         for task in step.tasks {
             let evaluation = match task.check {
-                Check::Trial(check) => check(&Record::default(), &Record::default()),
+                Check::LearnerTest(check) => check(&RunRecord::default(), &RunRecord::default()),
                 Check::Scenes => {
                     let has_scene =
                         |mark: &&str| step.scenes.iter().flat_map(Scene::marks).any(|one| one == (task.id, *mark));

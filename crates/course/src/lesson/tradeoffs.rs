@@ -2,7 +2,7 @@
 
 use domain::incident::Incident;
 
-pub struct Lock {
+pub struct LockTradeoffs {
     pub strategy: &'static str,
     pub needs: &'static str,
     pub costs: &'static str,
@@ -14,7 +14,7 @@ pub struct Lock {
 }
 
 /// A question that the table raises.
-pub struct Note {
+pub struct TradeoffNote {
     pub question: &'static str,
     pub answer: &'static str,
 }
@@ -42,8 +42,8 @@ pub const NOBODY_ASKED: &str = "nobody retries";
 
 const ONE_NODE: &str = "only 1 of 5 fails";
 
-pub const LOCKS: [Lock; 6] = [
-    Lock {
+pub const LOCKS: [LockTradeoffs; 6] = [
+    LockTradeoffs {
         strategy: "none",
         needs: "Nothing",
         costs: "Every replica runs every tick.",
@@ -51,7 +51,7 @@ pub const LOCKS: [Lock; 6] = [
         caveats: &[(Incident::CrashBeforePaying, "B runs anyway")],
         retry_caveats: &[],
     },
-    Lock {
+    LockTradeoffs {
         strategy: "pg-lease",
         needs: "One committed row per job",
         costs: "After a crash, everybody waits out the lease.",
@@ -59,7 +59,7 @@ pub const LOCKS: [Lock; 6] = [
         caveats: &[(Incident::LateTimer, "released at once")],
         retry_caveats: &[],
     },
-    Lock {
+    LockTradeoffs {
         strategy: "pg-claim",
         needs: "One committed row per tick",
         costs: "A crash can lose a tick until somebody checks.",
@@ -70,7 +70,7 @@ pub const LOCKS: [Lock; 6] = [
             (Incident::NetworkPartition, "unless A dies in “sending”"),
         ],
     },
-    Lock {
+    LockTradeoffs {
         strategy: "pg-row-lock",
         needs: "An open transaction",
         costs: "It ties up a connection, and blocks for hours without a time limit.",
@@ -78,7 +78,7 @@ pub const LOCKS: [Lock; 6] = [
         caveats: &[(Incident::StoreRestarts, "transaction lost"), (Incident::NetworkPartition, "if A survives")],
         retry_caveats: &[(Incident::LongPause, "if within its limit")],
     },
-    Lock {
+    LockTradeoffs {
         strategy: "redis-set-nx",
         needs: "One Redis key per job",
         costs: "After a crash, everybody waits out the lease.",
@@ -86,7 +86,7 @@ pub const LOCKS: [Lock; 6] = [
         caveats: &[],
         retry_caveats: &[],
     },
-    Lock {
+    LockTradeoffs {
         strategy: "redlock",
         needs: "Five independent Redis nodes",
         costs: "It’s the same wait, and five times the commands.",
@@ -96,17 +96,17 @@ pub const LOCKS: [Lock; 6] = [
     },
 ];
 
-pub const NOTES: [Note; 3] = [
-    Note {
+pub const NOTES: [TradeoffNote; 3] = [
+    TradeoffNote {
         question: "Must every tick be paid?",
         answer: "Take the database lease with Retry. It loses no tick and survives a restart, and the finale makes the \
                  bank ignore its repeats.",
     },
-    Note {
+    TradeoffNote {
         question: "Is a double worse than a miss, and the bank can’t help?",
         answer: "Take the claim, which pays twice only in a failover. You get its code after the finale.",
     },
-    Note {
+    TradeoffNote {
         question: "Can your job bear a rare miss or repeat?",
         answer: "Take the database lease without Retry. That is plain ShedLock, and the least work.",
     },

@@ -9,7 +9,7 @@ use app::lesson::finale::compose::{self, Bench, Runs};
 use app::lesson::finale::data::{BenchPage, NightPage, NightStatus};
 use app::lesson::pages::short_route;
 use chrono::Utc;
-use course::lesson::finale::{self, Answer, Goal, InvalidSwitches, Question, Switch, Switches};
+use course::lesson::finale::{self, FinaleAnswer, FinaleQuestion, Goal, InvalidSwitches, Switch, Switches};
 use course::lesson::scripts::TICK_MS;
 use domain::incident::Incident;
 use film::Film;
@@ -34,7 +34,7 @@ pub enum Request {
     TurnOff(Switch),
     /// Opens the question that comes before a switch.
     Consider(Switch),
-    Answer(Answer),
+    Answer(FinaleAnswer),
     /// Also frees all switches.
     Set(Switches),
     /// Does nothing unless the present goal is reached.
@@ -96,7 +96,7 @@ impl Finale {
             Request::TurnOn(switch) => before.with(switch)?,
             Request::TurnOff(switch) => before.without(switch),
             Request::Consider(switch) => {
-                bench.asked = Question::before(switch);
+                bench.asked = FinaleQuestion::before(switch);
                 bench.answer = None;
                 before
             }
@@ -148,7 +148,7 @@ impl Finale {
 
     async fn bench(&self, learner: &str) -> Result<Bench, TutorError> {
         if let Some(bench) = self.tutor.stored::<Option<Bench>>(learner, BENCH_KEY).await? {
-            return Ok(Bench { goal: bench.goal.fitted_to(bench.switches), ..bench });
+            return Ok(Bench { goal: bench.goal.first_that_permits(bench.switches), ..bench });
         }
         let bench = self.new_bench(learner, Switches::default()).await?;
         self.tutor.store(learner, BENCH_KEY, &bench).await?;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use app::run::puzzle::Command;
 use app::run::state::RunState;
-use course::lesson::Record;
-use course::lesson::puzzle::{Move, Puzzle, Standing};
+use course::lesson::RunRecord;
+use course::lesson::puzzle::{Move, Puzzle, PuzzleStatus};
 use engine::run::ActError;
 
 use super::{Game, Known, game_key};
@@ -43,8 +43,8 @@ impl Tutor {
     /// The forms of earlier releases stop where the race is won, and expect their task to be done by then.
     pub(crate) async fn count_halfway(&self, learner: &str, puzzle: &Puzzle, run: &str) -> Result<(), TutorError> {
         let Some(live) = self.0.sessions.get(run) else { return Ok(()) };
-        let record = Record::of(live.log().after(0).iter().map(Arc::as_ref));
-        if matches!(puzzle.standing(&record), Standing::Halfway(_)) {
+        let record = RunRecord::of(live.log().after(0).iter().map(Arc::as_ref));
+        if matches!(puzzle.status(&record), PuzzleStatus::Halfway(_)) {
             self.prove_puzzle(learner, puzzle, &record).await?;
         }
         Ok(())

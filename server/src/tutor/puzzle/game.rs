@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use app::run::puzzle::{self, Click, PuzzleState, Round, sends_message};
 use app::run::state::RunState;
 use app::run::state::controls::as_named;
-use course::lesson::puzzle::{Move, Puzzle, Remedy, Standing, Way};
+use course::lesson::puzzle::{Approach, Move, Puzzle, PuzzleStatus, Remedy};
 use domain::action::Action;
 use domain::event::CommandName;
 use domain::ids::Endpoint;
@@ -33,7 +33,7 @@ pub(super) struct Game {
     /// Whether the job's check is a move of its own in `moves`, and in `winning`. In earlier releases it never was.
     has_check_move: bool,
     winning_has_check_move: bool,
-    /// The ids of the ways that the learner has found, and of those that "Show me" has played.
+    /// The ids of the approaches that the learner has found, and of those that "Show me" has played.
     found: BTreeSet<String>,
     shown: BTreeSet<String>,
     /// The moves that last reached the goal.
@@ -58,7 +58,7 @@ impl Game {
 
     /// A second goal stays until it is reached.
     pub fn begin_again(&mut self, puzzle: &Puzzle) {
-        let is_open = self.round == Round::Second && !self.knows(&puzzle.ways[0]);
+        let is_open = self.round == Round::Second && !self.knows(&puzzle.approaches[0]);
         self.begin(if is_open { Round::Second } else { Round::Own }, Vec::new());
     }
 
@@ -113,28 +113,30 @@ impl Game {
     }
 
     /// Remembers what the moves have achieved.
-    pub fn note(&mut self, standing: &Standing) {
-        match standing {
-            Standing::Solved { way, .. } => {
-                let ways =
+    pub fn note(&mut self, status: &PuzzleStatus) {
+        match status {
+            PuzzleStatus::Solved { approach, .. } => {
+                let approaches =
                     if matches!(self.round, Round::Own | Round::Second) { &mut self.found } else { &mut self.shown };
-                ways.insert((*way).to_owned());
+                approaches.insert((*approach).to_owned());
                 self.winning.clone_from(&self.moves);
                 self.winning_times.clone_from(&self.times);
                 self.winning_has_check_move = self.has_check_move;
             }
-            Standing::Prevented(_) => self.has_seen_remedy = true,
-            Standing::Open | Standing::Halfway(_) | Standing::OtherHarm(_) | Standing::DeadEnd(_) => {}
+            PuzzleStatus::Prevented(_) => self.has_seen_remedy = true,
+            PuzzleStatus::Open | PuzzleStatus::Halfway(_) | PuzzleStatus::OtherHarm(_) | PuzzleStatus::DeadEnd(_) => {}
         }
     }
 
-    /// How the run stands with the present goal. Only the first way reaches a second goal.
-    pub fn against_goal(&self, puzzle: &Puzzle, standing: Standing) -> Standing {
-        match standing {
-            Standing::Solved { way, text } if self.round == Round::Second && way != puzzle.ways[0].id => {
-                Standing::OtherHarm(text)
+    /// The status with respect to the current goal. Only the first approach reaches a second goal.
+    pub fn against_goal(&self, puzzle: &Puzzle, status: PuzzleStatus) -> PuzzleStatus {
+        match status {
+            PuzzleStatus::Solved { approach, text }
+                if self.round == Round::Second && approach != puzzle.approaches[0].id =>
+            {
+                PuzzleStatus::OtherHarm(text)
             }
-            standing => standing,
+            status => status,
         }
     }
 
@@ -180,16 +182,17 @@ impl Game {
 
     /// The part of the board that needs no session.
     pub fn overview(&self, puzzle: &'static Puzzle) -> PuzzleState {
-        let way = |way: &Way| match (self.found.contains(way.id), self.shown.contains(way.id)) {
-            (true, _) => puzzle::Way::Found(way.title.to_owned()),
-            (_, true) => puzzle::Way::Shown(way.title.to_owned()),
+        let approach = |approach: &Approach| match (self.found.contains(approach.id), self.shown.contains(approach.id))
+        {
+            (true, _) => puzzle::Way::Found(approach.title.to_owned()),
+            (_, true) => puzzle::Way::Shown(approach.title.to_owned()),
             _ => puzzle::Way::Unknown,
         };
         PuzzleState {
             goal: self.title(puzzle).to_owned(),
             tools: puzzle.tools.to_vec(),
             shows_machine: puzzle.introduces_lock(),
-            ways: puzzle.ways.iter().map(way).collect(),
+            ways: puzzle.approaches.iter().map(approach).collect(),
             hints: self.next_way(puzzle).hints.iter().map(|hint| (*hint).to_owned()).collect(),
             has_solution: self.next_way(puzzle).solution.is_some(),
             is_done: self.is_done(),
@@ -210,16 +213,16 @@ impl Game {
         puzzle.remedy.as_ref().filter(|_| self.round == Round::Remedy)
     }
 
-    fn knows(&self, way: &Way) -> bool {
-        self.found.contains(way.id) || self.shown.contains(way.id)
+    fn knows(&self, approach: &Approach) -> bool {
+        self.found.contains(approach.id) || self.shown.contains(approach.id)
     }
 
-    fn next_way(&self, puzzle: &Puzzle) -> &'static Way {
-        puzzle.ways.iter().find(|way| !self.knows(way)).unwrap_or(&puzzle.ways[0])
+    fn next_way(&self, puzzle: &Puzzle) -> &'static Approach {
+        puzzle.approaches.iter().find(|approach| !self.knows(approach)).unwrap_or(&puzzle.approaches[0])
     }
 
     fn sequel(&self, puzzle: &'static Puzzle) -> Option<Sequel> {
-        let goal = (self.round != Round::Second && !self.knows(&puzzle.ways[0])).then_some(Sequel::SecondGoal);
+        let goal = (self.round != Round::Second && !self.knows(&puzzle.approaches[0])).then_some(Sequel::SecondGoal);
         let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(Sequel::Remedy);
         goal.or(remedy).filter(|_| self.is_done())
     }
@@ -232,7 +235,7 @@ mod tests {
     #[test]
     fn moves_of_an_earlier_release_keep_their_job_until_the_learner_starts_again() {
         let puzzle = course::lesson::puzzle::find("taking-turns").unwrap();
-        let moves = puzzle.ways[0].solution.unwrap()();
+        let moves = puzzle.approaches[0].solution.unwrap()();
         let mut game: Game = serde_json::from_value(serde_json::json!({ "moves": moves })).unwrap();
         assert_eq!(game.scenario(puzzle).setup.handler, Handler::Cooperative);
         game.begin_again(puzzle);
@@ -245,7 +248,7 @@ mod tests {
     fn moves_of_an_earlier_release_replay_without_a_stop_at_the_check() {
         let puzzle = course::lesson::puzzle::find("late-payment").unwrap();
         let stops = |game: &mut Game| game.scenario(puzzle).setup.gated.closed_at(&domain::ids::Gate::Check, false);
-        let moves = puzzle.ways[0].solution.unwrap()();
+        let moves = puzzle.approaches[0].solution.unwrap()();
         let mut game: Game = serde_json::from_value(serde_json::json!({ "moves": moves, "winning": moves })).unwrap();
         assert!(!stops(&mut game));
         game.begin_again(puzzle);

@@ -1,4 +1,5 @@
-//! The finale's goals. Each unlocks the switches that it takes, so that the key comes only after the retry's damage.
+//! The finale's goals. Each enables only the switches that it needs, so that the learner sees a retry pay twice before
+//! they get the idempotency key.
 
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
@@ -65,7 +66,7 @@ impl Goal {
     }
 
     /// Why the switch cannot be flipped during this goal. `None` if it can.
-    pub fn why_held(self, switch: Switch) -> Option<&'static str> {
+    pub fn why_disabled(self, switch: Switch) -> Option<&'static str> {
         match (self, switch) {
             (Goal::NeverTwice, Switch::Retry | Switch::Renew) => Some("You get this with goal 2."),
             (Goal::NeverTwice | Goal::NeverUnpaid, Switch::Key) => Some("You get this with goal 3."),
@@ -76,13 +77,13 @@ impl Goal {
 
     /// The first goal from this one on that has this setting. Forms and stored switches of releases without goals can
     /// be ahead of the learner's goal.
-    pub fn fitted_to(self, switches: Switches) -> Goal {
+    pub fn first_that_permits(self, switches: Switches) -> Goal {
         Goal::IN_TURN.into_iter().find(|goal| *goal >= self && goal.permits(switches)).unwrap_or(Goal::Free)
     }
 
-    /// A goal holds the lock on, and any other switch off.
+    /// While a switch is disabled, the lock must be on, and any other switch must be off.
     fn permits(self, switches: Switches) -> bool {
-        let mut held = Switch::ALL.into_iter().filter(|switch| self.why_held(*switch).is_some());
-        held.all(|switch| switches.has(switch) == (switch == Switch::Lock))
+        let mut disabled = Switch::ALL.into_iter().filter(|switch| self.why_disabled(*switch).is_some());
+        disabled.all(|switch| switches.has(switch) == (switch == Switch::Lock))
     }
 }

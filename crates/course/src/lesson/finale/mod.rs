@@ -23,7 +23,7 @@ use domain::incident::Incident;
 use domain::setup::{Handler, Setup};
 use domain::strategy::{none, pg_lease};
 pub use goal::Goal;
-pub use question::{Answer, Question};
+pub use question::{FinaleAnswer, FinaleQuestion};
 use scenario::Scenario;
 pub use switches::{InvalidSwitches, Switch, Switches};
 

@@ -7,7 +7,7 @@ use super::Switch;
 /// In the order of the goals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Question {
+pub enum FinaleQuestion {
     Retry,
     Key,
 }
@@ -15,7 +15,7 @@ pub enum Question {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr, strum::EnumString)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
-pub enum Answer {
+pub enum FinaleAnswer {
     NoNight,
     OneNight,
     SeveralNights,
@@ -24,69 +24,71 @@ pub enum Answer {
     PlannedTick,
 }
 
-impl Question {
-    pub fn before(switch: Switch) -> Option<Question> {
-        [Question::Retry, Question::Key].into_iter().find(|question| question.switch() == switch)
+impl FinaleQuestion {
+    pub fn before(switch: Switch) -> Option<FinaleQuestion> {
+        [FinaleQuestion::Retry, FinaleQuestion::Key].into_iter().find(|question| question.switch() == switch)
     }
 
     pub fn switch(self) -> Switch {
         match self {
-            Question::Retry => Switch::Retry,
-            Question::Key => Switch::Key,
+            FinaleQuestion::Retry => Switch::Retry,
+            FinaleQuestion::Key => Switch::Key,
         }
     }
 
     pub fn text(self) -> &'static str {
         match self {
-            Question::Retry => "Guess first: how many good nights will the retry break?",
-            Question::Key => "What should the key be made of?",
+            FinaleQuestion::Retry => "Guess first: how many good nights will the retry break?",
+            FinaleQuestion::Key => "What should the key be made of?",
         }
     }
 
-    pub fn answers(self) -> [Answer; 3] {
+    pub fn answers(self) -> [FinaleAnswer; 3] {
         match self {
-            Question::Retry => [Answer::NoNight, Answer::OneNight, Answer::SeveralNights],
-            Question::Key => [Answer::Uuid, Answer::CurrentTime, Answer::PlannedTick],
+            FinaleQuestion::Retry => [FinaleAnswer::NoNight, FinaleAnswer::OneNight, FinaleAnswer::SeveralNights],
+            FinaleQuestion::Key => [FinaleAnswer::Uuid, FinaleAnswer::CurrentTime, FinaleAnswer::PlannedTick],
         }
     }
 }
 
-impl Answer {
+impl FinaleAnswer {
     /// The identifier in forms.
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    pub fn question(self) -> Question {
-        if Question::Retry.answers().contains(&self) { Question::Retry } else { Question::Key }
+    pub fn question(self) -> FinaleQuestion {
+        if FinaleQuestion::Retry.answers().contains(&self) { FinaleQuestion::Retry } else { FinaleQuestion::Key }
     }
 
     /// Any guess turns the retry on, but only a key that works goes into the code.
     pub fn turns_on(self) -> bool {
-        !matches!(self, Answer::Uuid | Answer::CurrentTime)
+        !matches!(self, FinaleAnswer::Uuid | FinaleAnswer::CurrentTime)
     }
 
     pub fn label(self) -> &'static str {
         match self {
-            Answer::NoNight => "None",
-            Answer::OneNight => "One",
-            Answer::SeveralNights => "Several",
-            Answer::Uuid => "A random UUID",
-            Answer::CurrentTime => "The current time",
-            Answer::PlannedTick => "The planned tick",
+            FinaleAnswer::NoNight => "None",
+            FinaleAnswer::OneNight => "One",
+            FinaleAnswer::SeveralNights => "Several",
+            FinaleAnswer::Uuid => "A random UUID",
+            FinaleAnswer::CurrentTime => "The current time",
+            FinaleAnswer::PlannedTick => "The planned tick",
         }
     }
 
     pub fn reply(self) -> &'static str {
         match self {
-            Answer::NoNight => "You guessed none, but a retry isn’t free.",
-            Answer::OneNight => "You guessed one, and it’s worse.",
-            Answer::SeveralNights => "You called it.",
-            Answer::Uuid => "Not quite. B would draw a UUID of its own, so the bank would see two keys, and pay both.",
-            Answer::CurrentTime => {
+            FinaleAnswer::NoNight => "You guessed none, but a retry isn’t free.",
+            FinaleAnswer::OneNight => "You guessed one, and it’s worse.",
+            FinaleAnswer::SeveralNights => "You called it.",
+            FinaleAnswer::Uuid => {
+                "Not quite. B would draw a UUID of its own, so the bank would see two keys, and pay both."
+            }
+            FinaleAnswer::CurrentTime => {
                 "Not quite. B retries minutes after A, so its key would differ, and the bank would pay both."
             }
-            Answer::PlannedTick => "Right, the planned tick is the same in every attempt.",
+            FinaleAnswer::PlannedTick => "Right, the planned tick is the same in every attempt.",
         }
     }
 }

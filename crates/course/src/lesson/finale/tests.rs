@@ -81,7 +81,7 @@ fn a_setting_that_is_ahead_of_the_goal_moves_it_on_and_never_back() {
         (Goal::ExactlyOnce, "lock", Goal::ExactlyOnce),
         (Goal::Free, "lock", Goal::Free),
     ] {
-        assert_eq!(goal.fitted_to(on(names)), fitted, "{goal:?} with {names}");
+        assert_eq!(goal.first_that_permits(on(names)), fitted, "{goal:?} with {names}");
     }
 }
 

@@ -7,8 +7,8 @@ use domain::ids::Endpoint;
 use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire, step, steps};
-use super::play::Cause;
-use super::{A, B, Move, Play, Puzzle, Standing, Way, with_check_move, without_retry};
+use super::played_tick::DoublePaymentCause;
+use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, with_check_move, without_retry};
 use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
@@ -18,13 +18,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || with_check_move(without_retry("redlock")),
     opening,
     tools: &[Tool::RestartNode],
-    ways: &[RESTART],
+    approaches: &[RESTART],
     second_goal: None,
     remedy: None,
     judge,
 };
 
-const RESTART: Way = Way {
+const RESTART: Approach = Approach {
     id: "restart",
     title: "A node forgets",
     hints: &[
@@ -40,10 +40,13 @@ fn opening() -> Vec<Action> {
     [spare(NodeAction::Kill), [fire(), step(A, Some(Milestone::Effect))], spare(NodeAction::Start)].concat()
 }
 
-fn judge(play: &Play) -> Standing {
-    let double = play.double().filter(|double| double.cause != Cause::LateTimer);
-    let votes = double.and_then(|double| double.first.granted.as_ref()).map_or(&[][..], |grant| &grant.nodes);
-    let forgetful = play.faults().into_iter().find_map(|fault| match fault {
+fn judge(played: &PlayedTick) -> PuzzleStatus {
+    let double_payment =
+        played.double_payment().filter(|double_payment| double_payment.cause != DoublePaymentCause::LateTimer);
+    let votes = double_payment
+        .and_then(|double_payment| double_payment.first.granted.as_ref())
+        .map_or(&[][..], |grant| &grant.nodes);
+    let forgetful = played.faults().into_iter().find_map(|fault| match fault {
         Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(node)) } if votes.contains(store) => {
             Some(node)
         }
@@ -56,9 +59,9 @@ fn judge(play: &Play) -> Standing {
         Some(node) => RESTART.solved(format!(
             "Node {node} forgot its vote for A and voted again, so each replica counted a majority. A node that has lost its keys must stay away for a whole lease."
         )),
-        None if play.attempts.iter().any(is_outvoted) => Standing::DeadEnd(
+        None if played.attempts.iter().any(is_outvoted) => PuzzleStatus::DeadEnd(
             "B got only two votes, because nodes 1 to 3 still remembered A. Any two majorities have a node in common.".to_owned(),
         ),
-        None => play.otherwise(),
+        None => played.unsolved_status(),
     }
 }

@@ -6,7 +6,7 @@ use domain::outcome::TickNote;
 use domain::setup::Setup;
 
 use super::moves::{fire, steps};
-use super::{A, B, Play, Puzzle, Standing, Way, without_retry};
+use super::{A, Approach, B, PlayedTick, Puzzle, PuzzleStatus, without_retry};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "ignored-payment",
@@ -15,13 +15,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || Setup { guard: vec![Guard::UniqueSlot], ..without_retry("none") },
     opening: || vec![fire()],
     tools: &[],
-    ways: &[B_FIRST],
+    approaches: &[B_FIRST],
     second_goal: None,
     remedy: None,
     judge,
 };
 
-const B_FIRST: Way = Way {
+const B_FIRST: Approach = Approach {
     id: "b-first",
     title: "B pays first",
     hints: &[
@@ -32,13 +32,13 @@ const B_FIRST: Way = Way {
     solution: Some(|| [steps(B, &[Run, Pay]), steps(A, &[Run, Pay])].concat()),
 };
 
-fn judge(play: &Play) -> Standing {
-    if play.tick.payments.iter().any(|payment| payment.attempt.replica == A) {
-        return Standing::DeadEnd("A’s payment came first, so that’s the one that the bank keeps.".to_owned());
+fn judge(played: &PlayedTick) -> PuzzleStatus {
+    if played.tick.payments.iter().any(|payment| payment.attempt.replica == A) {
+        return PuzzleStatus::DeadEnd("A’s payment came first, so that’s the one that the bank keeps.".to_owned());
     }
-    if play.tick.notes.contains(&TickNote::RepeatIgnored) {
+    if played.tick.notes.contains(&TickNote::RepeatIgnored) {
         let text = "The key saved the money, but both replicas still did the work. If the job also sends mails or eats a rate limit, that happens twice. So a key doesn’t replace a lock.";
         return B_FIRST.solved(text.to_owned());
     }
-    play.otherwise()
+    played.unsolved_status()
 }

@@ -7,8 +7,8 @@ use domain::outcome::TickNote;
 use domain::setup::Setup;
 use domain::tool::Tool;
 
-use super::moves::{step, steps, strike};
-use super::{A, B, Move, Play, Puzzle, Remedy, Standing, Way, nightly, with_check_move};
+use super::moves::{fault, step, steps};
+use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, Remedy, nightly, with_check_move};
 use crate::lesson::record::SCHEDULE;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
@@ -18,7 +18,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || Setup { guard: vec![Guard::MaxSeen], ..with_check_move(nightly()) },
     opening,
     tools: &[Tool::Pause],
-    ways: &[FIRST],
+    approaches: &[FIRST],
     second_goal: None,
     remedy: Some(Remedy {
         guard: Guard::UniqueSlot,
@@ -28,7 +28,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     judge,
 };
 
-const FIRST: Way = Way {
+const FIRST: Approach = Approach {
     id: "late-first",
     title: "The late payment comes first",
     hints: &[
@@ -36,7 +36,7 @@ const FIRST: Way = Way {
         "The bank only learns about fencing token 2 from B’s payment.",
         "Resume A and let it pay. Only then step B until it has paid.",
     ],
-    solution: Some(|| [vec![strike(A, Action::Resume), Move::step(A, Pay)], steps(B, &[Run, Check, Pay])].concat()),
+    solution: Some(|| [vec![fault(A, Action::Resume), Move::step(A, Pay)], steps(B, &[Run, Check, Pay])].concat()),
 };
 
 fn opening() -> Vec<Action> {
@@ -47,30 +47,30 @@ fn opening() -> Vec<Action> {
     vec![fire(A, false), step(A, Some(Milestone::Effect)), pause, Action::PassLease, fire(B, true), step(B, None)]
 }
 
-fn judge(play: &Play) -> Standing {
-    if play.double().is_some() {
+fn judge(played: &PlayedTick) -> PuzzleStatus {
+    if played.double_payment().is_some() {
         let text = "The bank saw fencing token 1 and then 2, so it had no reason to refuse either. A fencing token keeps payments in order, but it doesn’t count them.";
         FIRST.solved(text.to_owned())
-    } else if play.tick.notes.contains(&TickNote::RepeatIgnored) {
-        let is_late = play.tick.notes.contains(&TickNote::ByFormerHolder);
+    } else if played.tick.notes.contains(&TickNote::RepeatIgnored) {
+        let is_late = played.tick.notes.contains(&TickNote::ByFormerHolder);
         let first = if is_late { "A paid after losing the lock" } else { "B paid first" };
-        Standing::Prevented(format!(
+        PuzzleStatus::Prevented(format!(
             "{first}. But both payments had the same idempotency key, so the bank ignored the second. That works in either order, though not forever: receivers forget their keys, often within days."
         ))
-    } else if play.record.rejected(&play.tick.slot, Guard::MaxSeen).next().is_some() {
-        Standing::DeadEnd(
+    } else if played.record.rejected(&played.tick.slot, Guard::MaxSeen).next().is_some() {
+        PuzzleStatus::DeadEnd(
             "B’s payment had shown the bank fencing token 2, so it refused A’s 1. In this order, the check works."
                 .to_owned(),
         )
-    } else if is_fenced_off(play) {
-        Standing::DeadEnd("B’s payment has shown the bank fencing token 2, so it will refuse A’s 1.".to_owned())
+    } else if will_refuse_late_payment(played) {
+        PuzzleStatus::DeadEnd("B’s payment has shown the bank fencing token 2, so it will refuse A’s 1.".to_owned())
     } else {
-        play.otherwise()
+        played.unsolved_status()
     }
 }
 
 /// Whether B has paid first, at a bank that checks fencing tokens.
-fn is_fenced_off(play: &Play) -> bool {
-    play.record.guards.contains(&Guard::MaxSeen)
-        && play.tick.payments.iter().any(|payment| payment.attempt.replica == B)
+fn will_refuse_late_payment(played: &PlayedTick) -> bool {
+    played.record.guards.contains(&Guard::MaxSeen)
+        && played.tick.payments.iter().any(|payment| payment.attempt.replica == B)
 }

@@ -4,8 +4,8 @@ use domain::action::NextMove::{Pay, Release, Run};
 use domain::machine::Outcome;
 use domain::setup::Setup;
 
-use super::moves::{ACQUIRE, LOOK, fire, neck_and_neck, steps};
-use super::{A, Play, Puzzle, Standing, Way, with_look, without_check, without_retry};
+use super::moves::{ACQUIRE, LOOK, alternating, fire, steps};
+use super::{A, Approach, PlayedTick, Puzzle, PuzzleStatus, with_look, without_check, without_retry};
 
 const TWO_COMMANDS: &str = "redis-set-nx/look-then-take";
 
@@ -16,13 +16,13 @@ pub(super) const BOTH_INSIDE: Puzzle = Puzzle {
     setup: || without_check(with_look(TWO_COMMANDS)),
     opening: || vec![fire()],
     tools: &[],
-    ways: &[GAP],
+    approaches: &[GAP],
     second_goal: None,
     remedy: None,
     judge: judge_both_inside,
 };
 
-const GAP: Way = Way {
+const GAP: Approach = Approach {
     id: "gap",
     title: "Both look first",
     hints: &[
@@ -30,22 +30,23 @@ const GAP: Way = Way {
         "Let both of them look before either one writes.",
         "Step A and B in turn, twice each.",
     ],
-    solution: Some(|| neck_and_neck(&[LOOK, ACQUIRE])),
+    solution: Some(|| alternating(&[LOOK, ACQUIRE])),
 };
 
-fn judge_both_inside(play: &Play) -> Standing {
-    let last_entry_us = play.attempts.iter().try_fold(0, |last, attempt| Some(attempt.held_us()?.max(last)));
-    let first_exit_us = play.attempts.iter().filter_map(|attempt| attempt.left_us()).min();
-    if play.attempts.len() == 2 && last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX)) {
+fn judge_both_inside(played: &PlayedTick) -> PuzzleStatus {
+    let last_entry_us = played.attempts.iter().try_fold(0, |last, attempt| Some(attempt.held_us()?.max(last)));
+    let first_exit_us = played.attempts.iter().filter_map(|attempt| attempt.left_us()).min();
+    if played.attempts.len() == 2 && last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX))
+    {
         let text = "Both got in through the gap between `GET` and `SET`, so this lock keeps nobody out. The gap is tiny, but both timers fire at 02:00, so they’re aiming right at it.";
         return GAP.solved(text.to_owned());
     }
-    if let Some(name) = play.ended_as(Outcome::Skipped) {
-        return Standing::DeadEnd(format!(
+    if let Some(name) = played.ended_as(Outcome::Skipped) {
+        return PuzzleStatus::DeadEnd(format!(
             "{name} looked when the other’s owner token was already there, so it skips the tick."
         ));
     }
-    released_too_soon(play)
+    released_too_soon(played)
 }
 
 pub(super) const ONE_COMMAND: Puzzle = Puzzle {
@@ -55,13 +56,13 @@ pub(super) const ONE_COMMAND: Puzzle = Puzzle {
     setup: || without_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
     tools: &[],
-    ways: &[REFUSAL],
+    approaches: &[REFUSAL],
     second_goal: None,
     remedy: None,
     judge: judge_one_command,
 };
 
-const REFUSAL: Way = Way {
+const REFUSAL: Approach = Approach {
     id: "refusal",
     title: "The second is refused",
     hints: &[
@@ -69,20 +70,20 @@ const REFUSAL: Way = Way {
         "Let both of them ask before either one releases.",
         "Step A once, and then B. Then step A until it has released the lock.",
     ],
-    solution: Some(|| [neck_and_neck(&[ACQUIRE]), steps(A, &[Run, Pay, Release])].concat()),
+    solution: Some(|| [alternating(&[ACQUIRE]), steps(A, &[Run, Pay, Release])].concat()),
 };
 
-fn judge_one_command(play: &Play) -> Standing {
-    let (Some(loser), Some(winner)) = (play.ended_as(Outcome::Skipped), play.holder()) else {
-        return released_too_soon(play);
+fn judge_one_command(played: &PlayedTick) -> PuzzleStatus {
+    let (Some(loser), Some(winner)) = (played.ended_as(Outcome::Skipped), played.holder()) else {
+        return released_too_soon(played);
     };
     let name = &winner.replica;
-    Standing::Halfway(match winner.outcome() {
+    PuzzleStatus::Halfway(match winner.outcome() {
         Some(Outcome::Executed) => {
             let text = "That was a whole tick: acquire, run and release. One command leaves no gap, because Redis runs one at a time, and the second gets nil. Every lock needs a single step like this at its heart.";
             return REFUSAL.solved(text.to_owned());
         }
-        Some(_) => return play.otherwise(),
+        Some(_) => return played.unsolved_status(),
         None if winner.effect_sent_us.is_some() => {
             format!("{name} has paid. Now it has to release the lock, or the key stays until its lease runs out.")
         }
@@ -91,12 +92,12 @@ fn judge_one_command(play: &Play) -> Standing {
     })
 }
 
-fn released_too_soon(play: &Play) -> Standing {
-    match play.ended_as(Outcome::Executed) {
-        Some(name) if play.double().is_none() => {
-            Standing::DeadEnd(format!("{name} has released the lock and is done, so the two can’t meet any more."))
+fn released_too_soon(played: &PlayedTick) -> PuzzleStatus {
+    match played.ended_as(Outcome::Executed) {
+        Some(name) if played.double_payment().is_none() => {
+            PuzzleStatus::DeadEnd(format!("{name} has released the lock and is done, so the two can’t meet any more."))
         }
-        _ => play.otherwise(),
+        _ => played.unsolved_status(),
     }
 }
 
@@ -107,13 +108,13 @@ pub(super) const WHOLE_TICK: Puzzle = Puzzle {
     setup: || Setup { replicas: vec![A.to_owned()], ..without_check(with_look(TWO_COMMANDS)) },
     opening: || vec![fire()],
     tools: &[],
-    ways: &[ALONE],
+    approaches: &[ALONE],
     second_goal: None,
     remedy: None,
     judge: judge_whole_tick,
 };
 
-const ALONE: Way = Way {
+const ALONE: Approach = Approach {
     id: "alone",
     title: "From tick to release",
     hints: &[
@@ -124,9 +125,9 @@ const ALONE: Way = Way {
     solution: Some(|| steps(A, &[LOOK, ACQUIRE, Run, Pay, Release])),
 };
 
-fn judge_whole_tick(play: &Play) -> Standing {
-    if play.ended_as(Outcome::Executed).is_none() {
-        return play.otherwise();
+fn judge_whole_tick(played: &PlayedTick) -> PuzzleStatus {
+    if played.ended_as(Outcome::Executed).is_none() {
+        return played.unsolved_status();
     }
     let text = "It took four trips over the network, and between any two, another replica can get its turn. The release is a script (`EVAL`), so that it deletes only A’s own token.";
     ALONE.solved(text.to_owned())

@@ -7,7 +7,7 @@ use domain::ids::Endpoint;
 use domain::tool::Tool;
 
 use super::moves::{ACQUIRE, fire};
-use super::{A, B, Move, Play, Puzzle, Standing, Way, without_check, without_retry};
+use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, without_check, without_retry};
 
 const REDIS: &[Endpoint] = &[Endpoint::Redis(1)];
 
@@ -18,13 +18,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || without_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
     tools: &[Tool::LoseMessage],
-    ways: &[REPLY, PAYMENT],
+    approaches: &[REPLY, PAYMENT],
     second_goal: Some("Now do it on the wire to Redis"),
     remedy: None,
     judge,
 };
 
-const REPLY: Way = Way {
+const REPLY: Approach = Approach {
     id: "lost-reply",
     title: "Lost reply",
     hints: &[
@@ -37,7 +37,7 @@ const REPLY: Way = Way {
     }),
 };
 
-const PAYMENT: Way = Way {
+const PAYMENT: Approach = Approach {
     id: "lost-payment",
     title: "Lost payment",
     hints: &[
@@ -51,9 +51,9 @@ const PAYMENT: Way = Way {
     }),
 };
 
-fn judge(play: &Play) -> Standing {
-    let lost = play.faults();
-    if play.is_never_paid() {
+fn judge(played: &PlayedTick) -> PuzzleStatus {
+    let lost = played.faults();
+    if played.is_never_paid() {
         return match lost[..] {
             [Fault::LoseReply { replica, .. }] => REPLY.solved(format!(
                 "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, so the lab’s `setNx` cleans up after a timeout. Other locks, ShedLock included, wait out the lease."
@@ -61,12 +61,12 @@ fn judge(play: &Play) -> Standing {
             [Fault::Cut { replica, .. }] => PAYMENT.solved(format!(
                 "The lock worked, but the payment never arrived. {replica} can’t simply send it again, because a lost reply would look just the same."
             )),
-            _ => Standing::OtherHarm(format!("Nobody paid, but it took you {} lost messages. A single one can do the same.", lost.len())),
+            _ => PuzzleStatus::OtherHarm(format!("Nobody paid, but it took you {} lost messages. A single one can do the same.", lost.len())),
         };
     }
-    let [payment] = &play.tick.payments[..] else { return play.otherwise() };
+    let [payment] = &played.tick.payments[..] else { return played.unsolved_status() };
     let payer = &payment.attempt.replica;
-    Standing::DeadEnd(match lost[..] {
+    PuzzleStatus::DeadEnd(match lost[..] {
         [Fault::LoseReply { endpoint: Endpoint::Bank, .. }] => {
             format!(
                 "The bank has the money, although {payer} never heard so. If {payer} tried again, it would pay twice."

@@ -1,5 +1,5 @@
-//! Puzzles: a tick that the learner plays by hand, with a goal and a few of the lab's controls. How a puzzle stands is
-//! a pure function of the run's log, so any order of moves that reaches the goal counts.
+//! Puzzles: a tick that the learner plays by hand, with a goal and a few of the lab's controls. The status of a puzzle
+//! is a pure function of the run's log, so any order of moves that reaches the goal counts.
 //!
 //! Each puzzle is listed in [`ALL`]. A lesson step shows it through a task with [`Check::Puzzle`].
 
@@ -11,7 +11,7 @@ mod look_then_take;
 mod lost_message;
 mod moves;
 mod pay_twice;
-mod play;
+mod played_tick;
 mod same_version;
 mod taking_turns;
 #[cfg(test)]
@@ -23,10 +23,10 @@ use domain::guard::Guard;
 use domain::setup::{Gated, Handler, Setup};
 use domain::tool::Tool;
 pub use moves::Move;
-use play::Play;
+use played_tick::PlayedTick;
 
 use super::scripts::CRON;
-use super::{Check, LessonStep, Record, STEPS, Task};
+use super::{Check, LessonStep, RunRecord, STEPS, Task};
 
 pub const ALL: &[Puzzle] = &[
     ignored_payment::PUZZLE,
@@ -59,15 +59,16 @@ pub struct Puzzle {
     opening: fn() -> Vec<Action>,
     pub tools: &'static [Tool],
     /// Each of them reaches the goal. The lesson builds on the first, so whoever finds another gets `second_goal`.
-    pub ways: &'static [Way],
-    /// A goal that only the first way reaches, if there are several.
+    pub approaches: &'static [Approach],
+    /// A goal that only the first approach reaches, if there are several.
     pub second_goal: Option<&'static str>,
     pub remedy: Option<Remedy>,
-    judge: fn(&Play) -> Standing,
+    judge: fn(&PlayedTick) -> PuzzleStatus,
 }
 
+/// One way to reach the goal of a puzzle.
 #[derive(Debug)]
-pub struct Way {
+pub struct Approach {
     /// Stored with the learner's progress.
     pub id: &'static str,
     pub title: &'static str,
@@ -86,17 +87,17 @@ pub struct Remedy {
     pub title: &'static str,
 }
 
-/// How a run stands. The texts say what has happened, and why. They mark code with backticks.
+/// How close a run is to the goal. The texts say what has happened, and why. They mark code with backticks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum PuzzleStatus {
     Open,
     /// The hard part is done, and the text says how the tick goes on.
     Halfway(String),
     Solved {
-        way: &'static str,
+        approach: &'static str,
         text: String,
     },
-    /// The tick has come to harm, but not in the way that the goal asks for.
+    /// The tick was paid twice or never, but not in the way that the goal asks for.
     OtherHarm(String),
     DeadEnd(String),
     /// The [`Remedy`] has prevented the harm.
@@ -127,8 +128,8 @@ impl Puzzle {
         Tool::any_allows(self.tools, action.name())
     }
 
-    pub fn standing(&self, record: &Record) -> Standing {
-        Play::of(record).map_or(Standing::Open, |play| (self.judge)(&play))
+    pub fn status(&self, record: &RunRecord) -> PuzzleStatus {
+        PlayedTick::of(record).map_or(PuzzleStatus::Open, |played| (self.judge)(&played))
     }
 
     /// The task that the puzzle completes. `None` for the homework's puzzles.
@@ -145,9 +146,9 @@ impl Puzzle {
     }
 }
 
-impl Way {
-    fn solved(&self, text: String) -> Standing {
-        Standing::Solved { way: self.id, text }
+impl Approach {
+    fn solved(&self, text: String) -> PuzzleStatus {
+        PuzzleStatus::Solved { approach: self.id, text }
     }
 }
 

@@ -13,7 +13,7 @@ pub(super) const ACQUIRE: NextMove = NextMove::Send(CommandName::Acquire);
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Move {
-    /// The replica that moves, or that the move strikes.
+    /// The replica that moves, or that the fault hits.
     pub replica: Option<String>,
     pub label: String,
     pub actions: Vec<Action>,
@@ -70,10 +70,10 @@ pub(super) fn steps(replica: &str, moves: &[NextMove]) -> Vec<Move> {
 }
 
 /// A makes each of these moves, and B makes it straight afterwards.
-pub(super) fn neck_and_neck(moves: &[NextMove]) -> Vec<Move> {
+pub(super) fn alternating(moves: &[NextMove]) -> Vec<Move> {
     moves.iter().flat_map(|next| [Move::step(A, *next), Move::step(B, *next)]).collect()
 }
 
-pub(super) fn strike(replica: &str, action: fn(Vec<String>) -> Action) -> Move {
+pub(super) fn fault(replica: &str, action: fn(Vec<String>) -> Action) -> Move {
     Move::of(action(vec![replica.to_owned()]))
 }

@@ -4,9 +4,9 @@ use domain::action::Action;
 use domain::action::NextMove::{Check, Pay, Release, Retry, Run};
 use domain::tool::Tool;
 
-use super::moves::{ACQUIRE, fire, steps, strike};
-use super::play::Cause;
-use super::{A, B, Move, Play, Puzzle, Standing, Way, nightly, with_check_move};
+use super::moves::{ACQUIRE, fault, fire, steps};
+use super::played_tick::DoublePaymentCause;
+use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, nightly, with_check_move};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "pay-twice",
@@ -15,13 +15,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || with_check_move(nightly()),
     opening: || vec![fire()],
     tools: &[Tool::Pause, Tool::Crash, Tool::Lease],
-    ways: &[PAUSE, CRASH, TIMER],
+    approaches: &[PAUSE, CRASH, TIMER],
     second_goal: Some("Now pay twice with B taking over before A has paid"),
     remedy: None,
     judge,
 };
 
-const PAUSE: Way = Way {
+const PAUSE: Approach = Approach {
     id: "long-pause",
     title: "Long pause",
     hints: &[
@@ -30,14 +30,14 @@ const PAUSE: Way = Way {
         "With A paused before “pay”, let the lease run out. Let B pay, then resume A and step it.",
     ],
     solution: Some(|| {
-        let pause = vec![strike(A, Action::Pause), Move::of(Action::PassLease)];
-        let wake = vec![strike(A, Action::Resume), Move::step(A, Pay)];
+        let pause = vec![fault(A, Action::Pause), Move::of(Action::PassLease)];
+        let wake = vec![fault(A, Action::Resume), Move::step(A, Pay)];
         [steps(A, &[ACQUIRE, Run, Check]), steps(B, &[ACQUIRE]), pause, steps(B, &[Retry, Run, Check, Pay]), wake]
             .concat()
     }),
 };
 
-const CRASH: Way = Way {
+const CRASH: Approach = Approach {
     id: "crash-after-paying",
     title: "Stopped after paying",
     hints: &[
@@ -46,7 +46,7 @@ const CRASH: Way = Way {
         "Step A until it has paid, and crash it. Let the lease run out, and step B.",
     ],
     solution: Some(|| {
-        let crash = vec![strike(A, Action::Kill), Move::of(Action::PassLease)];
+        let crash = vec![fault(A, Action::Kill), Move::of(Action::PassLease)];
         [
             steps(A, &[ACQUIRE]),
             steps(B, &[ACQUIRE]),
@@ -58,7 +58,7 @@ const CRASH: Way = Way {
     }),
 };
 
-const TIMER: Way = Way {
+const TIMER: Approach = Approach {
     id: "late-timer",
     title: "Late timer",
     hints: &[
@@ -69,13 +69,14 @@ const TIMER: Way = Way {
     solution: Some(|| [steps(A, &[ACQUIRE, Run, Check, Pay, Release]), steps(B, &[ACQUIRE, Run, Check, Pay])].concat()),
 };
 
-fn judge(play: &Play) -> Standing {
-    let Some(double) = play.double() else { return play.otherwise() };
-    let way = match double.cause {
-        Cause::FormerHolder => PAUSE,
-        Cause::Unfinished => CRASH,
-        Cause::LateTimer => TIMER,
+fn judge(played: &PlayedTick) -> PuzzleStatus {
+    let Some(double_payment) = played.double_payment() else { return played.unsolved_status() };
+    let approach = match double_payment.cause {
+        DoublePaymentCause::FormerHolder => PAUSE,
+        DoublePaymentCause::Unfinished => CRASH,
+        DoublePaymentCause::LateTimer => TIMER,
     };
-    let about_the_mark = if double.cause == Cause::LateTimer { " Only a retry reads the done mark." } else { "" };
-    way.solved(double.explanation() + about_the_mark)
+    let about_the_mark =
+        if double_payment.cause == DoublePaymentCause::LateTimer { " Only a retry reads the done mark." } else { "" };
+    approach.solved(double_payment.explanation() + about_the_mark)
 }

@@ -4,8 +4,8 @@ use domain::action::NextMove::{Pay, Run, Send};
 use domain::event::CommandName;
 use domain::machine::Outcome;
 
-use super::moves::{ACQUIRE, LOOK, fire, neck_and_neck, steps};
-use super::{A, Play, Puzzle, Standing, Way, with_look};
+use super::moves::{ACQUIRE, LOOK, alternating, fire, steps};
+use super::{A, Approach, PlayedTick, Puzzle, PuzzleStatus, with_look};
 use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
@@ -15,13 +15,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || with_look("pg-claim"),
     opening: || vec![fire()],
     tools: &[],
-    ways: &[RACE],
+    approaches: &[RACE],
     second_goal: None,
     remedy: None,
     judge,
 };
 
-const RACE: Way = Way {
+const RACE: Approach = Approach {
     id: "race",
     title: "Both read first",
     hints: &[
@@ -30,30 +30,32 @@ const RACE: Way = Way {
         "Step A and B in turn, twice each. Then step A until it has finished.",
     ],
     solution: Some(|| {
-        [neck_and_neck(&[LOOK, ACQUIRE]), steps(A, &[Run, Send(CommandName::Key), Pay, Send(CommandName::Complete)])]
+        [alternating(&[LOOK, ACQUIRE]), steps(A, &[Run, Send(CommandName::Key), Pay, Send(CommandName::Complete)])]
             .concat()
     }),
 };
 
-fn judge(play: &Play) -> Standing {
-    if let Some(winner) = play.holder().filter(|_| play.answers(CommandName::Acquire) == 2) {
-        return after_the_race(play, winner);
+fn judge(played: &PlayedTick) -> PuzzleStatus {
+    if let Some(winner) = played.holder().filter(|_| played.answers(CommandName::Acquire) == 2) {
+        return after_the_race(played, winner);
     }
-    match play.ended_as(Outcome::Skipped) {
-        Some(name) => Standing::DeadEnd(format!("The tick was taken when {name} read the row, so it won’t even try.")),
-        None => play.otherwise(),
+    match played.ended_as(Outcome::Skipped) {
+        Some(name) => {
+            PuzzleStatus::DeadEnd(format!("The tick was taken when {name} read the row, so it won’t even try."))
+        }
+        None => played.unsolved_status(),
     }
 }
 
-fn after_the_race(play: &Play, winner: &AttemptRecord) -> Standing {
+fn after_the_race(played: &PlayedTick, winner: &AttemptRecord) -> PuzzleStatus {
     let name = &winner.replica;
     let is_sending = winner.commands(CommandName::Key).any(|command| command.answered.is_some());
-    Standing::Halfway(match winner.outcome() {
+    PuzzleStatus::Halfway(match winner.outcome() {
         Some(Outcome::Executed) => {
             let text = "Only one claim matched, because the check is part of the `UPDATE`. The row then recorded how far the tick got: “sending” just before the payment, and “done” after it. It stays, so a late timer finds it too.";
             return RACE.solved(text.to_owned());
         }
-        Some(_) => return play.otherwise(),
+        Some(_) => return played.unsolved_status(),
         None if winner.effect_sent_us.is_some() => format!("{name} has paid, but the row still says “sending”."),
         None if is_sending => format!("{name} has written “sending” into the row, before any money leaves."),
         None if winner.is_inside() => format!("{name} has done the work. Watch what it writes before it pays."),

@@ -4,7 +4,7 @@ use domain::action::NextMove::{Pay, Release, Run};
 use domain::machine::Outcome;
 
 use super::moves::{ACQUIRE, fire, steps};
-use super::{A, B, Play, Puzzle, Standing, Way, without_check, without_retry};
+use super::{A, Approach, B, PlayedTick, Puzzle, PuzzleStatus, without_check, without_retry};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "taking-turns",
@@ -13,13 +13,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || without_check(without_retry("pg-lease")),
     opening: || vec![fire()],
     tools: &[],
-    ways: &[TIMER],
+    approaches: &[TIMER],
     second_goal: None,
     remedy: None,
     judge,
 };
 
-const TIMER: Way = Way {
+const TIMER: Approach = Approach {
     id: "late-timer",
     title: "Late timer",
     hints: &[
@@ -30,13 +30,15 @@ const TIMER: Way = Way {
     solution: Some(|| [steps(A, &[ACQUIRE, Run, Pay, Release]), steps(B, &[ACQUIRE, Run, Pay])].concat()),
 };
 
-fn judge(play: &Play) -> Standing {
-    if play.double().is_some() {
+fn judge(played: &PlayedTick) -> PuzzleStatus {
+    if played.double_payment().is_some() {
         let text = "A released lock has forgotten the tick, so a late timer is all it takes. ShedLock’s `lockAtLeastFor` keeps the lock longer, which covers a small delay. To stop every repeat, you need a claim or a key.";
         return TIMER.solved(text.to_owned());
     }
-    match play.ended_as(Outcome::Skipped) {
-        Some(name) => Standing::DeadEnd(format!("{name} asked while the lock was held, so it has skipped this tick.")),
-        None => play.otherwise(),
+    match played.ended_as(Outcome::Skipped) {
+        Some(name) => {
+            PuzzleStatus::DeadEnd(format!("{name} asked while the lock was held, so it has skipped this tick."))
+        }
+        None => played.unsolved_status(),
     }
 }

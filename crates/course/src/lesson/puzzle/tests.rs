@@ -21,41 +21,41 @@ fn take_over(log: &mut Log, ms: u64) {
     pay(log.granted(ms, SECOND, &[Endpoint::Postgres]).entered(ms + 1, SECOND), ms + 2, SECOND);
 }
 
-fn standing(id: &str, log: &Log) -> Standing {
-    find(id).unwrap().standing(&Record::of(&log.events))
+fn status(id: &str, log: &Log) -> PuzzleStatus {
+    find(id).unwrap().status(&RunRecord::of(&log.events))
 }
 
-fn way(id: &str, log: &Log) -> &'static str {
-    let Standing::Solved { way, text } = standing(id, log) else { panic!("{:?}", standing(id, log)) };
+fn approach(id: &str, log: &Log) -> &'static str {
+    let PuzzleStatus::Solved { approach, text } = status(id, log) else { panic!("{:?}", status(id, log)) };
     assert!(text.starts_with('B'), "{text}");
-    way
+    approach
 }
 
 #[test]
-fn a_former_holder_wins_only_with_the_second_payment() {
+fn the_puzzle_is_solved_only_once_the_former_holder_has_paid() {
     let mut log = begun();
     take_over(&mut log, 100);
-    assert_eq!(standing("pay-twice", &log), Standing::Open);
+    assert_eq!(status("pay-twice", &log), PuzzleStatus::Open);
     pay(&mut log, 200, FIRST);
-    assert_eq!(way("pay-twice", &log), "long-pause");
-    assert_eq!(way("break-set-nx", &log), "former-holder");
+    assert_eq!(approach("pay-twice", &log), "long-pause");
+    assert_eq!(approach("break-set-nx", &log), "former-holder");
 }
 
 #[test]
-fn a_holder_that_finishes_after_the_takeover_is_no_late_timer() {
+fn a_holder_that_finishes_after_the_takeover_does_not_count_as_a_late_timer() {
     let mut log = begun();
     take_over(pay(&mut log, 30, FIRST), 100);
     log.left(200, FIRST).finished(201, FIRST, 1, Outcome::Executed);
-    assert_eq!(way("pay-twice", &log), "crash-after-paying");
+    assert_eq!(approach("pay-twice", &log), "crash-after-paying");
 }
 
 #[test]
-fn a_late_timer_wins_one_puzzle_and_is_named_by_the_others() {
+fn a_late_timer_solves_pay_twice_and_is_only_explained_in_other_puzzles() {
     let mut log = begun();
     take_over(pay(&mut log, 30, FIRST).left(40, FIRST).finished(41, FIRST, 1, Outcome::Executed), 100);
-    assert_eq!(way("pay-twice", &log), "late-timer");
+    assert_eq!(approach("pay-twice", &log), "late-timer");
     for id in ["lost-message", "forgetful-node", "break-redlock"] {
-        assert!(matches!(standing(id, &log), Standing::OtherHarm(text) if text.contains("timer fires late")), "{id}");
+        assert!(matches!(status(id, &log), PuzzleStatus::OtherHarm(text) if text.contains("timer fires late")), "{id}");
     }
 }
 
@@ -64,16 +64,16 @@ fn faults_from_before_the_tick_do_not_count() {
     let lost = |endpoint| Fault::LoseReply { replica: B.to_owned(), endpoint };
     let mut log = begun();
     log.fault(5, 1, lost(Endpoint::Redis(1)), true).fault(25, 2, lost(Endpoint::Bank), true);
-    assert_eq!(Play::of(&Record::of(&log.events)).unwrap().faults(), [&lost(Endpoint::Bank)]);
+    assert_eq!(PlayedTick::of(&RunRecord::of(&log.events)).unwrap().faults(), [&lost(Endpoint::Bank)]);
 }
 
 #[test]
-fn each_way_has_hints_and_only_the_lesson_shows_solutions() {
+fn each_approach_has_hints_and_only_the_lesson_shows_solutions() {
     for puzzle in ALL {
-        assert_eq!(puzzle.second_goal.is_some(), puzzle.ways.len() > 1, "{}", puzzle.id);
-        for way in puzzle.ways {
+        assert_eq!(puzzle.second_goal.is_some(), puzzle.approaches.len() > 1, "{}", puzzle.id);
+        for approach in puzzle.approaches {
             let expected = (3, puzzle.task().is_some());
-            assert_eq!((way.hints.len(), way.solution.is_some()), expected, "{}", puzzle.id);
+            assert_eq!((approach.hints.len(), approach.solution.is_some()), expected, "{}", puzzle.id);
         }
     }
 }

@@ -20,7 +20,7 @@ pub const SCHEDULE: &str = "settle-invoices";
 
 /// A command that an attempt sent to a store.
 #[derive(Clone, Debug, Default)]
-pub struct Command {
+pub struct CommandRecord {
     pub name: Option<CommandName>,
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
@@ -35,7 +35,7 @@ pub struct AttemptRecord {
     pub replica: String,
     /// When the slot became due on this replica. The attempt starts at this moment.
     pub due: Moment,
-    pub commands: BTreeMap<CommandId, Command>,
+    pub commands: BTreeMap<CommandId, CommandRecord>,
 }
 
 impl Deref for AttemptRecord {
@@ -48,18 +48,18 @@ impl Deref for AttemptRecord {
 
 impl AttemptRecord {
     /// The commands of the attempt that have this name, in order.
-    pub fn commands(&self, name: CommandName) -> impl Iterator<Item = &Command> {
+    pub fn commands(&self, name: CommandName) -> impl Iterator<Item = &CommandRecord> {
         self.commands.values().filter(move |command| command.name == Some(name))
     }
 
-    fn command_mut(&mut self, id: CommandId, name: &LoggedName) -> &mut Command {
-        self.commands.entry(id).or_insert_with(|| Command { name: name.known(), ..Command::default() })
+    fn command_mut(&mut self, id: CommandId, name: &LoggedName) -> &mut CommandRecord {
+        self.commands.entry(id).or_insert_with(|| CommandRecord { name: name.known(), ..CommandRecord::default() })
     }
 }
 
 /// The log of one run, grouped by attempts, slots and faults.
 #[derive(Clone, Debug, Default)]
-pub struct Record {
+pub struct RunRecord {
     /// The run's id.
     pub run: String,
     /// The part of the lesson that the run belongs to, such as `lesson/3/look-then-take`. Read from the first event.
@@ -79,9 +79,9 @@ pub struct Record {
     judge: Judge,
 }
 
-impl Record {
-    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Record {
-        let mut record = Record::default();
+impl RunRecord {
+    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> RunRecord {
+        let mut record = RunRecord::default();
         events.into_iter().for_each(|event| record.push(event));
         record
     }
@@ -98,8 +98,8 @@ impl Record {
     /// Updates the record with the next event of the log.
     pub fn push(&mut self, event: &Event) {
         if matches!(event.kind, Kind::Undone { .. }) {
-            let Record { run, tag, guards, .. } = std::mem::take(self);
-            *self = Record { run, tag, guards, ..Record::default() };
+            let RunRecord { run, tag, guards, .. } = std::mem::take(self);
+            *self = RunRecord { run, tag, guards, ..RunRecord::default() };
         }
         self.judge.push(event);
         self.faults.apply(event);

@@ -9,9 +9,9 @@ use domain::judge::{Finding, Verdict};
 use domain::log_model::SettledEffect;
 use domain::machine::LockState;
 
-use super::{AttemptRecord, Moment, Record, SCHEDULE};
+use super::{AttemptRecord, Moment, RunRecord, SCHEDULE};
 
-impl Record {
+impl RunRecord {
     /// Returns the verdict on the events logged so far.
     pub fn verdict(&self) -> Verdict {
         self.judge.verdict()
@@ -51,12 +51,12 @@ impl Record {
     }
 
     /// Whether any fault began while a replica held the lock, according to the store.
-    pub fn has_hit(&self) -> bool {
-        self.has_hit_within(0..u64::MAX)
+    pub fn has_fault_hit_holder(&self) -> bool {
+        self.has_fault_hit_holder_within(0..u64::MAX)
     }
 
-    /// Like [`Record::has_hit`], for the faults that began with one of these events.
-    pub fn has_hit_within(&self, events: std::ops::Range<u64>) -> bool {
+    /// Like [`RunRecord::has_fault_hit_holder`], for the faults that began with one of these events.
+    pub fn has_fault_hit_holder_within(&self, events: std::ops::Range<u64>) -> bool {
         self.faults.iter().any(|span| events.contains(&span.began.seq) && self.holder_at(span.began).is_some())
     }
 
@@ -88,7 +88,7 @@ mod tests {
             log.due(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));
             log.finished(50, "A.1.1", 1, Outcome::Executed).store_reports(90, LockState::Free, None);
             log.fault(ms, 1, Fault::Pause { process: ProcessName::Replica("A".to_owned()) }, true);
-            Record::of(&log.events).has_hit()
+            RunRecord::of(&log.events).has_fault_hit_holder()
         };
         assert_eq!([15, 30, 60, 95].map(hits_at), [false, true, false, false]);
     }

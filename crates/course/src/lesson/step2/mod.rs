@@ -4,8 +4,8 @@
 
 use film::{Film, Frame, Part, Picture, RunResult};
 
-use super::scene::{self, Ending, Stop};
-use super::{DONE_ONLY, LessonStep, Record, Scene, StageOption, Task};
+use super::scene::{self, ExpectedEnding, QuestionStop};
+use super::{DONE_ONLY, LessonStep, RunRecord, Scene, StageOption, Task};
 
 const CELLS: &[&str] =
     &["tick-m1", "tick-m2", "tick-m3", "handler-m1", "handler-m2", "handler-m3", "effect-m1", "effect-m2", "effect-m3"];
@@ -32,7 +32,7 @@ const SCENES: &[Scene] = &[
     Scene { picture: Picture::Way, ..Scene::new("way", &["g/done"]) },
     places("both", &["a/tick-m1", "a/handler-m1", "a/effect-m1"]),
     Scene {
-        stop: Some(Stop { run: 1, at: second_run_has_begun, look: Part::Bank }),
+        stop: Some(QuestionStop { run: 1, at: second_run_has_begun, look: Part::Bank }),
         ..places("again", &["a/tick-m2", "a/handler-m2", "a/effect-m2", "b/done"])
     },
     Scene { result: side_by_side, ..places("next", &["a/tick-m3", "a/handler-m3", "a/effect-m3", "d/next"]) },
@@ -40,10 +40,10 @@ const SCENES: &[Scene] = &[
         picture: Picture::Fleet,
         result: scene::costs,
         goals: &[
-            &[Ending::Counts { jobs: 3, payments: 3 }],
-            &[Ending::Counts { jobs: 12, payments: 1 }],
-            &[Ending::Counts { jobs: 3, payments: 1 }],
-            &[Ending::Counts { jobs: 12, payments: 12 }],
+            &[ExpectedEnding::Counts { jobs: 3, payments: 3 }],
+            &[ExpectedEnding::Counts { jobs: 12, payments: 1 }],
+            &[ExpectedEnding::Counts { jobs: 3, payments: 1 }],
+            &[ExpectedEnding::Counts { jobs: 12, payments: 12 }],
         ],
         ..Scene::new("fleet", &["f/lock", "f/key", "f/both", "f/neither"])
     },
@@ -60,7 +60,7 @@ fn second_run_has_begun(frame: &Frame) -> bool {
 }
 
 /// Sums up a run by whether it had an overlap, which is the scene's question. The payments become the note.
-fn side_by_side(film: &Film, record: &Record) -> RunResult {
+fn side_by_side(film: &Film, record: &RunRecord) -> RunResult {
     let is_harm = film.has_overlap();
     let words = if is_harm { "ran side by side" } else { "kept apart" };
     RunResult { words: words.to_owned(), note: scene::payments(film, record).words, is_harm, ..RunResult::default() }

@@ -3,7 +3,7 @@
 
 use film::{Change, Frame, Part, Picture};
 
-use super::scene::Ending;
+use super::scene::ExpectedEnding;
 use super::{DONE_ONLY, LessonStep, Scene, Task, lease_choice, scene};
 
 pub(super) const STEP: LessonStep = LessonStep {
@@ -33,7 +33,7 @@ pub(super) const STEP: LessonStep = LessonStep {
 const SCENES: &[Scene] = &[
     Scene {
         picture: Picture::Crash,
-        goals: &[&[Ending::Missed], &[Ending::Once]],
+        goals: &[&[ExpectedEnding::Missed], &[ExpectedEnding::Once]],
         ..Scene::new("crash", &["f/never", "f/late"])
     },
     Scene {

@@ -3,13 +3,13 @@
 use domain::ids::Endpoint;
 use film::{Change, Film, Frame, Part, Picture, RunResult, Verb};
 
-use crate::lesson::Record;
-use crate::lesson::scene::{self, Ending, Scene};
+use crate::lesson::RunRecord;
+use crate::lesson::scene::{self, ExpectedEnding, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
     Scene {
         picture: Picture::Switches,
-        goals: &[&[Ending::Twice], &[Ending::Missed]],
+        goals: &[&[ExpectedEnding::Twice], &[ExpectedEnding::Missed]],
         ..Scene::new("partition", &["i/lives", "i/gone"])
     },
     Scene::new("lease", &["e/lease"]),
@@ -37,7 +37,7 @@ fn second_replica_waits(frame: &Frame) -> bool {
 }
 
 /// Summarizes the run by whether replica B took over the lock.
-fn takeover(film: &Film, record: &Record) -> RunResult {
+fn takeover(film: &Film, record: &RunRecord) -> RunResult {
     let has_taken_over = film.first(|frame| frame.replica("B").is_some_and(|b| b.is_running)).is_some();
     let words = if has_taken_over { "B took over" } else { "B waited in vain" };
     RunResult { words: words.to_owned(), outcome: None, ..scene::payments(film, record) }

@@ -5,8 +5,8 @@ mod scenes;
 #[cfg(test)]
 mod tests;
 
-use super::trial::Trial;
-use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, Record, ScenarioRun, Task};
+use super::learner_test::LearnerTest;
+use super::{Check, DONE_ONLY, Evaluation, LessonStep, Proof, RunRecord, ScenarioRun, Task};
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 7,
@@ -47,7 +47,7 @@ const TASKS: &[Task] = &[
         id: "f",
         marks: &["failed", "held"],
         hints: &["no-hit", "both-held", "after-check", "both-failed"],
-        check: Check::Trial(catches_the_bug),
+        check: Check::LearnerTest(catches_the_bug),
     },
 ];
 
@@ -62,15 +62,20 @@ impl ScenarioRun {
     }
 }
 
-/// Checks that the learner's test failed under the broken lock and held under the sound one.
-fn catches_the_bug(broken: &Record, sound: &Record) -> Evaluation {
-    let holds = |record: &Record| Trial::of_script(record.script()).is_none_or(|trial| trial.holds(&record.verdict()));
-    let proof = |mark, record: &Record| Proof { mark, event: record.seq, run: Some(record.run.clone()) };
-    match (holds(broken), holds(sound)) {
-        _ if !broken.has_hit() || !sound.has_hit() => Evaluation::hint("no-hit"),
-        (false, true) => Evaluation { proved: vec![proof("failed", broken), proof("held", sound)], hint: None },
+/// Checks that the learner's test failed under the broken lock and held under the correct one.
+fn catches_the_bug(broken: &RunRecord, correct: &RunRecord) -> Evaluation {
+    let holds = |record: &RunRecord| {
+        LearnerTest::of_script(record.script()).is_none_or(|learner_test| learner_test.holds(&record.verdict()))
+    };
+    let proof = |mark, record: &RunRecord| Proof { mark, event: record.seq, run: Some(record.run.clone()) };
+    match (holds(broken), holds(correct)) {
+        _ if !broken.has_fault_hit_holder() || !correct.has_fault_hit_holder() => Evaluation::hint("no-hit"),
+        (false, true) => Evaluation { proved: vec![proof("failed", broken), proof("held", correct)], hint: None },
         (true, _) => Evaluation::hint("both-held"),
-        (false, false) if Trial::of_script(sound.script()).is_some_and(|trial| trial.pauses_after_the_check()) => {
+        (false, false)
+            if LearnerTest::of_script(correct.script())
+                .is_some_and(|learner_test| learner_test.pauses_after_the_check()) =>
+        {
             Evaluation::hint("after-check")
         }
         (false, false) => Evaluation::hint("both-failed"),

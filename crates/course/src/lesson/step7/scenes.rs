@@ -2,9 +2,9 @@
 
 use film::{Film, Picture, RunResult};
 
-use crate::lesson::Record;
+use crate::lesson::RunRecord;
+use crate::lesson::learner_test::LearnerTest;
 use crate::lesson::scene::Scene;
-use crate::lesson::trial::Trial;
 
 pub(super) const SCENES: &[Scene] = &[
     Scene { result: test_result, ..Scene::new("green", &["e/green"]) },
@@ -13,23 +13,23 @@ pub(super) const SCENES: &[Scene] = &[
 ];
 
 /// Summarizes the run as a test. Unless the learner has built it, the test fails on any overlap.
-fn test_result(_: &Film, record: &Record) -> RunResult {
-    let holds = match Trial::of_script(record.script()) {
-        Some(trial) => trial.holds(&record.verdict()),
+fn test_result(_: &Film, record: &RunRecord) -> RunResult {
+    let holds = match LearnerTest::of_script(record.script()) {
+        Some(learner_test) => learner_test.holds(&record.verdict()),
         None => record.overlaps().is_empty(),
     };
     let words = if holds { "test passed" } else { "test failed" };
-    let note = if record.has_hit() { "the fault hit the holder" } else { "the fault hit no holder" };
+    let note = if record.has_fault_hit_holder() { "the fault hit the holder" } else { "the fault hit no holder" };
     RunResult { words: words.to_owned(), note: note.to_owned(), is_harm: !holds, ..RunResult::default() }
 }
 
-fn takeovers(_: &Film, record: &Record) -> RunResult {
+fn takeovers(_: &Film, record: &RunRecord) -> RunResult {
     let times: Vec<u64> = record.verdict().takeover_ms.into_iter().flatten().collect();
     let note = times.iter().max().map(|ms| format!("the slowest took {ms} ms")).unwrap_or_default();
     RunResult { words: format!("{} takeovers", times.len()), note, is_harm: false, ..RunResult::default() }
 }
 
-fn takeover_times(record: &Record) -> String {
+fn takeover_times(record: &RunRecord) -> String {
     let times: Vec<String> = record.verdict().takeover_ms.into_iter().flatten().map(film::span).collect();
     format!("This is how long B needed after each crash: {}.", times.join(", "))
 }

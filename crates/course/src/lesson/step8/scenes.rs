@@ -2,14 +2,14 @@
 
 use film::{Frame, Part, Picture};
 
-use crate::lesson::scene::{Ending, Scene};
+use crate::lesson::scene::{ExpectedEnding, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
     Scene::new("row", &["h/done"]),
     Scene::new("partition", &["g/done"]),
     Scene {
         picture: Picture::Switches,
-        goals: &[&[Ending::Twice], &[Ending::Missed]],
+        goals: &[&[ExpectedEnding::Twice], &[ExpectedEnding::Missed]],
         ..Scene::new("switches", &["i/lives", "i/gone"])
     },
     Scene::new("token", &["e/token", "f/token"]),

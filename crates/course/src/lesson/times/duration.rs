@@ -14,7 +14,7 @@ const UNITS: [(u64, &[&str]); 6] = [
 pub const MAX_CHARS: usize = 40;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unreadable {
+pub enum DurationError {
     Empty,
     Negative,
     NoUnit,
@@ -24,24 +24,24 @@ pub enum Unreadable {
 }
 
 /// Returns milliseconds, or `u64::MAX` if there are more. Ignores case, and the quotes of a copied annotation.
-pub fn read(text: &str) -> Result<u64, Unreadable> {
+pub fn read(text: &str) -> Result<u64, DurationError> {
     if text.chars().nth(MAX_CHARS).is_some() {
-        return Err(Unreadable::Other);
+        return Err(DurationError::Other);
     }
     let text = text.trim_matches(|c: char| c.is_whitespace() || "\u{feff}\"'“”‘’".contains(c)).to_lowercase();
     if text.is_empty() {
-        return Err(Unreadable::Empty);
+        return Err(DurationError::Empty);
     }
     if text.starts_with(['-', '−']) || text.starts_with("pt-") {
-        return Err(Unreadable::Negative);
+        return Err(DurationError::Negative);
     }
     if text.chars().all(is_in_number) {
-        return if scaled(&text, SECOND) == Some(0) { Ok(0) } else { Err(Unreadable::NoUnit) };
+        return if scaled(&text, SECOND) == Some(0) { Ok(0) } else { Err(DurationError::NoUnit) };
     }
     let Some(iso) = text.strip_prefix('p') else { return sum(&text) };
     let (date, time) = iso.split_once('t').unwrap_or((iso, ""));
     if date.contains('m') {
-        return Err(Unreadable::Months);
+        return Err(DurationError::Months);
     }
     sum(&format!("{date}{time}"))
 }
@@ -51,14 +51,14 @@ fn is_in_number(c: char) -> bool {
 }
 
 /// Adds up pairs of a number and a unit. Each unit must be smaller than the one before it.
-fn sum(mut rest: &str) -> Result<u64, Unreadable> {
+fn sum(mut rest: &str) -> Result<u64, DurationError> {
     let (mut total_ms, mut last_unit_ms) = (0_u64, u64::MAX);
     loop {
-        let (number, tail) = rest.split_at(rest.find(|c| !is_in_number(c)).ok_or(Unreadable::Other)?);
+        let (number, tail) = rest.split_at(rest.find(|c| !is_in_number(c)).ok_or(DurationError::Other)?);
         let (unit, tail) = tail.split_at(tail.find(is_in_number).unwrap_or(tail.len()));
         let unit = UNITS.iter().find(|(unit_ms, names)| *unit_ms < last_unit_ms && names.contains(&unit.trim()));
-        let (unit_ms, _) = unit.ok_or(Unreadable::Other)?;
-        total_ms = total_ms.saturating_add(scaled(number, *unit_ms).ok_or(Unreadable::Other)?);
+        let (unit_ms, _) = unit.ok_or(DurationError::Other)?;
+        total_ms = total_ms.saturating_add(scaled(number, *unit_ms).ok_or(DurationError::Other)?);
         (rest, last_unit_ms) = (tail, *unit_ms);
         if rest.is_empty() {
             return Ok(total_ms);

@@ -5,7 +5,7 @@ use domain::outcome::TickNote;
 use serde::Serialize;
 
 use super::duration::words;
-use super::{Case, Plan, Times, ticks};
+use super::{RunPlan, Times, TimesCase, ticks};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Findings {
@@ -19,7 +19,7 @@ pub struct Findings {
     pub skipped: u64,
 }
 
-impl Plan {
+impl RunPlan {
     /// `None` if the run has not kept to the plan's times, so that it says nothing about the user's.
     pub fn findings(&self, verdict: &Verdict) -> Option<Findings> {
         let (first, later) = verdict.ticks.split_first()?;
@@ -29,15 +29,15 @@ impl Plan {
             is_first_lost: first.payments.is_empty(),
             skipped: later.iter().filter(|tick| tick.payments.is_empty()).count() as u64 + self.ticks_left_out,
         };
-        (findings == self.on_time).then_some(findings)
+        (findings == self.expected_findings).then_some(findings)
     }
 
     /// Says which number caused the findings. Code stands between backticks.
     pub fn cause(&self, findings: Findings) -> String {
         match self.case {
-            Case::LateTimer => late_timer(&self.times, findings),
-            Case::Crash => crash(&self.times, findings),
-            Case::Ordinary | Case::Slowest => self.cause_in_whole_run(findings),
+            TimesCase::LateTimer => late_timer(&self.times, findings),
+            TimesCase::Crash => crash(&self.times, findings),
+            TimesCase::Ordinary | TimesCase::Slowest => self.cause_in_whole_run(findings),
         }
     }
 

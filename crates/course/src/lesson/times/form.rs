@@ -1,10 +1,10 @@
 //! The fields of the page. They keep what was typed, so that a mistake can be shown beside its field.
 
-use super::duration::{self, Unreadable, words};
+use super::duration::{self, DurationError, words};
 use super::{DAY, HOUR, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Field {
+pub enum TimesField {
     Period,
     Usual,
     Slowest,
@@ -14,50 +14,56 @@ pub enum Field {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Form {
-    /// In the order of [`Field::ALL`].
+pub struct TimesForm {
+    /// In the order of [`TimesField::ALL`].
     texts: [String; 6],
     pub is_renewed: bool,
 }
 
 /// Why a value cannot be played. Code stands between backticks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problem {
-    pub field: Field,
+pub struct FieldProblem {
+    pub field: TimesField,
     pub text: String,
 }
 
-impl Field {
-    pub const ALL: [Field; 6] =
-        [Field::Period, Field::Usual, Field::Slowest, Field::Late, Field::AtLeast, Field::AtMost];
+impl TimesField {
+    pub const ALL: [TimesField; 6] = [
+        TimesField::Period,
+        TimesField::Usual,
+        TimesField::Slowest,
+        TimesField::Late,
+        TimesField::AtLeast,
+        TimesField::AtMost,
+    ];
 
     /// Its name in the page's address.
     pub fn name(self) -> &'static str {
         match self {
-            Field::Period => "period",
-            Field::Usual => "usual",
-            Field::Slowest => "slowest",
-            Field::Late => "late",
-            Field::AtLeast => "at_least",
-            Field::AtMost => "at_most",
+            TimesField::Period => "period",
+            TimesField::Usual => "usual",
+            TimesField::Slowest => "slowest",
+            TimesField::Late => "late",
+            TimesField::AtLeast => "at_least",
+            TimesField::AtMost => "at_most",
         }
     }
 
     pub fn label(self) -> &'static str {
         match self {
-            Field::Period => "It runs every",
-            Field::Usual => "It usually takes",
-            Field::Slowest => "Its slowest run takes",
-            Field::Late => "A timer can be late by",
-            Field::AtLeast => "`lockAtLeastFor`",
-            Field::AtMost => "`lockAtMostFor`",
+            TimesField::Period => "It runs every",
+            TimesField::Usual => "It usually takes",
+            TimesField::Slowest => "Its slowest run takes",
+            TimesField::Late => "A timer can be late by",
+            TimesField::AtLeast => "`lockAtLeastFor`",
+            TimesField::AtMost => "`lockAtMostFor`",
         }
     }
 
     pub fn hint(self) -> Option<&'static str> {
         match self {
-            Field::AtLeast => Some("The minimum: it keeps the lock after a quick run."),
-            Field::AtMost => {
+            TimesField::AtLeast => Some("The minimum: it keeps the lock after a quick run."),
+            TimesField::AtMost => {
                 Some("The lease: it ends the lock, even during a run. A job without it gets `defaultLockAtMostFor`.")
             }
             _ => None,
@@ -65,21 +71,21 @@ impl Field {
     }
 
     pub fn is_lock_time(self) -> bool {
-        matches!(self, Field::AtLeast | Field::AtMost)
+        matches!(self, TimesField::AtLeast | TimesField::AtMost)
     }
 
     /// The least and the greatest value.
     fn limits_ms(self) -> (u64, u64) {
         match self {
-            Field::Period => (10 * SECOND, 7 * DAY),
-            Field::Late => (SECOND, 7 * DAY - SECOND),
-            Field::AtLeast => (0, DAY),
-            Field::Usual | Field::Slowest | Field::AtMost => (SECOND, DAY),
+            TimesField::Period => (10 * SECOND, 7 * DAY),
+            TimesField::Late => (SECOND, 7 * DAY - SECOND),
+            TimesField::AtLeast => (0, DAY),
+            TimesField::Usual | TimesField::Slowest | TimesField::AtMost => (SECOND, DAY),
         }
     }
 
     /// The values that its slider offers.
-    pub fn stops_ms(self) -> Vec<u64> {
+    pub fn slider_values_ms(self) -> Vec<u64> {
         let seconds = [0, 1, 2, 3, 5, 10, 15, 20, 30, 45, 55].map(|count| count * SECOND);
         let minutes = [1, 2, 3, 4, 5, 10, 14, 15, 20, 30, 45, 55].map(|count| count * MINUTE);
         let hours = [1, 2, 3, 6, 12, 23, 24, 48, 168].map(|count| count * HOUR);
@@ -91,7 +97,7 @@ impl Field {
         let (least_ms, most_ms) = self.limits_ms();
         let ms = duration::read(text).map_err(|why| self.explain(why))?;
         if !(least_ms..=most_ms).contains(&ms) {
-            let most = if self == Field::Late { "just below the period".to_owned() } else { words(most_ms) };
+            let most = if self == TimesField::Late { "just below the period".to_owned() } else { words(most_ms) };
             return Err(format!(
                 "The lab can play this from {} to {most}. Choose a value in between.",
                 words(least_ms)
@@ -103,43 +109,45 @@ impl Field {
         Ok(ms)
     }
 
-    fn explain(self, why: Unreadable) -> String {
+    fn explain(self, why: DurationError) -> String {
         let text = match why {
-            Unreadable::Empty if self == Field::AtLeast => "Write a length of time such as `90s`, or 0 for no minimum.",
-            Unreadable::Empty => "Write a length of time, such as `90s` or `10 min`.",
-            Unreadable::Negative if self.is_lock_time() => "ShedLock refuses a negative duration. Remove the minus.",
-            Unreadable::Negative => "A length of time can’t be negative. Remove the minus.",
-            Unreadable::NoUnit => "Add a unit, as in `90s`. ShedLock and Spring read a bare number as milliseconds.",
-            Unreadable::Months => {
+            DurationError::Empty if self == TimesField::AtLeast => {
+                "Write a length of time such as `90s`, or 0 for no minimum."
+            }
+            DurationError::Empty => "Write a length of time, such as `90s` or `10 min`.",
+            DurationError::Negative if self.is_lock_time() => "ShedLock refuses a negative duration. Remove the minus.",
+            DurationError::Negative => "A length of time can’t be negative. Remove the minus.",
+            DurationError::NoUnit => "Add a unit, as in `90s`. ShedLock and Spring read a bare number as milliseconds.",
+            DurationError::Months => {
                 "Without a `T`, the `M` means months, which ShedLock refuses. Ten minutes are `PT10M`."
             }
-            Unreadable::Other => "We can’t read that. Write it like `90s`, `10 min`, `1h30m` or `PT10M`.",
+            DurationError::Other => "We can’t read that. Write it like `90s`, `10 min`, `1h30m` or `PT10M`.",
         };
         text.to_owned()
     }
 }
 
-impl From<Times> for Form {
-    fn from(times: Times) -> Form {
+impl From<Times> for TimesForm {
+    fn from(times: Times) -> TimesForm {
         let Times { period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms, is_renewed } = times;
-        Form { texts: [period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms].map(words), is_renewed }
+        TimesForm { texts: [period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms].map(words), is_renewed }
     }
 }
 
-impl Form {
-    pub fn text(&self, field: Field) -> &str {
+impl TimesForm {
+    pub fn text(&self, field: TimesField) -> &str {
         &self.texts[field as usize]
     }
 
     /// Of a text that is too long to be read, it keeps just enough to be refused.
-    pub fn set(&mut self, field: Field, text: &str) {
+    pub fn set(&mut self, field: TimesField, text: &str) {
         self.texts[field as usize] = text.chars().take(duration::MAX_CHARS + 1).collect();
     }
 
-    pub fn read(&self) -> Result<Times, Vec<Problem>> {
+    pub fn read(&self) -> Result<Times, Vec<FieldProblem>> {
         let mut problems = Vec::new();
-        let [period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms] = Field::ALL.map(|field| {
-            field.read(self.text(field)).map_err(|text| problems.push(Problem { field, text })).unwrap_or_default()
+        let [period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms] = TimesField::ALL.map(|field| {
+            field.read(self.text(field)).map_err(|text| problems.push(FieldProblem { field, text })).unwrap_or_default()
         });
         let times =
             Times { period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms, is_renewed: self.is_renewed };
@@ -149,38 +157,38 @@ impl Form {
         if problems.is_empty() { Ok(times) } else { Err(problems) }
     }
 
-    /// Like [`Form::read`], but with the default lock in the place of the typed one, which may be wrong.
-    pub fn read_job(&self) -> Result<Times, Vec<Problem>> {
-        let mut form = Form::from(Times::default());
-        for field in Field::ALL.into_iter().filter(|field| !field.is_lock_time()) {
+    /// Like [`TimesForm::read`], but with the default lock in the place of the typed one, which may be wrong.
+    pub fn read_job(&self) -> Result<Times, Vec<FieldProblem>> {
+        let mut form = TimesForm::from(Times::default());
+        for field in TimesField::ALL.into_iter().filter(|field| !field.is_lock_time()) {
             form.set(field, self.text(field));
         }
         form.read()
     }
 }
 
-fn conflicts(times: &Times) -> Vec<Problem> {
+fn conflicts(times: &Times) -> Vec<FieldProblem> {
     let mut problems = Vec::new();
-    let mut add = |field, text| problems.push(Problem { field, text });
+    let mut add = |field, text| problems.push(FieldProblem { field, text });
     if times.slowest_ms < times.usual_ms {
         add(
-            Field::Slowest,
+            TimesField::Slowest,
             format!("The slowest run takes at least as long as the usual one, {}.", words(times.usual_ms)),
         );
     }
     if times.late_ms >= times.period_ms {
         let period = words(times.period_ms);
-        add(Field::Late, format!("A timer that is a whole period late is the next tick. Stay below {period}."));
+        add(TimesField::Late, format!("A timer that is a whole period late is the next tick. Stay below {period}."));
     }
     if times.at_least_ms > times.at_most_ms {
         let text = "ShedLock throws at every tick if `lockAtLeastFor` is longer than `lockAtMostFor`, so the job never \
                     runs. Lower the one, or raise the other.";
-        add(Field::AtLeast, text.to_owned());
+        add(TimesField::AtLeast, text.to_owned());
     }
     if times.is_renewed && times.at_most_ms < SHORTEST_RENEWED_MS {
         let text = "ShedLock’s `KeepAliveLockProvider` throws at every tick if `lockAtMostFor` is shorter than 30 s, so \
                     the job never runs. Raise it, or do without renewal.";
-        add(Field::AtMost, text.to_owned());
+        add(TimesField::AtMost, text.to_owned());
     }
     problems
 }

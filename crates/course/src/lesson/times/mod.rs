@@ -21,8 +21,8 @@ mod suggestion;
 mod tests;
 
 pub use findings::Findings;
-pub use form::{Field, Form, Problem};
-pub use plan::Plan;
+pub use form::{FieldProblem, TimesField, TimesForm};
+pub use plan::RunPlan;
 pub use suggestion::Suggestion;
 
 use self::duration::words;
@@ -36,7 +36,7 @@ const DAY: u64 = 24 * HOUR;
 /// ShedLock's `KeepAliveLockProvider` refuses a shorter lease.
 const SHORTEST_RENEWED_MS: u64 = 30 * SECOND;
 
-/// Values that [`Form::read`] has accepted. All are whole seconds.
+/// Values that [`TimesForm::read`] has accepted. All are whole seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Times {
     pub period_ms: u64,
@@ -66,15 +66,15 @@ impl Default for Times {
 /// The four runs, in the order of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Case {
+pub enum TimesCase {
     Ordinary,
     LateTimer,
     Slowest,
     Crash,
 }
 
-impl Case {
-    pub const ALL: [Case; 4] = [Case::Ordinary, Case::LateTimer, Case::Slowest, Case::Crash];
+impl TimesCase {
+    pub const ALL: [TimesCase; 4] = [TimesCase::Ordinary, TimesCase::LateTimer, TimesCase::Slowest, TimesCase::Crash];
 
     pub fn name(self) -> &'static str {
         self.into()
@@ -82,10 +82,10 @@ impl Case {
 
     pub fn title(self, times: &Times) -> String {
         match self {
-            Case::Ordinary => "An ordinary run, whose first tick is a moment late".to_owned(),
-            Case::LateTimer => format!("B’s timer is {} late, and A’s run ends at once", words(times.late_ms)),
-            Case::Slowest => "Your slowest run".to_owned(),
-            Case::Crash => "A crashes before it pays".to_owned(),
+            TimesCase::Ordinary => "An ordinary run, whose first tick is a moment late".to_owned(),
+            TimesCase::LateTimer => format!("B’s timer is {} late, and A’s run ends at once", words(times.late_ms)),
+            TimesCase::Slowest => "Your slowest run".to_owned(),
+            TimesCase::Crash => "A crashes before it pays".to_owned(),
         }
     }
 }
@@ -108,14 +108,14 @@ impl Times {
 }
 
 /// A little less than the period: 14 minutes of 15, or 55 seconds of 60.
-fn almost(period_ms: u64) -> u64 {
+fn slightly_less_than(period_ms: u64) -> u64 {
     let gaps = [DAY / 2, HOUR, 30 * MINUTE, 10 * MINUTE, 5 * MINUTE, MINUTE, 30 * SECOND, 10 * SECOND, 5 * SECOND];
     period_ms.saturating_sub(gaps.into_iter().find(|gap_ms| gap_ms * 12 <= period_ms).unwrap_or(3 * SECOND))
 }
 
 /// How late a timer of `fixedRate` or `fixedDelay` can be. It leaves room for a minimum of almost the period.
 pub fn interval_late_ms(period_ms: u64) -> u64 {
-    if period_ms < MINUTE { almost(period_ms) } else { 2 * almost(period_ms) - period_ms }
+    if period_ms < MINUTE { slightly_less_than(period_ms) } else { 2 * slightly_less_than(period_ms) - period_ms }
 }
 
 /// As in "1 tick" and "3 more ticks".

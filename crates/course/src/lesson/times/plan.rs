@@ -10,7 +10,7 @@ use domain::strategy::pg_lease;
 use scenario::{Expect, Scenario, Step};
 
 use super::duration::words;
-use super::{Case, DAY, Findings, MINUTE, SECOND, Times, ticks};
+use super::{DAY, Findings, MINUTE, SECOND, Times, TimesCase, ticks};
 use crate::lesson::record::SCHEDULE;
 use crate::lesson::scripts::CRON;
 
@@ -29,11 +29,11 @@ const LEASES_PER_STEP: u64 = 4;
 
 /// One run. All its times count from the moment at which the first tick is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
-    pub case: Case,
+pub struct RunPlan {
+    pub case: TimesCase,
     pub times: Times,
     /// In order of time.
-    pub moves: Vec<(u64, Move)>,
+    pub events: Vec<(u64, PlannedEvent)>,
     /// How long A's job takes, and how long B's does.
     pub work_ms: [u64; 2],
     /// When the first lock ends.
@@ -44,11 +44,11 @@ pub struct Plan {
     /// The ticks that are not played, because they lie between two that the same lock keeps out.
     pub(super) ticks_left_out: u64,
     /// What the run shows if each move comes at its time. A busy machine can move one past the end of a lock.
-    pub(super) on_time: Findings,
+    pub(super) expected_findings: Findings,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Move {
+pub enum PlannedEvent {
     /// This replica gets a new tick.
     Tick(&'static str),
     /// B gets the tick that A has had.
@@ -56,36 +56,36 @@ pub enum Move {
     Crash,
 }
 
-impl Plan {
-    pub fn new(case: Case, times: Times) -> Plan {
-        let mut plan = Plan {
+impl RunPlan {
+    pub fn new(case: TimesCase, times: Times) -> RunPlan {
+        let mut plan = RunPlan {
             case,
             times,
-            moves: Vec::new(),
+            events: Vec::new(),
             work_ms: [times.usual_ms; 2],
             free_ms: 0,
             end_ms: 0,
             lease_ms: times.at_most_ms,
             ticks_left_out: 0,
-            on_time: Findings::default(),
+            expected_findings: Findings::default(),
         };
         match case {
-            Case::LateTimer => plan.late_timer(),
-            Case::Ordinary => plan.whole_run(times.usual_ms),
-            Case::Slowest => plan.whole_run(times.slowest_ms),
-            Case::Crash => plan.crash(),
+            TimesCase::LateTimer => plan.late_timer(),
+            TimesCase::Ordinary => plan.whole_run(times.usual_ms),
+            TimesCase::Slowest => plan.whole_run(times.slowest_ms),
+            TimesCase::Crash => plan.crash(),
         }
         plan
     }
 
     /// The time of the first tick.
     pub(super) fn start_ms(&self) -> u64 {
-        self.moves.first().map_or(0, |(ms, _)| *ms)
+        self.events.first().map_or(0, |(ms, _)| *ms)
     }
 
     /// How late the first tick comes. If it were punctual, a lock of exactly one period would seem to let the next one
     /// in. Where one of these lengths ends that close to a tick, it is a second later, which a busy machine cannot undo.
-    fn a_moment_ms(&self, lengths_ms: &[u64]) -> u64 {
+    fn first_tick_delay_ms(&self, lengths_ms: &[u64]) -> u64 {
         let is_close = lengths_ms.iter().any(|ms| (ms + SECOND) % self.times.period_ms <= SECOND);
         if is_close && self.times.late_ms > SECOND { SECOND + TIE_BREAK_MS } else { TIE_BREAK_MS }
     }
@@ -107,19 +107,19 @@ impl Plan {
         // A minimum that keeps the next tick out is the ordinary run's subject.
         let count = if last_free_ms + SECOND <= period_ms { USUAL_TICKS } else { 1 };
         for due_ms in (0..count).map(|tick| tick * period_ms) {
-            self.moves.extend([(due_ms, Move::Tick("A")), (due_ms + late_ms, Move::LateTick)]);
+            self.events.extend([(due_ms, PlannedEvent::Tick("A")), (due_ms + late_ms, PlannedEvent::LateTick)]);
         }
-        self.on_time.paid_twice = if is_repeated { count } else { 0 };
+        self.expected_findings.paid_twice = if is_repeated { count } else { 0 };
         self.end_ms = (count - 1) * period_ms + late_ms.max(last_free_ms);
     }
 
     fn whole_run(&mut self, work_ms: u64) {
-        let start_ms = self.a_moment_ms(&[work_ms, self.held_ms(work_ms)]);
-        self.moves.push((start_ms, Move::Tick("A")));
+        let start_ms = self.first_tick_delay_ms(&[work_ms, self.held_ms(work_ms)]);
+        self.events.push((start_ms, PlannedEvent::Tick("A")));
         self.work_ms[0] = work_ms;
         self.free_ms = start_ms + self.held_ms(work_ms);
         let next_run_ms = self.later_ticks();
-        self.on_time.overlaps = next_run_ms < start_ms + work_ms;
+        self.expected_findings.overlaps = next_run_ms < start_ms + work_ms;
         self.end_ms = self.end_ms.max(start_ms + work_ms);
         self.limit_renewals(vec![work_ms], MAX_RENEWALS);
     }
@@ -138,11 +138,11 @@ impl Plan {
         }
         let held_ms = renewals * half_ms + at_most_ms;
         // Half of an odd lease would cancel the half second that prevents a tie.
-        let start_ms = self.a_moment_ms(&[held_ms]) + held_ms % SECOND;
-        self.moves.extend([(start_ms, Move::Tick("A")), (start_ms + crash_ms, Move::Crash)]);
+        let start_ms = self.first_tick_delay_ms(&[held_ms]) + held_ms % SECOND;
+        self.events.extend([(start_ms, PlannedEvent::Tick("A")), (start_ms + crash_ms, PlannedEvent::Crash)]);
         self.free_ms = start_ms + held_ms;
         self.later_ticks();
-        self.on_time.is_first_lost = true;
+        self.expected_findings.is_first_lost = true;
         self.limit_renewals(Vec::new(), MAX_RENEWALS - renewals);
     }
 
@@ -152,13 +152,13 @@ impl Plan {
         let skipped = self.free_ms / period_ms;
         let mut numbers: Vec<u64> = if skipped + 2 <= MAX_TICKS { (1..=skipped).collect() } else { vec![1, skipped] };
         self.ticks_left_out = skipped - numbers.len() as u64;
-        self.on_time.skipped = skipped;
+        self.expected_findings.skipped = skipped;
         numbers.push(skipped + 1);
         if skipped == 0 && usual_ms < period_ms {
             numbers.extend(2..USUAL_TICKS);
         }
         for due_ms in numbers.into_iter().map(|number| number * period_ms) {
-            self.moves.push((due_ms, Move::Tick("B")));
+            self.events.push((due_ms, PlannedEvent::Tick("B")));
             // The run goes on to the end of the last lock, unless a further tick would come before that.
             self.end_ms = due_ms + usual_ms.max(self.held_ms(usual_ms).min(period_ms));
         }
@@ -167,7 +167,7 @@ impl Plan {
 
     /// While every renewal arrives, the lease's length changes nothing. So a longer one can stand in for it.
     fn limit_renewals(&mut self, mut runs_ms: Vec<u64>, most: u64) {
-        let runs_of_b = self.moves.iter().filter(|(ms, what)| *what == Move::Tick("B") && *ms > self.free_ms);
+        let runs_of_b = self.events.iter().filter(|(ms, what)| *what == PlannedEvent::Tick("B") && *ms > self.free_ms);
         runs_ms.extend(runs_of_b.map(|_| self.times.usual_ms));
         let renewals: u64 = runs_ms.iter().map(|ms| ms / (self.lease_ms / 2)).sum();
         if self.times.is_renewed && renewals > most {
@@ -179,14 +179,14 @@ impl Plan {
     pub fn notes(&self) -> Vec<String> {
         let Times { period_ms, at_least_ms, .. } = self.times;
         let mut notes = Vec::new();
-        if self.case == Case::LateTimer && (period_ms * 3 / 4..period_ms).contains(&at_least_ms) {
+        if self.case == TimesCase::LateTimer && (period_ms * 3 / 4..period_ms).contains(&at_least_ms) {
             notes.push(format!(
                 "A minimum of almost the period is for timers that are far apart, as with `fixedRate` or wrong clocks: runs \
                  then start at least {} apart, whatever the timers do. For cron timers that are seconds apart, much less is enough.",
                 words(at_least_ms)
             ));
         }
-        if self.case == Case::LateTimer && self.moves.len() == 2 {
+        if self.case == TimesCase::LateTimer && self.events.len() == 2 {
             notes.push(
                 "This run has only one tick, because the lock is still taken when the next one is due.".to_owned(),
             );
@@ -198,7 +198,7 @@ impl Plan {
             ));
         }
         if self.lease_ms != self.times.at_most_ms {
-            let who = if self.case == Case::Crash { "B has" } else { "it has" };
+            let who = if self.case == TimesCase::Crash { "B has" } else { "it has" };
             notes.push(format!(
                 "A run plays at most {MAX_RENEWALS} renewals, so {who} a lease of {} here. That changes nothing as long \
                  as every renewal arrives.",
@@ -217,7 +217,7 @@ impl Plan {
     pub fn scenario(&self) -> Scenario {
         let of_a = ReplicaSetup {
             work_ms: Some(self.work_ms[0]),
-            lease_ms: (self.case == Case::Crash).then_some(self.times.at_most_ms),
+            lease_ms: (self.case == TimesCase::Crash).then_some(self.times.at_most_ms),
             ..ReplicaSetup::default()
         };
         let start_ms = self.start_ms();
@@ -253,20 +253,20 @@ impl Plan {
         };
         let mut actions = Vec::new();
         let mut now_ms = self.start_ms();
-        for &(at_ms, what) in &self.moves {
-            self.pass(now_ms, at_ms, &mut actions);
+        for &(at_ms, what) in &self.events {
+            self.pass_time(now_ms, at_ms, &mut actions);
             now_ms = at_ms;
             actions.push(match what {
-                Move::Tick(replica) => fire(replica, false),
-                Move::LateTick => fire("B", true),
-                Move::Crash => Action::Kill(vec!["A".to_owned()]),
+                PlannedEvent::Tick(replica) => fire(replica, false),
+                PlannedEvent::LateTick => fire("B", true),
+                PlannedEvent::Crash => Action::Kill(vec!["A".to_owned()]),
             });
         }
-        self.pass(now_ms, self.end_ms + SECOND, &mut actions);
+        self.pass_time(now_ms, self.end_ms + SECOND, &mut actions);
         actions
     }
 
-    fn pass(&self, mut now_ms: u64, until_ms: u64, actions: &mut Vec<Action>) {
+    fn pass_time(&self, mut now_ms: u64, until_ms: u64, actions: &mut Vec<Action>) {
         while now_ms < until_ms {
             let most_ms = self.renewed_lease_ms(now_ms).map_or(DAY, |lease_ms| DAY.min(LEASES_PER_STEP * lease_ms));
             let ms = most_ms.min(until_ms - now_ms);
@@ -277,11 +277,13 @@ impl Plan {
 
     /// The lease that is being renewed at this time, if there is one.
     fn renewed_lease_ms(&self, now_ms: u64) -> Option<u64> {
-        let (since_ms, last) = self.moves.iter().rfind(|(ms, _)| *ms <= now_ms).filter(|_| self.times.is_renewed)?;
+        let (since_ms, last) = self.events.iter().rfind(|(ms, _)| *ms <= now_ms).filter(|_| self.times.is_renewed)?;
         match last {
-            Move::Tick("A") if self.case == Case::Crash => Some(self.times.at_most_ms),
-            _ if self.case != Case::Crash && now_ms < self.start_ms() + self.work_ms[0] => Some(self.lease_ms),
-            Move::Tick("B") if *since_ms > self.free_ms && now_ms < since_ms + self.work_ms[1] => Some(self.lease_ms),
+            PlannedEvent::Tick("A") if self.case == TimesCase::Crash => Some(self.times.at_most_ms),
+            _ if self.case != TimesCase::Crash && now_ms < self.start_ms() + self.work_ms[0] => Some(self.lease_ms),
+            PlannedEvent::Tick("B") if *since_ms > self.free_ms && now_ms < since_ms + self.work_ms[1] => {
+                Some(self.lease_ms)
+            }
             _ => None,
         }
     }

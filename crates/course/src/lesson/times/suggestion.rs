@@ -2,7 +2,7 @@
 //! and the next tick. Where no fixed lease fits between those two, the lease is renewed.
 
 use super::duration::words;
-use super::{DAY, HOUR, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times, almost, ticks};
+use super::{DAY, HOUR, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times, slightly_less_than, ticks};
 
 /// A lock that ends this long before the next tick leaves room for a first tick that is a moment late.
 const LEAST_GAP_MS: u64 = 2 * SECOND;
@@ -20,7 +20,7 @@ impl Suggestion {
     /// Reads only the job's four times.
     pub fn for_job(job: Times) -> Suggestion {
         let (at_least_ms, of_minimum) = minimum(&job);
-        let room_ms = almost(job.period_ms).max(at_least_ms);
+        let room_ms = slightly_less_than(job.period_ms).max(at_least_ms);
         let at_most_ms = rounded_up(3 * job.slowest_ms).max(at_least_ms).min(room_ms).min(DAY);
         let fixed = Times { at_least_ms, at_most_ms, is_renewed: false, ..job };
         if job.slowest_ms < room_ms {

@@ -2,15 +2,15 @@ use domain::action::Action;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::duration::{Unreadable, for_shedlock, read};
-use super::plan::{MAX_RENEWALS, MAX_TICKS, Move};
+use super::duration::{DurationError, for_shedlock, read};
+use super::plan::{MAX_RENEWALS, MAX_TICKS, PlannedEvent};
 use super::*;
 
 /// The default form with some changes, written as `late=30s at_most=1h`.
-fn form(changes: &str) -> Form {
-    let mut form = Form::from(Times::default());
+fn form(changes: &str) -> TimesForm {
+    let mut form = TimesForm::from(Times::default());
     for (name, text) in changes.split_whitespace().map(|change| change.split_once('=').unwrap()) {
-        match Field::ALL.into_iter().find(|field| field.name() == name) {
+        match TimesField::ALL.into_iter().find(|field| field.name() == name) {
             Some(field) => form.set(field, text),
             None => form.is_renewed = true,
         }
@@ -44,16 +44,16 @@ fn lengths_of_time_are_read_as_people_type_them() {
         assert_eq!(read(text), Ok(seconds * SECOND), "{text}");
     }
     let mistakes = [
-        (" ", Unreadable::Empty),
-        ("90", Unreadable::NoUnit),
-        ("-5m", Unreadable::Negative),
-        ("P10M", Unreadable::Months),
-        ("PT", Unreadable::Other),
-        ("1h30", Unreadable::Other),
-        ("5m5m", Unreadable::Other),
-        ("1,5h", Unreadable::Other),
-        ("1.2.3s", Unreadable::Other),
-        ("min", Unreadable::Other),
+        (" ", DurationError::Empty),
+        ("90", DurationError::NoUnit),
+        ("-5m", DurationError::Negative),
+        ("P10M", DurationError::Months),
+        ("PT", DurationError::Other),
+        ("1h30", DurationError::Other),
+        ("5m5m", DurationError::Other),
+        ("1,5h", DurationError::Other),
+        ("1.2.3s", DurationError::Other),
+        ("min", DurationError::Other),
     ];
     for (text, why) in mistakes {
         assert_eq!(read(text), Err(why), "{text}");
@@ -63,16 +63,16 @@ fn lengths_of_time_are_read_as_people_type_them() {
 #[test]
 fn a_value_that_cannot_be_played_gets_its_reason_at_its_field() {
     for (changes, field, reason) in [
-        ("at_least=15m", Field::AtLeast, "ShedLock throws"),
-        ("at_least=0 at_most=29s renew=on", Field::AtMost, "shorter than 30 s"),
-        ("at_most=-1m", Field::AtMost, "ShedLock refuses a negative"),
-        ("at_most=30000", Field::AtMost, "as milliseconds"),
-        ("at_most=25h", Field::AtMost, "from 1 s to 1 day"),
-        ("at_most=99999999999999999999999999d", Field::AtMost, "from 1 s to 1 day"),
-        ("at_least=500ms", Field::AtLeast, "write 1 s"),
-        ("period=9s", Field::Period, "from 10 s to 7 days"),
-        ("slowest=1m", Field::Slowest, "3 min"),
-        ("late=15m", Field::Late, "below 15 min"),
+        ("at_least=15m", TimesField::AtLeast, "ShedLock throws"),
+        ("at_least=0 at_most=29s renew=on", TimesField::AtMost, "shorter than 30 s"),
+        ("at_most=-1m", TimesField::AtMost, "ShedLock refuses a negative"),
+        ("at_most=30000", TimesField::AtMost, "as milliseconds"),
+        ("at_most=25h", TimesField::AtMost, "from 1 s to 1 day"),
+        ("at_most=99999999999999999999999999d", TimesField::AtMost, "from 1 s to 1 day"),
+        ("at_least=500ms", TimesField::AtLeast, "write 1 s"),
+        ("period=9s", TimesField::Period, "from 10 s to 7 days"),
+        ("slowest=1m", TimesField::Slowest, "3 min"),
+        ("late=15m", TimesField::Late, "below 15 min"),
     ] {
         let problems = form(changes).read().unwrap_err();
         assert!(matches!(&problems[..], [only] if only.field == field && only.text.contains(reason)), "{problems:?}");
@@ -94,23 +94,23 @@ fn the_code_has_one_unit_for_each_time() {
 fn the_sentence_names_the_number_behind_the_result() {
     for (case, changes, says) in [
         (
-            Case::Ordinary,
+            TimesCase::Ordinary,
             "period=1m usual=2s at_least=1m",
             "`lockAtLeastFor` keeps the lock for 1 min, so after a start",
         ),
-        (Case::Ordinary, "period=1m usual=2s at_least=150s", "longer than the period of 1 min"),
-        (Case::LateTimer, "at_least=0", "Without `lockAtLeastFor`"),
-        (Case::LateTimer, "at_least=30s", "exactly 30 s"),
-        (Case::LateTimer, "at_least=10s", "for only 10 s"),
-        (Case::Slowest, "", "`lockAtMostFor` ends the lock after 14 min"),
-        (Case::Slowest, "period=1h", "alone only because no tick comes"),
-        (Case::Slowest, "slowest=14m", "exactly the 14 min"),
-        (Case::Slowest, "slowest=15m at_most=15m", "goes on without the lock"),
-        (Case::Slowest, "renew=on", "for the 20 min that it takes"),
-        (Case::Crash, "at_most=40m", "costs 2 more ticks"),
+        (TimesCase::Ordinary, "period=1m usual=2s at_least=150s", "longer than the period of 1 min"),
+        (TimesCase::LateTimer, "at_least=0", "Without `lockAtLeastFor`"),
+        (TimesCase::LateTimer, "at_least=30s", "exactly 30 s"),
+        (TimesCase::LateTimer, "at_least=10s", "for only 10 s"),
+        (TimesCase::Slowest, "", "`lockAtMostFor` ends the lock after 14 min"),
+        (TimesCase::Slowest, "period=1h", "alone only because no tick comes"),
+        (TimesCase::Slowest, "slowest=14m", "exactly the 14 min"),
+        (TimesCase::Slowest, "slowest=15m at_most=15m", "goes on without the lock"),
+        (TimesCase::Slowest, "renew=on", "for the 20 min that it takes"),
+        (TimesCase::Crash, "at_most=40m", "costs 2 more ticks"),
     ] {
-        let plan = Plan::new(case, times(changes));
-        let cause = plan.cause(plan.on_time);
+        let plan = RunPlan::new(case, times(changes));
+        let cause = plan.cause(plan.expected_findings);
         assert!(cause.contains(says), "{changes}: {cause}");
     }
 }
@@ -146,29 +146,32 @@ fn a_fixed_lease_is_suggested_where_one_suits_and_renewal_where_none_does() {
 
 /// Often a slider's value or one second off it, because those are the values that tie.
 fn any_times() -> impl Strategy<Value = Times> {
-    let value = |field: Field| {
-        (proptest::sample::select(field.stops_ms()), prop_oneof![3 => Just(0), 1 => 0..3 * SECOND])
-            .prop_map(move |(ms, less_ms)| (ms.saturating_sub(less_ms) / SECOND * SECOND).max(field.stops_ms()[0]))
+    let value = |field: TimesField| {
+        (proptest::sample::select(field.slider_values_ms()), prop_oneof![3 => Just(0), 1 => 0..3 * SECOND]).prop_map(
+            move |(ms, less_ms)| (ms.saturating_sub(less_ms) / SECOND * SECOND).max(field.slider_values_ms()[0]),
+        )
     };
-    (Field::ALL.map(value), any::<bool>()).prop_map(|([period_ms, one, other, late_ms, lock, other_lock], renews)| {
-        let at_most_ms = lock.max(other_lock);
-        Times {
-            period_ms,
-            usual_ms: one.min(other),
-            slowest_ms: one.max(other),
-            late_ms: late_ms.min(period_ms - SECOND),
-            at_least_ms: lock.min(other_lock),
-            at_most_ms,
-            is_renewed: renews && at_most_ms >= SHORTEST_RENEWED_MS,
-        }
-    })
+    (TimesField::ALL.map(value), any::<bool>()).prop_map(
+        |([period_ms, one, other, late_ms, lock, other_lock], renews)| {
+            let at_most_ms = lock.max(other_lock);
+            Times {
+                period_ms,
+                usual_ms: one.min(other),
+                slowest_ms: one.max(other),
+                late_ms: late_ms.min(period_ms - SECOND),
+                at_least_ms: lock.min(other_lock),
+                at_most_ms,
+                is_renewed: renews && at_most_ms >= SHORTEST_RENEWED_MS,
+            }
+        },
+    )
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 2000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_written_is_read_again(seconds in 0..=7 * DAY / SECOND) {
+    fn a_formatted_duration_is_read_back(seconds in 0..=7 * DAY / SECOND) {
         let ms = seconds * SECOND;
         prop_assert_eq!((read(&words(ms)), read(&for_shedlock(ms))), (Ok(ms), Ok(ms)));
         prop_assert!(for_shedlock(ms).trim_end_matches(['h', 'm', 's']).parse::<u64>().is_ok());
@@ -176,24 +179,24 @@ proptest! {
 
     #[test]
     fn no_text_makes_a_field_panic(text in "[-0-9. PTptdhmsé“]{0,12}|\\PC{0,50}") {
-        _ = Field::AtMost.read(&text);
+        _ = TimesField::AtMost.read(&text);
     }
 
     #[test]
     fn every_plan_stays_within_its_limits_and_never_ties(times in any_times()) {
-        prop_assert_eq!(Form::from(times).read(), Ok(times));
-        for plan in Case::ALL.map(|case| Plan::new(case, times)) {
-            let ticks: Vec<u64> = plan.moves.iter().filter(|(_, what)| matches!(what, Move::Tick(_))).map(|(ms, _)| *ms).collect();
-            prop_assert!(ticks.len() as u64 <= MAX_TICKS && plan.moves.is_sorted_by_key(|(ms, _)| *ms), "{plan:?}");
+        prop_assert_eq!(TimesForm::from(times).read(), Ok(times));
+        for plan in TimesCase::ALL.map(|case| RunPlan::new(case, times)) {
+            let ticks: Vec<u64> = plan.events.iter().filter(|(_, what)| matches!(what, PlannedEvent::Tick(_))).map(|(ms, _)| *ms).collect();
+            prop_assert!(ticks.len() as u64 <= MAX_TICKS && plan.events.is_sorted_by_key(|(ms, _)| *ms), "{plan:?}");
             prop_assert!(ticks[1..].iter().all(|ms| ms.abs_diff(plan.free_ms) >= 500), "{plan:?}");
-            prop_assert!(plan.case == Case::LateTimer || ticks.last() > Some(&plan.free_ms), "{plan:?}");
+            prop_assert!(plan.case == TimesCase::LateTimer || ticks.last() > Some(&plan.free_ms), "{plan:?}");
             let scenario = plan.scenario();
             prop_assert!(scenario.steps.len() < 150 && scenario.setup.check_minimum().is_ok(), "{plan:?}");
             let passes = scenario.steps.iter().filter_map(|step| if let Action::PassTime { ms } = step.action { Some(ms) } else { None });
             prop_assert!(passes.max() <= Some(DAY));
-            if times.is_renewed && plan.case != Case::LateTimer {
+            if times.is_renewed && plan.case != TimesCase::LateTimer {
                 let renewals = |replica, work_ms: u64| work_ms / (scenario.setup.of_replica(replica).lease_ms / 2);
-                let of_a = if plan.case == Case::Crash { plan.moves[1].0 - ticks[0] } else { plan.work_ms[0] };
+                let of_a = if plan.case == TimesCase::Crash { plan.events[1].0 - ticks[0] } else { plan.work_ms[0] };
                 let runs_of_b = ticks.iter().filter(|ms| **ms > plan.free_ms).count() as u64;
                 prop_assert!(renewals("A", of_a) + runs_of_b * renewals("B", plan.work_ms[1]) <= MAX_RENEWALS, "{plan:?}");
             }
@@ -203,9 +206,9 @@ proptest! {
     #[test]
     fn suggested_times_do_what_their_reasons_say(job in any_times()) {
         let Suggestion { times, reasons, fixed } = Suggestion::for_job(job);
-        prop_assert_eq!(Form::from(times).read(), Ok(times));
-        prop_assert!(fixed.is_none_or(|fixed| Form::from(fixed).read().is_ok()));
-        let [ordinary, late, slowest, crash] = Case::ALL.map(|case| Plan::new(case, times).on_time);
+        prop_assert_eq!(TimesForm::from(times).read(), Ok(times));
+        prop_assert!(fixed.is_none_or(|fixed| TimesForm::from(fixed).read().is_ok()));
+        let [ordinary, late, slowest, crash] = TimesCase::ALL.map(|case| RunPlan::new(case, times).expected_findings);
         prop_assert!(!ordinary.overlaps && !slowest.overlaps);
         prop_assert_eq!(late.paid_twice == 0, reasons[0].contains("which outlasts"), "{}", reasons[0]);
         prop_assert_eq!(slowest.skipped > 0, reasons[1].contains("is skipped"), "{}", reasons[1]);

@@ -62,16 +62,16 @@ const RETIRED_RUNS: [(&str, &str); 8] = [
 ];
 
 /// The run that took the place of a retired one. Any other name stays as it is.
-pub fn run_today(script: &str) -> &str {
-    RETIRED_RUNS.iter().find(|(retired, _)| *retired == script).map_or(script, |(_, today)| today)
+pub fn current_run_name(script: &str) -> &str {
+    RETIRED_RUNS.iter().find(|(retired, _)| *retired == script).map_or(script, |(_, current)| current)
 }
 
 pub fn is_retired_run(script: &str) -> bool {
-    run_today(script) != script
+    current_run_name(script) != script
 }
 
 /// The scene that an address of any release leads to.
-pub fn scene_today(step: u8, scene: &str) -> &str {
+pub fn current_scene_id(step: u8, scene: &str) -> &str {
     match (step, scene) {
         (6, "lives" | "gone") => "partition",
         _ => scene,
@@ -81,7 +81,7 @@ pub fn scene_today(step: u8, scene: &str) -> &str {
 /// The step and the main scene that show the same as this extra. No menu offers such an extra, and its address leads a
 /// browser to that main scene. Programs can still play it, and its results stay.
 pub fn repeated_scene(step: u8, scene: &str) -> Option<(u8, &'static str)> {
-    let main = match (step, scene_today(step, scene)) {
+    let main = match (step, current_scene_id(step, scene)) {
         (1, "one") => "two",
         (1, "checked") => "key",
         (2, "both") => "next",
@@ -99,6 +99,6 @@ pub fn repeated_scene(step: u8, scene: &str) -> Option<(u8, &'static str)> {
 }
 
 /// The scene that has taken the place of this one on the short route.
-pub fn route_scene_today(step: u8, scene: &str) -> Option<(u8, &'static str)> {
+pub fn current_route_scene(step: u8, scene: &str) -> Option<(u8, &'static str)> {
     ((step, scene) == (5, "renew")).then_some((5, "crash"))
 }

@@ -5,18 +5,18 @@ use domain::event::{CommandName, Fault};
 use domain::machine::Outcome;
 use domain::outcome::{TickNote, TickOutcome, TickResult};
 
-use super::Standing;
-use crate::lesson::record::{AttemptRecord, Record};
+use super::PuzzleStatus;
+use crate::lesson::record::{AttemptRecord, RunRecord};
 
-pub(super) struct Play<'a> {
-    pub record: &'a Record,
+pub(super) struct PlayedTick<'a> {
+    pub record: &'a RunRecord,
     pub tick: TickResult,
     pub attempts: Vec<&'a AttemptRecord>,
 }
 
 /// How a lock has let two replicas pay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(super) enum DoublePaymentCause {
     /// The first holder paid after the second had got the lock.
     FormerHolder,
     /// The first holder paid, and lost the lock before it could finish.
@@ -26,16 +26,16 @@ pub(super) enum Cause {
 }
 
 /// Two attempts that have both paid, in the order in which they got the lock.
-pub(super) struct Double<'a> {
+pub(super) struct DoublePayment<'a> {
     pub first: &'a AttemptRecord,
     pub second: &'a AttemptRecord,
-    pub cause: Cause,
+    pub cause: DoublePaymentCause,
 }
 
-impl<'a> Play<'a> {
-    pub fn of(record: &'a Record) -> Option<Play<'a>> {
+impl<'a> PlayedTick<'a> {
+    pub fn of(record: &'a RunRecord) -> Option<PlayedTick<'a>> {
         let tick = record.verdict().ticks.pop()?;
-        Some(Play { record, attempts: record.of_slot(&tick.slot), tick })
+        Some(PlayedTick { record, attempts: record.of_slot(&tick.slot), tick })
     }
 
     pub fn is_never_paid(&self) -> bool {
@@ -73,51 +73,51 @@ impl<'a> Play<'a> {
         self.attempts.iter().filter(|attempt| attempt.commands(command).any(|one| one.answered.is_some())).count()
     }
 
-    pub fn double(&self) -> Option<Double<'a>> {
+    pub fn double_payment(&self) -> Option<DoublePayment<'a>> {
         let payers = self.tick.payments.iter().filter_map(|payment| self.record.attempts.get(&payment.attempt));
         let mut payers: Vec<&AttemptRecord> = payers.collect();
         payers.sort_by_key(|payer| payer.held_us());
         let [first, second, ..] = payers[..] else { return None };
         let cause = match first.finished_us() {
-            _ if self.tick.notes.contains(&TickNote::ByFormerHolder) => Cause::FormerHolder,
-            Some(finished_us) if Some(finished_us) <= second.held_us() => Cause::LateTimer,
-            _ => Cause::Unfinished,
+            _ if self.tick.notes.contains(&TickNote::ByFormerHolder) => DoublePaymentCause::FormerHolder,
+            Some(finished_us) if Some(finished_us) <= second.held_us() => DoublePaymentCause::LateTimer,
+            _ => DoublePaymentCause::Unfinished,
         };
-        Some(Double { first, second, cause })
+        Some(DoublePayment { first, second, cause })
     }
 
-    /// How a run stands that has not reached its goal.
-    pub fn otherwise(&self) -> Standing {
-        if let Some(double) = self.double() {
-            return Standing::OtherHarm(double.explanation());
+    /// The status of a run that has not reached its goal.
+    pub fn unsolved_status(&self) -> PuzzleStatus {
+        if let Some(double_payment) = self.double_payment() {
+            return PuzzleStatus::OtherHarm(double_payment.explanation());
         }
         if !self.tick.is_over {
-            return Standing::Open;
+            return PuzzleStatus::Open;
         }
         let Some(payment) = self.tick.payments.first() else {
             let text = "Nobody has paid, and no replica is left to try. A lock keeps others out, but it can’t make sure that the job gets done.";
-            return Standing::OtherHarm(text.to_owned());
+            return PuzzleStatus::OtherHarm(text.to_owned());
         };
         let payer = &payment.attempt.replica;
-        Standing::DeadEnd(match self.ended_as(Outcome::Lost).or_else(|| self.too_late_to_start()) {
+        PuzzleStatus::DeadEnd(match self.ended_as(Outcome::Lost).or_else(|| self.too_late_to_start()) {
             Some(loser) => format!("{loser} noticed in time that its lease was over, and stopped. Only {payer} paid."),
             None => format!("{payer} paid, and no replica will run this tick again."),
         })
     }
 }
 
-impl Double<'_> {
+impl DoublePayment<'_> {
     pub fn explanation(&self) -> String {
         let first = &self.first.replica;
         let second = &self.second.replica;
         match self.cause {
-            Cause::FormerHolder => format!(
+            DoublePaymentCause::FormerHolder => format!(
                 "{first}’s check was true, but {second} had taken the lock by the time {first} paid. A check can’t see a pause that comes after it."
             ),
-            Cause::Unfinished => format!(
+            DoublePaymentCause::Unfinished => format!(
                 "{first} paid, and got no further. When {second} took over, it couldn’t tell that from a job that never ran, so it paid again."
             ),
-            Cause::LateTimer => format!(
+            DoublePaymentCause::LateTimer => format!(
                 "{first} had already finished when {second} asked, as happens when a timer fires late. A free lock doesn’t remember that the tick was paid."
             ),
         }

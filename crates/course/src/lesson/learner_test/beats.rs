@@ -4,11 +4,11 @@ use domain::machine::TaskState;
 use domain::strategy::Anchor;
 use film::{Answer, Beat, Change, Film, Moment, Verb};
 
-use super::{Strike, Trial};
+use super::{LearnerTest, TestFault};
 
 /// What A does when it has woken up.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Deed {
+enum WakeUpAction {
     IsTurnedAway,
     StopsAtCheck,
     Pays,
@@ -17,38 +17,38 @@ enum Deed {
     LeavesKeyAlone,
 }
 
-impl Trial {
+impl LearnerTest {
     /// `films` are the runs with the bug and without it, as far as they have come.
     pub fn beats(&self, films: &[Film]) -> Vec<Beat> {
-        let approach = match self.gap.value.before {
+        let approach = match self.point.value.before {
             Some(Anchor::Acquire) => "runUntilLock(A);",
             Some(Anchor::Work) => "runUntilJob(A);",
             Some(Anchor::Pay) => "runUntilPayment(A);",
             Some(_) => "runUntilRelease(A);",
             None => "runToEnd(A);",
         };
-        let (struck, verb, strike) = match self.strike.value {
-            Strike::Pause => (Moment::Paused, "pauses", "pause(A);"),
-            Strike::Crash => (Moment::Crashed, "crashes", "kill(A);"),
+        let (fault_moment, verb, fault) = match self.fault.value {
+            TestFault::Pause => (Moment::Paused, "pauses", "pause(A);"),
+            TestFault::Crash => (Moment::Crashed, "crashes", "kill(A);"),
         };
-        let (waited, wait) = if self.gap.value.is_lock_held {
+        let (waited, wait) = if self.point.value.is_lock_held {
             (Moment::Expired, "A’s lease runs out.")
         } else {
             (Moment::TimeSkips, "Ten minutes go by, while nobody holds the lock.")
         };
         let mut beats = vec![
             beat("", Moment::Start, "Your test runs once against each lock.", &[]),
-            beat("A", struck, &format!("A {verb} {}.", self.gap.text), &["tick(A);", approach, strike]),
+            beat("A", fault_moment, &format!("A {verb} {}.", self.point.text), &["tick(A);", approach, fault]),
             beat("", waited, wait, &["advanceClock(LEASE);"]),
             beat("B", Moment::Runs, "B gets the same tick, and the lock.", &["sameTick(B);", "runUntilPayment(B);"]),
         ];
-        if self.strike.value == Strike::Pause {
+        if self.fault.value == TestFault::Pause {
             beats.push(beat("A", Moment::Resumed, "A wakes up.", &["resume(A);"]));
-            if self.gap.value.before.is_some() {
+            if self.point.value.before.is_some() {
                 beats.push(beat("A", Moment::Ends, &compare(films), &["runToEnd(A);"]));
             }
         }
-        let end = ["runToEnd(B);", self.promise.value.assertion];
+        let end = ["runToEnd(B);", self.assertion.value.statement];
         beats.push(beat("", Moment::End, "B pays, and the test checks what must hold.", &end));
         beats
     }
@@ -60,22 +60,22 @@ fn beat(replica: &str, moment: Moment, caption: &str, code: &[&str]) -> Beat {
 }
 
 fn compare(films: &[Film]) -> String {
-    let [broken, mut sound] = films.iter().filter_map(Deed::of).collect::<Vec<_>>()[..] else {
+    let [broken, mut correct] = films.iter().filter_map(WakeUpAction::of).collect::<Vec<_>>()[..] else {
         return "A runs to its end.".to_owned();
     };
-    if broken == sound {
+    if broken == correct {
         return format!("In both runs, A {}.", broken.words());
     }
     // Both locks have the check then, and only their releases differ.
-    if broken == Deed::Deletes {
-        sound = Deed::LeavesKeyAlone;
+    if broken == WakeUpAction::Deletes {
+        correct = WakeUpAction::LeavesKeyAlone;
     }
-    format!("With the bug A {}, and without it A {}.", broken.words(), sound.words())
+    format!("With the bug A {}, and without it A {}.", broken.words(), correct.words())
 }
 
-impl Deed {
+impl WakeUpAction {
     /// `None` until A has finished.
-    fn of(film: &Film) -> Option<Deed> {
+    fn of(film: &Film) -> Option<WakeUpAction> {
         let frames = &film.frames[film.first(|frame| frame.shows(Change::Resumed, "A"))?..];
         let end = frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.state().is_final()))?;
         let a = end.replica("A")?;
@@ -83,23 +83,23 @@ impl Deed {
         // A's own key has expired, so a release that deletes one has hit B's.
         let deletes = frames.iter().any(|frame| frame.shows(Change::Replied(Verb::Release, Answer::Yes), "A"));
         Some(match a.state() {
-            TaskState::Skipped => Deed::IsTurnedAway,
-            _ if pays && deletes => Deed::PaysAndDeletes,
-            _ if pays => Deed::Pays,
-            _ if deletes => Deed::Deletes,
-            TaskState::Lost if !end.bank.has_paid("A") => Deed::StopsAtCheck,
-            _ => Deed::LeavesKeyAlone,
+            TaskState::Skipped => WakeUpAction::IsTurnedAway,
+            _ if pays && deletes => WakeUpAction::PaysAndDeletes,
+            _ if pays => WakeUpAction::Pays,
+            _ if deletes => WakeUpAction::Deletes,
+            TaskState::Lost if !end.bank.has_paid("A") => WakeUpAction::StopsAtCheck,
+            _ => WakeUpAction::LeavesKeyAlone,
         })
     }
 
     fn words(self) -> &'static str {
         match self {
-            Deed::IsTurnedAway => "is turned away, because B has the lock",
-            Deed::StopsAtCheck => "stops at its check",
-            Deed::Pays => "pays",
-            Deed::PaysAndDeletes => "pays and deletes B’s key",
-            Deed::Deletes => "deletes B’s key",
-            Deed::LeavesKeyAlone => "leaves B’s key alone",
+            WakeUpAction::IsTurnedAway => "is turned away, because B has the lock",
+            WakeUpAction::StopsAtCheck => "stops at its check",
+            WakeUpAction::Pays => "pays",
+            WakeUpAction::PaysAndDeletes => "pays and deletes B’s key",
+            WakeUpAction::Deletes => "deletes B’s key",
+            WakeUpAction::LeavesKeyAlone => "leaves B’s key alone",
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The test that the learner builds in a step: stores the choices, and fills the form with them.
 
 use app::lesson::scenes::data::{Choice, Picks, SceneData, TestForm};
-use course::lesson::trial::{BUGS, GAPS, PROMISES, Pick, STRIKES, Trial};
+use course::lesson::learner_test::{ASSERTIONS, BUGS, FAULT_POINTS, FAULTS, FormOption, LearnerTest};
 use course::lesson::{LessonStep, scripts};
 use engine::error::LabError;
 use film::{Picture, Scenery};
@@ -11,19 +11,19 @@ use super::service::{Tutor, TutorError, bad, text};
 /// The storage key of the learner's test. The value is the name of its first run.
 const KEY: &str = "lesson/test";
 
-/// The fields of the form, in the order of [`Trial::of`].
+/// The fields of the form, in the order of [`LearnerTest::of`].
 pub const FIELDS: [&str; 4] = ["bug", "strike", "gap", "promise"];
 
 impl Tutor {
-    pub async fn trial(&self, learner: &str) -> Result<Trial, LabError> {
-        Ok(Trial::of_script(&self.stored::<String>(learner, KEY).await?).unwrap_or_default())
+    pub async fn learner_test(&self, learner: &str) -> Result<LearnerTest, LabError> {
+        Ok(LearnerTest::of_script(&self.stored::<String>(learner, KEY).await?).unwrap_or_default())
     }
 
     /// Stores the form's choices, and shows the form.
     pub async fn build_test(&self, learner: &str, step: &LessonStep, ids: [&str; 4]) -> Result<(), TutorError> {
         let scene = test_scene(step)?;
-        let trial = Trial::of(ids).ok_or_else(|| bad("Choose one answer in each of the four groups."))?;
-        self.store(learner, KEY, &trial.scripts()[0]).await?;
+        let learner_test = LearnerTest::of(ids).ok_or_else(|| bad("Choose one answer in each of the four groups."))?;
+        self.store(learner, KEY, &learner_test.scripts()[0]).await?;
         self.clear(learner, step, &scene.id).await
     }
 
@@ -32,7 +32,7 @@ impl Tutor {
         self.clear(learner, step, &test_scene(step)?.id).await
     }
 
-    /// Runs the stored test under the broken lock and under the sound one.
+    /// Runs the stored test under the broken lock and under the correct one.
     pub async fn run_test(&self, learner: &str, step: &'static LessonStep) -> Result<(), TutorError> {
         self.open(learner, step, &test_scene(step)?.runs.first().ok_or(TutorError::NoRun)?.script).await
     }
@@ -43,21 +43,23 @@ pub(super) fn test_scene(step: &LessonStep) -> Result<&'static SceneData, TutorE
     scene.ok_or_else(|| bad("This step has no test to build. Step 7 has one."))
 }
 
-pub(super) fn form(trial: &Trial) -> TestForm {
-    fn picks<T>(field: &str, all: &[Pick<T>], chosen: &Pick<T>) -> Picks {
-        let choice = |pick: &Pick<T>| Choice { value: pick.id.into(), html: pick.text.into(), ..Choice::default() };
+pub(super) fn form(learner_test: &LearnerTest) -> TestForm {
+    fn picks<T>(field: &str, all: &[FormOption<T>], chosen: &FormOption<T>) -> Picks {
+        let choice =
+            |pick: &FormOption<T>| Choice { value: pick.id.into(), html: pick.text.into(), ..Choice::default() };
         Picks { field: field.to_owned(), choices: all.iter().map(choice).collect(), chosen: chosen.id.to_owned() }
     }
     let [bug, strike, gap, promise] = FIELDS;
-    let mut scenery = scripts::find(&trial.scripts()[0]).map(|found| Scenery::of(&found.setup)).unwrap_or_default();
+    let mut scenery =
+        scripts::find(&learner_test.scripts()[0]).map(|found| Scenery::of(&found.setup)).unwrap_or_default();
     scenery.add_retry();
     TestForm {
-        bug: picks(bug, &BUGS, trial.bug),
-        strike: picks(strike, &STRIKES, trial.strike),
-        gap: picks(gap, &GAPS, trial.gap),
-        promise: picks(promise, &PROMISES, trial.promise),
+        bug: picks(bug, &BUGS, learner_test.bug),
+        strike: picks(strike, &FAULTS, learner_test.fault),
+        gap: picks(gap, &FAULT_POINTS, learner_test.point),
+        promise: picks(promise, &ASSERTIONS, learner_test.assertion),
         lines: scenery.lines,
-        below: GAPS.iter().map(|gap| gap.value.before).collect(),
-        file: trial.file(),
+        below: FAULT_POINTS.iter().map(|point| point.value.before).collect(),
+        file: learner_test.file(),
     }
 }
