@@ -6,7 +6,7 @@ use course::lesson::{LessonStep, scripts};
 use engine::error::LabError;
 use film::{Picture, Scenery};
 
-use super::service::{Tutor, TutorError, bad, text};
+use super::service::{Tutor, TutorError, bad_request, text};
 
 /// The storage key of the learner's test. The value is the name of its first run.
 const KEY: &str = "lesson/test";
@@ -22,7 +22,8 @@ impl Tutor {
     /// Stores the form's choices, and shows the form.
     pub async fn build_test(&self, learner: &str, step: &LessonStep, ids: [&str; 4]) -> Result<(), TutorError> {
         let scene = test_scene(step)?;
-        let learner_test = LearnerTest::of(ids).ok_or_else(|| bad("Choose one answer in each of the four groups."))?;
+        let learner_test =
+            LearnerTest::of(ids).ok_or_else(|| bad_request("Choose one answer in each of the four groups."))?;
         self.store(learner, KEY, &learner_test.scripts()[0]).await?;
         self.clear(learner, step, &scene.id).await
     }
@@ -40,7 +41,7 @@ impl Tutor {
 
 pub(super) fn test_scene(step: &LessonStep) -> Result<&'static SceneData, TutorError> {
     let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
-    scene.ok_or_else(|| bad("This step has no test to build. Step 7 has one."))
+    scene.ok_or_else(|| bad_request("This step has no test to build. Step 7 has one."))
 }
 
 pub(super) fn form(learner_test: &LearnerTest) -> TestForm {

@@ -7,28 +7,28 @@
 //! | [`service`] | the data of the lesson's pages, and the learner's answers |
 //! | `scenes` | which scene and run a step's page shows, and when a result counts |
 //! | `playback` | how much of a run the learner may see |
-//! | `line` | plays the runs of all learners in order of arrival, a few at a time |
+//! | `run_queue` | plays the runs of all learners in order of arrival, a few at a time |
 //! | [`puzzle`] | the moves that the learner makes on the stage |
 //! | [`learner_test`] | the test that the learner builds |
 //! | `job` | the learner's own job, on the last page |
 //! | [`times`] | plays the user's own lock times |
 //! | `tasks` | checks activities, and stores proofs |
-//! | `own` | runs scenarios that the learner wrote |
+//! | `own_scenario` | runs scenarios that the learner wrote |
 //! | `tradeoffs` | the table at the end of step 8 |
 //! | `costs` | what each strategy costs, measured in the learner's runs |
 //! | [`progress`] | the learner's progress, and its export and import as a file |
 
 #[cfg(test)]
-mod claims;
+mod claim_tests;
 mod costs;
 pub mod finale;
 mod job;
 pub mod learner_test;
-mod line;
-mod own;
+mod own_scenario;
 pub(crate) mod playback;
 pub mod progress;
 pub mod puzzle;
+mod run_queue;
 pub(crate) mod scenes;
 pub mod service;
 mod tasks;

@@ -16,7 +16,7 @@ use crate::live::REPORT_DELAY;
 
 const UNEXPECTED: &str = "The run didn’t go as the script meant it to, which can happen on a busy machine.";
 
-/// The line ends a learner's run when that learner starts another.
+/// The queue ends a learner's run when that learner starts another.
 pub(super) const CLOSED: &str =
     "The run was closed early. That happens if you start another scene in any tab, or stop the lab.";
 
@@ -238,7 +238,7 @@ mod tests {
     use crate::tutor::service::text;
 
     #[test]
-    fn a_run_that_does_not_count_keeps_the_answer_to_its_open_question() {
+    fn a_failed_run_does_not_reveal_the_answer_to_an_open_question() {
         let step = course::lesson::step(4).unwrap();
         let setup = scripts::find("lost-reply").unwrap().setup;
         for status in [RunStatus::Ended, RunStatus::Failed("too slow".to_owned())] {

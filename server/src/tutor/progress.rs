@@ -38,7 +38,7 @@ pub(super) fn results_key(step: u8) -> String {
 /// The contents of an exported progress file.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct File {
+pub struct ProgressFile {
     version: u32,
     answers: Vec<AnswerRow>,
     proofs: Vec<ProofRow>,
@@ -69,8 +69,8 @@ pub async fn lesson_progress(control: &Control, learner: &str) -> Result<LessonP
     })
 }
 
-impl File {
-    pub async fn of(control: &Control, learner: &str) -> Result<File, LabError> {
+impl ProgressFile {
+    pub async fn of(control: &Control, learner: &str) -> Result<ProgressFile, LabError> {
         let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
         let mut results: BTreeMap<u8, Results> = BTreeMap::new();
         for step in STEPS {
@@ -80,25 +80,25 @@ impl File {
         let decision = control.lesson_value(learner, DECISION_KEY).await?;
         let job = control.lesson_value(learner, JOB_KEY).await?;
         let homework = control.export_homework(learner).await?;
-        Ok(File { version: VERSION, answers, proofs, results, decision, job, homework })
+        Ok(ProgressFile { version: VERSION, answers, proofs, results, decision, job, homework })
     }
 
     /// Parses and validates a progress file. Rejects questions, tasks and runs that the lesson does not have.
-    pub fn read(bytes: &[u8]) -> Result<File, InvalidFile> {
+    pub fn read(bytes: &[u8]) -> Result<ProgressFile, InvalidFile> {
         #[derive(Deserialize)]
-        struct Header {
+        struct VersionHeader {
             version: u32,
         }
         // The version is checked first: another version may have other fields.
         let invalid =
             |why| InvalidFile(format!("This is not a progress file, because {why}. Export your progress again."));
-        let Header { version } = engine::text::from_json(bytes).map_err(invalid)?;
+        let VersionHeader { version } = engine::text::from_json(bytes).map_err(invalid)?;
         if version != VERSION {
             return Err(InvalidFile(format!(
                 "This file has version {version}, and only version {VERSION} can be imported."
             )));
         }
-        let file: File = engine::text::from_json(bytes).map_err(invalid)?;
+        let file: ProgressFile = engine::text::from_json(bytes).map_err(invalid)?;
         file.check()?;
         Ok(file)
     }
@@ -242,14 +242,14 @@ fn needs_run(name: &str) -> Option<bool> {
 mod tests {
     use super::*;
 
-    fn file(question: &str, mark: &str) -> File {
+    fn file(question: &str, mark: &str) -> ProgressFile {
         let answer = AnswerRow { question: question.into(), answer: "two".into(), late: false, said_at: Utc::now() };
         let proof = ProofRow { mark: mark.into(), run: "0".repeat(32), event: 7, proved_at: Utc::now() };
-        File { version: VERSION, answers: vec![answer], proofs: vec![proof], ..File::default() }
+        ProgressFile { version: VERSION, answers: vec![answer], proofs: vec![proof], ..ProgressFile::default() }
     }
 
-    fn read(file: &File) -> Result<File, InvalidFile> {
-        File::read(&serde_json::to_vec(file).unwrap())
+    fn read(file: &ProgressFile) -> Result<ProgressFile, InvalidFile> {
+        ProgressFile::read(&serde_json::to_vec(file).unwrap())
     }
 
     #[test]
@@ -283,9 +283,9 @@ mod tests {
 
     #[test]
     fn an_invalid_file_is_refused_with_the_reason() {
-        let other = File { version: 2, ..file("1/p1", "1/a/done") };
+        let other = ProgressFile { version: 2, ..file("1/p1", "1/a/done") };
         assert!(read(&other).unwrap_err().to_string().contains("version 2"));
-        let error = |text: &str| File::read(text.as_bytes()).unwrap_err().to_string();
+        let error = |text: &str| ProgressFile::read(text.as_bytes()).unwrap_err().to_string();
         assert!(error(r#"{"version":1,"ans"#).contains("cut off"));
         assert!(error("a picture").contains("not a progress file"));
         assert!(error(r#"{"version":1,"answers":[]}"#).contains("proofs"));

@@ -1,5 +1,5 @@
-//! Plays a learner's puzzle on a live session, and stores what they have found. The session waits in the lesson's line,
-//! and leaves the learner's lab alone.
+//! Plays a learner's puzzle on a live session, and stores what they have found. The session waits in the lesson's
+//! queue, and leaves the learner's lab alone.
 
 mod forms;
 mod game;
@@ -21,36 +21,36 @@ use film::{Film, Show};
 use serde::Deserialize;
 use tokio::time::timeout;
 
-use self::game::Game;
-use super::line::{Driver, Order};
+use self::game::SavedGame;
+use super::run_queue::{RunMode, RunRequest};
 use super::service::{Tutor, TutorError};
 use crate::live::{LiveSession, SessionLabel};
 
-/// How long a request waits for a session before it reports the place in the line.
+/// How long a request waits for a session before it reports the place in the queue.
 const READY_LIMIT: Duration = Duration::from_secs(2);
 
 /// How much of which log a board has.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub struct Known {
+pub struct KnownEvents {
     run: String,
     after: u64,
     /// How many of its moves an Undo takes back. `None`: one.
     count: Option<NonZeroUsize>,
 }
 
-enum Session {
+enum PuzzleSession {
     Closed,
-    Coming(RunStatus),
+    Starting(RunStatus),
     Ready(Arc<LiveSession>),
 }
 
 /// One request's work on a learner's puzzle.
-struct Turn<'a> {
+struct PuzzleRequest<'a> {
     tutor: &'a Tutor,
     learner: &'a str,
     puzzle: &'static Puzzle,
-    game: Game,
+    game: SavedGame,
 }
 
 impl Tutor {
@@ -60,15 +60,15 @@ impl Tutor {
         learner: &str,
         puzzle: &'static Puzzle,
         command: Command,
-        known: &Known,
+        known: &KnownEvents,
     ) -> Result<PuzzleState, TutorError> {
-        let _guard = self.0.line.one_request(learner).await;
+        let _guard = self.0.run_queue.lock_learner(learner).await;
         let key = game_key(puzzle.id);
-        let before: Game = self.stored(learner, &key).await?;
-        let mut turn = Turn { tutor: self, learner, puzzle, game: before.clone() };
-        let state = turn.take(command, known).await;
-        if turn.game != before {
-            self.store(learner, &key, &turn.game).await?;
+        let before: SavedGame = self.stored(learner, &key).await?;
+        let mut request = PuzzleRequest { tutor: self, learner, puzzle, game: before.clone() };
+        let state = request.handle(command, known).await;
+        if request.game != before {
+            self.store(learner, &key, &request.game).await?;
         }
         let mut state = state?;
         if let Some((step, task)) = puzzle.task().filter(|_| !state.is_done) {
@@ -79,7 +79,7 @@ impl Tutor {
     }
 
     pub(super) async fn shows_solution(&self, learner: &str, puzzle: &str) -> Result<bool, TutorError> {
-        Ok(self.stored::<Game>(learner, &game_key(puzzle)).await?.round == Round::Shown)
+        Ok(self.stored::<SavedGame>(learner, &game_key(puzzle)).await?.round == Round::Shown)
     }
 
     async fn prove_puzzle(&self, learner: &str, puzzle: &Puzzle, record: &RunRecord) -> Result<(), TutorError> {
@@ -96,24 +96,24 @@ fn game_key(puzzle: &str) -> String {
     format!("puzzle/{puzzle}")
 }
 
-impl Turn<'_> {
-    async fn take(&mut self, command: Command, known: &Known) -> Result<PuzzleState, TutorError> {
+impl PuzzleRequest<'_> {
+    async fn handle(&mut self, command: Command, known: &KnownEvents) -> Result<PuzzleState, TutorError> {
         match command {
             Command::StartAgain => self.game.begin_again(self.puzzle),
             Command::ShowMe => self.game.begin_solution(self.puzzle)?,
-            Command::Sequel => self.game.begin_sequel(self.puzzle)?,
+            Command::Sequel => self.game.begin_follow_up(self.puzzle)?,
             Command::Look | Command::Open | Command::Undo | Command::Move(_) => {}
         }
         if command != Command::Look {
             self.open().await?;
         }
         let live = match self.session().await? {
-            Session::Ready(live) => live,
-            Session::Coming(status) => {
+            PuzzleSession::Ready(live) => live,
+            PuzzleSession::Starting(status) => {
                 return Ok(PuzzleState { wait: Some(status), ..self.idle() });
             }
-            Session::Closed if command == Command::Look => return Ok(self.idle()),
-            Session::Closed => return Err(ActError::Ended.into()),
+            PuzzleSession::Closed if command == Command::Look => return Ok(self.idle()),
+            PuzzleSession::Closed => return Err(ActError::Ended.into()),
         };
         let _keep_open = live.watch();
         match command {
@@ -134,7 +134,7 @@ impl Turn<'_> {
     /// Asks for a session unless there is one, and gives it a moment to get ready.
     async fn open(&mut self) -> Result<(), TutorError> {
         let shared = &self.tutor.0;
-        if matches!(self.session().await?, Session::Closed) {
+        if matches!(self.session().await?, PuzzleSession::Closed) {
             let scenario = self.game.scenario(self.puzzle);
             self.game.run = new_run_id();
             let label = SessionLabel {
@@ -142,23 +142,30 @@ impl Turn<'_> {
                 tag: self.puzzle.tag(),
                 title: format!("Puzzle: {}", scenario.title),
             };
-            let orders = vec![Order { label, scenario }];
-            shared.tasks.spawn(shared.line.join(self.learner, Driver::Board, orders, shared.ending.child_token())?);
+            let requests = vec![RunRequest { label, scenario }];
+            shared.tasks.spawn(shared.run_queue.join(
+                self.learner,
+                RunMode::Board,
+                requests,
+                shared.shutdown.child_token(),
+            )?);
         }
-        _ = timeout(READY_LIMIT, shared.line.played(&self.game.run)).await;
+        _ = timeout(READY_LIMIT, shared.run_queue.played(&self.game.run)).await;
         Ok(())
     }
 
-    async fn session(&mut self) -> Result<Session, TutorError> {
+    async fn session(&mut self) -> Result<PuzzleSession, TutorError> {
         let shared = &self.tutor.0;
-        match shared.line.status(&self.game.run) {
+        match shared.run_queue.status(&self.game.run) {
             Some(RunStatus::Failed(why)) => return Err(self.abandon(why)),
-            Some(status) => return Ok(Session::Coming(status)),
-            None if shared.line.is_playing(&self.game.run) => return Ok(Session::Coming(RunStatus::Playing)),
+            Some(status) => return Ok(PuzzleSession::Starting(status)),
+            None if shared.run_queue.is_playing(&self.game.run) => {
+                return Ok(PuzzleSession::Starting(RunStatus::Playing));
+            }
             None => {}
         }
         let Some(live) = shared.sessions.get(&self.game.run).filter(|live| !live.is_over()) else {
-            return Ok(Session::Closed);
+            return Ok(PuzzleSession::Closed);
         };
         if let Some(why) = RunRecord::of(live.log().after(0).iter().map(Arc::as_ref)).lab_failure() {
             return Err(self.abandon(format!("The lab itself failed: {why}.")));
@@ -168,7 +175,7 @@ impl Turn<'_> {
             let why = failed.map(|(_, problem)| format!(": {}", problem.text)).unwrap_or_default();
             return Err(self.abandon(format!("The moves could not be played{why}.")));
         }
-        Ok(Session::Ready(live))
+        Ok(PuzzleSession::Ready(live))
     }
 
     /// Gives up the session, so that the next command starts another.
@@ -201,15 +208,15 @@ impl Turn<'_> {
         Ok(())
     }
 
-    async fn judge(&mut self, live: &LiveSession, known: &Known) -> Result<PuzzleState, TutorError> {
+    async fn judge(&mut self, live: &LiveSession, known: &KnownEvents) -> Result<PuzzleState, TutorError> {
         let log = live.log().after(0);
         let record = RunRecord::of(log.iter().map(Arc::as_ref));
         let status = self.puzzle.status(&record);
         if matches!(status, PuzzleStatus::Solved { .. }) && !self.game.is_done() {
             self.tutor.prove_puzzle(self.learner, self.puzzle, &record).await?;
         }
-        self.game.note(&status);
-        let (stand, text) = match self.game.against_goal(self.puzzle, status) {
+        self.game.record_status(&status);
+        let (stand, text) = match self.game.status_for_current_goal(self.puzzle, status) {
             PuzzleStatus::Open => (Stand::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned())),
             PuzzleStatus::Halfway(text) => (Stand::Open, Some(text)),
             PuzzleStatus::Solved { text, .. } => (Stand::Solved, Some(text)),

@@ -12,33 +12,33 @@ use film::Picture;
 use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
-use super::line::{Driver, Order};
 use super::playback::{CLOSED, Playback, Recording};
 use super::progress::{self, Results};
-use super::service::{LESSON, Tutor, TutorError, bad, text};
+use super::run_queue::{RunMode, RunRequest};
+use super::service::{LESSON, Tutor, TutorError, bad_request, text};
 use super::{learner_test, tasks};
 use crate::control::archive::RunArchiveError;
 use crate::live::SessionLabel;
 
 /// What the learner has selected in a lesson step. Persisted, so that it survives a page reload.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Selection {
+struct SceneSelection {
     scene: String,
     /// The runs that the learner opened last. The page shows them only if they belong to the selected `scene`.
-    #[serde(default)]
-    take: Option<Take>,
+    #[serde(rename = "take", default)]
+    scene_runs: Option<SceneRuns>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Take {
+pub(crate) struct SceneRuns {
     pub scene: String,
     /// Never empty, except that a test without runs shows its form.
-    runs: Vec<TakenRun>,
-    state: TakeState,
+    runs: Vec<SceneRun>,
+    state: SceneRunsState,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum TakeState {
+enum SceneRunsState {
     /// The scene stops at its question.
     BeforeQuestion,
     #[serde(alias = "Solution")]
@@ -48,42 +48,43 @@ enum TakeState {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct TakenRun {
+pub(crate) struct SceneRun {
     pub id: String,
     #[serde(rename = "stage")]
     pub script: String,
 }
 
-impl TakenRun {
-    fn order(&self, place: &str, scenario: Scenario) -> Order {
+impl SceneRun {
+    fn request(&self, place: &str, scenario: Scenario) -> RunRequest {
         let tag = RunKind::Lesson.tag(format!("{place}/{}", self.script));
         let title = format!("Lesson {place}: {}", scenario.title);
-        Order { label: SessionLabel { id: self.id.clone(), tag, title }, scenario }
+        RunRequest { label: SessionLabel { id: self.id.clone(), tag, title }, scenario }
     }
 }
 
 impl Tutor {
     /// Loads the learner's state in a lesson step: the results, the selected scene, and that scene's runs or activity.
-    pub async fn learned(&self, learner: &str, step: &'static LessonStep) -> Result<LearnerState, TutorError> {
-        let (text, mut learned) = (text(step)?, self.table(learner, step).await?);
+    pub async fn learner_state(&self, learner: &str, step: &'static LessonStep) -> Result<LearnerState, TutorError> {
+        let (text, mut learned) = (text(step)?, self.step_progress(learner, step).await?);
         let selection = self.selection(learner, step).await?;
         let required = || text.page.scenes.iter().filter(|scene| !scene.is_extra);
         let scene = text.scene(&selection.scene).or_else(|| required().find(|scene| !learned.is_complete(scene)));
         let scene = scene.or(required().next_back()).ok_or(TutorError::NoStep)?;
         learned.scene.clone_from(&scene.id);
-        let mut take = selection.take.filter(|take| take.scene == scene.id);
+        let mut scene_runs = selection.scene_runs.filter(|scene_runs| scene_runs.scene == scene.id);
         if let Some(activity) = &scene.activity {
             // A puzzle can have the result of an earlier release.
-            take = take.filter(|take| take.runs.iter().any(|run| learned.result_of(&run.id).is_some()));
-            if take.is_none() {
+            scene_runs =
+                scene_runs.filter(|scene_runs| scene_runs.runs.iter().any(|run| learned.result_of(&run.id).is_some()));
+            if scene_runs.is_none() {
                 return self.with_activity(learner, step, activity, learned).await;
             }
         }
         if scene.picture == Picture::Test {
             learned.test = Some(learner_test::form(&self.learner_test(learner).await?));
         }
-        let take = take.or_else(|| replay(scene, &learned));
-        let Some(take) = take.filter(|take| !take.runs.is_empty()) else {
+        let scene_runs = scene_runs.or_else(|| replay(scene, &learned));
+        let Some(scene_runs) = scene_runs.filter(|scene_runs| !scene_runs.runs.is_empty()) else {
             let opening = self.opening(learner, step, scene).await?;
             learned.show = opening.visible(false).0;
             learned.show.end_at(0);
@@ -91,33 +92,38 @@ impl Tutor {
             return Ok(learned);
         };
         // A run that has counted is not checked again, because its script may have changed since.
-        let is_kept = take.runs.iter().all(|run| learned.result_of(&run.id).is_some());
-        let take = if is_kept { Take { state: TakeState::Replay, ..take } } else { take };
-        let playback = self.playback(learner, step, &take).await?;
-        if take.state == TakeState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended) {
+        let is_kept = scene_runs.runs.iter().all(|run| learned.result_of(&run.id).is_some());
+        let scene_runs = if is_kept { SceneRuns { state: SceneRunsState::Replay, ..scene_runs } } else { scene_runs };
+        let playback = self.playback(learner, step, &scene_runs).await?;
+        if scene_runs.state == SceneRunsState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended)
+        {
             // An earlier release may have judged these runs by other rules.
-            for (run, result) in take.runs.iter().zip(playback.results()) {
+            for (run, result) in scene_runs.runs.iter().zip(playback.results()) {
                 learned.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
             }
         }
         learned.statements = playback.statements();
         let status;
-        (learned.show, status) = playback.visible(take.state == TakeState::BeforeQuestion);
+        (learned.show, status) = playback.visible(scene_runs.state == SceneRunsState::BeforeQuestion);
         if scene.picture == Picture::Test {
             learned.hints = playback.evaluations().first().and_then(|(task, found)| tasks::hints(text, task, found));
         }
-        let TakenRun { id, script } = take.runs[0].clone();
-        learned.run = Some(OpenRun { id, script, runs: take.runs.into_iter().map(|run| run.id).collect(), status });
+        let SceneRun { id, script } = scene_runs.runs[0].clone();
+        learned.run =
+            Some(OpenRun { id, script, runs: scene_runs.runs.into_iter().map(|run| run.id).collect(), status });
         Ok(learned)
     }
 
     /// Selects the scene that the lesson page shows. The last runs that the learner started are remembered, and
     /// reappear if the learner returns to their scene.
     pub async fn select(&self, learner: &str, step: &LessonStep, scene: &str) -> Result<(), TutorError> {
-        text(step)?.scene(scene).ok_or_else(|| bad("This lesson step has no such scene. Choose one of its tabs."))?;
-        let take = self.selection(learner, step).await?.take;
-        let take = take.filter(|take| take.state != TakeState::Replay && step.scene(&take.scene).is_some());
-        Ok(self.store(learner, &selection_key(step), &Selection { scene: scene.to_owned(), take }).await?)
+        text(step)?
+            .scene(scene)
+            .ok_or_else(|| bad_request("This lesson step has no such scene. Choose one of its tabs."))?;
+        let scene_runs = self.selection(learner, step).await?.scene_runs;
+        let scene_runs = scene_runs
+            .filter(|scene_runs| scene_runs.state != SceneRunsState::Replay && step.scene(&scene_runs.scene).is_some());
+        Ok(self.store(learner, &selection_key(step), &SceneSelection { scene: scene.to_owned(), scene_runs }).await?)
     }
 
     /// Starts and selects the runs of the scene that has the scenario `script`. With switches, these are only the runs of its setting.
@@ -126,7 +132,7 @@ impl Tutor {
             .scene_of(script)
             // The runs of a test are named after the learner's choices.
             .or_else(|| LearnerTest::of_script(script).and(learner_test::test_scene(step).ok()))
-            .ok_or_else(|| bad("This lesson step has no such scenario. Reload the page."))?;
+            .ok_or_else(|| bad_request("This lesson step has no such scenario. Reload the page."))?;
 
         let with_scenario = |script: String| scripts::find(&script).map(|scenario| (script, scenario));
         let names = if scene.picture.has_switches() {
@@ -136,90 +142,95 @@ impl Tutor {
         };
         let scripts = names.into_iter().map(with_scenario).collect::<Option<_>>();
         let runs = self.start(learner, &step.number.to_string(), scripts.ok_or(TutorError::NoRun)?).await?;
-        let table = self.table(learner, step).await?;
-        let has_question = scene.strike.is_some() || scene.key.as_ref().is_some_and(|key| !table.is_right(key));
-        let state = if has_question { TakeState::BeforeQuestion } else { TakeState::Free };
-        self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state }).await
+        let state = self.step_progress(learner, step).await?;
+        let has_question = scene.strike.is_some() || scene.key.as_ref().is_some_and(|key| !state.is_right(key));
+        let state = if has_question { SceneRunsState::BeforeQuestion } else { SceneRunsState::Free };
+        self.select_runs(learner, step, SceneRuns { scene: scene.id.clone(), runs, state }).await
     }
 
     /// Waits until a run has ended. Returns `false` if it could not start.
     pub async fn played(&self, run: &str) -> bool {
-        self.0.line.played(run).await;
+        self.0.run_queue.played(run).await;
         self.0.archive.log(run).await.is_ok()
     }
 
-    /// Puts a run of each scenario into the line. `place` is the step's number, or the name of another page.
+    /// Puts a run of each scenario into the queue. `place` is the step's number, or the name of another page.
     pub(crate) async fn start(
         &self,
         learner: &str,
         place: &str,
         scripts: Vec<(String, Scenario)>,
-    ) -> Result<Vec<TakenRun>, TutorError> {
-        let take = |(script, scenario)| {
-            let run = TakenRun { id: new_run_id(), script };
-            (run.order(place, scenario), run)
+    ) -> Result<Vec<SceneRun>, TutorError> {
+        let new_run = |(script, scenario)| {
+            let run = SceneRun { id: new_run_id(), script };
+            (run.request(place, scenario), run)
         };
-        let (orders, runs) = scripts.into_iter().map(take).unzip();
+        let (requests, runs) = scripts.into_iter().map(new_run).unzip();
         // A puzzle that the learner has just left may still have a request under way. These runs would end its session
         // in the middle of a move, or it would open a session after them, and so end them.
-        let _guard = self.0.line.one_request(learner).await;
-        self.0.tasks.spawn(self.0.line.join(learner, Driver::Script, orders, self.0.ending.child_token())?);
+        let _guard = self.0.run_queue.lock_learner(learner).await;
+        self.0.tasks.spawn(self.0.run_queue.join(learner, RunMode::Script, requests, self.0.shutdown.child_token())?);
         Ok(runs)
     }
 
     /// Selects a scene, and hides its runs.
     pub(super) async fn clear(&self, learner: &str, step: &LessonStep, scene: &str) -> Result<(), TutorError> {
-        self.select_take(learner, step, Take { scene: scene.to_owned(), runs: Vec::new(), state: TakeState::Replay })
-            .await
+        self.select_runs(
+            learner,
+            step,
+            SceneRuns { scene: scene.to_owned(), runs: Vec::new(), state: SceneRunsState::Replay },
+        )
+        .await
     }
 
     /// Replays the run that produced one of the learner's saved results.
     pub async fn watch_again(&self, learner: &str, step: &LessonStep, script: &str) -> Result<(), TutorError> {
-        let no_result = || bad("This scenario has no result to replay yet. Run it first.");
-        let results = self.table(learner, step).await?.results;
+        let no_result = || bad_request("This scenario has no result to replay yet. Run it first.");
+        let results = self.step_progress(learner, step).await?.results;
         let scene = text(step)?.scene_of(script).ok_or_else(no_result)?;
         let scripts = match scene.picture {
             Picture::Lease => scene.setting_of(script).iter().map(|run| run.script.as_str()).collect(),
             _ => vec![script],
         };
-        let kept = |script: &str| Some(TakenRun { id: results.get(script)?.run.clone(), script: script.to_owned() });
+        let kept = |script: &str| Some(SceneRun { id: results.get(script)?.run.clone(), script: script.to_owned() });
         let runs = scripts.into_iter().map(kept).collect::<Option<_>>().ok_or_else(no_result)?;
-        self.select_take(learner, step, Take { scene: scene.id.clone(), runs, state: TakeState::Replay }).await
+        self.select_runs(learner, step, SceneRuns { scene: scene.id.clone(), runs, state: SceneRunsState::Replay })
+            .await
     }
 
     /// Goes on after the scene's question. Fails unless the learner has answered it correctly.
     pub async fn resume(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let take = self.selected_take(learner, step, run).await?;
-        let table = self.table(learner, step).await?;
-        match text(step)?.scene(&take.scene).and_then(|scene| scene.key.as_ref()) {
-            Some(key) if !table.is_right(key) => Err(TutorError::OpenQuestion),
+        let scene_runs = self.selected_runs(learner, step, run).await?;
+        let state = self.step_progress(learner, step).await?;
+        match text(step)?.scene(&scene_runs.scene).and_then(|scene| scene.key.as_ref()) {
+            Some(key) if !state.is_right(key) => Err(TutorError::OpenQuestion),
             _ => self.skip_question(learner, step, run).await,
         }
     }
 
     /// Goes on after the scene's question, whatever its answer.
     pub async fn skip_question(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let take = self.selected_take(learner, step, run).await?;
-        if take.state != TakeState::BeforeQuestion {
+        let scene_runs = self.selected_runs(learner, step, run).await?;
+        if scene_runs.state != SceneRunsState::BeforeQuestion {
             return Ok(());
         }
-        self.select_take(learner, step, Take { state: TakeState::Free, ..take }).await
+        self.select_runs(learner, step, SceneRuns { state: SceneRunsState::Free, ..scene_runs }).await
     }
 
     /// Called when the learner has watched a scene's runs to their end. Saves the results, and completes the tasks that
     /// the runs prove.
     pub async fn finish_watching(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let take = self.selected_take(learner, step, run).await?;
-        match take.state {
-            TakeState::BeforeQuestion => return Err(TutorError::OpenQuestion),
-            TakeState::Replay => return Ok(()),
-            TakeState::Free => {}
+        let scene_runs = self.selected_runs(learner, step, run).await?;
+        match scene_runs.state {
+            SceneRunsState::BeforeQuestion => return Err(TutorError::OpenQuestion),
+            SceneRunsState::Replay => return Ok(()),
+            SceneRunsState::Free => {}
         }
-        let playback = self.playback(learner, step, &take).await?;
+        let playback = self.playback(learner, step, &scene_runs).await?;
         match playback.visible(false).1 {
             RunStatus::Ended => {}
             RunStatus::Failed(why) => return Err(TutorError::Bad(format!("{why} Run it again."))),
-            _ => return Err(bad("This run has not ended yet. Wait for it to finish.")),
+            _ => return Err(bad_request("This run has not ended yet. Wait for it to finish.")),
         }
         for (task, evaluation) in playback.evaluations() {
             self.store_proofs(learner, step, task, &evaluation).await?;
@@ -227,8 +238,8 @@ impl Tutor {
         let _guard = self.0.updating_runs.lock().await;
         let key = progress::results_key(step.number);
         let mut results: Results = self.stored(learner, &key).await?;
-        let names = playback.text.scene(&take.scene).into_iter().flat_map(|scene| &scene.runs);
-        for ((name, run), result) in names.zip(take.runs).zip(playback.results()) {
+        let names = playback.text.scene(&scene_runs.scene).into_iter().flat_map(|scene| &scene.runs);
+        for ((name, run), result) in names.zip(scene_runs.runs).zip(playback.results()) {
             // The runs of a test are named after the learner's choices, but each test replaces the results of the last.
             let script = if playback.learner_test.is_some() { name.script.clone() } else { run.script };
             results.insert(script, StoredResult { run: run.id, result });
@@ -236,16 +247,16 @@ impl Tutor {
         Ok(self.store(learner, &key, &results).await?)
     }
 
-    /// Reads a run from the line, its live session or the archive. `is_new` is false for a stored result.
+    /// Reads a run from the queue, its live session or the archive. `is_new` is false for a stored result.
     pub(crate) async fn recording(
         &self,
         learner: &str,
-        run: &TakenRun,
+        run: &SceneRun,
         scenario: Option<Scenario>,
         is_new: bool,
     ) -> Result<Recording, TutorError> {
         let setup = scenario.as_ref().map(|scenario| scenario.setup.clone()).unwrap_or_default();
-        if let Some(status) = self.0.line.status(&run.id) {
+        if let Some(status) = self.0.run_queue.status(&run.id) {
             return Ok(Recording::before(&setup, status));
         }
         let log = match self.0.sessions.get(&run.id).filter(|live| live.owner() == learner) {
@@ -261,19 +272,24 @@ impl Tutor {
             },
         };
         let recording = log.and_then(|log| Recording::of(&log, scenario.as_ref().filter(|_| is_new)));
-        // A new run has no log if it was closed while it waited in the line.
+        // A new run has no log if it was closed while it waited in the queue.
         let why = if is_new { CLOSED } else { "This run is not stored on this server." };
         let missing = || RunStatus::Failed(why.to_owned());
         Ok(recording.unwrap_or_else(|| Recording::before(&setup, missing())))
     }
 
-    async fn playback(&self, learner: &str, step: &'static LessonStep, take: &Take) -> Result<Playback, TutorError> {
+    async fn playback(
+        &self,
+        learner: &str,
+        step: &'static LessonStep,
+        scene_runs: &SceneRuns,
+    ) -> Result<Playback, TutorError> {
         let text = text(step)?;
         // A puzzle has no rules for playing back the result of an earlier release.
-        let scene = step.scene(&take.scene).copied().unwrap_or(Scene::new("", &[]));
-        let is_new = take.state != TakeState::Replay;
+        let scene = step.scene(&scene_runs.scene).copied().unwrap_or(Scene::new("", &[]));
+        let is_new = scene_runs.state != SceneRunsState::Replay;
         let mut playback = Playback { step, text, scene, learner_test: None, runs: Vec::new() };
-        for run in &take.runs {
+        for run in &scene_runs.runs {
             let mut recording = self.recording(learner, run, scripts::find(&run.script), is_new).await?;
             if let Some(ending) = text.endings.get(&run.script).filter(|_| is_new) {
                 recording.expect(*ending);
@@ -320,51 +336,67 @@ impl Tutor {
         Ok(self.selection(learner, step).await?.scene)
     }
 
-    async fn selection(&self, learner: &str, step: &LessonStep) -> Result<Selection, LabError> {
-        let mut selection: Selection = self.stored(learner, &selection_key(step)).await?;
+    async fn selection(&self, learner: &str, step: &LessonStep) -> Result<SceneSelection, LabError> {
+        let mut selection: SceneSelection = self.stored(learner, &selection_key(step)).await?;
         // A retired run can only be watched as a stored result.
-        selection.take.take_if(|take| {
-            take.state != TakeState::Replay && take.runs.iter().any(|run| legacy::is_retired_run(&run.script))
+        selection.scene_runs.take_if(|scene_runs| {
+            scene_runs.state != SceneRunsState::Replay
+                && scene_runs.runs.iter().any(|run| legacy::is_retired_run(&run.script))
         });
         // A scene may have gained a run since an earlier release opened it.
-        selection.take.take_if(|take| take.state != TakeState::Replay && lacks_a_run(step, take));
+        selection
+            .scene_runs
+            .take_if(|scene_runs| scene_runs.state != SceneRunsState::Replay && lacks_a_run(step, scene_runs));
         // An earlier release may have stopped for a question that the scene no longer has.
-        if let Some(take) = &mut selection.take
-            && take.state == TakeState::BeforeQuestion
-            && step.scene(&take.scene).is_some_and(|scene| scene.stop.is_none())
+        if let Some(scene_runs) = &mut selection.scene_runs
+            && scene_runs.state == SceneRunsState::BeforeQuestion
+            && step.scene(&scene_runs.scene).is_some_and(|scene| scene.stop.is_none())
         {
-            take.state = TakeState::Free;
+            scene_runs.state = SceneRunsState::Free;
         }
         Ok(selection)
     }
 
-    async fn select_take(&self, learner: &str, step: &LessonStep, take: Take) -> Result<(), TutorError> {
+    async fn select_runs(&self, learner: &str, step: &LessonStep, scene_runs: SceneRuns) -> Result<(), TutorError> {
         Ok(self
-            .store(learner, &selection_key(step), &Selection { scene: take.scene.clone(), take: Some(take) })
+            .store(
+                learner,
+                &selection_key(step),
+                &SceneSelection { scene: scene_runs.scene.clone(), scene_runs: Some(scene_runs) },
+            )
             .await?)
     }
 
-    /// Returns the selected take. Fails unless its first run is `id`, for example if another tab has started a new one.
-    pub(crate) async fn selected_take(&self, learner: &str, step: &LessonStep, id: &str) -> Result<Take, TutorError> {
-        let take =
-            self.selection(learner, step).await?.take.filter(|take| take.runs.first().is_some_and(|run| run.id == id));
-        take.ok_or_else(|| bad("You have opened a newer run, perhaps in another tab. Continue with that run."))
+    /// Returns the selected runs. Fails unless the first is `id`, for example if another tab has started a new one.
+    pub(crate) async fn selected_runs(
+        &self,
+        learner: &str,
+        step: &LessonStep,
+        id: &str,
+    ) -> Result<SceneRuns, TutorError> {
+        let scene_runs = self
+            .selection(learner, step)
+            .await?
+            .scene_runs
+            .filter(|scene_runs| scene_runs.runs.first().is_some_and(|run| run.id == id));
+        scene_runs
+            .ok_or_else(|| bad_request("You have opened a newer run, perhaps in another tab. Continue with that run."))
     }
 }
 
-fn lacks_a_run(step: &LessonStep, take: &Take) -> bool {
-    let scene = text(step).ok().and_then(|text| text.scene(&take.scene));
-    scene.is_some_and(|scene| !scene.picture.has_switches() && take.runs.len() < scene.runs.len())
+fn lacks_a_run(step: &LessonStep, scene_runs: &SceneRuns) -> bool {
+    let scene = text(step).ok().and_then(|text| text.scene(&scene_runs.scene));
+    scene.is_some_and(|scene| !scene.picture.has_switches() && scene_runs.runs.len() < scene.runs.len())
 }
 
 /// The stored runs of a scene that the learner has completed.
-fn replay(scene: &SceneData, learned: &LearnerState) -> Option<Take> {
+fn replay(scene: &SceneData, learned: &LearnerState) -> Option<SceneRuns> {
     let runs = scene
         .runs
         .iter()
-        .map(|run| Some(TakenRun { id: learned.results.get(&run.script)?.run.clone(), script: run.script.clone() }));
+        .map(|run| Some(SceneRun { id: learned.results.get(&run.script)?.run.clone(), script: run.script.clone() }));
     let runs = runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene) && !scene.picture.has_switches())?;
-    Some(Take { scene: scene.id.clone(), runs, state: TakeState::Replay })
+    Some(SceneRuns { scene: scene.id.clone(), runs, state: SceneRunsState::Replay })
 }
 
 fn selection_key(step: &LessonStep) -> String {
@@ -376,13 +408,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_quiet_night_of_an_earlier_release_lacks_the_baseline() {
-        let take = |scene: &str, runs| Take {
+    fn runs_opened_by_an_earlier_release_are_detected_if_the_scene_has_gained_a_run() {
+        let scene_runs = |scene: &str, runs| SceneRuns {
             scene: scene.to_owned(),
-            runs: vec![TakenRun::default(); runs],
-            state: TakeState::Free,
+            runs: vec![SceneRun::default(); runs],
+            state: SceneRunsState::Free,
         };
-        let takes = [take("calm", 4), take("calm", 5), take("partition", 1)];
-        assert_eq!(takes.map(|take| lacks_a_run(course::lesson::step(6).unwrap(), &take)), [true, false, false]);
+        let all = [scene_runs("calm", 4), scene_runs("calm", 5), scene_runs("partition", 1)];
+        assert_eq!(
+            all.map(|scene_runs| lacks_a_run(course::lesson::step(6).unwrap(), &scene_runs)),
+            [true, false, false]
+        );
     }
 }

@@ -21,8 +21,8 @@ use tokio::sync::{Semaphore, watch as signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::line::Line;
-use super::progress::{self, File};
+use super::progress::{self, ProgressFile};
+use super::run_queue::RunQueue;
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::lesson::AnswerRow;
@@ -54,13 +54,13 @@ pub enum TutorError {
 }
 
 #[derive(Clone)]
-pub struct Tutor(pub(super) Arc<Shared>);
+pub struct Tutor(pub(super) Arc<TutorState>);
 
-pub(super) struct Shared {
+pub(super) struct TutorState {
     pub(super) lab: Arc<Lab>,
     pub(super) archive: RunArchive,
     pub(super) sessions: Arc<Sessions>,
-    pub(super) line: Arc<Line>,
+    pub(super) run_queue: Arc<RunQueue>,
     /// Incremented whenever any learner's lesson page needs a refresh.
     changed: signal::Sender<u64>,
     /// The scenario that each learner last submitted in the editor.
@@ -74,31 +74,31 @@ pub(super) struct Shared {
     /// Limits how many scenarios run at the same time.
     pub(super) permits: Semaphore,
     /// Cancelled when the server shuts down.
-    pub(super) ending: CancellationToken,
+    pub(super) shutdown: CancellationToken,
     pub(super) tasks: TaskTracker,
 }
 
 impl Tutor {
     pub fn new(lab: Arc<Lab>, archive: RunArchive, sessions: Arc<Sessions>) -> Tutor {
-        Tutor(Arc::new(Shared {
+        Tutor(Arc::new(TutorState {
             lab,
             archive,
-            line: Arc::new(Line::new(sessions.clone())),
+            run_queue: Arc::new(RunQueue::new(sessions.clone())),
             sessions,
             changed: signal::Sender::new(0),
             own: Mutex::default(),
             stops: Mutex::default(),
             costs: Mutex::default(),
             updating_runs: tokio::sync::Mutex::default(),
-            permits: Semaphore::new(super::own::MAX_RUNNING),
-            ending: CancellationToken::new(),
+            permits: Semaphore::new(super::own_scenario::MAX_RUNNING),
+            shutdown: CancellationToken::new(),
             tasks: TaskTracker::new(),
         }))
     }
 
     /// Stops all scenarios of learners, and waits until they have ended. Called when the server shuts down.
     pub async fn close(&self) {
-        self.0.ending.cancel();
+        self.0.shutdown.cancel();
         self.0.tasks.close();
         self.0.tasks.wait().await;
     }
@@ -126,7 +126,7 @@ impl Tutor {
     }
 
     pub async fn page(&self, learner: &str, step: &'static LessonStep) -> Result<ScenePage, TutorError> {
-        let learned = self.learned(learner, step).await?;
+        let learned = self.learner_state(learner, step).await?;
         let mut page = ScenePage { learned, ..text(step)?.page.clone() };
         for scene in &mut page.scenes {
             if let Some(Activity::Tradeoffs(html)) = &mut scene.activity {
@@ -137,7 +137,7 @@ impl Tutor {
     }
 
     /// Loads the learner's answers, results and completed tasks for one lesson step.
-    pub(super) async fn table(&self, learner: &str, step: &LessonStep) -> Result<LearnerState, TutorError> {
+    pub(super) async fn step_progress(&self, learner: &str, step: &LessonStep) -> Result<LearnerState, TutorError> {
         let lesson_progress = self.lesson_progress(learner).await?;
         let results = self.results(learner, step).await?;
         let prefix = format!("{}/", step.number);
@@ -199,18 +199,21 @@ impl Tutor {
             return self.save_answer(learner, step, id, answer, false).await;
         }
         let question = text.questions().find(|question| question.id == id);
-        let question = question
-            .ok_or_else(|| bad("The server does not know this question. The page may be outdated, so reload it."))?;
+        let question = question.ok_or_else(|| {
+            bad_request("The server does not know this question. The page may be outdated, so reload it.")
+        })?;
         if !question.accepts(values) {
-            return Err(bad("Choose one of the answers first."));
+            return Err(bad_request("Choose one of the answers first."));
         }
-        let table = self.table(learner, step).await?;
+        let state = self.step_progress(learner, step).await?;
         let late =
-            text.page.scenes.iter().any(|scene| scene.prediction.as_ref() == Some(question) && table.has_result(scene));
-        if late && table.answers.contains_key(id) {
-            return Err(bad("The measured result is already shown, so the prediction cannot be changed any more."));
+            text.page.scenes.iter().any(|scene| scene.prediction.as_ref() == Some(question) && state.has_result(scene));
+        if late && state.answers.contains_key(id) {
+            return Err(bad_request(
+                "The measured result is already shown, so the prediction cannot be changed any more.",
+            ));
         }
-        let is_first_in_quiz = text.quiz().any(|other| other == question) && !table.answers.contains_key(id);
+        let is_first_in_quiz = text.quiz().any(|other| other == question) && !state.answers.contains_key(id);
         if is_first_in_quiz && !question.right().any(|choice| choice.value == answer) {
             self.save_answer(learner, step, &question.miss_id(), answer.clone(), late).await?;
         }
@@ -238,14 +241,14 @@ impl Tutor {
         }
     }
 
-    pub async fn export(&self, learner: &str) -> Result<File, TutorError> {
-        Ok(File::of(&*Control::of(&self.0.lab).await?, learner).await?)
+    pub async fn export(&self, learner: &str) -> Result<ProgressFile, TutorError> {
+        Ok(ProgressFile::of(&*Control::of(&self.0.lab).await?, learner).await?)
     }
 
     /// Imports a progress file completely, or not at all.
     pub async fn import(&self, learner: &str, file: &[u8]) -> Result<(), TutorError> {
         let bytes = file.to_vec();
-        let reading = tokio::task::spawn_blocking(move || File::read(&bytes));
+        let reading = tokio::task::spawn_blocking(move || ProgressFile::read(&bytes));
         let read = reading.await.map_err(|error| LabError::Lab(error.to_string()))?;
         let file = read.map_err(|error| TutorError::Bad(error.to_string()))?;
         file.add(&*Control::of(&self.0.lab).await?, learner).await?;
@@ -287,7 +290,7 @@ fn has_all_marks(progress: &LessonProgress, (step, scene): (u8, &str)) -> bool {
     rules.is_some_and(|rules| rules.marks().all(|(task, mark)| progress.proof(step, task, mark).is_some()))
 }
 
-impl Shared {
+impl TutorState {
     pub(super) fn changed(&self) {
         self.changed.send_modify(|n| *n += 1);
     }
@@ -303,6 +306,6 @@ pub(crate) fn text(step: &LessonStep) -> Result<&'static Text, TutorError> {
     Lesson::get().map_err(invalid)?.steps.get(&step.number).ok_or(TutorError::NoStep)
 }
 
-pub(crate) fn bad(reason: &str) -> TutorError {
+pub(crate) fn bad_request(reason: &str) -> TutorError {
     TutorError::Bad(reason.to_owned())
 }

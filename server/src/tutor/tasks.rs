@@ -8,7 +8,7 @@ use chrono::Utc;
 use course::lesson::{Check, Evaluation, LessonStep};
 use engine::error::LabError;
 
-use super::service::{Tutor, TutorError, bad, text};
+use super::service::{Tutor, TutorError, bad_request, text};
 use crate::control::Control;
 use crate::control::lesson::ProofRow;
 use crate::matrix::outdated::is_current;
@@ -40,7 +40,7 @@ impl Tutor {
     pub async fn finish(&self, learner: &str, step: &LessonStep, task: &str) -> Result<(), TutorError> {
         let evaluation = self.evaluate(learner, step, task).await?;
         if evaluation.hint.is_some() {
-            return Err(bad("This task is not done yet. Its hints say what is missing."));
+            return Err(bad_request("This task is not done yet. Its hints say what is missing."));
         }
         self.store_proofs(learner, step, task, &evaluation).await?;
         self.select(learner, step, task).await
@@ -53,12 +53,12 @@ impl Tutor {
             }
             Some(Check::OwnRuns(check)) => check(&self.finished_runs(learner).await?),
             Some(Check::Quiz(check)) => {
-                let table = self.table(learner, step).await?;
+                let state = self.step_progress(learner, step).await?;
                 let questions = text(step)?.scene(task).map_or(&[][..], SceneData::quiz);
-                check(questions.iter().filter(|question| table.is_right(question)).count())
+                check(questions.iter().filter(|question| state.is_right(question)).count())
             }
             Some(Check::Scenes | Check::LearnerTest(_) | Check::Puzzle(_)) | None => {
-                return Err(bad("This step has no such activity. Reload the page."));
+                return Err(bad_request("This step has no such activity. Reload the page."));
             }
         })
     }

@@ -23,7 +23,7 @@ use crate::live::starts_at_once;
 use crate::turns::Turns;
 
 /// One learner's runs play side by side even on a small machine.
-const LEAST_PLACES: usize = 4;
+const MIN_PERMITS: usize = 4;
 /// No more runs may wait or play. That is four for each of 64 learners.
 const MAX_OPEN: usize = 256;
 const MAX_KEPT: usize = 256;
@@ -32,40 +32,40 @@ const WAIT_LIMIT: Duration = Duration::from_secs(10);
 const TOO_SLOW: &str = "This machine was too busy to keep to your times, so the run says nothing about them.";
 
 #[derive(Clone)]
-pub struct LockTimes(Arc<Shared>);
+pub struct LockTimes(Arc<LockTimesState>);
 
 #[derive(Debug, thiserror::Error)]
 #[error("Too many runs are waiting. Try again in a minute.")]
 pub struct TooManyRuns;
 
-struct Shared {
+struct LockTimesState {
     tutor: Tutor,
-    places: Turns,
-    runs: Mutex<Runs>,
+    permits: Turns,
+    runs: Mutex<TimesRuns>,
     ended: watch::Sender<()>,
 }
 
 /// What a run has shown, or why it shows nothing.
-type Played = Result<(Findings, Timeline), String>;
+type TimesRunResult = Result<(Findings, Timeline), String>;
 
 #[derive(Default)]
-struct Runs {
-    open: Vec<OpenRun>,
+struct TimesRuns {
+    open: Vec<UnfinishedRun>,
     /// The oldest first.
-    ended: VecDeque<(Scenario, Played)>,
+    ended: VecDeque<(Scenario, TimesRunResult)>,
     /// What each learner waits for.
     wanted: BTreeMap<String, Vec<Scenario>>,
 }
 
-struct OpenRun {
+struct UnfinishedRun {
     scenario: Scenario,
     cancel: CancellationToken,
 }
 
 impl LockTimes {
     pub fn new(tutor: Tutor) -> LockTimes {
-        let places = Turns::new(starts_at_once().max(LEAST_PLACES));
-        LockTimes(Arc::new(Shared { tutor, places, runs: Mutex::default(), ended: watch::Sender::new(()) }))
+        let permits = Turns::new(starts_at_once().max(MIN_PERMITS));
+        LockTimes(Arc::new(LockTimesState { tutor, permits, runs: Mutex::default(), ended: watch::Sender::new(()) }))
     }
 
     /// Starts the request's runs, and waits for as many of them as it asks for.
@@ -78,12 +78,12 @@ impl LockTimes {
             WaitFor::Count(count) => count.min(plans.len()),
             WaitFor::All => plans.len(),
         };
-        self.order(learner, &plans, &scenarios, request.wait_for)?;
+        self.request_runs(learner, &plans, &scenarios, request.wait_for)?;
         let enough = ended.wait_for(|()| {
             let runs = self.0.runs.lock();
             scenarios.iter().filter(|scenario| runs.played(scenario).is_some()).count() >= wanted
         });
-        self.0.tutor.0.ending.run_until_cancelled(tokio::time::timeout(WAIT_LIMIT, enough)).await;
+        self.0.tutor.0.shutdown.run_until_cancelled(tokio::time::timeout(WAIT_LIMIT, enough)).await;
         let runs = self.0.runs.lock();
         let status = |(plan, scenario)| match runs.played(scenario).cloned() {
             None => Status::Running,
@@ -93,7 +93,7 @@ impl LockTimes {
         Ok(request.page(plans.iter().zip(&scenarios).map(status).collect()))
     }
 
-    fn order(
+    fn request_runs(
         &self,
         learner: &str,
         plans: &[RunPlan],
@@ -106,16 +106,16 @@ impl LockTimes {
             runs.ended.retain(|(scenario, played)| played.is_ok() || !scenarios.contains(scenario));
         }
         for index in runs.want(learner, scenarios)? {
-            let cancel = self.0.tutor.0.ending.child_token();
-            runs.open.push(OpenRun { scenario: scenarios[index].clone(), cancel: cancel.clone() });
+            let cancel = self.0.tutor.0.shutdown.child_token();
+            runs.open.push(UnfinishedRun { scenario: scenarios[index].clone(), cancel: cancel.clone() });
             self.0.tutor.0.tasks.spawn(self.0.clone().play(learner.to_owned(), plans[index].clone(), cancel));
         }
         Ok(())
     }
 }
 
-impl Runs {
-    fn played(&self, scenario: &Scenario) -> Option<&Played> {
+impl TimesRuns {
+    fn played(&self, scenario: &Scenario) -> Option<&TimesRunResult> {
         self.ended.iter().find(|(other, _)| other == scenario).map(|(_, played)| played)
     }
 
@@ -123,7 +123,7 @@ impl Runs {
     fn want(&mut self, learner: &str, scenarios: &[Scenario]) -> Result<Vec<usize>, TooManyRuns> {
         self.wanted.insert(learner.to_owned(), scenarios.to_vec());
         let wanted = &self.wanted;
-        let is_unwanted = |run: &mut OpenRun| !wanted.values().any(|scenarios| scenarios.contains(&run.scenario));
+        let is_unwanted = |run: &mut UnfinishedRun| !wanted.values().any(|scenarios| scenarios.contains(&run.scenario));
         self.open.extract_if(.., is_unwanted).for_each(|run| run.cancel.cancel());
         let is_new = |index: &usize| {
             let scenario = &scenarios[*index];
@@ -137,7 +137,7 @@ impl Runs {
         if is_full { Err(TooManyRuns) } else { Ok(new) }
     }
 
-    fn end(&mut self, scenario: Scenario, played: Played) {
+    fn end(&mut self, scenario: Scenario, played: TimesRunResult) {
         self.open.retain(|run| run.scenario != scenario);
         let open = &self.open;
         self.wanted.retain(|_, scenarios| open.iter().any(|run| scenarios.contains(&run.scenario)));
@@ -148,9 +148,9 @@ impl Runs {
     }
 }
 
-impl Shared {
+impl LockTimesState {
     async fn play(self: Arc<Self>, learner: String, plan: RunPlan, cancel: CancellationToken) {
-        let Some(_place) = cancel.run_until_cancelled(self.places.take(&learner)).await else { return };
+        let Some(_permit) = cancel.run_until_cancelled(self.permits.take(&learner)).await else { return };
         let mut played = Box::pin(self.play_once(&plan, &cancel)).await;
         if played.is_err() && !cancel.is_cancelled() {
             played = Box::pin(self.play_once(&plan, &cancel)).await;
@@ -163,7 +163,7 @@ impl Shared {
         self.ended.send_replace(());
     }
 
-    async fn play_once(&self, plan: &RunPlan, cancel: &CancellationToken) -> Played {
+    async fn play_once(&self, plan: &RunPlan, cancel: &CancellationToken) -> TimesRunResult {
         let tag = RunKind::Lesson.tag(format!("times/{}", plan.case.name()));
         let finished = run_cancellable(&self.tutor.0.lab, &plan.scenario(), Some(tag), cancel).await;
         match finished.outcome {
@@ -200,10 +200,11 @@ mod tests {
     }
 
     /// Returns the tokens of the runs that it starts.
-    fn order(runs: &mut Runs, learner: &str, minutes: u64) -> Result<Vec<CancellationToken>, TooManyRuns> {
+    fn request_runs(runs: &mut TimesRuns, learner: &str, minutes: u64) -> Result<Vec<CancellationToken>, TooManyRuns> {
         let scenarios = scenarios(minutes);
-        let start = |index: usize| OpenRun { scenario: scenarios[index].clone(), cancel: CancellationToken::new() };
-        let started: Vec<OpenRun> = runs.want(learner, &scenarios)?.into_iter().map(start).collect();
+        let start =
+            |index: usize| UnfinishedRun { scenario: scenarios[index].clone(), cancel: CancellationToken::new() };
+        let started: Vec<UnfinishedRun> = runs.want(learner, &scenarios)?.into_iter().map(start).collect();
         let tokens = started.iter().map(|run| run.cancel.clone()).collect();
         runs.open.extend(started);
         Ok(tokens)
@@ -211,12 +212,12 @@ mod tests {
 
     #[test]
     fn newer_values_cancel_the_runs_that_nobody_else_waits_for() {
-        let mut runs = Runs::default();
-        let first = order(&mut runs, "ann", 1).unwrap();
-        assert!(order(&mut runs, "bob", 1).unwrap().is_empty(), "they share the runs");
-        let second = order(&mut runs, "ann", 2).unwrap();
+        let mut runs = TimesRuns::default();
+        let first = request_runs(&mut runs, "ann", 1).unwrap();
+        assert!(request_runs(&mut runs, "bob", 1).unwrap().is_empty(), "they share the runs");
+        let second = request_runs(&mut runs, "ann", 2).unwrap();
         assert!(!first.iter().any(CancellationToken::is_cancelled));
-        order(&mut runs, "bob", 2).unwrap();
+        request_runs(&mut runs, "bob", 2).unwrap();
         assert!(first.iter().all(CancellationToken::is_cancelled));
         assert!(!second.iter().any(CancellationToken::is_cancelled));
         assert_eq!(runs.open.len(), 4);
@@ -224,17 +225,17 @@ mod tests {
 
     #[test]
     fn too_many_learners_are_refused_until_runs_end_and_no_state_is_left() {
-        let mut runs = Runs::default();
+        let mut runs = TimesRuns::default();
         let crowd = (MAX_OPEN / TimesCase::ALL.len()) as u64;
         for learner in 1..=crowd {
-            order(&mut runs, &learner.to_string(), learner).unwrap();
+            request_runs(&mut runs, &learner.to_string(), learner).unwrap();
         }
-        assert!(order(&mut runs, "one more", crowd + 1).is_err());
-        assert!(order(&mut runs, "one who shares", 1).is_ok());
+        assert!(request_runs(&mut runs, "one more", crowd + 1).is_err());
+        assert!(request_runs(&mut runs, "one who shares", 1).is_ok());
         for minutes in 1..=crowd + 1 {
             scenarios(minutes).into_iter().for_each(|scenario| runs.end(scenario, Err(String::new())));
         }
         assert_eq!((runs.open.len(), runs.wanted.len(), runs.ended.len()), (0, 0, MAX_KEPT));
-        assert_eq!(order(&mut runs, "one more", 1).unwrap().len(), 4, "the oldest runs have been forgotten");
+        assert_eq!(request_runs(&mut runs, "one more", 1).unwrap().len(), 4, "the oldest runs have been forgotten");
     }
 }

@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn the_minutes_count_all_words() {
+    fn the_reading_time_covers_all_words_of_the_table() {
         let html = html();
         // Nobody reads the whole table again after flipping the switch.
         let (first, rest) = html.split_once("</table>").unwrap();
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn table_begins_without_retry_and_shows_what_a_lock_wins() {
+    fn the_table_starts_without_retry_and_only_no_lock_fails_when_replicas_wake_together() {
         assert!(!html().contains(" checked"));
         for lock in LOCKS {
             let is_once = link_to(&format!("retry=off&amp;cell={}/wake-together", lock.strategy)).contains("Paid once");
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_good_cell_says_what_it_is_owed_to() {
+    fn a_good_outcome_names_the_condition_that_it_depends_on() {
         for (cell, says) in [
             ("pg-lease/crash-after-paying", Some("nobody retries")),
             ("redis-set-nx/long-pause", Some("nobody retries")),

@@ -14,7 +14,7 @@ use course::lesson::scripts::TICK_MS;
 use domain::incident::Incident;
 use film::Film;
 
-use self::nights::{Nights, Origin};
+use self::nights::{Nights, RunOrigin};
 use super::{Tutor, TutorError};
 use crate::control::Control;
 use crate::control::lesson::ProofRow;
@@ -29,7 +29,7 @@ pub struct Finale {
 
 /// What a learner can do on the finale's page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Request {
+pub enum FinaleRequest {
     TurnOn(Switch),
     TurnOff(Switch),
     /// Opens the question that comes before a switch.
@@ -59,7 +59,7 @@ impl Finale {
     /// The learner's page. The finale counts as soon as that page has six good nights with the lock on.
     pub async fn page(&self, learner: &str) -> Result<BenchPage, TutorError> {
         let mut bench = self.bench(learner).await?;
-        self.nights.order(learner, bench.switches).await?;
+        self.nights.request_runs(learner, bench.switches).await?;
         let runs = self.nights.runs(bench.switches);
         if Goal::ExactlyOnce.is_reached(&runs.review()) {
             self.store_proofs(learner, &runs).await?;
@@ -76,7 +76,7 @@ impl Finale {
     }
 
     pub async fn night(&self, learner: &str, switches: Switches, night: Incident) -> Result<NightPage, TutorError> {
-        self.nights.order(learner, switches).await?;
+        self.nights.request_runs(learner, switches).await?;
         let runs = self.nights.runs(switches);
         let film = match runs.nights.get(&night) {
             Some(NightStatus::Measured { run, .. }) => {
@@ -89,30 +89,30 @@ impl Finale {
         Ok(compose::night(bench, night, &runs, film.ok_or(TutorError::NoRun)?, steps))
     }
 
-    pub async fn handle(&self, learner: &str, request: Request) -> Result<(), TutorError> {
+    pub async fn handle(&self, learner: &str, request: FinaleRequest) -> Result<(), TutorError> {
         let mut bench = self.bench(learner).await?;
         let before = bench.switches;
         let switches = match request {
-            Request::TurnOn(switch) => before.with(switch)?,
-            Request::TurnOff(switch) => before.without(switch),
-            Request::Consider(switch) => {
+            FinaleRequest::TurnOn(switch) => before.with(switch)?,
+            FinaleRequest::TurnOff(switch) => before.without(switch),
+            FinaleRequest::Consider(switch) => {
                 bench.asked = FinaleQuestion::before(switch);
                 bench.answer = None;
                 before
             }
-            Request::Answer(answer) if answer.turns_on() => {
+            FinaleRequest::Answer(answer) if answer.turns_on() => {
                 bench.asked = None;
                 bench.passed = bench.passed.max(Some(answer.question()));
                 before.with(answer.question().switch())?
             }
-            Request::Answer(_) => before,
-            Request::Set(switches) => {
+            FinaleRequest::Answer(_) => before,
+            FinaleRequest::Set(switches) => {
                 bench.goal = Goal::Free;
                 switches
             }
-            Request::NextGoal => {
+            FinaleRequest::NextGoal => {
                 // A server that was restarted since the page was shown has to load the nights first.
-                self.nights.order(learner, before).await?;
+                self.nights.request_runs(learner, before).await?;
                 if let Some(goal) = bench.goal.next()
                     && bench.goal.is_reached(&self.nights.runs(before).review())
                 {
@@ -120,12 +120,12 @@ impl Finale {
                 }
                 before
             }
-            Request::ShowMe => before.first_off().map_or(Ok(before), |switch| before.with(switch))?,
-            Request::Hint => {
+            FinaleRequest::ShowMe => before.first_off().map_or(Ok(before), |switch| before.with(switch))?,
+            FinaleRequest::Hint => {
                 bench.hints += usize::from(self.nights.runs(before).review().is_complete());
                 before
             }
-            Request::RunAgain => {
+            FinaleRequest::RunAgain => {
                 self.nights.forget_inconclusive(before);
                 before
             }
@@ -136,11 +136,11 @@ impl Finale {
                 passed: bench.passed,
                 asked: bench.asked.filter(|open| switches.allows(open.switch()) && !switches.has(open.switch())),
                 before,
-                is_shown: request == Request::ShowMe,
+                is_shown: request == FinaleRequest::ShowMe,
                 ..self.new_bench(learner, switches).await?
             };
         }
-        if let Request::Answer(answer) = request {
+        if let FinaleRequest::Answer(answer) = request {
             bench.answer = Some(answer);
         }
         Ok(self.tutor.store(learner, BENCH_KEY, &bench).await?)
@@ -158,7 +158,7 @@ impl Finale {
     async fn new_bench(&self, learner: &str, switches: Switches) -> Result<Bench, TutorError> {
         Ok(Bench {
             switches,
-            is_reused: self.nights.order(learner, switches).await? == Origin::Reused,
+            is_reused: self.nights.request_runs(learner, switches).await? == RunOrigin::Reused,
             ..Bench::default()
         })
     }

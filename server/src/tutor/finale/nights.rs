@@ -23,15 +23,15 @@ use crate::live::starts_at_once;
 use crate::turns::Turns;
 use crate::tutor::Tutor;
 
-type Key = (Switches, Incident);
+type NightKey = (Switches, Incident);
 
 pub(super) struct Nights {
     tutor: Tutor,
-    states: Mutex<BTreeMap<Key, State>>,
-    places: Turns,
+    states: Mutex<BTreeMap<NightKey, NightState>>,
+    permits: Turns,
 }
 
-enum State {
+enum NightState {
     /// Contains the time at which each learner last asked for the night. In a learner's turn their latest goes first, so
     /// that nobody waits for the settings that they have only clicked through.
     Waiting(BTreeMap<String, Instant>),
@@ -39,13 +39,13 @@ enum State {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Origin {
+pub(super) enum RunOrigin {
     New,
     Reused,
 }
 
 #[derive(Debug, thiserror::Error)]
-enum NoResult {
+enum NightError {
     #[error("{0}")]
     Disturbed(String),
     #[error("it ended before the tick was decided")]
@@ -59,12 +59,16 @@ enum NoResult {
 impl Nights {
     pub(super) fn new(tutor: Tutor) -> Nights {
         // The other nights wait here and not among the starts, so that they stay behind clicks and can be reordered.
-        let places = Turns::new(starts_at_once() - 1);
-        Nights { tutor, states: Mutex::default(), places }
+        let permits = Turns::new(starts_at_once() - 1);
+        Nights { tutor, states: Mutex::default(), permits }
     }
 
     /// Starts those nights of a setting that are neither stored nor under way.
-    pub(super) async fn order(self: &Arc<Self>, learner: &str, switches: Switches) -> Result<Origin, RunArchiveError> {
+    pub(super) async fn request_runs(
+        self: &Arc<Self>,
+        learner: &str,
+        switches: Switches,
+    ) -> Result<RunOrigin, RunArchiveError> {
         let mut found = Vec::new();
         for key in NIGHTS.map(|night| (switches, night)) {
             let is_known = self.states.lock().contains_key(&key);
@@ -74,8 +78,9 @@ impl Nights {
         let mut states = self.states.lock();
         let mut started = 0;
         for (key, stored) in found {
-            let state = states.entry(key).or_insert(stored.map_or(State::Waiting(BTreeMap::new()), State::Begun));
-            let State::Waiting(asked) = state else { continue };
+            let state =
+                states.entry(key).or_insert(stored.map_or(NightState::Waiting(BTreeMap::new()), NightState::Begun));
+            let NightState::Waiting(asked) = state else { continue };
             if asked.is_empty() {
                 started += 1;
             }
@@ -83,25 +88,25 @@ impl Nights {
                 self.tutor.0.tasks.spawn(self.clone().play_next(learner.to_owned()));
             }
         }
-        Ok(if started == NIGHTS.len() { Origin::New } else { Origin::Reused })
+        Ok(if started == NIGHTS.len() { RunOrigin::New } else { RunOrigin::Reused })
     }
 
     pub(super) fn runs(&self, switches: Switches) -> Runs {
         let states = self.states.lock();
         let nights = NIGHTS.map(|night| match states.get(&(switches, night)) {
-            Some(State::Begun(status)) => (night, status.clone()),
-            Some(State::Waiting(_)) | None => (night, NightStatus::Running),
+            Some(NightState::Begun(status)) => (night, status.clone()),
+            Some(NightState::Waiting(_)) | None => (night, NightStatus::Running),
         });
         Runs { switches, nights: nights.into() }
     }
 
     pub(super) fn forget_inconclusive(&self, switches: Switches) {
-        self.states
-            .lock()
-            .retain(|key, state| key.0 != switches || !matches!(state, State::Begun(NightStatus::Inconclusive(_))));
+        self.states.lock().retain(|key, state| {
+            key.0 != switches || !matches!(state, NightState::Begun(NightStatus::Inconclusive(_)))
+        });
     }
 
-    async fn stored(&self, key: Key) -> Result<Option<NightStatus>, RunArchiveError> {
+    async fn stored(&self, key: NightKey) -> Result<Option<NightStatus>, RunArchiveError> {
         let Some(trial) = trial(key) else { return Ok(None) };
         let control = Control::of(&self.tutor.0.lab).await?;
         let Some(run) = control.shared_run(&trial.tag, &script_hash(&trial.scenario)).await? else { return Ok(None) };
@@ -110,36 +115,38 @@ impl Nights {
     }
 
     async fn play_next(self: Arc<Self>, learner: String) {
-        let Some(_place) = self.tutor.0.ending.run_until_cancelled(self.places.take(&learner)).await else { return };
+        let Some(_permit) = self.tutor.0.shutdown.run_until_cancelled(self.permits.take(&learner)).await else {
+            return;
+        };
         let Some(key) = self.begin_next(&learner) else { return };
         let status =
             Box::pin(self.play(key)).await.unwrap_or_else(|error| NightStatus::Inconclusive(error.to_string()));
-        self.states.lock().insert(key, State::Begun(status));
+        self.states.lock().insert(key, NightState::Begun(status));
     }
 
     /// `None` if the turns of others have already begun all that this learner waits for.
-    fn begin_next(&self, learner: &str) -> Option<Key> {
+    fn begin_next(&self, learner: &str) -> Option<NightKey> {
         let mut states = self.states.lock();
         let waiting = states.iter().filter_map(|(key, state)| match state {
-            State::Waiting(asked) => Some((Reverse(*asked.get(learner)?), *key)),
-            State::Begun(_) => None,
+            NightState::Waiting(asked) => Some((Reverse(*asked.get(learner)?), *key)),
+            NightState::Begun(_) => None,
         });
         let (_, key) = waiting.min()?;
-        states.insert(key, State::Begun(NightStatus::Running));
+        states.insert(key, NightState::Begun(NightStatus::Running));
         Some(key)
     }
 
-    async fn play(&self, key: Key) -> Result<NightStatus, NoResult> {
+    async fn play(&self, key: NightKey) -> Result<NightStatus, NightError> {
         let shared = &self.tutor.0;
-        let result = trial(key).ok_or(NoResult::Undecided)?.run(&shared.lab, &shared.ending).await?;
+        let result = trial(key).ok_or(NightError::Undecided)?.run(&shared.lab, &shared.shutdown).await?;
         if matches!(result.coverage, Coverage::Inconclusive | Coverage::NotApplicable) {
-            return Err(result.why.map_or(NoResult::Undecided, NoResult::Disturbed));
+            return Err(result.why.map_or(NightError::Undecided, NightError::Disturbed));
         }
-        measured(shared.archive.save(None, &result.events).await?, &result.events).ok_or(NoResult::Undecided)
+        measured(shared.archive.save(None, &result.events).await?, &result.events).ok_or(NightError::Undecided)
     }
 }
 
-fn trial((switches, night): Key) -> Option<Trial> {
+fn trial((switches, night): NightKey) -> Option<Trial> {
     let tag = RunKind::Lesson.tag(format!("fix/{}/{switches}", night.name()));
     Some(Trial::of_scenario(night.name().to_owned(), finale::script(switches, night)?, tag, None))
 }

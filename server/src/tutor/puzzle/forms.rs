@@ -9,7 +9,7 @@ use course::lesson::RunRecord;
 use course::lesson::puzzle::{Move, Puzzle, PuzzleStatus};
 use engine::run::ActError;
 
-use super::{Game, Known, game_key};
+use super::{KnownEvents, SavedGame, game_key};
 use crate::live::OpenError;
 use crate::tutor::service::{Tutor, TutorError};
 
@@ -28,7 +28,9 @@ impl Tutor {
         let learner = learner.to_owned();
         let playing = tokio::spawn(async move {
             for _ in 0..MAX_TRIES {
-                if let Some(run) = tutor.play_puzzle(&learner, puzzle, command.clone(), &Known::default()).await?.run {
+                if let Some(run) =
+                    tutor.play_puzzle(&learner, puzzle, command.clone(), &KnownEvents::default()).await?.run
+                {
                     return Ok(run);
                 }
                 if !matches!(command, Command::Move(_) | Command::Undo) {
@@ -56,6 +58,6 @@ impl Tutor {
     }
 
     pub(crate) async fn moves_in(&self, learner: &str, puzzle: &Puzzle) -> Result<Vec<Move>, TutorError> {
-        Ok(self.stored::<Game>(learner, &game_key(puzzle.id)).await?.moves)
+        Ok(self.stored::<SavedGame>(learner, &game_key(puzzle.id)).await?.moves)
     }
 }

@@ -15,13 +15,13 @@ use domain::tool::Tool;
 use scenario::{Expect, Scenario, Step};
 use serde::{Deserialize, Serialize};
 
-use crate::tutor::service::{TutorError, bad};
+use crate::tutor::service::{TutorError, bad_request};
 
 const MAX_MOVES: usize = 60;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Game {
+pub(super) struct SavedGame {
     /// The run in which the moves were last played. Empty if they are new.
     pub run: String,
     pub moves: Vec<Move>,
@@ -42,12 +42,12 @@ pub(super) struct Game {
     has_seen_remedy: bool,
 }
 
-enum Sequel {
+enum FollowUp {
     SecondGoal,
     Remedy(&'static Remedy),
 }
 
-impl Game {
+impl SavedGame {
     pub fn begin(&mut self, round: Round, moves: Vec<Move>) {
         self.run.clear();
         self.times = if round == Round::Remedy { self.winning_times.clone() } else { Vec::new() };
@@ -63,17 +63,22 @@ impl Game {
     }
 
     pub fn begin_solution(&mut self, puzzle: &Puzzle) -> Result<(), TutorError> {
-        let solution =
-            self.next_way(puzzle).solution.ok_or_else(|| bad("An exercise shows no solution. Try its hints."))?;
+        let solution = self
+            .next_approach(puzzle)
+            .solution
+            .ok_or_else(|| bad_request("An exercise shows no solution. Try its hints."))?;
         self.begin(Round::Shown, solution());
         self.handler = (puzzle.setup)().handler;
         Ok(())
     }
 
-    pub fn begin_sequel(&mut self, puzzle: &'static Puzzle) -> Result<(), TutorError> {
-        match self.sequel(puzzle).ok_or_else(|| bad("There is nothing more to show at present. Reload the page."))? {
-            Sequel::SecondGoal => self.begin(Round::Second, Vec::new()),
-            Sequel::Remedy(_) => self.begin(Round::Remedy, self.winning.clone()),
+    pub fn begin_follow_up(&mut self, puzzle: &'static Puzzle) -> Result<(), TutorError> {
+        match self
+            .follow_up(puzzle)
+            .ok_or_else(|| bad_request("There is nothing more to show at present. Reload the page."))?
+        {
+            FollowUp::SecondGoal => self.begin(Round::Second, Vec::new()),
+            FollowUp::Remedy(_) => self.begin(Round::Remedy, self.winning.clone()),
         }
         Ok(())
     }
@@ -81,18 +86,18 @@ impl Game {
     /// The move that a click stands for, if the puzzle and the run allow it.
     pub fn move_of(&self, puzzle: &Puzzle, run: &RunState, click: Click) -> Result<Move, TutorError> {
         if self.moves.len() >= MAX_MOVES {
-            return Err(bad(&format!("A puzzle takes at most {MAX_MOVES} moves. Undo some, or start again.")));
+            return Err(bad_request(&format!("A puzzle takes at most {MAX_MOVES} moves. Undo some, or start again.")));
         }
         let next_move = |name: &str| {
             let replica = run.replicas.get(name).filter(|replica| replica.can_step());
             replica
                 .and_then(|replica| replica.next_move())
-                .ok_or_else(|| bad("This replica cannot move now. Try another move."))
+                .ok_or_else(|| bad_request("This replica cannot move now. Try another move."))
         };
-        let refused = || bad("This puzzle has no such move. Use the buttons on its stage.");
+        let refused = || bad_request("This puzzle has no such move. Use the buttons on its stage.");
         match click {
             Click::Act(action) => {
-                match scenario::action::read_json(&action).map_err(|problem| bad(&problem.to_string()))? {
+                match scenario::action::read_json(&action).map_err(|problem| bad_request(&problem.to_string()))? {
                     Action::Step { replica, until: None } => {
                         Ok(Move::step(&replica, as_named(run, next_move(&replica)?)))
                     }
@@ -103,7 +108,7 @@ impl Game {
             }
             Click::Lose { replica, what } if puzzle.tools.contains(&Tool::LoseMessage) => match next_move(&replica)? {
                 next if sends_message(next) => Ok(Move::lose(&replica, next, what, run.lock_stores())),
-                _ => Err(bad("This replica’s next move sends no message. Step it first.")),
+                _ => Err(bad_request("This replica’s next move sends no message. Step it first.")),
             },
             Click::RestartNode(node @ 1..=Endpoint::REDIS_NODES) if puzzle.tools.contains(&Tool::RestartNode) => {
                 Ok(Move::restart(node))
@@ -113,7 +118,7 @@ impl Game {
     }
 
     /// Remembers what the moves have achieved.
-    pub fn note(&mut self, status: &PuzzleStatus) {
+    pub fn record_status(&mut self, status: &PuzzleStatus) {
         match status {
             PuzzleStatus::Solved { approach, .. } => {
                 let approaches =
@@ -129,7 +134,7 @@ impl Game {
     }
 
     /// The status with respect to the current goal. Only the first approach reaches a second goal.
-    pub fn against_goal(&self, puzzle: &Puzzle, status: PuzzleStatus) -> PuzzleStatus {
+    pub fn status_for_current_goal(&self, puzzle: &Puzzle, status: PuzzleStatus) -> PuzzleStatus {
         match status {
             PuzzleStatus::Solved { approach, text }
                 if self.round == Round::Second && approach != puzzle.approaches[0].id =>
@@ -193,12 +198,12 @@ impl Game {
             tools: puzzle.tools.to_vec(),
             shows_machine: puzzle.introduces_lock(),
             ways: puzzle.approaches.iter().map(approach).collect(),
-            hints: self.next_way(puzzle).hints.iter().map(|hint| (*hint).to_owned()).collect(),
-            has_solution: self.next_way(puzzle).solution.is_some(),
+            hints: self.next_approach(puzzle).hints.iter().map(|hint| (*hint).to_owned()).collect(),
+            has_solution: self.next_approach(puzzle).solution.is_some(),
             is_done: self.is_done(),
-            sequel: self.sequel(puzzle).map(|sequel| match sequel {
-                Sequel::SecondGoal => "Next goal".to_owned(),
-                Sequel::Remedy(remedy) => remedy.button.to_owned(),
+            sequel: self.follow_up(puzzle).map(|follow_up| match follow_up {
+                FollowUp::SecondGoal => "Next goal".to_owned(),
+                FollowUp::Remedy(remedy) => remedy.button.to_owned(),
             }),
             ..PuzzleState::default()
         }
@@ -217,13 +222,13 @@ impl Game {
         self.found.contains(approach.id) || self.shown.contains(approach.id)
     }
 
-    fn next_way(&self, puzzle: &Puzzle) -> &'static Approach {
+    fn next_approach(&self, puzzle: &Puzzle) -> &'static Approach {
         puzzle.approaches.iter().find(|approach| !self.knows(approach)).unwrap_or(&puzzle.approaches[0])
     }
 
-    fn sequel(&self, puzzle: &'static Puzzle) -> Option<Sequel> {
-        let goal = (self.round != Round::Second && !self.knows(&puzzle.approaches[0])).then_some(Sequel::SecondGoal);
-        let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(Sequel::Remedy);
+    fn follow_up(&self, puzzle: &'static Puzzle) -> Option<FollowUp> {
+        let goal = (self.round != Round::Second && !self.knows(&puzzle.approaches[0])).then_some(FollowUp::SecondGoal);
+        let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(FollowUp::Remedy);
         goal.or(remedy).filter(|_| self.is_done())
     }
 }
@@ -236,7 +241,7 @@ mod tests {
     fn moves_of_an_earlier_release_keep_their_job_until_the_learner_starts_again() {
         let puzzle = course::lesson::puzzle::find("taking-turns").unwrap();
         let moves = puzzle.approaches[0].solution.unwrap()();
-        let mut game: Game = serde_json::from_value(serde_json::json!({ "moves": moves })).unwrap();
+        let mut game: SavedGame = serde_json::from_value(serde_json::json!({ "moves": moves })).unwrap();
         assert_eq!(game.scenario(puzzle).setup.handler, Handler::Cooperative);
         game.begin_again(puzzle);
         assert_eq!(game.scenario(puzzle).setup.handler, Handler::Stubborn);
@@ -247,9 +252,11 @@ mod tests {
     #[test]
     fn moves_of_an_earlier_release_replay_without_a_stop_at_the_check() {
         let puzzle = course::lesson::puzzle::find("late-payment").unwrap();
-        let stops = |game: &mut Game| game.scenario(puzzle).setup.gated.closed_at(&domain::ids::Gate::Check, false);
+        let stops =
+            |game: &mut SavedGame| game.scenario(puzzle).setup.gated.closed_at(&domain::ids::Gate::Check, false);
         let moves = puzzle.approaches[0].solution.unwrap()();
-        let mut game: Game = serde_json::from_value(serde_json::json!({ "moves": moves, "winning": moves })).unwrap();
+        let mut game: SavedGame =
+            serde_json::from_value(serde_json::json!({ "moves": moves, "winning": moves })).unwrap();
         assert!(!stops(&mut game));
         game.begin_again(puzzle);
         assert!(stops(&mut game));

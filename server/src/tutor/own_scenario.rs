@@ -84,7 +84,7 @@ impl Tutor {
             return Err(TutorError::Bad(text.to_owned()));
         }
         if run.as_ref().is_some_and(|run| run.state == OwnState::Runs) {
-            self.0.stops.lock().insert(learner.to_owned(), self.0.ending.child_token());
+            self.0.stops.lock().insert(learner.to_owned(), self.0.shutdown.child_token());
         }
         match run {
             Some(run) => drop(own.insert(learner.to_owned(), run)),
@@ -101,7 +101,7 @@ impl Tutor {
     }
 
     async fn run_to_end(&self, learner: &str, run: OwnRun, scenario: Scenario) {
-        let stop = self.0.stops.lock().get(learner).cloned().unwrap_or_else(|| self.0.ending.child_token());
+        let stop = self.0.stops.lock().get(learner).cloned().unwrap_or_else(|| self.0.shutdown.child_token());
         // Acquiring cannot fail, because the semaphore is never closed. If the run is stopped while it waits for a
         // permit, `run_scenario` below returns immediately.
         let _permit = stop.run_until_cancelled(self.0.permits.acquire()).await;
@@ -116,7 +116,7 @@ impl Tutor {
         let finished = tokio::select! { finished = in_time => finished, finished = late => finished };
         self.0.stops.lock().remove(learner);
         let (exit, mut outcome) = self::exit(&finished.outcome);
-        if matches!(finished.outcome, Outcome::Interrupted) && !self.0.ending.is_cancelled() {
+        if matches!(finished.outcome, Outcome::Interrupted) && !self.0.shutdown.is_cancelled() {
             outcome = match began.elapsed() >= RUN_LIMIT {
                 true => format!("the run was stopped at this page's time limit of {RUN_LIMIT:?}"),
                 false => "stopped by you".to_owned(),
