@@ -1,5 +1,5 @@
-//! Moves that were played on the stage: takes them from a run's log, reads them from an answer, and puts them into
-//! words. An answer stores each as a step of a scenario file, such as `step = "A"`.
+//! Handles the moves that a learner played on the stage: extracts them from a run's log, parses them from a submitted
+//! answer, and describes them in words. An answer stores each move as a step of a scenario file, such as `step = "A"`.
 
 use domain::action::{Action, Advance, Direction, Links, NodeAction, Wait};
 use domain::event::{Event, Kind};
@@ -10,56 +10,97 @@ use scenario::read::problems::Problems;
 use super::moves::{BreakPart, PARTS, SubmittedMove};
 use crate::lesson::puzzle;
 
-/// Longer than any timeout on the stage, so waiting longer would change nothing.
+/// The longest wait that is recorded. Every timeout on the stage is shorter, so waiting longer would change nothing.
 const MAX_WAIT_MS: u64 = 6000;
-/// Added to a wait in which a reply or a timeout came, so that it also comes on a slower machine.
+/// Added to a wait during which a reply or a timeout arrived, so that it also arrives in time on a slower machine.
 const SLACK_MS: u64 = 500;
 
-/// The moves of a run that were not undone. While a replica waits for a reply, it matters how long the learner waits,
-/// because the request may time out. Only those waits are kept.
+/// Extracts the learner's moves from a run's log, without those that were undone.
+///
+/// The time between two moves matters only while a request is unanswered, because the request may time out. Such a time
+/// becomes a wait among the moves.
 pub fn of_log<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<Action> {
-    let mut moves = Vec::new();
-    let mut unanswered = 0_usize;
-    let mut waiting_since_us = None;
-    let mut slack_ms = 0;
-    let mut current = None;
-    let mut repeated_us = 0;
+    let mut collector = MoveCollector::default();
     for event in events {
-        let at_us = event.at_us + repeated_us;
+        collector.read(event);
+    }
+    collector.moves
+}
+
+#[derive(Default)]
+struct MoveCollector<'a> {
+    moves: Vec<Action>,
+    /// The move that has begun and not yet ended, with the number of its scenario step.
+    running_move: Option<(u32, &'a Action)>,
+    unanswered_requests: usize,
+    /// Set between two moves, if the first one left a request unanswered.
+    open_wait: Option<OpenWait>,
+    /// The time that replays after an undo have skipped. The log's timestamps do not include it.
+    skipped_us: u64,
+}
+
+struct OpenWait {
+    since_us: u64,
+    has_reply: bool,
+}
+
+impl<'a> MoveCollector<'a> {
+    fn read(&mut self, event: &'a Event) {
+        let now_us = event.at_us + self.skipped_us;
         match &event.kind {
-            Kind::Sent { .. } | Kind::EffectSent { .. } => unanswered += 1,
-            Kind::Answered { .. } | Kind::EffectAnswered { .. } => {
-                unanswered = unanswered.saturating_sub(1);
-                slack_ms = SLACK_MS;
+            Kind::Sent { .. } | Kind::EffectSent { .. } => self.unanswered_requests += 1,
+            Kind::Answered { .. } | Kind::EffectAnswered { .. } => self.count_reply(),
+            // After an undo, the tick fires again, and the log repeats the moves that remain.
+            Kind::StepBegan { action: Action::Fire(_), .. } => self.start_over(),
+            // That replay skips the time that the learner had waited.
+            Kind::StepBegan { step: 1.., action: Action::Elapse { ms } } if self.unanswered_requests > 0 => {
+                self.push_wait(*ms);
             }
-            // After an undo, the tick fires again, and the remaining moves are repeated.
-            Kind::StepBegan { action: Action::Fire(_), .. } => {
-                moves.clear();
-                unanswered = 0;
-                waiting_since_us = None;
+            Kind::TimeRepeated { ms } => self.skipped_us += ms * 1000,
+            Kind::StepBegan { step: step @ 1.., action } if PARTS.iter().any(|part| allows(part, action)) => {
+                self.close_wait(now_us);
+                self.running_move = Some((*step, action));
             }
-            // An undo skips the time that the learner had waited.
-            Kind::StepBegan { step: 1.., action: Action::Elapse { ms } } if unanswered > 0 => {
-                moves.push(Action::Wait(Wait::Ms((*ms).clamp(1, MAX_WAIT_MS))));
-            }
-            Kind::TimeRepeated { ms } => repeated_us += ms * 1000,
-            Kind::StepBegan { step, action } if *step > 0 && PARTS.iter().any(|part| allows(part, action)) => {
-                let waited_ms = waiting_since_us.take().map(|since| at_us.saturating_sub(since) / 1000);
-                moves.extend(waited_ms.map(|ms| Action::Wait(Wait::Ms((ms + slack_ms).clamp(1, MAX_WAIT_MS)))));
-                current = Some((*step, action));
-            }
-            Kind::StepEnded { step, problem } => {
-                let Some((_, action)) = current.take_if(|(began, _)| began == step) else { continue };
-                moves.extend(problem.is_none().then(|| action.clone()));
-                waiting_since_us = (unanswered > 0).then_some(at_us);
-                slack_ms = 0;
-            }
+            Kind::StepEnded { step, problem } => self.end_step(*step, problem.is_none(), now_us),
             _ => {}
         }
     }
-    moves
+
+    fn count_reply(&mut self) {
+        self.unanswered_requests = self.unanswered_requests.saturating_sub(1);
+        if let Some(wait) = &mut self.open_wait {
+            wait.has_reply = true;
+        }
+    }
+
+    fn start_over(&mut self) {
+        self.moves.clear();
+        self.unanswered_requests = 0;
+        self.open_wait = None;
+    }
+
+    /// Keeps the running move if this step is that move and has succeeded.
+    fn end_step(&mut self, step: u32, has_succeeded: bool, now_us: u64) {
+        let Some((_, action)) = self.running_move.take_if(|(running_step, _)| *running_step == step) else { return };
+        if has_succeeded {
+            self.moves.push(action.clone());
+        }
+        self.open_wait = (self.unanswered_requests > 0).then_some(OpenWait { since_us: now_us, has_reply: false });
+    }
+
+    fn close_wait(&mut self, now_us: u64) {
+        let Some(wait) = self.open_wait.take() else { return };
+        let waited_ms = now_us.saturating_sub(wait.since_us) / 1000;
+        let slack_ms = if wait.has_reply { SLACK_MS } else { 0 };
+        self.push_wait(waited_ms + slack_ms);
+    }
+
+    fn push_wait(&mut self, ms: u64) {
+        self.moves.push(Action::Wait(Wait::Ms(ms.clamp(1, MAX_WAIT_MS))));
+    }
 }
 
+/// Whether the action is a short wait, or a move that the stage offers in this part of the exercise.
 fn allows(part: &BreakPart, action: &Action) -> bool {
     matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)))
         || puzzle::find(part.puzzle).is_some_and(|puzzle| puzzle.allows(action))
@@ -87,28 +128,29 @@ pub(super) fn scenario(part: &BreakPart, actions: &[SubmittedMove], problems: &m
     Some(scenario)
 }
 
-/// One sentence for each move, written or played. Clicks that one written move would do count as one.
+/// One sentence for each move, written or played. Consecutive clicks count as one move if a single written move would
+/// do the same.
 pub fn in_words(scenario: &Scenario) -> Vec<String> {
     let actions = scenario.steps.iter().map(|step| &step.action);
     let actions: Vec<_> = actions.filter(|action| !matches!(action, Action::Fire(_) | Action::Wait(_))).collect();
-    actions.chunk_by(|first, next| is_one_move(first, next)).map(sentence).collect()
+    actions.chunk_by(|first, next| belong_to_one_move(first, next)).map(sentence).collect()
 }
 
-fn is_one_move(first: &Action, next: &Action) -> bool {
+fn belong_to_one_move(first: &Action, next: &Action) -> bool {
     match (first, next) {
         (Action::Step { replica, .. }, Action::Step { replica: other, .. }) => replica == other,
-        (Action::Hold { links, what, .. }, Action::Hold { links: other, what: way, .. }) => {
-            links.replica == other.replica && what == way
+        (Action::Hold { links, what, .. }, Action::Hold { links: other, what: other_what, .. }) => {
+            links.replica == other.replica && what == other_what
         }
         _ => false,
     }
 }
 
-/// `clicks` is never empty.
+/// Describes the clicks of one move. `clicks` is never empty.
 fn sentence(clicks: &[&Action]) -> String {
-    let ends = clicks.iter().filter_map(|click| click.links()).flat_map(|links| &links.endpoint);
-    let ends = ends.map(|end| place(*end)).collect::<Vec<_>>().join(" and ");
-    let wire = |links: &Links| format!("the wire from {} to {ends}", links.replica.join(" and "));
+    let endpoints = clicks.iter().filter_map(|click| click.links()).flat_map(|links| &links.endpoint);
+    let endpoints = endpoints.map(|endpoint| endpoint_name(*endpoint)).collect::<Vec<_>>().join(" and ");
+    let wire = |links: &Links| format!("the wire from {} to {endpoints}", links.replica.join(" and "));
     match clicks[0] {
         Action::Step { replica, .. } => match clicks {
             [.., Action::Step { until: Some(_), .. }] => format!("Let {replica} run on."),
@@ -133,10 +175,10 @@ fn sentence(clicks: &[&Action]) -> String {
         Action::Cut(links) => format!("Cut {}.", wire(links)),
         Action::Heal { links, .. } => format!("Heal {}.", wire(links)),
         Action::Node(NodeAction::ClockShift { clock_shift, .. }) => {
-            format!("Let the clock of {} jump.", place(*clock_shift))
+            format!("Let the clock of {} jump.", endpoint_name(*clock_shift))
         }
-        Action::Node(NodeAction::Kill(node)) => format!("Crash {}.", place(*node)),
-        Action::Node(NodeAction::Start(node)) => format!("Start {}.", place(*node)),
+        Action::Node(NodeAction::Kill(node)) => format!("Crash {}.", endpoint_name(*node)),
+        Action::Node(NodeAction::Start(node)) => format!("Start {}.", endpoint_name(*node)),
         other => {
             let mut text = other.describe().mark.unwrap_or_else(|| other.name().to_owned());
             text.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
@@ -145,7 +187,7 @@ fn sentence(clicks: &[&Action]) -> String {
     }
 }
 
-fn place(endpoint: Endpoint) -> String {
+fn endpoint_name(endpoint: Endpoint) -> String {
     match endpoint {
         Endpoint::Redis(node) => format!("node {node}"),
         other => film::endpoint_title(other).to_owned(),
