@@ -115,7 +115,7 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
                 let violation = UnmetRequirement {
                     reason: "nobody came",
                     why: "The scenario could not continue, because a replica never reached an expected state.",
-                    expected: "The scenario runs to its end.".to_owned(),
+                    expected: "The scenario runs to completion.".to_owned(),
                     observed: sentence(what),
                     at: last_move(&finished.events),
                 };
@@ -200,7 +200,7 @@ fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirem
     if story.forbids_lost_locks
         && let Some((at, after_ms)) = lost_at_work(events)
     {
-        let why = "The store took the lock from A while A was still working, so B can start beside it.";
+        let why = "The store took the lock from A while A was still working, so B can start the job while A is still running.";
         let observed = format!("A lost the lock {} into its job.", film::span(after_ms));
         return violation(LOST, why, "A holds the lock until its job ends.", observed, at);
     }

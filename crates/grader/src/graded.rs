@@ -48,7 +48,7 @@ pub fn result_of(
         Err(CaseError::Late) => {
             let why = format!(
                 "the machine is too busy, or your code too slow: test case {} depends on fractions of a second, and \
-                 was late each time",
+                 ran too late on every try",
                 test_case.name
             );
             Ok(Some(Graded::LabFailed { why }))

@@ -81,7 +81,8 @@ pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &
 
 /// Why the test of the promises does not let the lock pass.
 fn lock_test_failure(tested: Tested) -> Option<Graded> {
-    let missed = tested.most_strikes_missed().then(|| "Most faults missed the request that they aimed at.".to_owned());
+    let missed =
+        tested.most_strikes_missed().then(|| "Most faults missed the request they were meant to hit.".to_owned());
     if let Some(finding) = tested.findings.into_iter().next() {
         return Some(Graded::Failed(Box::new(broken_promise(finding))));
     }

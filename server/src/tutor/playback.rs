@@ -14,7 +14,7 @@ use scenario::Scenario;
 
 use crate::live::REPORT_DELAY;
 
-const UNEXPECTED: &str = "The run didn’t go as the script meant it to, which can happen on a busy machine.";
+const UNEXPECTED: &str = "The run didn’t go as planned, which can happen on a busy machine.";
 
 /// The queue ends a learner's run when that learner starts another.
 pub(super) const CLOSED: &str =
@@ -77,7 +77,7 @@ fn status(film: &Film, record: &RunRecord, scenario: &Scenario) -> RunStatus {
     match &record.failed_step {
         Some((_, problem)) if problem.whose == Blame::Nobody => RunStatus::Failed(CLOSED.to_owned()),
         Some((step, problem)) if *step <= steps => {
-            RunStatus::Failed(format!("The script could not go on: {}.", problem.text))
+            RunStatus::Failed(format!("The script could not continue: {}.", problem.text))
         }
         _ if !film.is_over => RunStatus::Playing,
         _ if film.steps < steps => RunStatus::Failed(CLOSED.to_owned()),

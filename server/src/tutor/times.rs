@@ -29,7 +29,7 @@ const MAX_OPEN: usize = 256;
 const MAX_KEPT: usize = 256;
 /// How long a request waits for runs to end. The page then asks again.
 const WAIT_LIMIT: Duration = Duration::from_secs(10);
-const TOO_SLOW: &str = "This machine was too busy to keep to your times, so the run says nothing about them.";
+const TOO_SLOW: &str = "This machine was too busy to follow your times, so the run says nothing about them.";
 
 #[derive(Clone)]
 pub struct LockTimes(Arc<LockTimesState>);

@@ -21,7 +21,7 @@ const SYNTAX_OF_OTHER_LANGUAGES: [(&str, &str); 11] = [
     ("+=", "Lua has no +=, so write “a = a + b”"),
 ];
 
-const NEEDS_LOCAL: &str = "Redis allows no global names, so write “local” before a new variable or function";
+const NEEDS_LOCAL: &str = "Redis does not allow global variables, so write “local” before a new variable or function";
 const NEEDS_TONUMBER: &str = "ARGV and GET give you strings, so use tonumber(…) before you compare one with a number";
 const MISSING_KEY: &str =
     "This value is false, which is what Redis gives you for a missing key, so check for that first";
@@ -36,9 +36,10 @@ const REFUSALS: [&str; 5] =
 const NEWER_COMMANDS: [(&str, &str); 3] = [
     (
         "delex",
-        "DELEX with IFEQ compares and deletes in one command, and is a right way to release a lock from Redis 8.4 on",
+        "DELEX with IFEQ compares and deletes in one command, and is a correct way to release a lock from Redis 8.4 \
+         on",
     ),
-    ("delifeq", "DELIFEQ compares and deletes in one command, and is a right way to release a lock from Valkey 9 on"),
+    ("delifeq", "DELIFEQ compares and deletes in one command, and is a correct way to release a lock from Valkey 9 on"),
     ("ifeq", "SET with IFEQ compares and writes in one command, but only from Redis 8.4 and Valkey 8.1 on"),
 ];
 
@@ -51,7 +52,10 @@ const CAUSES: [(&str, &str); 23] = [
     ("global variable 'ARGS'", "The arguments are in ARGV"),
     ("global variable 'Math'", "Lua writes “math” in lower case"),
     ("global variable 'argv'", "ARGV is written in capitals"),
-    ("global variable", "Lua does not know this name: put a text in quotes, and declare a variable with “local” first"),
+    (
+        "global variable",
+        "Lua does not know this name: put a string in quotes, and declare a variable with “local” first",
+    ),
     ("compare number with string", NEEDS_TONUMBER),
     ("compare string with number", NEEDS_TONUMBER),
     ("'equals'", "Lua compares strings with =="),
@@ -62,7 +66,7 @@ const CAUSES: [(&str, &str); 23] = [
     ("with nil", MISSING_VALUE),
     ("must be strings or integers", MISSING_VALUE),
     ("perform arithmetic", "+ only adds numbers, and Lua joins strings with two dots"),
-    ("syntax error", "Redis does not understand these options, each of which must be an argument of its own"),
+    ("syntax error", "Redis does not understand these options. Pass each one as a separate argument"),
     ("Unknown Redis command", NO_SUCH_COMMAND),
     ("Unknown command", NO_SUCH_COMMAND),
     ("keys mentioned", "The lock's key is KEYS[1], without quotes"),
@@ -134,7 +138,8 @@ fn why_no_integer(script: &str) -> &'static str {
     } else if code.contains('/') || has_fraction {
         "Redis needs a whole number here, and 1500 / 1000 is 1.5 in Lua, so stay in milliseconds"
     } else {
-        "The time must be a whole number, so check which argument stands there: ARGV[1] is the token, and ARGV[2], without quotes, the lease"
+        "The time must be a whole number, so check which argument you pass: ARGV[1] is the token, and ARGV[2], \
+         without quotes, is the lease"
     }
 }
 

@@ -31,8 +31,8 @@ pub fn dropped_zone(condition: Condition, sql: &str) -> Option<&'static str> {
 
 pub const ROUNDED_TIME: Reason = (
     "rounded time",
-    "Your answer is off by a fraction of a second. Use the milliseconds as they are, without rounding them or adding a \
-     margin. In whole seconds, for example, 1900 ms become 1 s or 2 s.",
+    "Your answer is off by a fraction of a second. Use the milliseconds as they are, without rounding them or adding \
+     a margin. Rounded to whole seconds, for example, 1900 ms becomes 1 s or 2 s.",
 );
 
 /// A time that is off by this much is wrong for another reason than rounding.

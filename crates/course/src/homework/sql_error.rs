@@ -33,12 +33,13 @@ impl Explain for RaceError {
             RaceError::Deadlock => (
                 "deadlock",
                 "Both replicas had locked a row, and then each waited for the other to let go, until Postgres ended \
-                 the deadlock. Two can hold a row `for share`, so lock it `for update` if you are going to change it.",
+                 the deadlock. Two transactions can both hold a row `for share`, so lock it `for update` if you are \
+                 going to change it.",
             ),
             RaceError::RowLocked => (
                 "failed on a locked row",
                 "Another replica had locked the row, and your statement failed because of that, as `nowait` does. \
-                 Meeting a rival is the normal case here, so it must not end in an error.",
+                 Two replicas competing for a row is normal here, so it must not cause an error.",
             ),
             RaceError::DuplicateKey => (
                 "two inserts raced",
@@ -47,7 +48,7 @@ impl Explain for RaceError {
             ),
             RaceError::Other => (
                 "failed in a race",
-                "Your statement works alone, but it failed when another replica was at work on the same row.",
+                "Your statement works on its own, but it failed when another replica was working on the same row.",
             ),
         }
     }
@@ -73,7 +74,7 @@ pub fn explain(code: &str, message: &str, answer: &str, tables: &ExerciseTables)
             format!("{message}. The parameters are called $1, $2 and so on, not ? or :name")
         }
         UNKNOWN_COLUMN if sql.contains('"') => {
-            format!("{message}. Double quotes name a column, and a text needs single ones")
+            format!("{message}. Double quotes are for column names, and a string needs single ones")
         }
         NOT_ALLOWED => match assigned_columns(&sql).iter().find(|name| !tables.rights.contains(&format!("`{name}`"))) {
             Some(name) => format!("Your statement must not change the column `{name}`. It may {}", tables.rights),

@@ -35,8 +35,8 @@ pub const WITHOUT_RETRY: &str =
     "This is the job from step 1 plus a lock. Find the ticks that stay unpaid, and then switch Retry on.";
 pub const WITH_RETRY: &str = "Now only the claim loses a tick. The others pay twice more often, but a bank can ignore a \
     repeat, and it can’t make up for a payment that never comes.";
-pub const CAPTION: &str = "The bank checks nothing, and the row lock has a limit of 30 minutes. In a failover, the store’s standby \
-    takes over without having heard of A’s lock. A dashed outcome has a condition.";
+pub const CAPTION: &str = "The bank checks nothing, and the row lock has a limit of 30 minutes. In a failover, the \
+    store’s standby takes over without having heard of A’s lock. Dashed outcomes depend on a condition.";
 /// Stands below an outcome that is good without Retry, and bad with it.
 pub const NOBODY_ASKED: &str = "nobody retries";
 
@@ -89,7 +89,7 @@ pub const LOCKS: [LockTradeoffs; 6] = [
     LockTradeoffs {
         strategy: "redlock",
         needs: "Five independent Redis nodes",
-        costs: "It’s the same wait, and five times the commands.",
+        costs: "The same wait, and five times as many commands.",
         used_by: "Redisson, which has deprecated it.",
         caveats: &[(Incident::StoreRestarts, ONE_NODE), (Incident::StoreFailsOver, ONE_NODE)],
         retry_caveats: &[],
@@ -103,11 +103,11 @@ pub const NOTES: [TradeoffNote; 3] = [
                  bank ignore its repeats.",
     },
     TradeoffNote {
-        question: "Is a double worse than a miss, and the bank can’t help?",
+        question: "Is a duplicate worse than a miss, and the bank can’t help?",
         answer: "Take the claim, which pays twice only in a failover. You get its code after the finale.",
     },
     TradeoffNote {
-        question: "Can your job bear a rare miss or repeat?",
+        question: "Can your job tolerate a rare miss or repeat?",
         answer: "Take the database lease without Retry. That is plain ShedLock, and the least work.",
     },
 ];

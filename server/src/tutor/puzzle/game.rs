@@ -66,7 +66,7 @@ impl SavedGame {
         let solution = self
             .next_approach(puzzle)
             .solution
-            .ok_or_else(|| bad_request("An exercise shows no solution. Try its hints."))?;
+            .ok_or_else(|| bad_request("Homework exercises don’t show a solution. Try the hints."))?;
         self.begin(Round::Shown, solution());
         self.handler = (puzzle.setup)().handler;
         Ok(())
@@ -75,7 +75,7 @@ impl SavedGame {
     pub fn begin_follow_up(&mut self, puzzle: &'static Puzzle) -> Result<(), TutorError> {
         match self
             .follow_up(puzzle)
-            .ok_or_else(|| bad_request("There is nothing more to show at present. Reload the page."))?
+            .ok_or_else(|| bad_request("There is nothing more to show right now. Reload the page."))?
         {
             FollowUp::SecondGoal => self.begin(Round::Second, Vec::new()),
             FollowUp::Remedy(_) => self.begin(Round::Remedy, self.winning.clone()),

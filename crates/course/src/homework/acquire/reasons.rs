@@ -37,12 +37,13 @@ impl Explain for Rule {
             (Condition::UnevenTimes, Rule::LeaseSlightlyOff) => ROUNDED_TIME,
             (_, Rule::LeaseSlightlyOff) => (
                 "lease length",
-                "Your key misses the lease in ARGV[2] by a fraction of a second. Use the lease as it is.",
+                "Your key's expiry is off from the lease in ARGV[2] by a fraction of a second. Use the lease as it \
+                 is.",
             ),
             (_, Rule::LeaseTooShort) => (
                 "lease length",
-                "Your key expires before the lease in ARGV[2] is over. The holder counts on the whole lease, however long \
-                 it is, so another replica can get the lock while it still works.",
+                "Your key expires before the lease in ARGV[2] is over. The holder counts on the whole lease, however \
+                 long it is, so another replica can get the lock while the holder is still working.",
             ),
             (_, Rule::LeaseTooLong) => (
                 "lease length",
@@ -70,7 +71,7 @@ impl Explain for Rule {
             ),
             (_, Rule::OtherKey) => (
                 "changed another lock",
-                "Your script changed a key that it was not asked for. Use KEYS[1] exactly as it is given.",
+                "Your script changed a key other than the one it was given. Use KEYS[1] exactly as it is given.",
             ),
             (_, Rule::FalseSuccess) => {
                 ("answer", "The lock was busy, but your script returned 1, so both replicas run the job.")

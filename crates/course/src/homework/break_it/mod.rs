@@ -21,8 +21,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "A has made its last check before it loses the lock. Can anything in A still stop the payment?",
-        "The bank refuses A even if B has not paid yet, so it does not go by the payments that it has seen. What else has \
-         B changed by then?",
+        "The bank refuses A even if B has not paid yet, so it cannot be relying on the payments it has seen. What \
+         else has B changed by then?",
         "The bank compares the payment's fencing token with the one in the lock's row.",
     ],
 };
@@ -40,7 +40,7 @@ pub const SET_NX_HINTS: [&str; 3] = [
 /// The hints on the stage of `part2`.
 pub const REDLOCK_HINTS: [&str; 3] = [
     "B needs three of the five nodes. When is it too late for A to notice that it has lost them?",
-    "Step A until its next move is to pay. Then make three nodes forget A's key. A node does so if you crash and start \
-     it, or if its clock jumps past the key's expiry.",
+    "Step A until its next move is to pay. Then make three nodes forget A's key. A node forgets it if you crash and \
+     restart the node, or if its clock jumps past the key's expiry.",
     "Step A twice, let three nodes' clocks jump by 600,000 ms, and let B and then A pay.",
 ];

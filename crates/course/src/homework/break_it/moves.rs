@@ -29,7 +29,7 @@ pub const REASONS: [ReasonOption; 5] = [
         name: "renewal",
         text: "A renews its lease in time.",
         is_right: false,
-        explanation: "A stands still before its payment, so it does not renew its lease",
+        explanation: "A is stopped just before its payment, so it does not renew its lease",
     },
     ReasonOption {
         name: "told",

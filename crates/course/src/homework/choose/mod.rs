@@ -19,7 +19,7 @@ pub const EXERCISE: Exercise = Exercise {
     model: include_str!("model.toml"),
     text: include_str!("text.md"),
     hints: [
-        "Start with the stores that a story has. Then ask what must never happen in it, and whether a \
+        "Start with the stores that are available in the story. Then ask what must never happen there, and whether a \
          lock alone can prevent that.",
         "A takeover within 3 s needs a lease below 3 s. A fencing token stops a former holder, but only \
          an idempotency key stops a second payment by the current one.",

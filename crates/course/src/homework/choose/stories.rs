@@ -58,7 +58,7 @@ pub const STORIES: [Story; 6] = [
     Story {
         name: "story1",
         title: "digest mail",
-        text: "You have one Redis and no Postgres. A duplicate mail is cheap. When a holder crashes, another \
+        text: "You have one Redis and no Postgres. A duplicate email does little harm. When a holder crashes, another \
             replica must get the lock within 3 seconds. A tick may cost at most 3 Redis commands.",
         scenarios: &[ONCE_MORE, HOLDER_DIES],
         has_postgres: false,

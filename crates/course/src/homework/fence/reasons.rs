@@ -39,7 +39,8 @@ impl Explain for Rule {
             ),
             (Condition::OtherLocks | Condition::LookAlikeNames, _) => (
                 "mixed up two locks",
-                "Each lock has its own fencing tokens. Check that of the lock that this write belongs to.",
+                "Each lock has its own fencing tokens. Compare the write's fencing token only with that of its own \
+                 lock.",
             ),
             (_, Rule::AcceptedUngrantedToken) => (
                 "accepted an epoch that was never granted",

@@ -158,7 +158,7 @@ pub fn test_cases() -> Vec<TestCase> {
         .with_condition(Condition::RivalAfterRead),
         TestCase::new(
             "12-2",
-            "two writes of the holder have both checked the lock before either is entered",
+            "two writes of the holder have both checked the lock before either is inserted",
             [
                 vec![grant("settle", 1, "A")],
                 both_before_write(("A", args("settle", "s1", 1, "A")), ("C", args("settle", "s2", 1, "A"))),

@@ -45,8 +45,8 @@ impl Explain for Rule {
             ),
             (_, Rule::EpochNotIncreased) => (
                 "epoch not increased",
-                "Whoever takes the lease needs a larger fencing token than everybody who had this lock before. Otherwise \
-                 the writes of an old holder cannot be recognised.",
+                "Whoever takes the lease needs a larger fencing token than every earlier holder of this lock. \
+                 Otherwise the writes of an old holder cannot be recognised.",
             ),
             (Condition::WrongClock | Condition::Random, _) if uses(&["$5"]) => (
                 "application clock",
@@ -77,8 +77,8 @@ impl Explain for Rule {
             ),
             (Condition::LookAlikeNames, Rule::NotInserted) => (
                 "mixed up two locks",
-                "The requested lock was free, but your statement took it for a held one with a similar name. Two names are \
-                 the same lock only if they are exactly equal, so use the name as it is given.",
+                "The requested lock was free, but your statement mistook it for a held lock with a similar name. Two \
+                 names are the same lock only if they are exactly equal, so use the name as it is given.",
             ),
             (Condition::UnevenTimes, Rule::NotInserted)
             | (Condition::OtherLocks, Rule::NotInserted | Rule::ExpiredNotTaken) => (

@@ -22,8 +22,8 @@ pub const EXERCISE: Exercise = Exercise {
     text: include_str!("text.md"),
     hints: [
         "A and B send the same id and the same version. What must A's statement change so that B's finds no row?",
-        "One update is enough: it raises the version, and compares it in its own where. After it has waited for a rival, \
-         Postgres checks that where again, but it does not run a sub-select again.",
+        "One update is enough: it raises the version, and compares it in its own where. After waiting for another \
+         transaction, Postgres checks that where again, but it does not run a sub-select again.",
         "update slot set ..., version = version + 1 where id = $1 and version = $2 returning version",
     ],
 };

@@ -27,13 +27,13 @@ impl Explain for Rule {
             ),
             (Condition::RowRewritten, Rule::ClaimedChanged) if has_sub_select(sql) && uses(sql, &["$2"]) => (
                 "claimed a changed tick",
-                "The tick was claimed and given back after A had read it, and your statement claimed it all the same. \
-                 A sub-select sees the row as it was when the statement began. Compare the version in the update's own \
+                "The tick was claimed and given back after A had read it, and your statement claimed it anyway. A \
+                 sub-select sees the row as it was when the statement began. Compare the version in the update's own \
                  `where`, which Postgres checks again on the latest row.",
             ),
             (Condition::RowRewritten, Rule::ClaimedChanged) => (
                 "claimed a changed tick",
-                "The tick was claimed and given back after A had read it, and your statement claimed it all the same. \
+                "The tick was claimed and given back after A had read it, and your statement claimed it anyway. \
                  The state is 'due' again, so only the version shows that it has changed.",
             ),
             (_, Rule::ClaimedChanged) => (
@@ -73,7 +73,7 @@ impl Explain for Rule {
             ),
             (_, Rule::OtherRowChanged) => (
                 "changed another tick",
-                "Your statement changed a row that it had no right to claim. Only the row with this id and this \
+                "Your statement changed a row that it was not allowed to claim. Only the row with this id and this \
                  version may change.",
             ),
         }

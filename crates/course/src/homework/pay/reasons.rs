@@ -19,8 +19,9 @@ impl Explain for Rule {
         match (condition, self) {
             (_, Rule::ClockInKey) => (
                 "key depends on the clock",
-                "Your key is computed from the clock. If the crash comes just before that part of the time changes, even \
-                 if only on New Year's Eve, the retry has another key, and the bank pays twice.",
+                "Your key is computed from the clock. If the crash comes just before that part of the time changes, \
+                 even if that happens only on New Year's Eve, the retry gets a different key, and the bank pays \
+                 twice.",
             ),
             (Condition::LookAlikeNames, Rule::SharedKey) => (
                 "two invoices, one key",
@@ -29,9 +30,9 @@ impl Explain for Rule {
             ),
             (Condition::SearchedKeys, Rule::SharedKey) => (
                 "key too short",
-                "Your key has too few possible values. The grader tried many invoices, and these two got the same key, so \
-                 the bank never paid the second one. With 32 bits, that takes only about 80,000 invoices. Keep the \
-                 customer and the number whole, or use all of a long hash.",
+                "Your key has too few possible values. The grader tried many invoices, and these two got the same \
+                 key, so the bank never paid the second one. With 32 bits, that takes only about 80,000 invoices. Use \
+                 the full customer name and invoice number, or all of a long hash.",
             ),
             (Condition::RowRewritten, Rule::NewKey) => (
                 "key changes with the row",
@@ -40,8 +41,8 @@ impl Explain for Rule {
             ),
             (_, Rule::NewKey) => (
                 "paid twice",
-                "The bank had paid before the crash, and the rollback did not undo that. The next attempt used another \
-                 key, so the bank paid again.",
+                "The bank had paid before the crash, and the rollback did not undo that. The next attempt used a \
+                 different key, so the bank paid again.",
             ),
             (_, Rule::SharedKey) => (
                 "two invoices, one key",

@@ -89,7 +89,7 @@ pub(super) fn test_cases() -> Vec<TestCase> {
         case("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
         case("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay("A", INVOICE)),
         case("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
-        case("3-2", "A pays and crashes, and B tries again where it is already tomorrow", next_day)
+        case("3-2", "A pays and crashes, and B tries again in a time zone where it is already tomorrow", next_day)
             .with_condition(Condition::TimeZones),
         case("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE))
             .with_condition(Condition::RowRewritten),
@@ -98,7 +98,7 @@ pub(super) fn test_cases() -> Vec<TestCase> {
             "different invoices share a customer or an invoice number",
             pay_all(&[INVOICE, ("acme", 8), ("zeta", 7)]),
         ),
-        case("5-2", "A pays such invoices in the opposite order", pay_all(&[("zeta", 7), ("acme", 8), INVOICE])),
+        case("5-2", "A pays the same invoices in the opposite order", pay_all(&[("zeta", 7), ("acme", 8), INVOICE])),
         case("6", "A pays invoices of customers whose names end with digits", pay_all(&[("shop1", 12), ("shop11", 2)])),
         case(
             "6-2",

@@ -59,8 +59,8 @@ impl Explain for Rule {
             ),
             (_, Rule::AddedUp) => (
                 "retries add up",
-                "Your script added the lease to the time that was left, so it grows with every renewal and retry. If A \
-                 crashes now, all other replicas wait longer than one lease.",
+                "Your script added the lease to the time that was left, so the expiry moves further out with every \
+                 renewal and retry. If A crashes now, all other replicas wait longer than one lease.",
             ),
             (_, Rule::TooLong) => (
                 "lease too long",

@@ -22,13 +22,13 @@ impl Explain for Rule {
             (Condition::UnevenTimes, Rule::RescuedLive | Rule::DeadClaimLeft) => ROUNDED_TIME,
             (Condition::LongTime, Rule::RescuedLive | Rule::DeadClaimLeft) => (
                 "long limit misjudged",
-                "Your statement misjudges a heartbeat when the limit is a month. Compare the whole silence with the whole \
-                 limit, without a cap and without dropping the days.",
+                "Your statement misjudges a heartbeat when the limit is a month. Compare the heartbeat's full age \
+                 with the full limit, without a cap and without dropping the days.",
             ),
             (Condition::ManyRows, Rule::DeadClaimLeft) => (
                 "dead claim left",
-                "Your statement rescued only some of the dead claims. The task asks for every one, so it must not have a \
-                 limit.",
+                "Your statement rescued only some of the dead claims. The task asks for every one, so your statement \
+                 must not have a `limit`.",
             ),
             (Condition::WrongClock, Rule::RescuedLive | Rule::DeadClaimLeft) => (
                 "application clock",

@@ -33,7 +33,8 @@ impl LockAnswer {
             // This line is added by hand to the files of earlier releases.
             if line.trim_start().to_ascii_lowercase().starts_with("done_mark") {
                 mistake.message =
-                    "`done_mark` must stand once under `[settings]`, and be `true` or `false`, without quotes"
+                    "`done_mark` must appear exactly once under `[settings]`, and be `true` or `false`, without \
+                     quotes"
                         .to_owned();
             }
             return Err(mistake);
@@ -97,7 +98,7 @@ fn one_of(table: &mut Table, key: &'static str, allowed: [u64; 3], problems: &mu
     if ms.is_none() {
         problems.add(
             &node.span,
-            format!("`{key}` is not one of the numbers on offer"),
+            format!("`{key}` is not one of the allowed values"),
             allowed.map(|ms| ms.to_string()).join(", "),
         );
     }

@@ -60,7 +60,7 @@ pub fn judge(night: Night, setup: &Setup, log: &[Event], verdict: &Verdict) -> N
         if let Kind::Trouble { problem } = &event.kind
             && problem.whose == Blame::Answer
         {
-            return NightJudgement::failed("One of your scripts has ended this night early.", None)
+            return NightJudgement::failed("One of your scripts ended this night early.", None)
                 .because(Some(&problem.text));
         }
     }
@@ -99,7 +99,7 @@ impl NightRun<'_> {
                 let renewal = self.calls.iter().find(|call| call.replica == "A" && call.script == Script::Renew)?;
                 renewal.mistake(self.setup.lease_ms)?;
                 Some(NightJudgement::failed(
-                    "A’s renewal came too late, and should have changed nothing and got a no.",
+                    "A’s renewal came too late, so your script should have refused it and changed nothing.",
                     Some(renewal.seq),
                 ))
             }
@@ -131,7 +131,7 @@ impl NightRun<'_> {
                 self.last_call_of("B"),
             );
             let cause = format!(
-                "The lease is {}, and a crashed holder blocks the others that long.",
+                "The lease is {}, and a crashed holder blocks the others for that long.",
                 span(self.setup.lease_ms)
             );
             return Some(

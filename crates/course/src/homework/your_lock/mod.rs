@@ -55,6 +55,7 @@ pub const EXERCISE: Exercise = Exercise {
         "Open a night that failed, and watch what your scripts reply. Is a script wrong, or a setting?",
         "After a crash, nobody gets the lock until its lease ends. And a replica that waits gets the lock right \
          after the holder has paid. How could it tell whether that payment was for its own tick?",
-        "Take the three scripts that passed their exercises, a lease of 1 or 5 minutes, a wait of 30 s, and the done mark.",
+        "Use the three scripts that passed their exercises, a lease of 1 or 5 minutes, a wait of 30 s, and the done \
+         mark.",
     ],
 };

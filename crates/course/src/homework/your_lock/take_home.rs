@@ -7,7 +7,7 @@ use crate::homework::{Exercise, fence, lease, pay};
 pub const COVERED: [&str; 4] = [
     "A lock that a crash leaves behind: its key expires, so later ticks can run.",
     "A job that outlasts the lease: the holder renews it.",
-    "A late renewal or release: the token keeps it away from the next holder’s lock.",
+    "A late renewal or release: the token stops it from touching the next holder’s lock.",
     "An earlier tick that runs a little over: the next one waits for up to 30 s.",
 ];
 
@@ -33,8 +33,7 @@ pub struct Limitation {
 pub const LIMITATIONS: [Limitation; 3] = [
     Limitation {
         failure: "The payment or the done mark fails or times out.",
-        consequence: "The bank may have paid, but there is no mark, so the next replica that waits pays again. A crash \
-                      between the payment and the mark does the same if somebody fires the tick again.",
+        consequence: "The bank may have paid, but there is no mark, so the next replica that waits pays again. A crash between the payment and the mark has the same effect if somebody fires the tick again.",
         remedy: "Send an idempotency key, so that the bank can ignore the repeat. If a tick is one payment, make the \
                  key from the job’s name and the tick’s planned time. Exercise 7 closes this gap at the bank.",
         exercises: &[&pay::EXERCISE],
@@ -65,9 +64,9 @@ const NOTES_BEGIN: &str = "# ---- How to use this lock ----\n";
 const NOTES_END: &str = "# ---- Your answer ----\n";
 
 const TERMS: &str = "KEYS[1] is the lock's key. ARGV holds a random token, the lease in ms, and the replica's clock, \
-    as far as a script needs them. lock.valid() compares that clock with the end of the lease. tick is the planned \
-    time of the tick, and not the time at which the timer fired. The download of all your answers has this job as a \
-    program that runs. For a tested job in Spring, see “Your own job” at the end of the lesson.\n";
+    if the script needs them. lock.valid() compares that clock with the end of the lease. tick is the planned time of \
+    the tick, and not the time at which the timer fired. The download of all your answers includes this job as a \
+    runnable program. For a tested job in Spring, see “Your own job” at the end of the lesson.\n";
 
 const JOB: &str = r#"
   var lock = waitFor(JOB, lease_ms, wait_ms);  // repeats your acquire until the wait is over

@@ -122,7 +122,7 @@ pub const QUESTIONS: [JobQuestion; 4] = [
         text: "Does its “bank” spot a repeat?",
         choices: &[
             ("yes", "Yes, by an idempotency key", "A payment API, or a unique index"),
-            ("no", "No, it takes everything", "A mail server, or a plain webhook"),
+            ("no", "No, it accepts everything", "A mail server, or a plain webhook"),
         ],
     },
     JobQuestion {

@@ -36,8 +36,9 @@ impl JobProfile {
         let (_, limit) = self.length.limit();
         match self.recommendation().recipe() {
             None => format!(
-                "Keep `lockAtMostFor` well above your slowest run. A tick that comes during a run is skipped, and after a \
-                 crash none runs for up to {limit}. A replica whose timer is later than `lockAtLeastFor` can repeat the tick."
+                "Keep `lockAtMostFor` well above your slowest run. A tick that comes during a run is skipped, and \
+                 after a crash no tick runs for up to {limit}. A replica whose timer is late by more than \
+                 `lockAtLeastFor` can repeat the tick."
             ),
             Some(Recipe::Finale) => {
                 "`Locks` renews the lease for as long as the job runs, even if it hangs, and meanwhile no replica pays \
@@ -45,8 +46,9 @@ impl JobProfile {
                     .to_owned()
             }
             Some(Recipe::Lease(..)) => format!(
-                "After a crash, the tick waits about {LEASE_S} seconds for another replica. The helper cancels a job after \
-                 {limit}, or when it has lost its lease. That is only a request, so rows need a unique index on the tick."
+                "After a crash, the tick waits about {LEASE_S} seconds for another replica. The helper cancels a job \
+                 after {limit}, or when it has lost its lease. The job may keep running anyway, so the rows it writes \
+                 need a unique index on the tick."
             ),
             Some(Recipe::Claim(_)) => {
                 "Nobody retries a tick that has failed, so raise an alarm when its payment is missing. If a failover \
@@ -68,7 +70,7 @@ impl JobProfile {
         let title = match self.recommendation().recipe() {
             None => "Check the lock’s times against your runs",
             Some(Recipe::Finale) => "Give each call a timeout, and watch the renewals",
-            Some(Recipe::Lease(..)) => "Expect a cancelled job to run on",
+            Some(Recipe::Lease(..)) => "Expect a cancelled job to keep running",
             Some(Recipe::Claim(_)) => "Raise an alarm when a payment is missing",
         };
         let paragraphs = [
@@ -81,7 +83,7 @@ impl JobProfile {
             ),
             (
                 self.has_helper() && self.key == KeySupport::No,
-                "Outside UTC, new zone data can move a tick, and that day can then run twice.",
+                "Outside UTC, a time zone update can move a tick, so the job can run twice that day.",
             ),
         ];
         Precaution::of(title, &paragraphs)
@@ -93,12 +95,12 @@ impl JobProfile {
             (
                 retries,
                 "Ticks that come during a run or an outage wait, and then all run in order. A failing tick is retried \
-                 without end and holds up the later ones, so raise an alarm on its errors.",
+                 forever and holds up the later ones, so raise an alarm when it fails.",
             ),
             (
                 retries && self.key == KeySupport::Yes,
-                "Give each payment of a tick its own key, and mend a failing tick before your bank forgets its keys. \
-                 Outside UTC, new zone data can move a tick, so make a daily job’s key from the local date.",
+                "Give each payment of a tick its own key, and fix a failing tick before your bank forgets its keys. \
+                 Outside UTC, a time zone update can move a tick, so build a daily job’s key from the local date.",
             ),
             (
                 retries && self.key == KeySupport::No,
@@ -138,12 +140,14 @@ impl JobProfile {
             ),
             (
                 self.is_finale(),
-                "Deploy between two ticks. The first start waits for the next tick. If you change the schedule, both run until the \
-                 deployment is over, and a daily job that moves from 02:00 to 14:00 at noon runs twice that day.",
+                "Deploy between two ticks. The first start waits for the next tick. If you change the schedule, the \
+                 old and the new one both run until the deployment is over, and a daily job that moves from 02:00 to \
+                 14:00 at noon runs twice that day.",
             ),
             (
                 self.is_finale(),
-                "`settle.cron=-` switches the job off. On its return it pays all missed ticks, unless you first delete its row in `done_marks`.",
+                "`settle.cron=-` switches the job off. When you switch it back on, it pays all missed ticks, unless \
+                 you first delete its row in `done_marks`.",
             ),
             (
                 self.has_helper(),
@@ -151,7 +155,8 @@ impl JobProfile {
             ),
             (
                 self.has_helper(),
-                "Deploy between two ticks, because your old code knows nothing of the helper. The first start waits for the next tick.",
+                "Deploy between two ticks, because your old code doesn’t know about the helper. The first start waits \
+                 for the next tick.",
             ),
         ];
         Precaution::of("Let a deployment wait for the job", &paragraphs)
@@ -166,7 +171,8 @@ impl JobProfile {
             ),
             (
                 is_java && self.has_helper() && self.store == JobStore::Postgres,
-                "The helper reads the database’s password once, so restart after a rotation. Through PgBouncer, add `prepareThreshold=0` to the URL.",
+                "The helper reads the database’s password once, so restart after you rotate it. If you connect \
+                 through PgBouncer, add `prepareThreshold=0` to the URL.",
             ),
             (
                 is_java && self.has_helper() && self.store == JobStore::Redis,
@@ -192,8 +198,8 @@ impl JobProfile {
             ),
             (
                 is_redis,
-                "ElastiCache lacks the two `append` settings. Its durability with synchronous writes takes their \
-                 place, but needs Valkey 9 or later in cluster mode. We haven’t tested that.",
+                "ElastiCache lacks the two `append` settings. You can use its durability with synchronous writes \
+                 instead, but that needs Valkey 9 or later in cluster mode. We haven’t tested that.",
             ),
             (
                 is_redis && !is_java,
@@ -205,9 +211,9 @@ impl JobProfile {
     }
 
     fn about_the_helper(&self) -> Precaution {
-        let text = "This job has no timeout for a run that hangs and no back-off for its retries, and a change of the \
-                    clocks can skip or repeat a tick. If that matters, or you have many such jobs, the 300-line helper \
-                    in `examples/database-lease` is worth its size.";
+        let text = "This job has no timeout for a run that hangs and no back-off for its retries, and a daylight \
+            saving change can skip or repeat a tick. If that matters, or you have many such jobs, the 300-line helper \
+            in `examples/database-lease` is worth the extra code.";
         Precaution::of("Decide whether you need our helper instead", &[(self.is_finale(), text)])
     }
 }

@@ -59,11 +59,13 @@ impl Recommendation {
             Some(Recipe::Lease(JobStore::Postgres, KeySupport::Yes)) => {
                 "Use a database lease, and send an idempotency key"
             }
-            Some(Recipe::Lease(JobStore::Postgres, KeySupport::No)) => "Use a database lease, and expect a rare double",
+            Some(Recipe::Lease(JobStore::Postgres, KeySupport::No)) => {
+                "Use a database lease, and expect a rare duplicate"
+            }
             Some(Recipe::Lease(JobStore::Redis, KeySupport::Yes)) => {
                 "Use a lease in Redis, and send an idempotency key"
             }
-            Some(Recipe::Lease(JobStore::Redis, KeySupport::No)) => "Use a lease in Redis, and expect a rare double",
+            Some(Recipe::Lease(JobStore::Redis, KeySupport::No)) => "Use a lease in Redis, and expect a rare duplicate",
         }
     }
 
@@ -121,16 +123,16 @@ impl JobProfile {
         match (self.worst_failure, self.key) {
             _ if self.recommendation() == Recommendation::Recipe(RecipeVariant::FINALE) => {
                 "Your bank spots a repeat by its key, so the job can retry a tick until it’s paid. ShedLock keeps the \
-                 second replica out. A done mark, which is a row in Postgres, remembers up to which tick everything is \
-                 paid, so the next run can make up for one that crashed."
+                 second replica out. A done mark, which is a row in Postgres, records the last tick up to which \
+                 everything is paid, so the next run can make up for one that crashed."
             }
             (WorstFailure::Neither, _) if self.recommendation().recipe().is_none() => {
-                "Your job can bear a rare miss or repeat, so the first two switches of “Fix the job” are enough. It \
-                 keeps its `@Scheduled`, and nothing retries a tick."
+                "Your job can tolerate a rare miss or repeat, so the first two switches of “Fix the job” are enough. \
+                 It keeps its `@Scheduled`, and nothing retries a tick."
             }
             (WorstFailure::Neither, _) => {
-                "Your job can bear a rare miss, so take the simplest recipe. The first replica to claim a tick runs \
-                 it, and nothing retries."
+                "Your job can tolerate a rare miss, so take the simplest recipe. The first replica to claim a tick \
+                 runs it, and nothing retries."
             }
             (WorstFailure::Twice, KeySupport::No) => {
                 "A repeat is what hurts you most, and your bank won’t catch it. So a replica writes down that it is \
@@ -145,7 +147,7 @@ impl JobProfile {
                  there to save you the double work."
             }
             (WorstFailure::Miss, KeySupport::No) => {
-                "The lease makes doubles rare, and lets you retry after a crash. Nothing here rules a double out, so \
+                "The lease makes duplicates rare, and lets you retry after a crash. Nothing here rules them out, so \
                  make sure that whoever is on call knows."
             }
         }

@@ -52,7 +52,7 @@ impl fmt::Display for ScheduleError {
             }
             // The usual remedies of these three name settings that this page does not have.
             ScheduleError::Cron(InvalidSchedule::Foreign(Foreign::Aws)) => f.write_str(
-                "This looks like a schedule of AWS. Write second, minute, hour, day, month and weekday, with weekdays \
+                "This looks like an AWS schedule. Write second, minute, hour, day, month and weekday, with weekdays \
                  by name and no year. `0 0 2 * * *` is every night at two.",
             ),
             ScheduleError::Cron(InvalidSchedule::Foreign(Foreign::Kubernetes)) => {
@@ -74,7 +74,8 @@ impl fmt::Display for ScheduleError {
                 f.write_str("We don’t know this time zone. Use a name such as `Europe/Berlin`, or `UTC`.")
             }
             ScheduleError::ZoneNotRegion => f.write_str(
-                "Not all libraries read an offset or a short name alike. Use a name such as `Europe/Berlin`, or `UTC`.",
+                "Not all libraries read an offset or a short name the same way. Use a name such as `Europe/Berlin`, \
+                 or `UTC`.",
             ),
         }
     }

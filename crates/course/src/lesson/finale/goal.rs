@@ -42,10 +42,10 @@ impl Goal {
 
     pub fn detail(self) -> &'static str {
         match self {
-            Goal::NeverTwice => "For now, the bank takes no idempotency key.",
+            Goal::NeverTwice => "For now, the bank doesn’t support idempotency keys.",
             Goal::NeverUnpaid => "Late is fine, and other nights may get worse.",
             Goal::ExactlyOnce => "The bank is ready to help now.",
-            Goal::Free => "All switches are free.",
+            Goal::Free => "All switches are unlocked.",
         }
     }
 

@@ -83,7 +83,7 @@ impl FinaleAnswer {
             FinaleAnswer::OneNight => "You guessed one, and it’s worse.",
             FinaleAnswer::SeveralNights => "You called it.",
             FinaleAnswer::Uuid => {
-                "Not quite. B would draw a UUID of its own, so the bank would see two keys, and pay both."
+                "Not quite. B would generate its own UUID, so the bank would see two keys, and pay both."
             }
             FinaleAnswer::CurrentTime => {
                 "Not quite. B retries minutes after A, so its key would differ, and the bank would pay both."

@@ -64,8 +64,8 @@ impl Review {
         let is_twice = |night| self.outcome(night) == Some(TickOutcome::Twice);
         match (self.is_won(), self.switches.has(Switch::Lock)) {
             (true, false) => {
-                "But both replicas do all the work every night, and everything rests on a bank that takes keys. That’s \
-                 why a fixed job keeps its lock."
+                "But both replicas do all the work every night, and everything depends on the bank checking keys. \
+                 That’s why a fixed job keeps its lock."
             }
             (true, true) if self.repeats() > MAX_REPEATS => {
                 "The retry makes sure that the tick is paid, and the key makes a repeat harmless. B still repeats work \
@@ -105,7 +105,7 @@ impl Review {
             Switch::Lock | Switch::Retry | Switch::Key => true,
         };
         match Switch::ALL.into_iter().filter(|switch| !self.switches.has(*switch)).find(helps) {
-            Some(Switch::Lock) => &["Begin with the first night. What would make B stand back?", "Turn on the lock."],
+            Some(Switch::Lock) => &["Begin with the first night. What would make B stay out?", "Turn on the lock."],
             Some(Switch::AtLeast) => &[
                 "When B’s timer is late, A has already released the lock. What if it hadn’t?",
                 "Keep the lock for at least a minute.",
@@ -139,7 +139,7 @@ impl Review {
             (Incident::CrashBeforePaying, TickOutcome::Once) if self.switches.has(Switch::Key) => {
                 "Both run every tick, so B paid when A couldn’t."
             }
-            (Incident::CrashBeforePaying, TickOutcome::Once) => "That was luck: both ran, and only B lived to pay.",
+            (Incident::CrashBeforePaying, TickOutcome::Once) => "That was luck: both ran, and only B survived to pay.",
             (Incident::WakeTogether, TickOutcome::Once) => "A got the lock, so B skipped the tick.",
             (Incident::LateTimer, TickOutcome::Twice) if self.switches.has(Switch::Retry) => {
                 "The lock was free again, and only a retry checks the done mark."

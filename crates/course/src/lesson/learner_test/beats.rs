@@ -61,7 +61,7 @@ fn beat(replica: &str, moment: Moment, caption: &str, code: &[&str]) -> Beat {
 
 fn compare(films: &[Film]) -> String {
     let [broken, mut correct] = films.iter().filter_map(WakeUpAction::of).collect::<Vec<_>>()[..] else {
-        return "A runs to its end.".to_owned();
+        return "A finishes its job.".to_owned();
     };
     if broken == correct {
         return format!("In both runs, A {}.", broken.words());

@@ -10,7 +10,7 @@ use crate::homework::break_it::{REDLOCK_HINTS, SET_NX_HINTS};
 pub(super) const SET_NX: Puzzle = Puzzle {
     id: "break-set-nx",
     goal: "Pay twice, once by a former holder",
-    situation: "Both replicas have the tick. The buttons with three dots have more faults.",
+    situation: "Both replicas have the tick. The three-dot buttons offer more faults.",
     setup: || without_retry("redis-set-nx"),
     opening: || vec![fire()],
     tools: &[Tool::Pause, Tool::Crash, Tool::Lease, Tool::Menus],
@@ -23,7 +23,7 @@ pub(super) const SET_NX: Puzzle = Puzzle {
 pub(super) const REDLOCK: Puzzle = Puzzle {
     id: "break-redlock",
     goal: "Pay twice, once by a former holder",
-    situation: "Both replicas have the tick, and this time you cannot let the lease run out. The buttons with three dots have more faults.",
+    situation: "Both replicas have the tick, and this time you cannot let the lease run out. The three-dot buttons offer more faults.",
     setup: || without_retry("redlock"),
     tools: &[Tool::Pause, Tool::Crash, Tool::Menus],
     approaches: &[Approach { hints: &REDLOCK_HINTS, ..FORMER_HOLDER }],

@@ -57,10 +57,12 @@ fn judge(played: &PlayedTick) -> PuzzleStatus {
     };
     match forgetful {
         Some(node) => RESTART.solved(format!(
-            "Node {node} forgot its vote for A and voted again, so each replica counted a majority. A node that has lost its keys must stay away for a whole lease."
+            "Node {node} forgot its vote for A and voted again, so each replica counted a majority. A node that has \
+             lost its keys must stay down for a whole lease."
         )),
         None if played.attempts.iter().any(is_outvoted) => PuzzleStatus::DeadEnd(
-            "B got only two votes, because nodes 1 to 3 still remembered A. Any two majorities have a node in common.".to_owned(),
+            "B got only two votes, because nodes 1 to 3 still remembered A. Any two majorities have a node in common."
+                .to_owned(),
         ),
         None => played.unsolved_status(),
     }

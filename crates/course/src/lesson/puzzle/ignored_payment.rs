@@ -37,7 +37,7 @@ fn judge(played: &PlayedTick) -> PuzzleStatus {
         return PuzzleStatus::DeadEnd("A’s payment came first, so that’s the one that the bank keeps.".to_owned());
     }
     if played.tick.notes.contains(&TickNote::RepeatIgnored) {
-        let text = "The key saved the money, but both replicas still did the work. If the job also sends mails or eats a rate limit, that happens twice. So a key doesn’t replace a lock.";
+        let text = "The key saved the money, but both replicas still did the work. If the job also sends emails or uses up a rate limit, that happens twice. So a key doesn’t replace a lock.";
         return B_FIRST.solved(text.to_owned());
     }
     played.unsolved_status()

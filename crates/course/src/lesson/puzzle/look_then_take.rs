@@ -38,7 +38,7 @@ fn judge_both_inside(played: &PlayedTick) -> PuzzleStatus {
     let first_exit_us = played.attempts.iter().filter_map(|attempt| attempt.left_us()).min();
     if played.attempts.len() == 2 && last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX))
     {
-        let text = "Both got in through the gap between `GET` and `SET`, so this lock keeps nobody out. The gap is tiny, but both timers fire at 02:00, so they’re aiming right at it.";
+        let text = "Both got in through the gap between `GET` and `SET`, so this lock keeps nobody out. The gap is tiny, but both timers fire at 02:00, so they can easily hit it.";
         return GAP.solved(text.to_owned());
     }
     if let Some(name) = played.ended_as(Outcome::Skipped) {

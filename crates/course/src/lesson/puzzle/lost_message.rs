@@ -69,7 +69,8 @@ fn judge(played: &PlayedTick) -> PuzzleStatus {
     PuzzleStatus::DeadEnd(match lost[..] {
         [Fault::LoseReply { endpoint: Endpoint::Bank, .. }] => {
             format!(
-                "The bank has the money, although {payer} never heard so. If {payer} tried again, it would pay twice."
+                "The bank has the money, although {payer} never heard back. If {payer} tried again, it would pay \
+                 twice."
             )
         }
         [Fault::Cut { replica, endpoint: Endpoint::Redis(_) }] if replica != payer => {

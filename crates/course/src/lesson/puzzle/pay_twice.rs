@@ -41,7 +41,7 @@ const CRASH: Approach = Approach {
     id: "crash-after-paying",
     title: "Stopped after paying",
     hints: &[
-        "B retries unless A gets to its end. What if A gets only nearly there?",
+        "B retries unless A finishes. What if A stops just before that?",
         "For a moment, A has paid and nobody but the bank knows.",
         "Step A until it has paid, and crash it. Let the lease run out, and step B.",
     ],
@@ -64,7 +64,7 @@ const TIMER: Approach = Approach {
     hints: &[
         "One way needs no pause and no crash.",
         "What does the lock remember once A has released it?",
-        "Step A to its end before B makes its first move. Then step B.",
+        "Step A until it has finished, before B makes its first move. Then step B.",
     ],
     solution: Some(|| [steps(A, &[ACQUIRE, Run, Check, Pay, Release]), steps(B, &[ACQUIRE, Run, Check, Pay])].concat()),
 };

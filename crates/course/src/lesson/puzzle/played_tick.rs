@@ -115,7 +115,8 @@ impl DoublePayment<'_> {
                 "{first}’s check was true, but {second} had taken the lock by the time {first} paid. A check can’t see a pause that comes after it."
             ),
             DoublePaymentCause::Unfinished => format!(
-                "{first} paid, and got no further. When {second} took over, it couldn’t tell that from a job that never ran, so it paid again."
+                "{first} paid, but hadn’t finished. When {second} took over, it couldn’t tell that from a job that \
+                 never ran, so it paid again."
             ),
             DoublePaymentCause::LateTimer => format!(
                 "{first} had already finished when {second} asked, as happens when a timer fires late. A free lock doesn’t remember that the tick was paid."

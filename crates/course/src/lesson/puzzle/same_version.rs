@@ -59,6 +59,8 @@ fn after_the_race(played: &PlayedTick, winner: &AttemptRecord) -> PuzzleStatus {
         None if winner.effect_sent_us.is_some() => format!("{name} has paid, but the row still says “sending”."),
         None if is_sending => format!("{name} has written “sending” into the row, before any money leaves."),
         None if winner.is_inside() => format!("{name} has done the work. Watch what it writes before it pays."),
-        None => format!("Only {name}’s update matched the version. Now step {name} on, and watch the row’s state."),
+        None => {
+            format!("Only {name}’s update matched the version. Now keep stepping {name}, and watch the row’s state.")
+        }
     })
 }

@@ -32,7 +32,7 @@ const TIMER: Approach = Approach {
 
 fn judge(played: &PlayedTick) -> PuzzleStatus {
     if played.double_payment().is_some() {
-        let text = "A released lock has forgotten the tick, so a late timer is all it takes. ShedLock’s `lockAtLeastFor` keeps the lock longer, which covers a small delay. To stop every repeat, you need a claim or a key.";
+        let text = "A released lock doesn’t remember the tick, so a late timer is all it takes. ShedLock’s `lockAtLeastFor` keeps the lock longer, which covers a small delay. To stop every repeat, you need a claim or a key.";
         return TIMER.solved(text.to_owned());
     }
     match played.ended_as(Outcome::Skipped) {

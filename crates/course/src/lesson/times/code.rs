@@ -4,7 +4,7 @@ use super::Times;
 use super::duration::{for_shedlock, words};
 
 const RENEWAL: &str =
-    "// Wrap your LockProvider in a KeepAliveLockProvider. One failed renewal silently ends all later ones.\n";
+    "// Wrap your LockProvider in a KeepAliveLockProvider. After one failed renewal, it silently stops renewing.\n";
 
 pub fn annotation(times: &Times) -> String {
     let renewal = if times.is_renewed { RENEWAL } else { "" };

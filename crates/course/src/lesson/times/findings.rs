@@ -51,14 +51,15 @@ impl RunPlan {
         if findings.overlaps && work_ms > at_most_ms {
             let next = if findings.skipped > 0 { "keeps ticks out for only" } else { "ends the lock after" };
             return format!(
-                "The run takes {work}, but `lockAtMostFor` {next} {at_most}, so B starts a later tick beside it."
+                "The run takes {work}, but `lockAtMostFor` {next} {at_most}, so B starts a later tick while it is \
+                 still running."
             );
         }
         if findings.skipped == 0 {
             return if loses_lock {
                 format!(
-                    "`lockAtMostFor` ends the lock after {at_most}, so this run of {work} is alone only because no tick \
-                     comes before it ends."
+                    "`lockAtMostFor` ends the lock after {at_most}, so this run of {work} avoids an overlap only \
+                     because no tick comes before it ends."
                 )
             } else if !is_renewed && work_ms == at_most_ms {
                 format!(
@@ -70,7 +71,8 @@ impl RunPlan {
                 )
             } else if work_ms > at_most_ms {
                 format!(
-                    "The renewals stretch `lockAtMostFor` over the whole run of {work}, which ends before the next tick."
+                    "The renewals extend `lockAtMostFor` over the whole run of {work}, which ends before the next \
+                     tick."
                 )
             } else {
                 format!("The run takes {work}, which fits into `lockAtMostFor` and ends before the next tick.")
@@ -78,8 +80,8 @@ impl RunPlan {
         }
         if !is_renewed && work_ms >= at_most_ms {
             return format!(
-                "The run takes {work}, so it keeps ticks out for all {at_most} of `lockAtMostFor`, and then goes on without \
-                 the lock. A slower one could overlap with the next run."
+                "The run takes {work}, so it keeps ticks out for all {at_most} of `lockAtMostFor`, and then goes on \
+                 without the lock. A slower run could overlap with the next one."
             );
         }
         let reason = if at_least_ms >= work_ms {

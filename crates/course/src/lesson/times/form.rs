@@ -64,7 +64,7 @@ impl TimesField {
         match self {
             TimesField::AtLeast => Some("The minimum: it keeps the lock after a quick run."),
             TimesField::AtMost => {
-                Some("The lease: it ends the lock, even during a run. A job without it gets `defaultLockAtMostFor`.")
+                Some("The lease: it ends the lock, even during a run. If you omit it, `defaultLockAtMostFor` applies.")
             }
             _ => None,
         }
@@ -99,7 +99,7 @@ impl TimesField {
         if !(least_ms..=most_ms).contains(&ms) {
             let most = if self == TimesField::Late { "just below the period".to_owned() } else { words(most_ms) };
             return Err(format!(
-                "The lab can play this from {} to {most}. Choose a value in between.",
+                "The lab supports values from {} to {most}. Choose one in that range.",
                 words(least_ms)
             ));
         }
@@ -119,7 +119,7 @@ impl TimesField {
             DurationError::Negative => "A length of time can’t be negative. Remove the minus.",
             DurationError::NoUnit => "Add a unit, as in `90s`. ShedLock and Spring read a bare number as milliseconds.",
             DurationError::Months => {
-                "Without a `T`, the `M` means months, which ShedLock refuses. Ten minutes are `PT10M`."
+                "Without a `T`, the `M` means months, which ShedLock refuses. For ten minutes, write `PT10M`."
             }
             DurationError::Other => "We can’t read that. Write it like `90s`, `10 min`, `1h30m` or `PT10M`.",
         };
@@ -181,13 +181,13 @@ fn conflicts(times: &Times) -> Vec<FieldProblem> {
         add(TimesField::Late, format!("A timer that is a whole period late is the next tick. Stay below {period}."));
     }
     if times.at_least_ms > times.at_most_ms {
-        let text = "ShedLock throws at every tick if `lockAtLeastFor` is longer than `lockAtMostFor`, so the job never \
-                    runs. Lower the one, or raise the other.";
+        let text = "ShedLock throws at every tick if `lockAtLeastFor` is longer than `lockAtMostFor`, so the job \
+            never runs. Lower the first, or raise the second.";
         add(TimesField::AtLeast, text.to_owned());
     }
     if times.is_renewed && times.at_most_ms < SHORTEST_RENEWED_MS {
-        let text = "ShedLock’s `KeepAliveLockProvider` throws at every tick if `lockAtMostFor` is shorter than 30 s, so \
-                    the job never runs. Raise it, or do without renewal.";
+        let text = "ShedLock’s `KeepAliveLockProvider` throws at every tick if `lockAtMostFor` is shorter than 30 s, \
+            so the job never runs. Raise it, or turn renewal off.";
         add(TimesField::AtMost, text.to_owned());
     }
     problems

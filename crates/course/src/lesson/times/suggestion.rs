@@ -45,7 +45,8 @@ fn minimum(job: &Times) -> (u64, String) {
         )
     } else if ms == DAY {
         format!(
-            "`lockAtLeastFor` would have to be longer than {late}, but the lab plays at most one day. With a cron schedule, timers are only seconds apart."
+            "`lockAtLeastFor` would have to be longer than {late}, but the lab supports at most one day. With a cron \
+             schedule, timers are only seconds apart."
         )
     } else {
         format!(
@@ -59,7 +60,8 @@ fn about_fixed(times: &Times) -> String {
     let [at_most, slowest] = [times.at_most_ms, times.slowest_ms].map(words);
     if times.at_most_ms <= times.slowest_ms {
         return format!(
-            "`lockAtMostFor` should be well above your slowest run of {slowest}, but the lab plays at most one day."
+            "`lockAtMostFor` should be well above your slowest run of {slowest}, but the lab supports at most one \
+             day."
         );
     }
     let mut reason = format!(
@@ -68,8 +70,8 @@ fn about_fixed(times: &Times) -> String {
     );
     if times.at_most_ms < 2 * times.slowest_ms {
         reason += match times.at_most_ms {
-            DAY => " The lab plays at most one day, but you should leave more to spare.",
-            _ => " That leaves little to spare, so renew the lock if a run could ever be slower.",
+            DAY => " The lab supports at most one day, but you should leave a bigger margin.",
+            _ => " That leaves little margin, so renew the lock if a run could ever be slower.",
         };
     }
     reason
@@ -84,20 +86,20 @@ fn about_renewed(times: &Times, fixed: &Times) -> String {
     );
     let cost = fixed.at_most_ms / times.period_ms;
     if cost > 0 {
-        reason += &format!(" With a fixed {long}, a crash costs {}.", ticks(cost, "more "));
+        reason += &format!(" With a fixed lease of {long}, a crash costs {}.", ticks(cost, "more "));
     }
     reason += &format!(
         " A renewed lease of {at_most} lasts as long as the run does, and ends at most {at_most} after a crash."
     );
     if times.at_most_ms + LEAST_GAP_MS > times.period_ms {
         reason += match times.at_most_ms {
-            SHORTEST_RENEWED_MS => " ShedLock renews no shorter lease",
+            SHORTEST_RENEWED_MS => " ShedLock can’t renew a shorter lease",
             _ => " With less than twice the minimum, ShedLock could free the lock early",
         };
         reason += ", so a crash still costs more than its own tick.";
     }
     if times.slowest_ms + LEAST_GAP_MS > times.period_ms {
-        reason += " A tick that comes during a run is skipped, as it must be if runs are not to overlap.";
+        reason += " A tick that comes during a run is skipped, because the runs would overlap otherwise.";
     }
     reason
 }

@@ -103,7 +103,7 @@ fn the_sentence_names_the_number_behind_the_result() {
         (TimesCase::LateTimer, "at_least=30s", "exactly 30 s"),
         (TimesCase::LateTimer, "at_least=10s", "for only 10 s"),
         (TimesCase::Slowest, "", "`lockAtMostFor` ends the lock after 14 min"),
-        (TimesCase::Slowest, "period=1h", "alone only because no tick comes"),
+        (TimesCase::Slowest, "period=1h", "an overlap only because no tick comes"),
         (TimesCase::Slowest, "slowest=14m", "exactly the 14 min"),
         (TimesCase::Slowest, "slowest=15m at_most=15m", "goes on without the lock"),
         (TimesCase::Slowest, "renew=on", "for the 20 min that it takes"),

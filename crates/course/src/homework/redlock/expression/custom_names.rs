@@ -26,9 +26,9 @@ impl CustomNames {
                 None => expanded.push(token),
             }
             if expanded.len() > MAX_TOKENS {
-                return Err(
-                    position.mistake(format!("with your own names written out, the line has over {MAX_TOKENS} parts"))
-                );
+                return Err(position.mistake(format!(
+                    "once your own names are expanded, the line has more than {MAX_TOKENS} names, numbers and operators"
+                )));
             }
         }
         Ok(expanded)

@@ -7,8 +7,8 @@ use film::span;
 
 use super::answer::LockAnswer;
 
-const ADDED_MARK: &str = "\nYour lock passed without the done mark, in an earlier release. This job has the mark all the same, \
-    because without it a replica that gets the lock after the payment would pay again.\n";
+const ADDED_MARK: &str = "\nYour lock passed without the done mark, in an earlier release. This job uses the mark \
+    anyway, because without it a replica that gets the lock after the payment would pay again.\n";
 
 /// How the wait compares with the lease. The test's short times keep this, so that it has the same outcomes.
 #[derive(Clone, Copy)]
