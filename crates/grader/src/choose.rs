@@ -200,7 +200,7 @@ fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirem
     if story.forbids_lost_locks
         && let Some((at, after_ms)) = lost_at_work(events)
     {
-        let why = "The store took the lock from A while A was still working, so B can start the job while A is still running.";
+        let why = "The store took the lock from A while A was still working, so B can run the job at the same time.";
         let observed = format!("A lost the lock {} into its job.", film::span(after_ms));
         return violation(LOST, why, "A holds the lock until its job ends.", observed, at);
     }

@@ -1,7 +1,6 @@
 //! Grades exercise `keep`. A violation is recorded as an event log, which can be opened and stepped through like a run.
 //!
-//! The log comes from a state-space search, not from real processes, and its title says so. A second of the search is a
-//! second in the log.
+//! The log comes from a state-space search, not from real processes, and its title says so.
 
 use course::homework::keep::search::{self, Trace, search};
 use course::homework::keep::state::{

@@ -37,12 +37,13 @@ struct RunBatch {
     cancel: CancellationToken,
 }
 
-/// Who moves a run's replicas once its script has ended.
+/// What happens to a run once its script has ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RunMode {
-    /// Nobody does, so the run ends with its script.
+    /// The run ends with its script.
     Script,
-    /// The learner, on a puzzle's board. The run stays open after the last move, so that it can be undone.
+    /// The learner moves the replicas on a puzzle's board. The run stays open after the last move, so that it can be
+    /// undone.
     Board,
 }
 

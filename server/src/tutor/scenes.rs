@@ -26,9 +26,10 @@ struct SceneSelection {
     scene: String,
     /// The runs that the learner opened last. The page shows them only if they belong to the selected `scene`.
     #[serde(rename = "take", default)]
-    scene_runs: Option<SceneRuns>,
+    opened: Option<SceneRuns>,
 }
 
+/// The runs that the learner has opened in a scene.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SceneRuns {
     pub scene: String,
@@ -71,20 +72,19 @@ impl Tutor {
         let scene = text.scene(&selection.scene).or_else(|| required().find(|scene| !learned.is_complete(scene)));
         let scene = scene.or(required().next_back()).ok_or(TutorError::NoStep)?;
         learned.scene.clone_from(&scene.id);
-        let mut scene_runs = selection.scene_runs.filter(|scene_runs| scene_runs.scene == scene.id);
+        let mut opened = selection.opened.filter(|opened| opened.scene == scene.id);
         if let Some(activity) = &scene.activity {
             // A puzzle can have the result of an earlier release.
-            scene_runs =
-                scene_runs.filter(|scene_runs| scene_runs.runs.iter().any(|run| learned.result_of(&run.id).is_some()));
-            if scene_runs.is_none() {
+            opened = opened.filter(|opened| opened.runs.iter().any(|run| learned.result_of(&run.id).is_some()));
+            if opened.is_none() {
                 return self.with_activity(learner, step, activity, learned).await;
             }
         }
         if scene.picture == Picture::Test {
             learned.test = Some(learner_test::form(&self.learner_test(learner).await?));
         }
-        let scene_runs = scene_runs.or_else(|| replay(scene, &learned));
-        let Some(scene_runs) = scene_runs.filter(|scene_runs| !scene_runs.runs.is_empty()) else {
+        let opened = opened.or_else(|| replay(scene, &learned));
+        let Some(opened) = opened.filter(|opened| !opened.runs.is_empty()) else {
             let opening = self.opening(learner, step, scene).await?;
             learned.show = opening.visible(false).0;
             learned.show.end_at(0);
@@ -92,25 +92,23 @@ impl Tutor {
             return Ok(learned);
         };
         // A run that has counted is not checked again, because its script may have changed since.
-        let is_kept = scene_runs.runs.iter().all(|run| learned.result_of(&run.id).is_some());
-        let scene_runs = if is_kept { SceneRuns { state: SceneRunsState::Replay, ..scene_runs } } else { scene_runs };
-        let playback = self.playback(learner, step, &scene_runs).await?;
-        if scene_runs.state == SceneRunsState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended)
-        {
+        let is_kept = opened.runs.iter().all(|run| learned.result_of(&run.id).is_some());
+        let opened = if is_kept { SceneRuns { state: SceneRunsState::Replay, ..opened } } else { opened };
+        let playback = self.playback(learner, step, &opened).await?;
+        if opened.state == SceneRunsState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended) {
             // An earlier release may have judged these runs by other rules.
-            for (run, result) in scene_runs.runs.iter().zip(playback.results()) {
+            for (run, result) in opened.runs.iter().zip(playback.results()) {
                 learned.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
             }
         }
         learned.statements = playback.statements();
         let status;
-        (learned.show, status) = playback.visible(scene_runs.state == SceneRunsState::BeforeQuestion);
+        (learned.show, status) = playback.visible(opened.state == SceneRunsState::BeforeQuestion);
         if scene.picture == Picture::Test {
             learned.hints = playback.evaluations().first().and_then(|(task, found)| tasks::hints(text, task, found));
         }
-        let SceneRun { id, script } = scene_runs.runs[0].clone();
-        learned.run =
-            Some(OpenRun { id, script, runs: scene_runs.runs.into_iter().map(|run| run.id).collect(), status });
+        let SceneRun { id, script } = opened.runs[0].clone();
+        learned.run = Some(OpenRun { id, script, runs: opened.runs.into_iter().map(|run| run.id).collect(), status });
         Ok(learned)
     }
 
@@ -120,10 +118,10 @@ impl Tutor {
         text(step)?
             .scene(scene)
             .ok_or_else(|| bad_request("This lesson step has no such scene. Choose one of its tabs."))?;
-        let scene_runs = self.selection(learner, step).await?.scene_runs;
-        let scene_runs = scene_runs
-            .filter(|scene_runs| scene_runs.state != SceneRunsState::Replay && step.scene(&scene_runs.scene).is_some());
-        Ok(self.store(learner, &selection_key(step), &SceneSelection { scene: scene.to_owned(), scene_runs }).await?)
+        let opened = self.selection(learner, step).await?.opened;
+        let opened =
+            opened.filter(|opened| opened.state != SceneRunsState::Replay && step.scene(&opened.scene).is_some());
+        Ok(self.store(learner, &selection_key(step), &SceneSelection { scene: scene.to_owned(), opened }).await?)
     }
 
     /// Starts and selects the runs of the scene that has the scenario `script`. With switches, these are only the runs of its setting.
@@ -200,9 +198,9 @@ impl Tutor {
 
     /// Goes on after the scene's question. Fails unless the learner has answered it correctly.
     pub async fn resume(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let scene_runs = self.selected_runs(learner, step, run).await?;
+        let opened = self.selected_runs(learner, step, run).await?;
         let state = self.step_progress(learner, step).await?;
-        match text(step)?.scene(&scene_runs.scene).and_then(|scene| scene.key.as_ref()) {
+        match text(step)?.scene(&opened.scene).and_then(|scene| scene.key.as_ref()) {
             Some(key) if !state.is_right(key) => Err(TutorError::OpenQuestion),
             _ => self.skip_question(learner, step, run).await,
         }
@@ -210,23 +208,23 @@ impl Tutor {
 
     /// Goes on after the scene's question, whatever its answer.
     pub async fn skip_question(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let scene_runs = self.selected_runs(learner, step, run).await?;
-        if scene_runs.state != SceneRunsState::BeforeQuestion {
+        let opened = self.selected_runs(learner, step, run).await?;
+        if opened.state != SceneRunsState::BeforeQuestion {
             return Ok(());
         }
-        self.select_runs(learner, step, SceneRuns { state: SceneRunsState::Free, ..scene_runs }).await
+        self.select_runs(learner, step, SceneRuns { state: SceneRunsState::Free, ..opened }).await
     }
 
     /// Called when the learner has watched a scene's runs to their end. Saves the results, and completes the tasks that
     /// the runs prove.
     pub async fn finish_watching(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
-        let scene_runs = self.selected_runs(learner, step, run).await?;
-        match scene_runs.state {
+        let opened = self.selected_runs(learner, step, run).await?;
+        match opened.state {
             SceneRunsState::BeforeQuestion => return Err(TutorError::OpenQuestion),
             SceneRunsState::Replay => return Ok(()),
             SceneRunsState::Free => {}
         }
-        let playback = self.playback(learner, step, &scene_runs).await?;
+        let playback = self.playback(learner, step, &opened).await?;
         match playback.visible(false).1 {
             RunStatus::Ended => {}
             RunStatus::Failed(why) => return Err(TutorError::Bad(format!("{why} Run it again."))),
@@ -238,8 +236,8 @@ impl Tutor {
         let _guard = self.0.updating_runs.lock().await;
         let key = progress::results_key(step.number);
         let mut results: Results = self.stored(learner, &key).await?;
-        let names = playback.text.scene(&scene_runs.scene).into_iter().flat_map(|scene| &scene.runs);
-        for ((name, run), result) in names.zip(scene_runs.runs).zip(playback.results()) {
+        let names = playback.text.scene(&opened.scene).into_iter().flat_map(|scene| &scene.runs);
+        for ((name, run), result) in names.zip(opened.runs).zip(playback.results()) {
             // The runs of a test are named after the learner's choices, but each test replaces the results of the last.
             let script = if playback.learner_test.is_some() { name.script.clone() } else { run.script };
             results.insert(script, StoredResult { run: run.id, result });
@@ -282,14 +280,14 @@ impl Tutor {
         &self,
         learner: &str,
         step: &'static LessonStep,
-        scene_runs: &SceneRuns,
+        opened: &SceneRuns,
     ) -> Result<Playback, TutorError> {
         let text = text(step)?;
         // A puzzle has no rules for playing back the result of an earlier release.
-        let scene = step.scene(&scene_runs.scene).copied().unwrap_or(Scene::new("", &[]));
-        let is_new = scene_runs.state != SceneRunsState::Replay;
+        let scene = step.scene(&opened.scene).copied().unwrap_or(Scene::new("", &[]));
+        let is_new = opened.state != SceneRunsState::Replay;
         let mut playback = Playback { step, text, scene, learner_test: None, runs: Vec::new() };
-        for run in &scene_runs.runs {
+        for run in &opened.runs {
             let mut recording = self.recording(learner, run, scripts::find(&run.script), is_new).await?;
             if let Some(ending) = text.endings.get(&run.script).filter(|_| is_new) {
                 recording.expect(*ending);
@@ -339,31 +337,24 @@ impl Tutor {
     async fn selection(&self, learner: &str, step: &LessonStep) -> Result<SceneSelection, LabError> {
         let mut selection: SceneSelection = self.stored(learner, &selection_key(step)).await?;
         // A retired run can only be watched as a stored result.
-        selection.scene_runs.take_if(|scene_runs| {
-            scene_runs.state != SceneRunsState::Replay
-                && scene_runs.runs.iter().any(|run| legacy::is_retired_run(&run.script))
+        selection.opened.take_if(|opened| {
+            opened.state != SceneRunsState::Replay && opened.runs.iter().any(|run| legacy::is_retired_run(&run.script))
         });
         // A scene may have gained a run since an earlier release opened it.
-        selection
-            .scene_runs
-            .take_if(|scene_runs| scene_runs.state != SceneRunsState::Replay && lacks_a_run(step, scene_runs));
+        selection.opened.take_if(|opened| opened.state != SceneRunsState::Replay && lacks_a_run(step, opened));
         // An earlier release may have stopped for a question that the scene no longer has.
-        if let Some(scene_runs) = &mut selection.scene_runs
-            && scene_runs.state == SceneRunsState::BeforeQuestion
-            && step.scene(&scene_runs.scene).is_some_and(|scene| scene.stop.is_none())
+        if let Some(opened) = &mut selection.opened
+            && opened.state == SceneRunsState::BeforeQuestion
+            && step.scene(&opened.scene).is_some_and(|scene| scene.stop.is_none())
         {
-            scene_runs.state = SceneRunsState::Free;
+            opened.state = SceneRunsState::Free;
         }
         Ok(selection)
     }
 
-    async fn select_runs(&self, learner: &str, step: &LessonStep, scene_runs: SceneRuns) -> Result<(), TutorError> {
+    async fn select_runs(&self, learner: &str, step: &LessonStep, opened: SceneRuns) -> Result<(), TutorError> {
         Ok(self
-            .store(
-                learner,
-                &selection_key(step),
-                &SceneSelection { scene: scene_runs.scene.clone(), scene_runs: Some(scene_runs) },
-            )
+            .store(learner, &selection_key(step), &SceneSelection { scene: opened.scene.clone(), opened: Some(opened) })
             .await?)
     }
 
@@ -374,19 +365,19 @@ impl Tutor {
         step: &LessonStep,
         id: &str,
     ) -> Result<SceneRuns, TutorError> {
-        let scene_runs = self
+        let opened = self
             .selection(learner, step)
             .await?
-            .scene_runs
-            .filter(|scene_runs| scene_runs.runs.first().is_some_and(|run| run.id == id));
-        scene_runs
+            .opened
+            .filter(|opened| opened.runs.first().is_some_and(|run| run.id == id));
+        opened
             .ok_or_else(|| bad_request("You have opened a newer run, perhaps in another tab. Continue with that run."))
     }
 }
 
-fn lacks_a_run(step: &LessonStep, scene_runs: &SceneRuns) -> bool {
-    let scene = text(step).ok().and_then(|text| text.scene(&scene_runs.scene));
-    scene.is_some_and(|scene| !scene.picture.has_switches() && scene_runs.runs.len() < scene.runs.len())
+fn lacks_a_run(step: &LessonStep, opened: &SceneRuns) -> bool {
+    let scene = text(step).ok().and_then(|text| text.scene(&opened.scene));
+    scene.is_some_and(|scene| !scene.picture.has_switches() && opened.runs.len() < scene.runs.len())
 }
 
 /// The stored runs of a scene that the learner has completed.
@@ -409,15 +400,12 @@ mod tests {
 
     #[test]
     fn runs_opened_by_an_earlier_release_are_detected_if_the_scene_has_gained_a_run() {
-        let scene_runs = |scene: &str, runs| SceneRuns {
+        let opened = |scene: &str, runs| SceneRuns {
             scene: scene.to_owned(),
             runs: vec![SceneRun::default(); runs],
             state: SceneRunsState::Free,
         };
-        let all = [scene_runs("calm", 4), scene_runs("calm", 5), scene_runs("partition", 1)];
-        assert_eq!(
-            all.map(|scene_runs| lacks_a_run(course::lesson::step(6).unwrap(), &scene_runs)),
-            [true, false, false]
-        );
+        let all = [opened("calm", 4), opened("calm", 5), opened("partition", 1)];
+        assert_eq!(all.map(|opened| lacks_a_run(course::lesson::step(6).unwrap(), &opened)), [true, false, false]);
     }
 }

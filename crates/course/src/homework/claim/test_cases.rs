@@ -75,7 +75,7 @@ pub fn locked_above(sql: &str) -> Option<i64> {
 
 const NOW: &str = "clock_timestamp()";
 
-/// Inserts one slot in state `due` per `(id, test_case, offset)` tuple. The slot fires `offset` microseconds after
+/// Inserts one slot in state `due` per `(id, schedule, offset)` tuple. The slot fires `offset` microseconds after
 /// `base`, a SQL expression.
 fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> CaseStep {
     // A trace rounds times, and these can differ by a microsecond.
@@ -84,7 +84,7 @@ fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> CaseStep {
         by_time.entry(*in_us).or_default().push(id.to_string());
     }
     let order = by_time.values().map(|ids| ids.join(" together with ")).collect::<Vec<_>>().join(", ");
-    let rows = rows.iter().map(|(id, test_case, in_us)| format!("({id}, '{test_case}', {in_us})"));
+    let rows = rows.iter().map(|(id, schedule, in_us)| format!("({id}, '{schedule}', {in_us})"));
     let sql = format!(
         "insert into slot select id, schedule, {base} + in_us * interval '1 us', 'due', null, null from (values {}) as of \
          (id, schedule, in_us)",

@@ -1,4 +1,4 @@
-//! Judges submissions to exercise `check_release`. The model knows all keys with their tokens and expiries. A release
+//! Judges submissions to exercise `release`. The model knows all keys with their tokens and expiries. A release
 //! must delete its own key and change nothing else.
 
 use super::reasons::Rule;

@@ -1,6 +1,6 @@
-//! The steps of the nights. All replicas have the learner's settings, and the same script fits right and wrong locks.
+//! The steps of the nights. All replicas have the learner's settings, and the same steps fit right and wrong locks.
 //!
-//! Each try of a waiting replica stops at a gate, so the script decides when it asks. It never skips past the end of a
+//! Each try of a waiting replica stops at a gate, so the steps decide when it asks. They never skip past the end of a
 //! wait without such a try, because the replica could then get a lock that it would have given up on.
 
 use domain::action::{Action, Direction, Fire, Links, Milestone};

@@ -33,7 +33,9 @@ pub struct Limitation {
 pub const LIMITATIONS: [Limitation; 3] = [
     Limitation {
         failure: "The payment or the done mark fails or times out.",
-        consequence: "The bank may have paid, but there is no mark, so the next replica that waits pays again. A crash between the payment and the mark has the same effect if somebody fires the tick again.",
+        consequence: "The bank may have paid, but there is no mark, so the next replica that waits pays again. A crash \
+            between the payment and the mark has the same effect if \
+            somebody fires the tick again.",
         remedy: "Send an idempotency key, so that the bank can ignore the repeat. If a tick is one payment, make the \
                  key from the job’s name and the tick’s planned time. Exercise 7 closes this gap at the bank.",
         exercises: &[&pay::EXERCISE],
