@@ -7,8 +7,8 @@ use course::homework::Exercise;
 use course::homework::test_case::{ExerciseSettings, TestCase};
 use domain::action::Action;
 use domain::event::{
-    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Source, StoreCommand,
-    TestCase as OfCatalog,
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule as OfCatalog,
+    Source, StoreCommand,
 };
 use domain::ids::{CommandId, Endpoint};
 use domain::setup::{Gated, Setup};

@@ -95,7 +95,7 @@ impl CounterexampleLog {
             run: new_run_id(),
             name: "keep-searched".to_owned(),
             title,
-            tag: Some(RunKind::Homework.tag(format!("keep/{schedule}"))),
+            tag: Some(RunKind::Homework.tag(format!("keep/{test_case}"))),
             script: String::new(),
             wall_ms: chrono::Utc::now().timestamp_millis(),
             setup: Box::new(setup),

@@ -266,7 +266,7 @@ impl NightScript {
 
     fn fire(&self, replicas: &[&str]) -> Fire {
         let to = Some(replicas.iter().map(|name| (*name).to_owned()).collect());
-        Fire { test_case: self.setup.test_cases[0].name.clone(), to, again: false }
+        Fire { schedule: self.setup.schedules[0].name.clone(), to, again: false }
     }
 
     fn skip_time(&mut self, ms: u64) {

@@ -9,14 +9,14 @@ const JOB: &str = include_str!("../../../../../examples/shedlock/src/main/java/c
 const LOCKS: &str = include_str!("../../../../../examples/shedlock/src/main/java/com/example/demo/Locks.java");
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ListingLine {
+pub struct JobCodeLine {
     pub text: String,
     /// The switch that has added or changed the line.
     pub switch: Option<Switch>,
 }
 
 /// The whole listing. An empty line stands between two methods.
-pub fn of(switches: Switches) -> Vec<ListingLine> {
+pub fn of(switches: Switches) -> Vec<JobCodeLine> {
     let mut methods = vec![job(switches)];
     if switches.has(Switch::Retry) {
         methods.push(retry());
@@ -24,11 +24,11 @@ pub fn of(switches: Switches) -> Vec<ListingLine> {
     if switches.has(Switch::Lock) {
         methods.push(provider(switches));
     }
-    methods.join(&ListingLine { text: String::new(), switch: None })
+    methods.join(&JobCodeLine { text: String::new(), switch: None })
 }
 
 /// In the nights' runs only a retry reads the done mark. So the shipped job's loop gives way to a check in `retry()`.
-fn job(switches: Switches) -> Vec<ListingLine> {
+fn job(switches: Switches) -> Vec<JobCodeLine> {
     let mut lines = Vec::new();
     for mut text in method(JOB, "@Scheduled(cron").filter(|text| !text.contains("LockAssert")) {
         let mut switch = added_by(&text);
@@ -45,7 +45,7 @@ fn job(switches: Switches) -> Vec<ListingLine> {
             text = format!("  {}", text.trim_start());
         }
         if switch.is_none_or(|switch| switches.has(switch)) {
-            lines.push(ListingLine { text, switch });
+            lines.push(JobCodeLine { text, switch });
         }
     }
     lines
@@ -63,22 +63,22 @@ fn added_by(code: &str) -> Option<Switch> {
     signs.into_iter().find(|(sign, _)| code.contains(sign)).map(|(_, switch)| switch)
 }
 
-fn retry() -> Vec<ListingLine> {
-    let line = |text: String| ListingLine {
+fn retry() -> Vec<JobCodeLine> {
+    let line = |text: String| JobCodeLine {
         text: text.replace("settleInvoices()", "if (!ticks.isDone(plannedTick())) settleInvoices()"),
         switch: Some(Switch::Retry),
     };
     method(JOB, "@Scheduled(fixedDelay").map(line).collect()
 }
 
-fn provider(switches: Switches) -> Vec<ListingLine> {
+fn provider(switches: Switches) -> Vec<JobCodeLine> {
     let line = |text: String| match (text.contains("KeepAlive"), switches.has(Switch::Renew)) {
-        (true, true) => ListingLine { text, switch: Some(Switch::Renew) },
-        (true, false) => ListingLine { text: "  return table;".to_owned(), switch: Some(Switch::Lock) },
-        (false, _) => ListingLine { text, switch: Some(Switch::Lock) },
+        (true, true) => JobCodeLine { text, switch: Some(Switch::Renew) },
+        (true, false) => JobCodeLine { text: "  return table;".to_owned(), switch: Some(Switch::Lock) },
+        (false, _) => JobCodeLine { text, switch: Some(Switch::Lock) },
     };
     let class = method(LOCKS, "@Configuration").take(1).chain(method(LOCKS, "@EnableSchedulerLock").take(2));
-    let bean = method(LOCKS, "@Bean").map(line).map(|line| ListingLine { text: format!("  {}", line.text), ..line });
+    let bean = method(LOCKS, "@Bean").map(line).map(|line| JobCodeLine { text: format!("  {}", line.text), ..line });
     class.map(line).chain(bean).chain([line("}".to_owned())]).collect()
 }
 
