@@ -2,9 +2,9 @@
 //!
 //! The log comes from a state-space search, not from real processes, and its title says so.
 
-use course::homework::keep::search::{self, Trace, search};
+use course::homework::keep::search::{self, ModelTrace, search};
 use course::homework::keep::state::{
-    CallState, HolderPhase, LEASE, LockRow, ModelState, StoreReply, Timer, Transition,
+    CallState, HolderPhase, LEASE, LockRow, ModelState, ModelTransition, StoreReply, Timer,
 };
 use course::homework::keep::table::TransitionTable;
 use course::homework::{Graded, keep};
@@ -46,7 +46,7 @@ struct CounterexampleLog {
 }
 
 impl CounterexampleLog {
-    fn of(table: &TransitionTable, trace: &Trace, title: String, test_case: &str, why: &str) -> Vec<Event> {
+    fn of(table: &TransitionTable, trace: &ModelTrace, title: String, test_case: &str, why: &str) -> Vec<Event> {
         let mut log = CounterexampleLog {
             events: Vec::new(),
             at_us: SECOND_US,
@@ -113,26 +113,26 @@ impl CounterexampleLog {
         self.send("A", CommandName::Acquire);
     }
 
-    fn log_transition(&mut self, transition: Transition, before: &ModelState, state: &ModelState) {
+    fn log_transition(&mut self, transition: ModelTransition, before: &ModelState, state: &ModelState) {
         match transition {
-            Transition::SecondPasses
+            ModelTransition::SecondPasses
                 if before.row == LockRow::HeldByA && before.now < before.expires && state.now >= state.expires =>
             {
                 self.report(LockState::Expired, None, None);
             }
-            Transition::SecondPasses => {}
-            Transition::RequestArrives(StoreReply::Ok) => self.grant("A", 1, state),
-            Transition::LateRenewalArrives if state.row == LockRow::HeldByA && state.expires != before.expires => {
+            ModelTransition::SecondPasses => {}
+            ModelTransition::RequestArrives(StoreReply::Ok) => self.grant("A", 1, state),
+            ModelTransition::LateRenewalArrives if state.row == LockRow::HeldByA && state.expires != before.expires => {
                 self.grant("A", 1, state)
             }
-            Transition::RequestArrives(_) | Transition::LateRenewalArrives => {}
-            Transition::RowDeleted => {
+            ModelTransition::RequestArrives(_) | ModelTransition::LateRenewalArrives => {}
+            ModelTransition::RowDeleted => {
                 let text = format!("delete from locks where name = '{SCHEDULE}'");
                 let answer = "DELETE 1".to_owned();
                 self.push(Source::Runner, Kind::Outsider { to: Endpoint::Postgres, text, answer });
                 self.report(LockState::Free, None, None);
             }
-            Transition::BTakesOver => {
+            ModelTransition::BTakesOver => {
                 self.begin_attempt("B");
                 self.send("B", CommandName::Acquire);
                 self.grant("B", 2, state);
@@ -140,23 +140,23 @@ impl CounterexampleLog {
                 let until_us = self.at_us + u64::from(LEASE) * SECOND_US;
                 self.enter("B", 2, until_us);
             }
-            Transition::ReplyArrives(answer) => {
+            ModelTransition::ReplyArrives(answer) => {
                 let epoch = if before.a == HolderPhase::Asking { Some(1) } else { None };
                 self.answer("A", reply(answer, epoch));
             }
-            Transition::GrantArrivesTooLate => {
+            ModelTransition::GrantArrivesTooLate => {
                 self.answer("A", granted(1));
                 self.task("A", TaskState::Acquiring, TaskState::Skipped);
                 self.finish("A", Outcome::Skipped, "its grant came too late");
             }
-            Transition::TimerFires(Timer::Timeout) => self.answer("A", Reply::Unknown),
-            Transition::TimerFires(Timer::Deadline | Timer::RenewDue) => {}
+            ModelTransition::TimerFires(Timer::Timeout) => self.answer("A", Reply::Unknown),
+            ModelTransition::TimerFires(Timer::Deadline | Timer::RenewDue) => {}
         }
         self.log_replica_a(transition, before, state);
     }
 
     /// Logs what replica A did in one search step, by comparing the states before and after the step.
-    fn log_replica_a(&mut self, transition: Transition, before: &ModelState, state: &ModelState) {
+    fn log_replica_a(&mut self, transition: ModelTransition, before: &ModelState, state: &ModelState) {
         let trusted_until_us = (u64::from(state.deadline) + 1) * SECOND_US;
         if before.a == HolderPhase::Asking && state.is_a_inside() {
             return self.enter("A", 1, trusted_until_us);
@@ -170,9 +170,9 @@ impl CounterexampleLog {
         }
         if before.is_a_inside() && state.a == HolderPhase::Stopped {
             let why = match transition {
-                Transition::TimerFires(Timer::Deadline) => "its deadline is reached",
-                Transition::TimerFires(Timer::RenewDue) => "a renewal was due",
-                Transition::TimerFires(Timer::Timeout) => "its call timed out",
+                ModelTransition::TimerFires(Timer::Deadline) => "its deadline is reached",
+                ModelTransition::TimerFires(Timer::RenewDue) => "a renewal was due",
+                ModelTransition::TimerFires(Timer::Timeout) => "its call timed out",
                 _ => "the answer to its renewal",
             };
             self.push_from("A", Kind::StopAsked { attempt: attempt("A") });

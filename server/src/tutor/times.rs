@@ -46,13 +46,13 @@ struct LockTimesState {
 }
 
 /// What a run has shown, or why it shows nothing.
-type TimesRunResult = Result<(Findings, Timeline), String>;
+type TimesRunOutcome = Result<(Findings, Timeline), String>;
 
 #[derive(Default)]
 struct TimesRuns {
     open: Vec<UnfinishedRun>,
     /// The oldest first.
-    ended: VecDeque<(Scenario, TimesRunResult)>,
+    ended: VecDeque<(Scenario, TimesRunOutcome)>,
     /// What each learner waits for.
     wanted: BTreeMap<String, Vec<Scenario>>,
 }
@@ -115,7 +115,7 @@ impl LockTimes {
 }
 
 impl TimesRuns {
-    fn played(&self, scenario: &Scenario) -> Option<&TimesRunResult> {
+    fn played(&self, scenario: &Scenario) -> Option<&TimesRunOutcome> {
         self.ended.iter().find(|(other, _)| other == scenario).map(|(_, played)| played)
     }
 
@@ -137,7 +137,7 @@ impl TimesRuns {
         if is_full { Err(TooManyRuns) } else { Ok(new) }
     }
 
-    fn end(&mut self, scenario: Scenario, played: TimesRunResult) {
+    fn end(&mut self, scenario: Scenario, played: TimesRunOutcome) {
         self.open.retain(|run| run.scenario != scenario);
         let open = &self.open;
         self.wanted.retain(|_, scenarios| open.iter().any(|run| scenarios.contains(&run.scenario)));
@@ -163,7 +163,7 @@ impl LockTimesState {
         self.ended.send_replace(());
     }
 
-    async fn play_once(&self, plan: &RunPlan, cancel: &CancellationToken) -> TimesRunResult {
+    async fn play_once(&self, plan: &RunPlan, cancel: &CancellationToken) -> TimesRunOutcome {
         let tag = RunKind::Lesson.tag(format!("times/{}", plan.case.name()));
         let finished = run_cancellable(&self.tutor.0.lab, &plan.scenario(), Some(tag), cancel).await;
         match finished.outcome {

@@ -1,7 +1,7 @@
 //! Formats the model checker's counterexample for the page and the command line.
 
-use super::search::{BrokenRule, MAX_FAULT_FREE_SECOND, MAX_SECOND, Trace};
-use super::state::{CallState, HolderPhase, LockRow, ModelState, StoreReply, Timer, Transition};
+use super::search::{BrokenRule, MAX_FAULT_FREE_SECOND, MAX_SECOND, ModelTrace};
+use super::state::{CallState, HolderPhase, LockRow, ModelState, ModelTransition, StoreReply, Timer};
 use super::table::{LeaseStart, TransitionTable};
 use crate::homework::result::Failure;
 
@@ -18,7 +18,7 @@ pub struct TraceLine {
 }
 
 /// Describes each transition of a counterexample in words, for display.
-pub fn trace_lines(trace: &Trace, table: &TransitionTable) -> Vec<TraceLine> {
+pub fn trace_lines(trace: &ModelTrace, table: &TransitionTable) -> Vec<TraceLine> {
     let mut before = ModelState::start();
     let mut lines = Vec::with_capacity(trace.len());
     for (transition, state) in trace {
@@ -34,39 +34,41 @@ pub fn trace_lines(trace: &Trace, table: &TransitionTable) -> Vec<TraceLine> {
     lines
 }
 
-fn what_happens(transition: Transition, before: &ModelState, state: &ModelState) -> String {
+fn what_happens(transition: ModelTransition, before: &ModelState, state: &ModelState) -> String {
     let is_asking = before.a == HolderPhase::Asking;
     match transition {
-        Transition::SecondPasses => format!("time passes to second {}", state.now),
-        Transition::RequestArrives(StoreReply::Ok) if is_asking => {
+        ModelTransition::SecondPasses => format!("time passes to second {}", state.now),
+        ModelTransition::RequestArrives(StoreReply::Ok) if is_asking => {
             format!("A's request reaches the store: the lock is granted until second {}", state.expires)
         }
-        Transition::RequestArrives(StoreReply::Ok) => {
+        ModelTransition::RequestArrives(StoreReply::Ok) => {
             format!("A's renewal reaches the store: the lease is extended until second {}", state.expires)
         }
-        Transition::RequestArrives(StoreReply::Zero) => {
+        ModelTransition::RequestArrives(StoreReply::Zero) => {
             "A's renewal reaches the store, which answers that A no longer holds the lock".to_owned()
         }
-        Transition::RequestArrives(StoreReply::Error) => {
+        ModelTransition::RequestArrives(StoreReply::Error) => {
             "A's renewal fails with an error, so the lease is not extended".to_owned()
         }
-        Transition::LateRenewalArrives => {
+        ModelTransition::LateRenewalArrives => {
             "a renewal reaches the store after A has stopped waiting for the answer".to_owned()
         }
-        Transition::ReplyArrives(StoreReply::Ok) if is_asking => {
+        ModelTransition::ReplyArrives(StoreReply::Ok) if is_asking => {
             format!("A reads its grant and enters{}", a_continues(before, state))
         }
-        Transition::ReplyArrives(StoreReply::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
-        Transition::ReplyArrives(StoreReply::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
-        Transition::ReplyArrives(StoreReply::Error) => format!("A reads `error`{}", a_continues(before, state)),
-        Transition::GrantArrivesTooLate => {
+        ModelTransition::ReplyArrives(StoreReply::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
+        ModelTransition::ReplyArrives(StoreReply::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
+        ModelTransition::ReplyArrives(StoreReply::Error) => format!("A reads `error`{}", a_continues(before, state)),
+        ModelTransition::GrantArrivesTooLate => {
             "A's deadline has passed when the grant arrives, so A does not enter the critical section".to_owned()
         }
-        Transition::TimerFires(Timer::Deadline) => format!("A's deadline is reached{}", a_continues(before, state)),
-        Transition::TimerFires(Timer::RenewDue) => format!("a renewal is due{}", a_continues(before, state)),
-        Transition::TimerFires(Timer::Timeout) => format!("A's call times out{}", a_continues(before, state)),
-        Transition::RowDeleted => "an operator deletes the row".to_owned(),
-        Transition::BTakesOver => {
+        ModelTransition::TimerFires(Timer::Deadline) => {
+            format!("A's deadline is reached{}", a_continues(before, state))
+        }
+        ModelTransition::TimerFires(Timer::RenewDue) => format!("a renewal is due{}", a_continues(before, state)),
+        ModelTransition::TimerFires(Timer::Timeout) => format!("A's call times out{}", a_continues(before, state)),
+        ModelTransition::RowDeleted => "an operator deletes the row".to_owned(),
+        ModelTransition::BTakesOver => {
             "the lease has expired in the store, so B takes the lock and enters the critical section".to_owned()
         }
     }
@@ -110,7 +112,7 @@ fn row(state: &ModelState) -> String {
 }
 
 /// Converts a violation to the failure that the learner sees.
-pub(super) fn failure(violation: BrokenRule, trace: &Trace, table: &TransitionTable) -> Failure {
+pub(super) fn failure(violation: BrokenRule, trace: &ModelTrace, table: &TransitionTable) -> Failure {
     let lines = trace_lines(trace, table);
     let last = trace.last().map(|(_, state)| *state).unwrap_or_else(ModelState::start);
     let (reason, why, expected, observed) = match violation {

@@ -5,7 +5,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::state::{CallState, HolderPhase, LockRow, ModelState, StoreReply, Timer, Transition};
+use super::state::{CallState, HolderPhase, LockRow, ModelState, ModelTransition, StoreReply, Timer};
 use super::table::TransitionTable;
 
 /// All interleavings are explored up to this second.
@@ -26,14 +26,14 @@ pub enum BrokenRule {
 }
 
 /// A path from the initial state: each transition, paired with the resulting state.
-pub type Trace = Vec<(Transition, ModelState)>;
+pub type ModelTrace = Vec<(ModelTransition, ModelState)>;
 
 #[derive(Clone, Debug)]
 pub enum SearchOutcome {
     /// No rule is broken. Contains the number of explored states.
     Passed(u32),
     /// A broken rule, and the shortest sequence of moves that breaks it.
-    Violation(BrokenRule, Trace),
+    Violation(BrokenRule, ModelTrace),
 }
 
 /// Explores all interleavings up to [`MAX_SECOND`], then all fault-free runs up to [`MAX_FAULT_FREE_SECOND`].
@@ -84,11 +84,11 @@ impl SearchNode for FaultFree {
 
 fn breadth_first<S: SearchNode>(
     start: S,
-    next: impl Fn(&S) -> Vec<(Transition, S)>,
+    next: impl Fn(&S) -> Vec<(ModelTransition, S)>,
     violation: impl Fn(&S) -> Option<BrokenRule>,
 ) -> SearchOutcome {
     // Maps each visited state to its predecessor and the move between them.
-    let mut from: HashMap<S, Option<(S, Transition)>> = HashMap::from([(start, None)]);
+    let mut from: HashMap<S, Option<(S, ModelTransition)>> = HashMap::from([(start, None)]);
     let mut open = VecDeque::from([start]);
     while let Some(state) = open.pop_front() {
         for (transition, after) in next(&state) {
@@ -105,8 +105,8 @@ fn breadth_first<S: SearchNode>(
     SearchOutcome::Passed(u32::try_from(from.len()).unwrap_or(u32::MAX))
 }
 
-fn trace_to<S: SearchNode>(from: &HashMap<S, Option<(S, Transition)>>, to: S) -> Trace {
-    let (mut trace, mut at) = (Trace::new(), to);
+fn trace_to<S: SearchNode>(from: &HashMap<S, Option<(S, ModelTransition)>>, to: S) -> ModelTrace {
+    let (mut trace, mut at) = (ModelTrace::new(), to);
     while let Some((before, transition)) = from.get(&at).copied().flatten() {
         trace.push((transition, at.state()));
         at = before;
@@ -126,13 +126,13 @@ struct FaultFree {
 }
 
 impl FaultFree {
-    fn moves(&self, table: &TransitionTable) -> Vec<(Transition, FaultFree)> {
+    fn moves(&self, table: &TransitionTable) -> Vec<(ModelTransition, FaultFree)> {
         let state = self.state;
         let fault_free = |state| FaultFree { state, is_answered: false };
         let due = state.due(table);
         if due.contains(&Timer::Deadline) {
             return vec![(
-                Transition::TimerFires(Timer::Deadline),
+                ModelTransition::TimerFires(Timer::Deadline),
                 fault_free(state.after_timer(Timer::Deadline, table)),
             )];
         }
@@ -142,19 +142,21 @@ impl FaultFree {
         }
         match state.call {
             CallState::RequestInFlight => vec![(
-                Transition::RequestArrives(StoreReply::Ok),
+                ModelTransition::RequestArrives(StoreReply::Ok),
                 fault_free(state.after_request_arrives(StoreReply::Ok)),
             )],
             CallState::ReplyInFlight(_) => {
                 let second = ModelState { now: state.now + 1, ..state };
-                let mut moves: Vec<(Transition, FaultFree)> =
+                let mut moves: Vec<(ModelTransition, FaultFree)> =
                     state.read(table).into_iter().map(|(transition, state)| (transition, fault_free(state))).collect();
-                moves.push((Transition::SecondPasses, FaultFree { state: second, is_answered: true }));
+                moves.push((ModelTransition::SecondPasses, FaultFree { state: second, is_answered: true }));
                 moves
             }
             CallState::None => match due.first() {
-                Some(timer) => vec![(Transition::TimerFires(*timer), fault_free(state.after_timer(*timer, table)))],
-                None => vec![(Transition::SecondPasses, fault_free(ModelState { now: state.now + 1, ..state }))],
+                Some(timer) => {
+                    vec![(ModelTransition::TimerFires(*timer), fault_free(state.after_timer(*timer, table)))]
+                }
+                None => vec![(ModelTransition::SecondPasses, fault_free(ModelState { now: state.now + 1, ..state }))],
             },
         }
     }

@@ -63,7 +63,7 @@ pub enum Timer {
 
 /// A transition of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Transition {
+pub enum ModelTransition {
     /// One second passes.
     SecondPasses,
     /// A's request reaches the store, and the store produces this reply.
@@ -125,18 +125,18 @@ impl ModelState {
     }
 
     /// Lists every possible next move with its resulting state. Time advances only when none of A's timers is due.
-    pub fn moves(&self, table: &TransitionTable) -> Vec<(Transition, ModelState)> {
+    pub fn moves(&self, table: &TransitionTable) -> Vec<(ModelTransition, ModelState)> {
         let mut moves = Vec::with_capacity(8);
         let due = self.due(table);
         for timer in &due {
-            moves.push((Transition::TimerFires(*timer), self.after_timer(*timer, table)));
+            moves.push((ModelTransition::TimerFires(*timer), self.after_timer(*timer, table)));
         }
         if self.call == CallState::RequestInFlight {
             let answer = self.answer();
-            moves.push((Transition::RequestArrives(answer), self.after_request_arrives(answer)));
+            moves.push((ModelTransition::RequestArrives(answer), self.after_request_arrives(answer)));
             if self.a == HolderPhase::Renewing {
                 moves.push((
-                    Transition::RequestArrives(StoreReply::Error),
+                    ModelTransition::RequestArrives(StoreReply::Error),
                     self.after_request_arrives(StoreReply::Error),
                 ));
             }
@@ -144,19 +144,19 @@ impl ModelState {
         if self.has_late_call {
             let extended = self.after_request_arrives(self.answer());
             moves.push((
-                Transition::LateRenewalArrives,
+                ModelTransition::LateRenewalArrives,
                 ModelState { call: self.call, has_late_call: false, ..extended },
             ));
         }
         moves.extend(self.read(table));
         if self.row == LockRow::HeldByA {
-            moves.push((Transition::RowDeleted, ModelState { row: LockRow::Deleted, ..*self }));
+            moves.push((ModelTransition::RowDeleted, ModelState { row: LockRow::Deleted, ..*self }));
         }
         if matches!(self.row, LockRow::HeldByA | LockRow::Deleted) && self.now >= self.expires {
-            moves.push((Transition::BTakesOver, ModelState { row: LockRow::HeldByB, ..*self }));
+            moves.push((ModelTransition::BTakesOver, ModelState { row: LockRow::HeldByB, ..*self }));
         }
         if due.is_empty() {
-            moves.push((Transition::SecondPasses, ModelState { now: self.now + 1, ..*self }));
+            moves.push((ModelTransition::SecondPasses, ModelState { now: self.now + 1, ..*self }));
         }
         moves
     }
@@ -219,17 +219,18 @@ impl ModelState {
     }
 
     /// Delivers the store's reply to A. `None` if no reply is waiting.
-    pub(super) fn read(&self, table: &TransitionTable) -> Option<(Transition, ModelState)> {
+    pub(super) fn read(&self, table: &TransitionTable) -> Option<(ModelTransition, ModelState)> {
         let CallState::ReplyInFlight(answer) = self.call else { return None };
         let read = ModelState { call: CallState::None, ..*self };
         match (self.a, answer) {
             (HolderPhase::Asking, StoreReply::Ok) => {
                 let deadline = self.new_deadline(table);
                 Some(match self.now >= deadline {
-                    true => (Transition::GrantArrivesTooLate, ModelState { a: HolderPhase::Stopped, ..read }),
-                    false => {
-                        (Transition::ReplyArrives(answer), ModelState { a: HolderPhase::Holding, deadline, ..read })
-                    }
+                    true => (ModelTransition::GrantArrivesTooLate, ModelState { a: HolderPhase::Stopped, ..read }),
+                    false => (
+                        ModelTransition::ReplyArrives(answer),
+                        ModelState { a: HolderPhase::Holding, deadline, ..read },
+                    ),
                 })
             }
             (HolderPhase::Renewing, answer) => {
@@ -239,7 +240,10 @@ impl ModelState {
                     StoreReply::Error => table.error,
                 };
                 let has_read_zero = self.has_read_zero || answer == StoreReply::Zero;
-                Some((Transition::ReplyArrives(answer), ModelState { has_read_zero, ..read }.react(reaction, table)))
+                Some((
+                    ModelTransition::ReplyArrives(answer),
+                    ModelState { has_read_zero, ..read }.react(reaction, table),
+                ))
             }
             _ => None,
         }

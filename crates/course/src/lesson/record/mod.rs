@@ -20,7 +20,7 @@ pub const SCHEDULE: &str = "settle-invoices";
 
 /// A command that an attempt sent to a store.
 #[derive(Clone, Debug, Default)]
-pub struct CommandRecord {
+pub struct AttemptCommand {
     pub name: Option<CommandName>,
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
@@ -35,7 +35,7 @@ pub struct AttemptRecord {
     pub replica: String,
     /// When the slot became due on this replica. The attempt starts at this moment.
     pub due: Moment,
-    pub commands: BTreeMap<CommandId, CommandRecord>,
+    pub commands: BTreeMap<CommandId, AttemptCommand>,
 }
 
 impl Deref for AttemptRecord {
@@ -48,12 +48,12 @@ impl Deref for AttemptRecord {
 
 impl AttemptRecord {
     /// The commands of the attempt that have this name, in order.
-    pub fn commands(&self, name: CommandName) -> impl Iterator<Item = &CommandRecord> {
+    pub fn commands(&self, name: CommandName) -> impl Iterator<Item = &AttemptCommand> {
         self.commands.values().filter(move |command| command.name == Some(name))
     }
 
-    fn command_mut(&mut self, id: CommandId, name: &LoggedName) -> &mut CommandRecord {
-        self.commands.entry(id).or_insert_with(|| CommandRecord { name: name.known(), ..CommandRecord::default() })
+    fn command_mut(&mut self, id: CommandId, name: &LoggedName) -> &mut AttemptCommand {
+        self.commands.entry(id).or_insert_with(|| AttemptCommand { name: name.known(), ..AttemptCommand::default() })
     }
 }
 
