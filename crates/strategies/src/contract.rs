@@ -42,7 +42,7 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn on(&mut self, now: At, input: Input) -> Vec<Output<Self::Op>>;
     /// The name of the current state. It must appear in `info().transitions`.
     fn state(&self) -> &'static str;
-    /// When the strategy next needs an [`Input::Tick`]. The driver calls this again after each input.
+    /// When the strategy next needs an [`Input::Timer`]. The driver calls this again after each input.
     fn next_timer(&self) -> Option<At>;
 
     /// The driver calls this before each input, with the replica's wall clock in microseconds since the Unix epoch.
@@ -126,7 +126,7 @@ pub enum Input {
         reply: Reply,
     },
     /// The timer requested by [`Strategy::next_timer`] has fired.
-    Tick,
+    Timer,
     /// The attempt has entered its critical section, and the handler is working.
     Entered { attempt: AttemptId },
     /// The attempt did not enter its critical section, because the grant had already expired (`not_after`).
@@ -171,7 +171,7 @@ impl Input {
             | Input::EffectAnswered { attempt, .. }
             | Input::Left { attempt }
             | Input::Cancel { attempt } => Some(attempt),
-            Input::Reply { .. } | Input::Tick | Input::SessionLost { .. } | Input::Shutdown => None,
+            Input::Reply { .. } | Input::Timer | Input::SessionLost { .. } | Input::Shutdown => None,
         }
     }
 }

@@ -243,7 +243,7 @@ impl CriticalSection {
             (SectionState::Leaving, Input::EffectAnswered { answer, .. }) => self.end = Some(end_after_answer(answer)),
             (SectionState::Leaving, Input::Left { .. }) => self.state = SectionState::Outside,
             (_, Input::Cancel { .. } | Input::Shutdown) => self.stop_for(CANCELLED, out),
-            (_, Input::Tick) if self.next_timer().is_some_and(|deadline| now >= deadline) => {
+            (_, Input::Timer) if self.next_timer().is_some_and(|deadline| now >= deadline) => {
                 self.stop_for(GRANT_OVER, out);
             }
             _ => {}

@@ -104,14 +104,14 @@ impl<S: Strategy> FakeDriver<S> {
         self
     }
 
-    pub fn tick(&mut self) -> Vec<Output<S::Op>> {
-        self.feed(Input::Tick)
+    pub fn fire_timer(&mut self) -> Vec<Output<S::Op>> {
+        self.feed(Input::Timer)
     }
 
     /// Advances the clock to the strategy's next timer and fires the timer.
-    pub fn next_tick(&mut self) -> Vec<Output<S::Op>> {
+    pub fn fire_next_timer(&mut self) -> Vec<Output<S::Op>> {
         self.now = self.strategy.next_timer().expect("the strategy has a timer");
-        self.tick()
+        self.fire_timer()
     }
 
     pub fn entered(&mut self) -> Vec<Output<S::Op>> {

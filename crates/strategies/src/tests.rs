@@ -86,7 +86,7 @@ fn run_attempt<S: Strategy>(driver: &mut FakeDriver<S>, rng: &mut Rng) {
                 if let Some(at) = driver.strategy.next_timer() {
                     driver.now = driver.now.max(at);
                 }
-                driver.tick()
+                driver.fire_timer()
             }
             _ if unanswered.is_empty() => Vec::new(),
             _ => {

@@ -28,10 +28,10 @@ const MAX_OUTPUT: usize = 1 << 20;
 const MAX_LOGGED_LINES: usize = 30;
 /// The maximum size of an answer, in bytes. It is limited because answers are written to the event log.
 const MAX_ANSWER: usize = 16 << 10;
-/// How many [`TICK`]s to wait for the rest of an unfinished output line before reporting an error. Counting ticks
-/// instead of elapsed time avoids a false error after the replica was paused.
-const HALF_LINE_TICKS: u32 = 20;
-const TICK: Duration = Duration::from_millis(100);
+/// How many [`POLL_INTERVAL`]s to wait for the rest of an unfinished output line before reporting an error. Counting
+/// polls instead of elapsed time avoids a false error after the replica was paused.
+const HALF_LINE_POLLS: u32 = 20;
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long an adapter may take to exit.
 const EXIT_LIMIT: Duration = Duration::from_secs(3);
 
@@ -133,7 +133,7 @@ impl Adapter {
 
     /// Waits for the adapter's next line, without a time limit. Cancel-safe.
     pub async fn receive(&mut self) -> Result<Message, Failure> {
-        let mut ticks = 0;
+        let mut polls = 0;
         loop {
             if self.stdout.bytes_read + self.stderr.bytes_read > MAX_OUTPUT {
                 return Err(Failure::Flood);
@@ -162,9 +162,9 @@ impl Adapter {
                 () = self.stderr.read(), if !self.stderr.is_closed => {}
                 () = self.stdout.read(), if !self.stdout.is_closed => {}
                 status = self.child.wait() => return Err(status.map_or(Failure::Closed, Failure::Exited)),
-                () = sleep(TICK), if is_stuck => ticks += 1,
+                () = sleep(POLL_INTERVAL), if is_stuck => polls += 1,
             }
-            if ticks == HALF_LINE_TICKS {
+            if polls == HALF_LINE_POLLS {
                 let text = shortened(&String::from_utf8_lossy(self.stdout.unfinished()), 300);
                 return Err(if has_half_line { Failure::HalfLine(text) } else { Failure::Closed });
             }

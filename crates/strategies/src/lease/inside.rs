@@ -70,7 +70,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
 
     fn renew_if_due(&mut self, attempt: &mut LeaseAttempt, now: At, input: &Input, out: &mut Outputs<L::Op>) {
         let Phase::Inside { section, renewal: PendingCall::Scheduled(at) } = &attempt.phase else { return };
-        if *input != Input::Tick || now < *at || !section.needs_grant() {
+        if *input != Input::Timer || now < *at || !section.needs_grant() {
             return;
         }
         let lease_ms = self.settings.lease_ms;

@@ -174,7 +174,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 None
             }
             (Phase::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => Some((Outcome::Skipped, Why::Cancelled)),
-            (Phase::Waiting(until), Input::Tick) if now >= *until => {
+            (Phase::Waiting(until), Input::Timer) if now >= *until => {
                 self.begin_try(attempt, true, out);
                 None
             }

@@ -70,7 +70,7 @@ fn a_repeated_release_keeps_only_what_is_left_of_the_minimum() {
     driver.left();
     assert_eq!(driver.last_command().params.last(), Some(&Param::Int(2000)));
     driver.reply(Reply::Unknown);
-    driver.at(2500).tick();
+    driver.at(2500).fire_timer();
     assert_eq!(driver.last_command().params.last(), Some(&Param::Int(500)));
 }
 

@@ -93,7 +93,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                     }
                 }
             }
-            (PendingCall::Scheduled(at), Input::Tick) if now >= at => {
+            (PendingCall::Scheduled(at), Input::Timer) if now >= at => {
                 let may_hold = now < attempt.lease_end || self.lease.defects().retries_foreign_release;
                 (may_hold.then(|| self.release(attempt, now, &remaining, out)), false)
             }

@@ -74,7 +74,7 @@ fn busy_lock_is_retried_with_jitter_until_the_waiting_time_ends() {
         if let Some(at) = driver.strategy.next_timer() {
             pauses.push(at.0 - driver.now.0);
             driver.now = at;
-            assert_eq!(short(&driver.tick()), ["send acquire again"]);
+            assert_eq!(short(&driver.fire_timer()), ["send acquire again"]);
         }
     }
     assert_eq!(end, ["skipped: busy"]);
@@ -88,7 +88,7 @@ fn lease_counts_from_the_try_that_was_granted() {
     let mut driver = new_driver_with(|s| s.acquire_timeout_ms = 1000);
     driver.due();
     driver.reply(rows(0));
-    driver.at(1200).tick();
+    driver.at(1200).fire_timer();
     driver.at(1210);
     assert_eq!(short(&driver.reply(granted(2))), ["enter until 4150"]);
 }
@@ -110,7 +110,7 @@ fn unanswered_acquire_is_released_with_the_same_token() {
     assert_eq!(driver.last_command().params[1], asked);
     driver.at(1400);
     assert_eq!(short(&driver.reply(Reply::Unknown)), ["discard"]);
-    assert_eq!(short(&driver.next_tick()), ["send release again"]);
+    assert_eq!(short(&driver.fire_next_timer()), ["send release again"]);
     assert_eq!(short(&driver.reply(rows(1))), ["skipped: no answer"]);
 }
 
@@ -127,7 +127,7 @@ fn release_is_retried_until_the_lease_expires() {
         }
         driver.now = driver.strategy.next_timer().unwrap();
         assert!(driver.now < At(4000), "retried after the lease's end: {:?}", driver.now);
-        assert_eq!(short(&driver.tick()), ["send release again"]);
+        assert_eq!(short(&driver.fire_timer()), ["send release again"]);
         tries += 1;
     };
     assert_eq!(end, ["failed: handler failed"]);
@@ -138,14 +138,14 @@ fn release_is_retried_until_the_lease_expires() {
 fn release_is_retried_for_longer_after_a_renewal() {
     for reply in [rows(1), Reply::Unknown] {
         let mut driver = new_driver_with(|s| s.renew = true);
-        driver.enter_at_once().at(3000).tick();
+        driver.enter_at_once().at(3000).fire_timer();
         driver.reply(reply);
         driver.work_ended(WorkEnd::Failed);
         driver.left();
         driver.at(3500);
         driver.reply(Reply::NotSent);
         driver.at(5500);
-        assert_eq!(short(&driver.tick()), ["send release again"], "the renewal may hold until 6000");
+        assert_eq!(short(&driver.fire_timer()), ["send release again"], "the renewal may hold until 6000");
         assert_eq!(short(&driver.at(6000).reply(Reply::NotSent)), ["failed: handler failed"]);
     }
 }
@@ -156,7 +156,7 @@ fn release_is_not_retried_after_a_pause_past_the_lease() {
     driver.enter_at_once().work_ended(WorkEnd::Failed);
     driver.left();
     driver.reply(Reply::Busy);
-    assert_eq!(short(&driver.at(9000).tick()), ["failed: handler failed"]);
+    assert_eq!(short(&driver.at(9000).fire_timer()), ["failed: handler failed"]);
 }
 
 #[test]
@@ -197,11 +197,11 @@ fn deadline_stops_a_cooperative_handler_even_during_a_renewal() {
         let mut driver = new_driver_with(|s| s.renew = renewing);
         driver.enter_at_once();
         if renewing {
-            assert_eq!(short(&driver.at(2000).tick()), ["send renew"]);
+            assert_eq!(short(&driver.at(2000).fire_timer()), ["send renew"]);
         }
         assert_eq!(driver.strategy.next_timer(), Some(At(3950)));
-        assert!(driver.at(3949).tick().is_empty());
-        assert_eq!(short(&driver.at(3950).tick()), ["stop"]);
+        assert!(driver.at(3949).fire_timer().is_empty());
+        assert_eq!(short(&driver.at(3950).fire_timer()), ["stop"]);
         assert_eq!(short(&driver.work_ended(WorkEnd::Stopped)), ["leave at once: grant expired"]);
         if renewing {
             assert!(driver.left().is_empty(), "a second command was sent before the renewal was answered");
@@ -216,7 +216,7 @@ fn deadline_stops_a_cooperative_handler_even_during_a_renewal() {
 #[test]
 fn work_that_ends_after_the_stop_sends_no_effect() {
     let mut driver = new_driver();
-    driver.enter_at_once().at(3950).tick();
+    driver.enter_at_once().at(3950).fire_timer();
     assert_eq!(short(&driver.work_ended(WorkEnd::Done)), ["leave at once: grant expired"]);
 }
 
@@ -225,10 +225,10 @@ fn deadline_is_not_checked_at_gate_effect_but_after_it() {
     let mut driver = new_driver();
     driver.enter_at_once().work_ended(WorkEnd::Done);
     assert_eq!(driver.strategy.next_timer(), None);
-    assert!(driver.at(8000).tick().is_empty());
+    assert!(driver.at(8000).fire_timer().is_empty());
     assert!(driver.effect_sent().is_empty());
-    assert_eq!(driver.strategy.next_timer(), Some(At(3950)), "the deadline has passed, so a tick is due at once");
-    assert_eq!(short(&driver.tick()), ["leave at once: grant expired"]);
+    assert_eq!(driver.strategy.next_timer(), Some(At(3950)), "the deadline has passed, so the timer is due at once");
+    assert_eq!(short(&driver.fire_timer()), ["leave at once: grant expired"]);
     assert_eq!(short(&driver.left()), ["send release"]);
     assert!(driver.reply(rows(0)).is_empty(), "the answer is still awaited");
     assert_eq!(driver.strategy.state(), "settling");
@@ -264,7 +264,7 @@ fn effect_answer_decides_the_outcome_whenever_it_arrives() {
                 driver.answered(answer.clone());
                 driver.left();
             } else {
-                driver.at(3950).tick();
+                driver.at(3950).fire_timer();
                 if place == 1 {
                     assert!(driver.answered(answer.clone()).is_empty());
                 }
@@ -285,7 +285,7 @@ fn stubborn_handler_has_no_deadline_inside() {
     assert_eq!(short(&driver.reply(granted(1))), ["enter until 3950"], "the replica checks it before entering");
     driver.entered();
     assert_eq!(driver.strategy.next_timer(), None);
-    assert!(driver.at(9000).tick().is_empty());
+    assert!(driver.at(9000).fire_timer().is_empty());
     assert_eq!(short(&driver.work_ended(WorkEnd::Done)), ["effect until ever"]);
     driver.effect_sent();
     assert_eq!(driver.strategy.next_timer(), None);
@@ -297,7 +297,7 @@ fn stubborn_handler_has_no_deadline_inside() {
 #[test]
 fn stubborn_handler_continues_after_a_failed_renewal() {
     let mut driver = new_driver_with(|s| (s.handler, s.renew) = (Handler::Stubborn, true));
-    driver.enter_at_once().at(2000).tick();
+    driver.enter_at_once().at(2000).fire_timer();
     assert!(driver.reply(rows(0)).is_empty());
     assert_eq!(driver.strategy.state(), "working");
     assert_eq!(driver.strategy.next_timer(), None);
@@ -308,11 +308,11 @@ fn renewal_is_sent_after_a_third_of_the_lease_and_counts_from_then() {
     let mut driver = new_driver_with(|s| s.renew = true);
     driver.enter_at_once();
     assert_eq!(driver.strategy.next_timer(), Some(At(2000)));
-    assert_eq!(short(&driver.at(2000).tick()), ["send renew"]);
+    assert_eq!(short(&driver.at(2000).fire_timer()), ["send renew"]);
     assert_eq!(short(&driver.at(2100).reply(rows(1))), ["extended until 4950"]);
     assert_eq!(driver.strategy.next_timer(), Some(At(3000)));
     driver.at(2900).work_ended(WorkEnd::Done);
-    assert_eq!(short(&driver.at(3000).tick()), ["send renew"], "the lease is renewed at gate effect, too");
+    assert_eq!(short(&driver.at(3000).fire_timer()), ["send renew"], "the lease is renewed at gate effect, too");
     driver.reply(rows(1));
     driver.effect_sent();
     assert_eq!(short(&driver.answered(EffectAnswer::Accepted)), ["leave until 5950: effect accepted"]);
@@ -322,7 +322,7 @@ fn renewal_is_sent_after_a_third_of_the_lease_and_counts_from_then() {
 #[test]
 fn renewal_of_a_lost_lock_stops_the_handler() {
     let mut driver = new_driver_with(|s| s.renew = true);
-    driver.enter_at_once().at(2000).tick();
+    driver.enter_at_once().at(2000).fire_timer();
     assert_eq!(short(&driver.reply(rows(0))), ["stop"]);
     assert_eq!(short(&driver.work_ended(WorkEnd::Stopped)), ["leave at once: lock lost"]);
     driver.left();
@@ -333,7 +333,7 @@ fn renewal_of_a_lost_lock_stops_the_handler() {
 fn lock_lost_at_gate_effect_ends_the_attempt_after_the_gate() {
     let mut driver = new_driver_with(|s| s.renew = true);
     driver.enter_at_once().work_ended(WorkEnd::Done);
-    driver.at(2000).tick();
+    driver.at(2000).fire_timer();
     assert!(driver.reply(rows(0)).is_empty());
     assert_eq!(short(&driver.effect_sent()), ["leave at once: lock lost"]);
 }
@@ -341,11 +341,11 @@ fn lock_lost_at_gate_effect_ends_the_attempt_after_the_gate() {
 #[test]
 fn unanswered_renewal_is_retried_before_the_deadline() {
     let mut driver = new_driver_with(|s| s.renew = true);
-    driver.enter_at_once().at(2000).tick();
+    driver.enter_at_once().at(2000).fire_timer();
     assert_eq!(short(&driver.at(2200).reply(Reply::Unknown)), ["discard"]);
     driver.now = driver.strategy.next_timer().unwrap();
     assert!((2250..2300).contains(&driver.now.0), "{:?}", driver.now);
-    assert_eq!(short(&driver.tick()), ["send renew again"]);
+    assert_eq!(short(&driver.fire_timer()), ["send renew again"]);
     let until = driver.now.plus(2950).0;
     assert_eq!(short(&driver.reply(rows(1))), [format!("extended until {until}")]);
 }
@@ -356,12 +356,12 @@ fn holder_that_cannot_renew_stops_at_its_deadline() {
     driver.enter_at_once();
     loop {
         driver.now = driver.strategy.next_timer().unwrap();
-        match &short(&driver.tick())[..] {
+        match &short(&driver.fire_timer())[..] {
             [stop] if stop == "stop" => break,
             [renew] if renew.starts_with("send renew") => {
                 let late = driver.now.plus(200);
                 if late >= At(3950) {
-                    assert_eq!(short(&driver.at(3950).tick()), ["stop"]);
+                    assert_eq!(short(&driver.at(3950).fire_timer()), ["stop"]);
                     break;
                 }
                 driver.now = late;
@@ -376,8 +376,8 @@ fn holder_that_cannot_renew_stops_at_its_deadline() {
 #[test]
 fn late_renewal_does_not_revive_a_stopped_handler() {
     let mut driver = new_driver_with(|s| s.renew = true);
-    driver.enter_at_once().at(2000).tick();
-    driver.at(3950).tick();
+    driver.enter_at_once().at(2000).fire_timer();
+    driver.at(3950).fire_timer();
     assert!(driver.reply(rows(1)).is_empty(), "a handler that was told to stop does not continue");
     driver.work_ended(WorkEnd::Stopped);
     driver.left();
@@ -451,7 +451,7 @@ fn shutdown_stops_the_handler_like_a_cancel() {
 fn unknown_inputs_are_ignored() {
     let mut driver = new_driver();
     assert!(driver.entered().is_empty());
-    assert!(driver.tick().is_empty());
+    assert!(driver.fire_timer().is_empty());
     driver.enter_at_once();
     let strange = Input::Reply { command: CommandId(99), sent: At(0), reply: granted(1) };
     assert!(driver.feed(strange).is_empty());

@@ -23,7 +23,7 @@ where
         let replica = &world.replicas[r];
         match replica.position {
             _ if !replica.alive => None,
-            _ if replica.strategy.next_timer().is_some_and(|at| at <= world.now) => Some(ModelStep::Tick(r)),
+            _ if replica.strategy.next_timer().is_some_and(|at| at <= world.now) => Some(ModelStep::Timer(r)),
             Position::AtEnter { .. } => Some(ModelStep::Enter(r)),
             Position::AtEffect { .. } => Some(ModelStep::SendEffect(r)),
             _ if replica.unanswered.iter().any(|(.., until)| *until <= world.now) => Some(ModelStep::TimedOut(r)),
@@ -118,7 +118,7 @@ where
                 Position::Nowhere | Position::AtEffect { .. } => {}
             }
             if replica.strategy.next_timer().is_some_and(|at| at <= world.now) {
-                steps.push(ModelStep::Tick(r));
+                steps.push(ModelStep::Timer(r));
             }
         }
         if world.faults == 0 && self.bounds.fault.is_some() {
@@ -172,7 +172,7 @@ where
                 let due = Input::Due { attempt: self.attempt(r), slot, lock: LOCK.to_owned(), token, jitter: 0 };
                 self.feed(world, r, due);
             }
-            ModelStep::Tick(r) => self.feed(world, r, Input::Tick),
+            ModelStep::Timer(r) => self.feed(world, r, Input::Timer),
             ModelStep::Enter(r) => {
                 let Position::AtEnter { not_after } = world.replicas[r].position.clone() else { return None };
                 if not_after.is_none_or(|until| world.now < until) {

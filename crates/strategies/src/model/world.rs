@@ -155,7 +155,7 @@ pub enum ModelStep {
     Time,
     /// The job becomes due on this replica, which starts an attempt.
     Fire(usize),
-    Tick(usize),
+    Timer(usize),
     Enter(usize),
     /// The replica's job handler finishes its work.
     Finish(usize),

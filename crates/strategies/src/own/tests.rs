@@ -52,7 +52,7 @@ proptest! {
         let (mut now, mut held, mut finished) = (At(0), 0, 0);
         for choice in choices.into_iter().chain([999; 30]) {
             let input = match choice {
-                0..200 => { now = now.plus(1100); Input::Tick }
+                0..200 => { now = now.plus(1100); Input::Timer }
                 200..230 => Input::Cancel { attempt: attempt() },
                 230..260 => Input::SessionLost { session: Session(domain::strategy::own::SESSION) },
                 _ if pending.is_empty() => break,

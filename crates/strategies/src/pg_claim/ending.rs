@@ -148,7 +148,7 @@ impl PgClaim {
                     self.on_closing_answer(attempt, &mut ending, now, reply, out)
                 }
             }
-            (PendingCommand::Scheduled(at), Input::Tick) if now >= *at => {
+            (PendingCommand::Scheduled(at), Input::Timer) if now >= *at => {
                 if ending.needs_lookup {
                     ending.command = PendingCommand::InFlight(self.send(attempt, ClaimAction::Look, true, out));
                 } else {

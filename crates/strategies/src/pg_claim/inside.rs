@@ -107,7 +107,7 @@ impl PgClaim {
                 _ => (ClaimAction::Key { version }, CallPurpose::Key, true),
             },
             PendingCommand::Idle
-                if section.needs_grant() && *input == Input::Tick && next_heartbeat.is_some_and(|at| now >= at) =>
+                if section.needs_grant() && *input == Input::Timer && next_heartbeat.is_some_and(|at| now >= at) =>
             {
                 (ClaimAction::Renew { version }, CallPurpose::Heartbeat, attempt.tries > 0)
             }

@@ -206,7 +206,7 @@ impl PgClaim {
             (Phase::Claiming(command), Input::Reply { command: answered, sent, reply }) if command == answered => {
                 self.on_claimed(attempt, now, *sent, reply, out)
             }
-            (Phase::Waiting { until, is_second_look }, Input::Tick) if now >= *until => {
+            (Phase::Waiting { until, is_second_look }, Input::Timer) if now >= *until => {
                 // Reading the slot again to confirm an overdue heartbeat does not count as a retry. Retries skip their
                 // gate, but this read must stop at its gate.
                 let is_retry = !is_second_look;
@@ -360,7 +360,7 @@ impl PgClaim {
                     }
                 }
             }
-            (PendingCommand::Scheduled(at), Input::Tick) if now >= at => {
+            (PendingCommand::Scheduled(at), Input::Timer) if now >= at => {
                 let command = PendingCommand::InFlight(self.send(attempt, ClaimAction::Look, true, out));
                 attempt.phase = Phase::LookingUp { claimed, command };
             }

@@ -86,7 +86,7 @@ fn dead_claim_is_rescued_only_after_a_second_look() {
     driver.due();
     assert!(driver.reply(slot_row("claimed", 1, Some("x"), true)).is_empty());
     assert_eq!(driver.strategy.next_timer(), Some(At(2000)), "one heartbeat interval later");
-    assert_eq!(short(&driver.at(2000).tick()), ["send look"]);
+    assert_eq!(short(&driver.at(2000).fire_timer()), ["send look"]);
     assert_eq!(short(&driver.reply(slot_row("claimed", 1, Some("x"), true))), ["send rescue"]);
     assert_eq!(short(&driver.reply(rescued(2, "claimed"))), ["enter until 4950"]);
     // No takeover happens if the second read shows a fresh heartbeat, from the holder or from a new owner.
@@ -94,7 +94,7 @@ fn dead_claim_is_rescued_only_after_a_second_look() {
         let mut driver = new_driver(None);
         driver.due();
         driver.reply(slot_row("claimed", 1, Some("x"), true));
-        driver.at(2000).tick();
+        driver.at(2000).fire_timer();
         assert_eq!(short(&driver.reply(second)), ["skipped: busy"]);
     }
     let mut driver = new_driver(Some("rescues-live"));
@@ -107,9 +107,9 @@ fn unanswered_look_restarts_the_check_for_a_dead_claim() {
     let mut driver = FakeDriver::<PgClaim>::new(&Setup { acquire_timeout_ms: 20_000, ..Setup::default() }, None);
     driver.due();
     driver.reply(slot_row("claimed", 1, Some("x"), true));
-    driver.at(2000).tick();
+    driver.at(2000).fire_timer();
     assert_eq!(short(&driver.reply(Reply::Unknown)), ["discard"]);
-    driver.next_tick();
+    driver.fire_next_timer();
     assert!(driver.reply(slot_row("claimed", 1, Some("x"), true)).is_empty(), "dead for the first time again");
 }
 
@@ -118,7 +118,7 @@ fn dead_claim_with_a_key_ends_as_doubtful() {
     let mut driver = new_driver(None);
     driver.due();
     driver.reply(slot_row("sending", 1, Some("x"), true));
-    driver.at(2000).tick();
+    driver.at(2000).fire_timer();
     driver.reply(slot_row("sending", 1, Some("x"), true));
     assert_eq!(
         short(&driver.reply(rescued(2, "doubtful"))),
@@ -164,7 +164,7 @@ fn lookup_of_a_claim_ends_with_its_lease() {
         if !end.is_empty() {
             break end;
         }
-        driver.next_tick();
+        driver.fire_next_timer();
     };
     assert_eq!(end, ["skipped: no answer"]);
     assert!(driver.now < At(4000), "{:?}", driver.now);
@@ -201,7 +201,7 @@ fn deadline_ends_an_attempt_that_is_writing_its_key() {
     enter(&mut driver);
     driver.work_ended(WorkEnd::Done);
     assert_eq!(driver.strategy.next_timer(), Some(At(3950)));
-    assert_eq!(short(&driver.at(3950).tick()), ["leave at once: grant expired"]);
+    assert_eq!(short(&driver.at(3950).fire_timer()), ["leave at once: grant expired"]);
     assert!(driver.left().is_empty(), "a second command was sent before the first was answered");
     assert_eq!(short(&driver.reply(rows(1))), ["send release"], "no effect was sent, so others may run the slot");
     assert_eq!(short(&driver.reply(rows(1))), ["lost: grant expired"]);
@@ -221,7 +221,7 @@ fn effect_answer_decides_how_the_slot_ends() {
             let mut driver = new_driver(None);
             send_effect(&mut driver);
             let sent = if late {
-                driver.at(3950).tick();
+                driver.at(3950).fire_timer();
                 assert!(driver.left().is_empty(), "the answer is awaited");
                 assert_eq!(driver.strategy.state(), "settling");
                 short(&driver.answered(answer.clone()))
@@ -245,10 +245,10 @@ fn unanswered_completion_is_looked_up() {
     driver.answered(EffectAnswer::Accepted);
     driver.left();
     assert_eq!(short(&driver.reply(Reply::Unknown)), ["discard"]);
-    assert_eq!(short(&driver.next_tick()), ["send look again"]);
+    assert_eq!(short(&driver.fire_next_timer()), ["send look again"]);
     assert_eq!(short(&driver.reply(slot_row("sending", 1, Some("token-1"), false))), ["send complete again"]);
     assert_eq!(short(&driver.reply(Reply::Unknown)), ["discard"]);
-    driver.next_tick();
+    driver.fire_next_timer();
     assert_eq!(short(&driver.reply(slot_row("done", 1, Some("token-1"), false))), ["executed: effect accepted"]);
 }
 
@@ -257,9 +257,9 @@ fn heartbeat_of_a_lost_claim_stops_the_handler() {
     let mut driver = FakeDriver::<PgClaim>::new(&Setup { renew: true, ..Setup::default() }, None);
     enter(&mut driver);
     assert_eq!(driver.strategy.next_timer(), Some(At(2000)));
-    assert_eq!(short(&driver.at(2000).tick()), ["send renew"]);
+    assert_eq!(short(&driver.at(2000).fire_timer()), ["send renew"]);
     assert_eq!(short(&driver.reply(rows(1))), ["extended until 4950"]);
-    assert_eq!(short(&driver.at(3000).tick()), ["send renew"]);
+    assert_eq!(short(&driver.at(3000).fire_timer()), ["send renew"]);
     assert_eq!(short(&driver.reply(rows(0))), ["stop"]);
 }
 
@@ -267,7 +267,7 @@ fn heartbeat_of_a_lost_claim_stops_the_handler() {
 fn key_waits_for_the_answer_to_a_heartbeat() {
     let mut driver = FakeDriver::<PgClaim>::new(&Setup { renew: true, ..Setup::default() }, None);
     enter(&mut driver);
-    driver.at(2000).tick();
+    driver.at(2000).fire_timer();
     assert!(driver.work_ended(WorkEnd::Done).is_empty(), "`key` was sent before the heartbeat was answered");
     assert_eq!(short(&driver.reply(rows(1))), ["send key"]);
 }

@@ -13,7 +13,7 @@ fn statement(setup: &Setup, variant: Option<&'static str>, token: &str, replies:
     for (now, reply) in replies {
         driver.at(*now).reply(reply.clone());
         driver.entered();
-        driver.tick();
+        driver.fire_timer();
     }
     driver.sent.last().unwrap().2.clone()
 }
@@ -105,9 +105,9 @@ fn leads_on_ignores_its_deadline_and_failed_renewals() {
     driver.due();
     assert_eq!(short(&driver.reply(granted(1))), ["enter until ever"]);
     driver.entered();
-    driver.at(2000).tick();
+    driver.at(2000).fire_timer();
     assert_eq!(short(&driver.at(2200).reply(Reply::Unknown)), ["discard"]);
-    assert_eq!(short(&driver.at(9000).tick()), ["send renew again"]);
+    assert_eq!(short(&driver.at(9000).fire_timer()), ["send renew again"]);
     assert!(driver.reply(rows(0)).is_empty());
     assert_eq!(driver.strategy.state(), "working");
     assert_eq!(short(&driver.work_ended(WorkEnd::Done)), ["effect until ever"]);

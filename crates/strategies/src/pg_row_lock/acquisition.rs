@@ -96,7 +96,7 @@ impl PgRowLock {
         let Phase::Acquiring(step) = &attempt.phase else { return None };
         match (step, input) {
             (Acquisition::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => return Some(CANCELLED),
-            (Acquisition::Waiting(until), Input::Tick) if now >= *until => {
+            (Acquisition::Waiting(until), Input::Timer) if now >= *until => {
                 self.begin_acquisition(attempt, false, out);
             }
             (Acquisition::Acquiring(_), Input::Cancel { .. } | Input::Shutdown) => {

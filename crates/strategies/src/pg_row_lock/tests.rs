@@ -169,13 +169,13 @@ fn rejected_effect_in_the_ledger_is_rolled_back() {
 fn transaction_stays_open_until_its_effect_is_answered() {
     let mut driver = new_driver(with_ledger, None);
     send_effect(&mut driver);
-    assert_eq!(short(&driver.at(9950).tick()), ["leave at once: grant expired"]);
+    assert_eq!(short(&driver.at(9950).fire_timer()), ["leave at once: grant expired"]);
     assert!(driver.left().is_empty());
     assert_eq!(short(&driver.answered(EffectAnswer::Accepted)), ["send release"]);
     assert_eq!(short(&driver.reply(rows(0))), ["executed: effect accepted"]);
     let mut driver = new_driver(with_ledger, None);
     send_effect(&mut driver);
-    driver.at(9950).tick();
+    driver.at(9950).fire_timer();
     driver.left();
     let unknown = short(&driver.answered(EffectAnswer::Unknown));
     assert_eq!(unknown, ["discard", "failed: effect unanswered"], "closing the connection undoes the effect");

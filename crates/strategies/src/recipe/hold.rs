@@ -31,7 +31,7 @@ impl<R: Recipe> RecipeMachine<R> {
             }
             _ => {}
         }
-        let is_due = *input == Input::Tick && self.is_due(now);
+        let is_due = *input == Input::Timer && self.is_due(now);
         let must_stop = attempt.is_cancelled && self.in_flight.is_none();
         match &mut attempt.phase {
             Phase::Acquiring if must_stop => self.skip(attempt, now, Why::Cancelled, out),

@@ -190,7 +190,7 @@ impl<R: Recipe> RecipeMachine<R> {
                 self.recipe.read_renewal(&action, &reply, now);
                 self.timer = self.previous.is_some().then(|| self.renew_at(sent));
             }
-            Input::Tick if self.is_due(now) => {
+            Input::Timer if self.is_due(now) => {
                 if let Some((request, action)) = self.previous.clone().zip(self.recipe.between_slots()) {
                     self.push(RecipeCommand::Lock(request, action), None, out);
                 }

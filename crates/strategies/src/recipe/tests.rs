@@ -68,7 +68,7 @@ fn candidate_counts_the_lease_from_its_own_first_look() {
 fn slot_waits_for_a_renewal_between_slots_and_survives_its_lost_reply() {
     let (mut leader, mut store) = (FakeDriver::<K8sLease>::new(&setup(), None), Default::default());
     work(&mut leader, &mut store, EffectAnswer::Accepted);
-    assert_eq!(short(&leader.next_tick()), ["send renew"]);
+    assert_eq!(short(&leader.fire_next_timer()), ["send renew"]);
     assert_eq!(leader.at(2000).due(), []);
     leader.sent.last().unwrap().2.apply(&mut store, leader.now);
     assert_eq!(short(&leader.reply(Reply::Unknown)), ["discard", "send look"]);

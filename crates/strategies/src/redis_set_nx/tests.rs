@@ -80,7 +80,7 @@ fn overtaken_attempt_retries_with_a_new_epoch_and_a_new_token() {
     assert_eq!(short(&driver.reply(rows(0))), ["send release"]);
     assert!(driver.reply(count(1)).is_empty());
     assert_eq!(driver.strategy.state(), "waiting");
-    assert_eq!(short(&driver.next_tick()), ["send mint again"]);
+    assert_eq!(short(&driver.fire_next_timer()), ["send mint again"]);
     assert_eq!(short(&driver.reply(granted(9))), ["send acquire again"]);
     assert_ne!(driver.last_command().params[1], first);
     driver.reply(ok());
@@ -93,7 +93,7 @@ fn overtake(driver: &mut FakeDriver<RedisSetNx>) {
     driver.reply(ok());
     driver.reply(rows(0));
     driver.reply(count(1));
-    driver.next_tick();
+    driver.fire_next_timer();
 }
 
 /// An attempt retries after another replica published a newer epoch. The retry finds the lock busy, and the attempt
@@ -248,7 +248,7 @@ fn insists_repeats_a_release_that_was_answered_with_not_yours() {
     driver.left();
     for _ in 0..20 {
         assert!(driver.reply(count(0)).is_empty());
-        assert_eq!(short(&driver.next_tick()), ["send release again"]);
+        assert_eq!(short(&driver.fire_next_timer()), ["send release again"]);
     }
     assert!(driver.now > At(4000), "beyond the lease's end");
 }
@@ -273,7 +273,7 @@ fn leaks_cancelled_waits_until_the_lease_expires() {
     driver.work_ended(WorkEnd::Stopped);
     assert!(driver.left().is_empty());
     assert_eq!(driver.strategy.next_timer(), Some(At(4000)));
-    assert_eq!(short(&driver.at(4000).tick()), ["failed: cancelled"]);
+    assert_eq!(short(&driver.at(4000).fire_timer()), ["failed: cancelled"]);
 }
 
 #[test]

@@ -99,7 +99,7 @@ fn each_try_has_a_new_token() {
         if !end.is_empty() {
             break end;
         }
-        assert_eq!(short(&driver.next_tick()), ["send acquire again"; 5]);
+        assert_eq!(short(&driver.fire_next_timer()), ["send acquire again"; 5]);
         tokens.push(driver.last_command().params[1].clone());
     };
     assert_eq!(end, ["skipped: no quorum"]);
@@ -118,7 +118,7 @@ fn one_dead_node_stops_neither_grant_nor_release() {
     assert_eq!(short(&driver.left()), ["send release"; 5]);
     assert!(driver.answer_all([count(1), Reply::NotSent, count(1), count(1), count(1)]).is_empty());
     for _ in 0..2 {
-        assert_eq!(short(&driver.next_tick()), ["send release again"]);
+        assert_eq!(short(&driver.fire_next_timer()), ["send release again"]);
         if driver.strategy.state() == "releasing" {
             let end = short(&driver.reply(Reply::NotSent));
             if !end.is_empty() {
@@ -164,7 +164,7 @@ fn renewal_needs_a_quorum() {
         driver.due();
         driver.answer_all([ok(), ok(), ok(), ok(), ok()]);
         driver.entered();
-        assert_eq!(short(&driver.at(2000).tick()), ["send renew"; 5]);
+        assert_eq!(short(&driver.at(2000).fire_timer()), ["send renew"; 5]);
         driver
     };
     let mut driver = renewing();
@@ -180,13 +180,13 @@ fn renewal_needs_a_quorum() {
 }
 
 #[test]
-fn duplicate_ticks_and_unknown_replies_are_ignored() {
+fn duplicate_timers_and_unknown_replies_are_ignored() {
     let mut driver = new_driver_with(None, |setup| setup.renew = true);
     driver.due();
     driver.answer_all([ok(), ok(), ok(), ok(), ok()]);
     driver.entered();
-    driver.at(2000).tick();
-    assert!(driver.tick().is_empty(), "a renewal is under way");
+    driver.at(2000).fire_timer();
+    assert!(driver.fire_timer().is_empty(), "a renewal is under way");
     let before = driver.strategy.clone();
     assert!(driver.feed(Input::Reply { command: CommandId(999), sent: At(0), reply: ok() }).is_empty());
     let (command, sent, _) = driver.sent[0].clone();

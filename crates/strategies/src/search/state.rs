@@ -207,7 +207,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
             let Some((at, r)) = timers.min().filter(|(at, _)| *at <= end) else { break };
             self.set_clock(rules, at);
             let (was_inside, waiting) = (self.world.replicas[r].inside, self.commands_at_gate(r));
-            rules.feed(&mut self.world, r, Input::Tick);
+            rules.feed(&mut self.world, r, Input::Timer);
             // When a replica leaves its critical section, cancel its commands that are still held at a gate.
             if was_inside && !self.world.replicas[r].inside {
                 waiting.into_iter().for_each(|id| self.fail(rules, id, Reply::NotSent));

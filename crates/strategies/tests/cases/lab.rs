@@ -124,7 +124,7 @@ impl Lab {
                     self.feed(&name, Input::Reply { command, sent, reply: Reply::Unknown });
                 }
                 if self.of(&name).strategy.next_timer().is_some_and(|at| at <= now) {
-                    self.feed(&name, Input::Tick);
+                    self.feed(&name, Input::Timer);
                 }
             }
         }

@@ -2,7 +2,7 @@
 //! and renewal settings, and pause or crash replicas at any gate. Both `redlock` replicas reach all five nodes.
 //!
 //! The invariants are checked after every step. Each state machine also gets inputs that it must ignore: early timer
-//! ticks and duplicate replies.
+//! inputs and duplicate replies.
 
 use std::cell::Cell;
 
@@ -116,12 +116,12 @@ fn is_likely(step: &ModelStep, choice: u16) -> bool {
     }
 }
 
-/// Checks that each strategy ignores early timer ticks and duplicates of the replies that it just received.
+/// Checks that each strategy ignores early timer inputs and duplicates of the replies that it just received.
 fn repeated_inputs_are_ignored<S: Checkable>(before: &World<S>, after: &World<S>) -> Result<(), TestCaseError> {
     for (was, is) in before.replicas.iter().zip(&after.replicas).filter(|(_, is)| is.alive) {
         let mut inputs = Vec::new();
         if is.strategy.next_timer().is_none_or(|at| at > after.now) {
-            inputs.push(Input::Tick);
+            inputs.push(Input::Timer);
         }
         for &(command, sent, _) in was.unanswered.iter().filter(|unanswered| !is.unanswered.contains(unanswered)) {
             let yes = Reply::Rows { affected: 1, row: vec![Param::Int(1)] };

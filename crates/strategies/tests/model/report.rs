@@ -107,7 +107,7 @@ fn describe<S: Checkable>(step: &ModelStep, before: &World<S>) -> String {
     match step {
         ModelStep::Time => "time passes".to_owned(),
         ModelStep::Fire(r) => format!("{} gets the slot", NAMES[*r]),
-        ModelStep::Tick(r) => format!("{} handles a timer", NAMES[*r]),
+        ModelStep::Timer(r) => format!("{} handles a timer", NAMES[*r]),
         ModelStep::Enter(r) => format!("{} enters", NAMES[*r]),
         ModelStep::Finish(r) => format!("{} ends its work", NAMES[*r]),
         ModelStep::SendEffect(r) => format!("{} sends its effect", NAMES[*r]),

@@ -120,7 +120,7 @@ impl<S: Checkable> Script<'_, S> {
         let of = match &step {
             ModelStep::Time | ModelStep::Fault | ModelStep::CatchUp | ModelStep::Die(_) | ModelStep::Fire(_) => None,
             ModelStep::Arrive(id) => Some(id.replica),
-            ModelStep::Tick(r) | ModelStep::Enter(r) | ModelStep::Finish(r) | ModelStep::SendEffect(r) => Some(*r),
+            ModelStep::Timer(r) | ModelStep::Enter(r) | ModelStep::Finish(r) | ModelStep::SendEffect(r) => Some(*r),
             ModelStep::TimedOut(r) | ModelStep::EffectTimedOut(r) => Some(*r),
         };
         if self.between_gates.is_some() && self.between_gates != of {
@@ -134,14 +134,14 @@ impl<S: Checkable> Script<'_, S> {
             ModelStep::Finish(r) if !matches!(after.replicas[*r].position, Position::AtEffect { .. }) => {
                 return Err(not_scriptable("no script can end the work at this moment"));
             }
-            ModelStep::Tick(r) if before.replicas[*r].strategy.state() != "releasing" => {
+            ModelStep::Timer(r) if before.replicas[*r].strategy.state() != "releasing" => {
                 return Err(not_scriptable("a timer"));
             }
             ModelStep::TimedOut(_) | ModelStep::EffectTimedOut(_) => return Err(not_scriptable("a timeout")),
             ModelStep::CatchUp => return Err(not_scriptable("no script can force the node's replica to catch up")),
             ModelStep::Arrive(id) if id.direction == Direction::Request => self.between_gates = Some(id.replica),
             ModelStep::SendEffect(r) => self.between_gates = Some(*r),
-            ModelStep::Arrive(_) | ModelStep::Tick(_) | ModelStep::Enter(_) | ModelStep::Finish(_) => {}
+            ModelStep::Arrive(_) | ModelStep::Timer(_) | ModelStep::Enter(_) | ModelStep::Finish(_) => {}
         }
         for r in 0..NAMES.len() {
             self.advance(r, current_gate(&after, r));

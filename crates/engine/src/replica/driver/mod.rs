@@ -117,9 +117,9 @@ struct Driver {
     /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
     /// processed `Input::Entered`.
     blocking: Option<AttemptId>,
-    /// When the strategy last received a timer tick. The next tick is at least 1 ms later, even if the strategy asks
-    /// for an earlier one, so that the driver cannot busy-loop.
-    last_tick: At,
+    /// When the strategy last received [`Input::Timer`]. The next one is at least 1 ms later, even if the strategy
+    /// asks for an earlier one, so that the driver cannot busy-loop.
+    last_timer: At,
     is_ending: bool,
     /// Whether commands were sent in this iteration of the driver's loop.
     has_sent: bool,
@@ -150,20 +150,20 @@ impl Driver {
                 self.context.flush();
             }
             let flush_deadline = self.context.flush_deadline();
-            let tick = self.strategy_timer().map(|at| at.max(self.last_tick.plus(1)));
-            let of_attempt = tick.into_iter().chain(self.gates.next_timer()).chain(self.next_retry()).min();
+            let strategy_due = self.strategy_timer().map(|at| at.max(self.last_timer.plus(1)));
+            let of_attempt = strategy_due.into_iter().chain(self.gates.next_timer()).chain(self.next_retry()).min();
             let _listed = of_attempt.map(|at| self.context.list_timer(at));
             let timer = of_attempt.into_iter().chain(self.retries.next_timer()).min();
             tokio::select! {
                 biased;
                 Some(message) = self.inbox.recv() => self.handle(message),
                 () = sleep_until_lease_time(timer) => {
-                    // Before the timer tick, handle all replies that have already arrived, even late ones.
+                    // Before the timers fire, handle all replies that have already arrived, even late ones.
                     yield_to_ready_tasks().await;
                     while let Ok(message) = self.inbox.try_recv() {
                         self.handle(message);
                     }
-                    self.tick();
+                    self.fire_timers();
                 }
                 () = sleep_until(flush_deadline.unwrap_or_else(Instant::now)), if flush_deadline.is_some() => {
                     self.context.flush();
@@ -243,14 +243,14 @@ impl Driver {
         self.process_inputs();
     }
 
-    fn tick(&mut self) {
+    fn fire_timers(&mut self) {
         let at = now();
         if self.strategy_timer().is_some_and(|timer| timer <= at) {
             self.use_turn();
-            self.last_tick = at;
-            self.inputs.push_back(Input::Tick);
+            self.last_timer = at;
+            self.inputs.push_back(Input::Timer);
         }
-        self.tick_retries(at);
+        self.poll_retries(at);
         self.process_inputs();
         while let Some(waiting) = self.gates.take_expired(at) {
             self.pass_gate(waiting);

@@ -158,7 +158,7 @@ impl Driver {
         begins.then_some(self.retries.next_try)
     }
 
-    pub(super) fn tick_retries(&mut self, at: At) {
+    pub(super) fn poll_retries(&mut self, at: At) {
         self.retries.next_look = at.plus(LOOK_EVERY_MS);
         if self.setup.gated == Gated::No && at >= self.retries.next_try {
             self.start_retry();

@@ -149,7 +149,7 @@ impl Spec {
             turn: super::Turn::NotNeeded,
             inputs: VecDeque::new(),
             blocking: None,
-            last_tick: At(0),
+            last_timer: At(0),
             is_ending: false,
             has_sent: false,
             messages: messages.clone(),
