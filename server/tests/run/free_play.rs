@@ -15,7 +15,7 @@ use domain::judge::Verdict;
 use domain::setup::SetupChange;
 use domain::strategy::{self, Info, LockAt};
 use engine::lab::Lab;
-use engine::run::decisions::{Decision, parse_address};
+use engine::run::move_list::{ListedMove, parse_address};
 use engine::run::runner::{Outcome, run};
 use film::{Film, Focus, Index};
 use futures_util::{FutureExt, StreamExt, stream};
@@ -204,7 +204,7 @@ impl Game {
         let (setup, moves) = parse_address(&query["setup"], &query["do"]).expect("the link is refused");
         let mut other = Game::on(sessions.replace(self.live.owner(), setup).await.unwrap(), StdRng::seed_from_u64(0));
         let _watching = other.live.watch();
-        let is_played = other.live.play(moves.into_iter().map(Decision::listed).collect()).await;
+        let is_played = other.live.play(moves.into_iter().map(ListedMove::listed).collect()).await;
         let picture = other.picture_at_rest().await;
         other.live.close().await;
         assert!(is_played, "a move of the link fails: {:?}", other.state.trouble);

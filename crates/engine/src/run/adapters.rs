@@ -53,7 +53,7 @@ pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActError {
 pub(super) fn log_open_requests(env: &Environment) {
     for name in env.replicas.names() {
         let open =
-            env.state_watch.look(|run| run.blocking_request(&name).filter(|_| !run.adapters.hangs(&name)).cloned());
+            env.state_watch.read(|run| run.blocking_request(&name).filter(|_| !run.adapters.hangs(&name)).cloned());
         if let Some(request) = open.filter(|request| request.due_us < now_us()) {
             log_hang(env, &name, &request.op);
         }

@@ -85,7 +85,7 @@ pub async fn end_etcd_lease(env: &Environment, lease: &str) -> Result<(), ActErr
 pub async fn end_zookeeper_session(env: &Environment, attempt: &AttemptId) -> Result<(), ActError> {
     let is_own = |node: &str| {
         let Some((_, token)) = parse_node(node) else { return false };
-        env.state_watch.look(|run| run.owners.get(&Token(token.to_owned())) == Some(attempt))
+        env.state_watch.read(|run| run.owners.get(&Token(token.to_owned())) == Some(attempt))
     };
     let deleted = async { env.arena.connect_coordinator(Endpoint::ZooKeeper).await?.delete_nodes(is_own).await };
     perform(env, Endpoint::ZooKeeper, &format!("end the session of {attempt}"), deleted).await

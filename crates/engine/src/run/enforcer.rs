@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::environment::Environment;
 use super::error::ActError;
-use super::state::{Deadline, Expiring};
+use super::state::{Deadline, DeadlineTarget};
 use super::{backends, coordinators};
 use crate::clock::now_us;
 use crate::protocol::control::Control;
@@ -16,13 +16,13 @@ use crate::protocol::control::Control;
 const INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Default)]
-pub(super) struct Enforcer {
+pub(super) struct DeadlineEnforcer {
     is_watching: bool,
     /// When each deadline that it has enforced had been set.
-    enforced: BTreeMap<Expiring, u64>,
+    enforced: BTreeMap<DeadlineTarget, u64>,
 }
 
-impl Enforcer {
+impl DeadlineEnforcer {
     /// From now on, enforces deadlines as real time reaches them.
     pub fn watch(&mut self, env: &Environment) {
         if std::mem::replace(&mut self.is_watching, true) {
@@ -51,12 +51,12 @@ impl Enforcer {
         for (what, deadline) in &due {
             self.enforced.insert(what.clone(), deadline.set_us);
             match what {
-                Expiring::Job(attempt) => {
+                DeadlineTarget::Job(attempt) => {
                     env.replicas.send_control(&attempt.replica, Control::EndWorkOf { attempt: attempt.clone() })?
                 }
-                Expiring::EtcdLease(lease) => coordinators::end_etcd_lease(env, lease).await?,
-                Expiring::ZooKeeperSession(attempt) => coordinators::end_zookeeper_session(env, attempt).await?,
-                Expiring::PostgresSession(name) => _ = backends::terminate_idle(env, name).await?,
+                DeadlineTarget::EtcdLease(lease) => coordinators::end_etcd_lease(env, lease).await?,
+                DeadlineTarget::ZooKeeperSession(attempt) => coordinators::end_zookeeper_session(env, attempt).await?,
+                DeadlineTarget::PostgresSession(name) => _ = backends::terminate_idle(env, name).await?,
             }
             env.observer.request_read();
         }
@@ -64,8 +64,8 @@ impl Enforcer {
     }
 
     /// Leaves out the deadlines of a store that is down, which have to wait for its return.
-    fn open(&self, env: &Environment) -> Vec<(Expiring, Deadline)> {
-        env.state_watch.look(|run| {
+    fn open(&self, env: &Environment) -> Vec<(DeadlineTarget, Deadline)> {
+        env.state_watch.read(|run| {
             let open = run.deadlines.iter().filter(|(what, deadline)| {
                 self.enforced.get(what) != Some(&deadline.set_us)
                     && what.store().is_none_or(|store| run.store_runs(store))

@@ -23,7 +23,7 @@ use tokio::task::JoinSet;
 
 use super::aliases::Aliases;
 use super::catalog;
-use super::enforcer::Enforcer;
+use super::enforcer::DeadlineEnforcer;
 use super::error::ActError;
 use super::faults::ActiveFaults;
 use super::log::{Log, Recorder, RunId, new_run_id};
@@ -46,7 +46,7 @@ const CLOCK_LIMIT: Duration = Duration::from_secs(5);
 
 /// Describes the run to start.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct RunPlan {
     pub id: RunId,
     pub name: String,
     /// A human-readable, one-line description of the run.
@@ -67,12 +67,12 @@ pub struct Plan {
 pub struct Environment {
     parts: Arc<EnvironmentParts>,
     /// Set in a handle that repeats a move of an earlier run.
-    pub(super) hurry: Option<Hurry>,
+    pub(super) fast_replay: Option<FastReplay>,
 }
 
-/// Nobody wants to see a repeated move take its time.
+/// Marks a move as part of a replay, which does not wait for jobs and timeouts.
 #[derive(Clone, Copy)]
-pub(super) struct Hurry {
+pub(super) struct FastReplay {
     /// The time of the slot that the move has fired, or else of the newest one before it.
     pub fire_ms: i64,
 }
@@ -97,9 +97,9 @@ pub struct EnvironmentParts {
     pub replicas: Replicas,
     /// The connections to Postgres that this run may open.
     pub reservation: Reservation,
-    pub(super) enforcer: tokio::sync::Mutex<Enforcer>,
+    pub(super) enforcer: tokio::sync::Mutex<DeadlineEnforcer>,
     traffic: Arc<Traffic>,
-    pub(super) plan: Plan,
+    pub(super) plan: RunPlan,
     state: Mutex<MutableState>,
     log_writers: LogWriters,
 }
@@ -175,7 +175,7 @@ impl Environment {
     /// Starts the bank, the observer and the links of a running arena, and logs `began`. Starts no replica.
     pub async fn around(
         arena: Arc<Arena>,
-        plan: Plan,
+        plan: RunPlan,
         reservation: Reservation,
         adapters: BTreeMap<String, Program>,
     ) -> Result<Environment, ActError> {
@@ -232,7 +232,7 @@ impl Environment {
             state,
             log_writers,
         });
-        let env = Environment { parts, hurry: None };
+        let env = Environment { parts, fast_replay: None };
         super::lab_failure::watch(&env);
         Ok(env)
     }
@@ -254,7 +254,10 @@ impl Environment {
     pub(super) fn downgrade(&self) -> impl Fn() -> Option<Environment> + use<> {
         let parts = Arc::downgrade(&self.parts);
         move || {
-            Some(Environment { parts: parts.upgrade().filter(|parts| !parts.recorder.log().is_ended())?, hurry: None })
+            Some(Environment {
+                parts: parts.upgrade().filter(|parts| !parts.recorder.log().is_ended())?,
+                fast_replay: None,
+            })
         }
     }
 
@@ -337,7 +340,7 @@ impl EnvironmentParts {
 
     /// Returns the lock of the most recently fired slot. Fails if no slot has fired, or if the lock's key is unknown.
     pub fn observed_lock(&self) -> Result<LockName, ActError> {
-        match self.state_watch.look(|run| (run.lock_at, run.latest_lock.clone())) {
+        match self.state_watch.read(|run| (run.lock_at, run.latest_lock.clone())) {
             (strategy::LockAt::Hidden, _) => Err(ActError::NotApplicable(
                 "this step needs the lock's Redis key, but the lock adapter's `hello` reply named no usable key",
             )),
@@ -360,7 +363,7 @@ impl EnvironmentParts {
 
     /// Whether nothing keeps the replica's requests to these endpoints from being answered.
     pub(super) fn reaches(&self, name: &str, endpoints: &[Endpoint]) -> bool {
-        endpoints.iter().all(|to| self.links.passes(name, *to) && self.state_watch.look(|run| run.store_runs(*to)))
+        endpoints.iter().all(|to| self.links.passes(name, *to) && self.state_watch.read(|run| run.store_runs(*to)))
     }
 
     /// Ends all active faults that match, and records their ends.
@@ -374,7 +377,7 @@ impl EnvironmentParts {
     /// Fails if the action is impossible at present.
     pub fn check(&self, action: &Action) -> Result<(), Obstacle> {
         let setup = self.state().setup.clone();
-        let obstacles = self.state_watch.look(|run| run.situation.obstacles(action, &setup));
+        let obstacles = self.state_watch.read(|run| run.situation.obstacles(action, &setup));
         obstacles.into_iter().find(|obstacle| !obstacle.is_harmless()).map_or(Ok(()), Err)
     }
 
@@ -415,7 +418,7 @@ impl EnvironmentParts {
     }
 
     fn process(&self, name: &str) -> Option<ProcessState> {
-        self.state_watch.look(|run| run.replicas.get(name)?.process)
+        self.state_watch.read(|run| run.replicas.get(name)?.process)
     }
 
     /// Calls `act` with the replica name and the endpoint of each link that `links` selects.
@@ -475,7 +478,7 @@ impl EnvironmentParts {
         for (name, _, incarnation) in self.replicas.alive() {
             if let Some(catalog) = self
                 .state_watch
-                .look(|run| Some(run.replicas.get(&name)?.catalog.clone()))
+                .read(|run| Some(run.replicas.get(&name)?.catalog.clone()))
                 .filter(|catalog| !catalog.is_empty())
             {
                 self.recorder.record(
@@ -490,7 +493,7 @@ impl EnvironmentParts {
     }
 }
 
-fn began(id: &str, plan: &Plan, setup: &Setup, catalog: &[Schedule]) -> Kind {
+fn began(id: &str, plan: &RunPlan, setup: &Setup, catalog: &[Schedule]) -> Kind {
     Kind::Began {
         run: id.to_owned(),
         name: plan.name.clone(),

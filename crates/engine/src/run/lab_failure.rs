@@ -38,7 +38,7 @@ pub(super) fn watch(env: &Environment) {
 
 pub(super) fn check(env: &Environment) {
     let (has_failed, has_disturbed_postgres) =
-        env.state_watch.look(|run| (run.has_lab_failed, run.has_disturbed_postgres));
+        env.state_watch.read(|run| (run.has_lab_failed, run.has_disturbed_postgres));
     if has_failed {
         return;
     }

@@ -1,5 +1,5 @@
-//! The setting `lockstep`: a step lasts until nothing in the run changes by itself any more. The result then depends
-//! only on the order of the moves, so that an undo or a saved file can repeat it.
+//! The setting `lockstep`: a step lasts until the run is quiescent, which means that nothing in it changes by itself
+//! any more. The result then depends only on the order of the moves, so that an undo or a saved file can repeat it.
 //!
 //! | what is under way | what the step does |
 //! |---|---|
@@ -24,7 +24,7 @@ use crate::clock::now_us;
 use crate::protocol::control::Control;
 use crate::protocol::session::SessionName;
 
-/// A step that has not come to rest by then ends anyway. That takes settings which the lab's controls do not offer.
+/// A step ends after this time even if the run is not quiescent. No setting in the lab's controls leads to that.
 const LIMIT: Duration = Duration::from_secs(20);
 
 /// Nothing reports that a store has read a late request, or that the end of a connection is still on its way.
@@ -44,8 +44,8 @@ const BLOCKED_INTERVAL: Duration = Duration::from_millis(5);
 /// Postgres cuts longer application names off.
 const MAX_NAME_BYTES: usize = 63;
 
-/// Returns when the run is at rest, and its log says so.
-pub(super) async fn come_to_rest(env: &Environment) {
+/// Returns when the run is quiescent, and its log is up to date.
+pub(super) async fn wait_until_quiescent(env: &Environment) {
     let seq = env.recorder.log().newest();
     wait_for_answers(env, &env.replicas.names()).await;
     env.links.lift_delays(|_| true);
@@ -53,15 +53,15 @@ pub(super) async fn come_to_rest(env: &Environment) {
         tracing::warn!("a step ended before its run had come to rest");
     }
     // A payment has no timeout, so its delay decides nothing.
-    let is_hurried = env.hurry.is_some();
-    env.links.lift_delays(|to| is_hurried && to == Endpoint::Bank);
+    let is_fast_replay = env.fast_replay.is_some();
+    env.links.lift_delays(|to| is_fast_replay && to == Endpoint::Bank);
 }
 
 /// Returns when these replicas wait for nothing that will come by itself.
 pub(super) async fn wait_for_answers(env: &Environment, names: &[String]) {
     let answered = async {
         loop {
-            join_all(names.iter().map(|name| answers_of(env, name))).await;
+            join_all(names.iter().map(|name| wait_for_answers_of(env, name))).await;
             if are_queued(env, names).await {
                 return;
             }
@@ -79,7 +79,7 @@ async fn are_queued(env: &Environment, names: &[String]) -> bool {
     let setup = env.state().setup.clone();
     let sessions_of = |name: &String| {
         let setup = setup.of_replica(name);
-        env.state_watch.look(|run| View::of(run, name, &setup).map(|view| view.sessions_waiting_in_postgres()))
+        env.state_watch.read(|run| ReplicaView::of(run, name, &setup).map(|view| view.sessions_waiting_in_postgres()))
     };
     let sessions: Vec<String> = names.iter().filter_map(sessions_of).flatten().collect();
     if sessions.is_empty() {
@@ -93,11 +93,11 @@ async fn are_queued(env: &Environment, names: &[String]) -> bool {
 /// notice them, so the next one need not wait.
 pub(super) async fn wait_until_cut_off(env: &Environment, name: &str) {
     let setup = env.state().setup.of_replica(name);
-    let is_cut_off = |run: &RunState| View::of(run, name, &setup)?.is_cut_off().then_some(());
+    let is_cut_off = |run: &RunState| ReplicaView::of(run, name, &setup)?.is_cut_off().then_some(());
     while env.state_watch.until(LIMIT, is_cut_off).await.is_some() {
         // The replica may be about to send to further nodes.
         env.replicas.flush(name).await;
-        if env.state_watch.look(is_cut_off).is_some() {
+        if env.state_watch.read(is_cut_off).is_some() {
             return;
         }
     }
@@ -108,14 +108,14 @@ pub(super) async fn wait_until_cut_off(env: &Environment, name: &str) {
 pub(super) async fn wait_for_late_requests(env: &Environment, name: &str, store: Endpoint) {
     let setup = env.state().setup.of_replica(name);
     let (is_held, has_replies) =
-        env.state_watch.look(|run| (holds_requests(&run.situation, name, store), run.situation.reaches(name, store)));
+        env.state_watch.read(|run| (holds_requests(&run.situation, name, store), run.situation.reaches(name, store)));
     if is_held {
         return;
     }
     let may_be_queued = |run: &RunState| {
-        View::of(run, name, &setup).is_some_and(|view| !view.sessions_waiting_in_postgres().is_empty())
+        ReplicaView::of(run, name, &setup).is_some_and(|view| !view.sessions_waiting_in_postgres().is_empty())
     };
-    if env.state_watch.look(may_be_queued) {
+    if env.state_watch.read(may_be_queued) {
         return wait_for_answers(env, &[name.to_owned()]).await;
     }
     let has_replied = |run: &RunState| {
@@ -131,39 +131,44 @@ pub(super) async fn wait_for_first_answers(env: &Environment, name: &str) {
         let is_slowed = |command: &OpenCommand| {
             !run.situation.reaches(name, command.to) || run.situation.link(name, command.to).delay_ms > 0
         };
-        View::of(run, name, &setup).is_none_or(|view| view.is_answered() || view.awaited().any(is_slowed)).then_some(())
+        ReplicaView::of(run, name, &setup)
+            .is_none_or(|view| view.is_answered() || view.awaited().any(is_slowed))
+            .then_some(())
     };
     env.state_watch.until(LIMIT, has_begun).await;
 }
 
 /// The replica's attempts that ask for the lock again when they get their turn.
 pub(super) fn awaiting_turn(run: &RunState, name: &str, setup: &Setup) -> Vec<AttemptId> {
-    let Some(view) = View::of(run, name, setup).filter(|_| !run.is_blocked(name)) else { return Vec::new() };
+    let Some(view) = ReplicaView::of(run, name, setup).filter(|_| !run.is_blocked(name)) else { return Vec::new() };
     view.replica.attempts.iter().filter(|(_, one)| view.awaits_turn(one)).map(|(id, _)| id.clone()).collect()
 }
 
 /// Whether the replica waits for the lock, by asking again or in the store.
 pub(super) fn is_waiter(run: &RunState, name: &str, setup: &Setup) -> bool {
-    !awaiting_turn(run, name, setup).is_empty() || View::of(run, name, setup).is_some_and(|view| view.waits_in_store())
+    !awaiting_turn(run, name, setup).is_empty()
+        || ReplicaView::of(run, name, setup).is_some_and(|view| view.waits_in_store())
 }
 
-async fn answers_of(env: &Environment, name: &str) {
+async fn wait_for_answers_of(env: &Environment, name: &str) {
     let setup = env.state().setup.of_replica(name);
     // A timeout takes its time if that is a good part of the lease.
-    let is_hurried = env.hurry.is_some() && setup.lease_ms > 3 * setup.store_timeout_ms.max(setup.node_timeout_ms);
+    let is_fast_replay =
+        env.fast_replay.is_some() && setup.lease_ms > 3 * setup.store_timeout_ms.max(setup.node_timeout_ms);
     let needs_no_time = |run: &RunState| {
-        View::of(run, name, &setup).is_none_or(|view| view.is_answered() || (is_hurried && view.can_only_time_out()))
+        ReplicaView::of(run, name, &setup)
+            .is_none_or(|view| view.is_answered() || (is_fast_replay && view.can_only_time_out()))
     };
     loop {
         env.state_watch.until(LIMIT, |run| needs_no_time(run).then_some(())).await;
         env.replicas.flush(name).await;
-        let (is_answered, may_hurry) = env
+        let (is_answered, may_time_out_now) = env
             .state_watch
-            .look(|run| (View::of(run, name, &setup).is_none_or(|view| view.is_answered()), needs_no_time(run)));
+            .read(|run| (ReplicaView::of(run, name, &setup).is_none_or(|view| view.is_answered()), needs_no_time(run)));
         if is_answered {
             return;
         }
-        if may_hurry {
+        if may_time_out_now {
             // If the replica is gone, the next round finds that out.
             _ = env.replicas.send_control(name, Control::TimeOut);
             env.replicas.flush(name).await;
@@ -171,13 +176,13 @@ async fn answers_of(env: &Environment, name: &str) {
     }
 }
 
-/// Every replica has been asked for its news since the event `asked_seq`.
+/// Waits for connections, audit rows and late messages. Every replica has been flushed since the event `asked_seq`.
 async fn catch_up(env: &Environment, asked_seq: u64) {
     let setup = env.state().setup.clone();
     let names = env.replicas.names();
     let setups: Vec<Setup> = names.iter().map(|name| setup.of_replica(name)).collect();
     let has_caught_up = |run: &RunState| {
-        let mut views = names.iter().zip(&setups).filter_map(|(name, setup)| View::of(run, name, setup));
+        let mut views = names.iter().zip(&setups).filter_map(|(name, setup)| ReplicaView::of(run, name, setup));
         views.all(|view| view.is_answered() && view.has_caught_up())
     };
     loop {
@@ -189,7 +194,7 @@ async fn catch_up(env: &Environment, asked_seq: u64) {
         if env.has_had_faults() || env.recorder.log().newest() > asked_seq {
             wait_for_answers(env, &names).await;
         }
-        if env.state_watch.look(has_caught_up) {
+        if env.state_watch.read(has_caught_up) {
             break;
         }
     }
@@ -198,7 +203,7 @@ async fn catch_up(env: &Environment, asked_seq: u64) {
 
 /// Brings the standbys and the log up to date with the stores that run. The step stands even if one cannot be read.
 pub(super) async fn read_stores(env: &Environment) {
-    let situation = env.state_watch.look(|run| run.situation.clone());
+    let situation = env.state_watch.read(|run| run.situation.clone());
     let runs = |store: &Endpoint| env.stores.check_runs(*store).is_ok();
     for primary in Endpoint::of_replicas().filter(runs) {
         match situation.standby_of(primary).filter(|standby| situation.reaches(&primary.to_string(), *standby)) {
@@ -232,9 +237,9 @@ pub(super) fn cut_off_waiters(env: &Environment) {
         let setup = env.state().setup.of_replica(&name);
         let waits = |run: &RunState| {
             let replica = run.replicas.get(&name);
-            replica.is_some_and(|replica| View { run, name: &name, replica, setup: &setup }.waits_in_store())
+            replica.is_some_and(|replica| ReplicaView { run, name: &name, replica, setup: &setup }.waits_in_store())
         };
-        if env.state_watch.look(waits) {
+        if env.state_watch.read(waits) {
             // Without a link, there is nothing to cut.
             _ = env.links.cut(&name, Endpoint::Postgres);
         }
@@ -243,12 +248,12 @@ pub(super) fn cut_off_waiters(env: &Environment) {
 
 /// Whether the replica cannot finish its job before a fault ends.
 pub(super) fn has_stuck_payment(run: &RunState, name: &str, setup: &Setup) -> bool {
-    View::of(run, name, setup).is_some_and(|view| view.replica.attempts.values().any(|one| view.is_stuck(one)))
+    ReplicaView::of(run, name, setup).is_some_and(|view| view.replica.attempts.values().any(|one| view.is_stuck(one)))
 }
 
 /// Whether the replica is about to do something without any timer, such as to receive an answer.
 pub(super) fn is_acting(run: &RunState, name: &str, setup: &Setup) -> bool {
-    let Some(view) = View::of(run, name, setup) else { return false };
+    let Some(view) = ReplicaView::of(run, name, setup) else { return false };
     let goes_on = |attempt: &AttemptState| is_job_over(attempt) || (attempt.awaits_sink() && !view.is_stuck(attempt));
     let is_queued = |command: &OpenCommand| setup.is_in_lockstep() && view.may_wait_in_store(command);
     view.replica.commands.values().any(|command| !view.will_time_out(command) && !is_queued(command))
@@ -271,18 +276,18 @@ fn lock_stores(setup: &Setup) -> &'static [Endpoint] {
 }
 
 /// A replica that can act, in its run.
-struct View<'a> {
+struct ReplicaView<'a> {
     run: &'a RunState,
     name: &'a str,
     replica: &'a ReplicaState,
     setup: &'a Setup,
 }
 
-impl<'a> View<'a> {
-    fn of(run: &'a RunState, name: &'a str, setup: &'a Setup) -> Option<View<'a>> {
+impl<'a> ReplicaView<'a> {
+    fn of(run: &'a RunState, name: &'a str, setup: &'a Setup) -> Option<ReplicaView<'a>> {
         let replica = run.replicas.get(name).filter(|replica| replica.runs())?;
         let is_in_long_job = replica.attempts.values().any(is_in_long_wait);
-        (!is_in_long_job || !run.is_blocked(name)).then_some(View { run, name, replica, setup })
+        (!is_in_long_job || !run.is_blocked(name)).then_some(ReplicaView { run, name, replica, setup })
     }
 
     fn reaches(&self, store: Endpoint) -> bool {
@@ -345,7 +350,7 @@ impl<'a> View<'a> {
 
     fn is_answered(&self) -> bool {
         let replica = self.replica;
-        let stands_still = |attempt: &AttemptState| {
+        let waits_for_a_move = |attempt: &AttemptState| {
             let waits = !attempt.at.is_empty() || is_in_long_wait(attempt);
             let waits_for_lock =
                 self.awaits_turn(attempt) || (self.waits_in_store() && attempt.progress.granted.is_none());
@@ -355,7 +360,7 @@ impl<'a> View<'a> {
         let has_begun = replica.fired.is_empty() || replica.catalog.is_empty();
         has_begun
             && self.awaited().all(|command| self.may_wait_in_store(command))
-            && replica.attempts.values().all(stands_still)
+            && replica.attempts.values().all(waits_for_a_move)
     }
 
     fn has_caught_up(&self) -> bool {

@@ -12,10 +12,10 @@
 //! | [`actions`] | executes the steps of a scenario and the clicks in the lab, one file per action |
 //! | [`runner`] | runs scenario files, for `aegis run` and other callers |
 //! | `promises` | checks the promises that a scenario expects of an own lock |
-//! | [`decisions`], [`player`] | list the learner's moves; make them, and make them again |
-//! | `hurry` | repeats a move without waiting for jobs and timeouts |
+//! | [`move_list`], [`player`] | list the learner's moves; make them, and make them again |
+//! | `fast_replay` | repeats a move without waiting for jobs and timeouts |
 //! | `enforcer` | ends the jobs and sessions whose time a replay has used up |
-//! | `lockstep` | brings a run that is played by hand to rest after each step |
+//! | `lockstep` | waits after each step of a run that is played by hand, until nothing changes any more |
 //! | [`log`] | the event log in memory |
 //! | [`state`] | the current state of a run, computed from its log |
 //! | [`state_watch`] | waits until the run is in a given state |
@@ -43,19 +43,19 @@ pub mod catalog;
 pub mod connections;
 mod coordinators;
 pub mod correlate;
-pub mod decisions;
 mod enforcer;
 pub mod environment;
 pub mod error;
 pub mod export;
+mod fast_replay;
 pub mod faults;
-mod hurry;
 pub mod journal;
 pub mod keys;
 pub mod lab_failure;
 mod lockstep;
 pub mod log;
 mod log_writers;
+pub mod move_list;
 pub mod observer;
 mod open;
 pub mod outsider;

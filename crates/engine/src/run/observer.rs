@@ -292,7 +292,7 @@ async fn read_locks(
                 waiting.push(answer);
             }
         }
-        let (known, lock_at, has_epochs, stopped) = state_watch.look(|run| {
+        let (known, lock_at, has_epochs, stopped) = state_watch.read(|run| {
             let known: Vec<LockName> = run.locks.keys().cloned().collect();
             (known, run.lock_at, run.has_epochs, run.stopped_stores())
         });
@@ -301,7 +301,7 @@ async fn read_locks(
             last.clear();
             queues.forget();
         }
-        nodes.own_lock = state_watch.look(|run| run.adapters.profile.clone());
+        nodes.own_lock = state_watch.read(|run| run.adapters.profile.clone());
         nodes.has_epochs = has_epochs;
         let read = read_from(lock_at, &pool, &mut nodes, &mut queues, &known, &stopped, &state_watch);
         match timeout(READ_LIMIT, read).await {

@@ -8,7 +8,7 @@ use domain::setup::{Setup, StrategyName};
 use domain::strategy;
 use domain::strategy::pg_advisory::SHARED_SESSION;
 
-use super::environment::{Environment, Plan};
+use super::environment::{Environment, RunPlan};
 use super::error::ActError;
 use super::pooler::Pooler;
 use super::{coordinators, postgres_pair, redis_nodes, redis_pair};
@@ -19,7 +19,7 @@ use crate::starts::Urgency;
 
 impl Environment {
     /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
-    pub async fn open(lab: &Lab, mut plan: Plan, reservation: Reservation) -> Result<Environment, ActError> {
+    pub async fn open(lab: &Lab, mut plan: RunPlan, reservation: Reservation) -> Result<Environment, ActError> {
         let own_locks = crate::own::all(lab);
         plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
         super::adapters::check(&plan.setup)?;
@@ -49,7 +49,7 @@ impl Environment {
     /// Starts the same run once more, with stores, replicas and a log of its own.
     pub async fn open_again(&self, lab: &Lab, setup: Setup, reservation: Reservation) -> Result<Environment, ActError> {
         let id = self.state().id.clone();
-        Environment::open(lab, Plan { id, setup, ..self.plan.clone() }, reservation).await
+        Environment::open(lab, RunPlan { id, setup, ..self.plan.clone() }, reservation).await
     }
 
     async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {

@@ -11,10 +11,10 @@ use domain::setup::{Gated, Setup};
 use tokio::time::Instant;
 
 use super::actions::{self, pass_time};
-use super::decisions::{Cue, Decision, Decisions, Inexact, Position, Recorded};
 use super::environment::Environment;
 use super::error::ActError;
-use super::hurry::{self, POLL_INTERVAL};
+use super::fast_replay::{self, POLL_INTERVAL};
+use super::move_list::{InexactReason, ListedMove, MoveList, RecordedState, RunPosition, StartCondition};
 use super::state::RunState;
 use crate::clock::now_us;
 use crate::protocol::control::Control;
@@ -34,42 +34,42 @@ const REPLY_LIMIT: Duration = Duration::from_millis(500);
 const LIMIT: Duration = Duration::from_secs(5);
 
 pub struct Player {
-    pub decisions: Decisions,
+    pub move_list: MoveList,
     /// The number under which the latest action was logged.
     pub step: u32,
     /// What the run's clock of real time showed when the list began. The times in the list count from there.
     origin_ms: i64,
     /// The list accounts for the time up to this moment, and for the log up to this event.
-    listed_ms: u64,
-    listed_seq: u64,
+    recorded_ms: u64,
+    recorded_seq: u64,
     /// Where the run stood then.
-    listed_position: Position,
+    recorded_position: RunPosition,
 }
 
 impl Player {
     /// The steps are numbered from after `step`.
     pub fn new(env: &Environment, from: Setup, step: u32) -> Player {
         Player {
-            decisions: Decisions::new(from),
+            move_list: MoveList::new(from),
             step,
             origin_ms: env.real_ms().cast_signed(),
-            listed_ms: 0,
-            listed_seq: 0,
-            listed_position: env.state_watch.look(Position::of),
+            recorded_ms: 0,
+            recorded_seq: 0,
+            recorded_position: env.state_watch.read(RunPosition::of),
         }
     }
 
     /// Records the time since the latest action. Call this before a learner's move.
     pub fn record_time(&mut self, env: &Environment) {
-        let ms = self.unlisted_ms(env);
-        if env.state().setup.gated == Gated::No || self.decisions.made.is_empty() {
-            self.catch_up_list(env);
+        let ms = self.unrecorded_ms(env);
+        if env.state().setup.gated == Gated::No || self.move_list.moves.is_empty() {
+            self.mark_all_recorded(env);
         } else if ms >= MIN_RECORDED_MS {
             let margin_ms = self.margin_ms(env);
             env.recorder.note(Kind::TimePassed { action: Action::PassTime { ms: ms + margin_ms } });
-            self.list_time(env, ms + margin_ms);
+            self.add_time(env, ms + margin_ms);
             // If the learner goes on thinking, the margin is part of that time.
-            self.listed_ms += margin_ms;
+            self.recorded_ms += margin_ms;
         }
     }
 
@@ -81,70 +81,86 @@ impl Player {
     }
 
     /// Where the run stands now.
-    pub fn present(&self, env: &Environment) -> Recorded {
-        let before = env.state_watch.look(Position::of);
+    pub fn current_state(&self, env: &Environment) -> RecordedState {
+        let before = env.state_watch.read(RunPosition::of);
         let at_ms = self.now_ms(env);
-        Recorded { before, at_ms, newest_fire_ms: env.state().newest_fire_ms }
+        RecordedState { before, at_ms, newest_fire_ms: env.state().newest_fire_ms }
     }
 
-    /// Waits for the action's cue, takes it, and records it.
-    pub async fn play(&mut self, env: &Environment, Decision { action, cue }: Decision) -> Result<(), ActError> {
-        let unlisted_ms = self.unlisted_ms(env);
-        self.wait_for(env, &cue).await?;
-        let present = self.present(env);
-        match &cue {
-            Cue::Passed { .. } => _ = env.recorder.note(Kind::TimePassed { action: action.clone() }),
-            Cue::Recorded(recorded) => hurry::step(env, self.next_step(), &action, recorded.newest_fire_ms).await?,
-            Cue::Now | Cue::Replies | Cue::Time => actions::step(env, self.next_step(), &action).await?,
+    /// Waits for the action's start condition, takes it, and records it.
+    pub async fn play(
+        &mut self,
+        env: &Environment,
+        ListedMove { action, condition }: ListedMove,
+    ) -> Result<(), ActError> {
+        let unrecorded_ms = self.unrecorded_ms(env);
+        self.wait_for(env, &condition).await?;
+        let current_state = self.current_state(env);
+        match &condition {
+            StartCondition::Passed { .. } => _ = env.recorder.note(Kind::TimePassed { action: action.clone() }),
+            StartCondition::Recorded(recorded) => {
+                fast_replay::step(env, self.next_step(), &action, recorded.newest_fire_ms).await?
+            }
+            StartCondition::Now | StartCondition::Replies | StartCondition::Time => {
+                actions::step(env, self.next_step(), &action).await?
+            }
         }
-        match (action, cue) {
+        match (action, condition) {
             (Action::Reset, _) => {
                 let setup = env.state().setup.clone();
                 *self = Player::new(env, setup, self.step);
             }
-            (Action::PassTime { ms }, Cue::Now) => self.list_time(env, ms),
-            (action, Cue::Now | Cue::Replies) => {
-                let cue = Cue::Recorded(Recorded { newest_fire_ms: env.state().newest_fire_ms, ..present });
-                self.decisions.made.push(Decision { action, cue });
-                self.catch_up_list(env);
-                self.listed_ms = self.listed_ms.saturating_sub(unlisted_ms.min(MIN_RECORDED_MS));
+            (Action::PassTime { ms }, StartCondition::Now) => self.add_time(env, ms),
+            (action, StartCondition::Now | StartCondition::Replies) => {
+                let condition = StartCondition::Recorded(RecordedState {
+                    newest_fire_ms: env.state().newest_fire_ms,
+                    ..current_state
+                });
+                self.move_list.moves.push(ListedMove { action, condition });
+                self.mark_all_recorded(env);
+                self.recorded_ms = self.recorded_ms.saturating_sub(unrecorded_ms.min(MIN_RECORDED_MS));
             }
-            (action, cue) => {
-                self.decisions.made.push(Decision { action, cue });
-                self.catch_up_list(env);
+            (action, condition) => {
+                self.move_list.moves.push(ListedMove { action, condition });
+                self.mark_all_recorded(env);
             }
         }
         Ok(())
     }
 
     /// Makes the moves in a new run, and waits for `end`. Returns the player of that run.
-    pub async fn repeat(&self, env: &Environment, moves: &[Decision], end: &Cue) -> Result<Player, ActError> {
-        let mut player = Player::new(env, self.decisions.from.clone(), self.step);
-        for decision in moves {
-            player.play(env, decision.clone()).await?;
+    pub async fn repeat(
+        &self,
+        env: &Environment,
+        moves: &[ListedMove],
+        end: &StartCondition,
+    ) -> Result<Player, ActError> {
+        let mut player = Player::new(env, self.move_list.from.clone(), self.step);
+        for listed_move in moves {
+            player.play(env, listed_move.clone()).await?;
         }
         player.wait_for(env, end).await?;
-        player.decisions.opening = self.decisions.opening;
+        player.move_list.opening = self.move_list.opening;
         Ok(player)
     }
 
-    pub async fn wait_for(&mut self, env: &Environment, cue: &Cue) -> Result<(), ActError> {
-        match cue {
-            Cue::Recorded(recorded) => {
+    pub async fn wait_for(&mut self, env: &Environment, condition: &StartCondition) -> Result<(), ActError> {
+        match condition {
+            StartCondition::Recorded(recorded) => {
                 self.pass_time_until(env, recorded.at_ms).await?;
-                reach(env, &recorded.before).await?;
+                wait_for_position(env, &recorded.before).await?;
             }
-            Cue::Passed { until_ms, .. } => self.pass_time_until(env, *until_ms).await?,
-            Cue::Replies | Cue::Time if !env.is_in_lockstep() => {
+            StartCondition::Passed { until_ms, .. } => self.pass_time_until(env, *until_ms).await?,
+            StartCondition::Replies | StartCondition::Time if !env.is_in_lockstep() => {
                 env.state_watch.until(REPLY_LIMIT, |run| run.has_all_replies().then_some(())).await;
             }
-            Cue::Now | Cue::Replies | Cue::Time => {}
+            StartCondition::Now | StartCondition::Replies | StartCondition::Time => {}
         }
         Ok(())
     }
 
     async fn pass_time_until(&mut self, env: &Environment, at_ms: u64) -> Result<(), ActError> {
-        if !self.decisions.made.is_empty() {
+        if !self.move_list.moves.is_empty() {
             pass_time::until(env, at_ms.saturating_add_signed(self.origin_ms)).await?;
         }
         // Time that was left out must not come back after a later move.
@@ -156,7 +172,7 @@ impl Player {
     }
 
     fn has_changed(&self, env: &Environment) -> bool {
-        env.state_watch.look(Position::of) != self.listed_position
+        env.state_watch.read(RunPosition::of) != self.recorded_position
     }
 
     /// What the learner has just seen run out must also run out in a replay whose moves are a little faster.
@@ -179,30 +195,30 @@ impl Player {
         env.real_ms().saturating_sub_signed(self.origin_ms)
     }
 
-    fn unlisted_ms(&self, env: &Environment) -> u64 {
-        self.now_ms(env).saturating_sub(self.listed_ms)
+    fn unrecorded_ms(&self, env: &Environment) -> u64 {
+        self.now_ms(env).saturating_sub(self.recorded_ms)
     }
 
-    fn list_time(&mut self, env: &Environment, ms: u64) {
-        let is_too_busy = env.recorder.log().newest().saturating_sub(self.listed_seq) > MAX_REPEATED_EVENTS;
-        let inexact = pass_time::why_inexact(env).or(is_too_busy.then_some(Inexact::TooBusy));
-        self.catch_up_list(env);
-        self.decisions.add_time(ms, self.listed_ms, inexact);
+    fn add_time(&mut self, env: &Environment, ms: u64) {
+        let is_too_busy = env.recorder.log().newest().saturating_sub(self.recorded_seq) > MAX_REPEATED_EVENTS;
+        let inexact = pass_time::why_inexact(env).or(is_too_busy.then_some(InexactReason::TooBusy));
+        self.mark_all_recorded(env);
+        self.move_list.add_time(ms, self.recorded_ms, inexact);
     }
 
     /// Notes that the list accounts for everything up to now.
-    pub fn catch_up_list(&mut self, env: &Environment) {
-        self.listed_ms = self.now_ms(env);
-        self.listed_seq = env.recorder.log().newest();
-        self.listed_position = env.state_watch.look(Position::of);
+    pub fn mark_all_recorded(&mut self, env: &Environment) {
+        self.recorded_ms = self.now_ms(env);
+        self.recorded_seq = env.recorder.log().newest();
+        self.recorded_position = env.state_watch.read(RunPosition::of);
     }
 }
 
-async fn reach(env: &Environment, before: &Position) -> Result<(), ActError> {
+async fn wait_for_position(env: &Environment, before: &RunPosition) -> Result<(), ActError> {
     let until = Instant::now() + LIMIT;
-    let is_there = |run: &RunState| before.is_reached(&Position::of(run)).then_some(());
-    while env.state_watch.until(POLL_INTERVAL, is_there).await.is_none() {
-        let now = env.state_watch.look(Position::of);
+    let is_reached = |run: &RunState| before.is_reached(&RunPosition::of(run)).then_some(());
+    while env.state_watch.until(POLL_INTERVAL, is_reached).await.is_none() {
+        let now = env.state_watch.read(RunPosition::of);
         let behind: Vec<&str> = before.lagging(&now).collect();
         if Instant::now() >= until {
             let lagging = if behind.is_empty() { "the lock or the bank".to_owned() } else { behind.join(", ") };

@@ -133,7 +133,7 @@ impl Replicas {
         self.handles
             .lock()
             .insert(name.to_owned(), Handle { incarnation, process: spawned.process, control, ending, over, flushes });
-        let can_be_ready = self.state_watch.look(|run| self.stores.can_be_ready(run, name));
+        let can_be_ready = self.state_watch.read(|run| self.stores.can_be_ready(run, name));
         if can_be_ready { self.wait_ready(name).await } else { Ok(()) }
     }
 
@@ -154,13 +154,13 @@ impl Replicas {
     }
 
     async fn wait_ready(&self, name: &str) -> Result<(), ActError> {
-        let look = |run: &RunState| {
+        let check = |run: &RunState| {
             let replica = run.replicas.get(name)?;
             (replica.is_ready() || replica.process == Some(ProcessState::Gone)).then_some(replica.is_ready())
         };
         let limit = if self.programs.is_empty() { READY_LIMIT } else { READY_LIMIT_WITH_ADAPTERS };
         let ready = tokio::select! {
-            ready = self.state_watch.until(limit, look) => ready,
+            ready = self.state_watch.until(limit, check) => ready,
             why = self.stores.wait_for_crash() => return Err(ActError::Lab(why)),
         };
         match ready {
@@ -182,7 +182,7 @@ impl Replicas {
         if self.state_watch.until(READY_LIMIT, |run| unready(run).is_empty().then_some(())).await.is_some() {
             return Ok(());
         }
-        let names = self.state_watch.look(unready).join(", ");
+        let names = self.state_watch.read(unready).join(", ");
         Err(ActError::Inconclusive(format!("{names} did not apply the new set-up within {READY_LIMIT:?}")))
     }
 
@@ -202,7 +202,7 @@ impl Replicas {
     pub(super) async fn flush(&self, name: &str) {
         let Ok(handle) = self.handle(name) else { return };
         let is_deaf = |run: &RunState| (run.is_blocked(name) || !run.replicas.get(name)?.runs()).then_some(());
-        if self.state_watch.look(is_deaf).is_some() {
+        if self.state_watch.read(is_deaf).is_some() {
             return;
         }
         handle.flushes.send_modify(|flushes| flushes.open += 1);
@@ -217,7 +217,7 @@ impl Replicas {
     /// When the replica's next timer is due on its lease clock, as of the latest flush. `None` while it cannot act.
     pub(super) fn next_timer_ms(&self, name: &str) -> Option<u64> {
         let can_act = |run: &RunState| run.replicas.get(name).is_some_and(|one| one.runs()) && !run.is_blocked(name);
-        if !self.state_watch.look(can_act) {
+        if !self.state_watch.read(can_act) {
             return None;
         }
         self.handle(name).ok()?.flushes.borrow().next_timer_ms
@@ -270,7 +270,7 @@ impl Replicas {
         handle.ending.store(true, Ordering::Release);
         let mut over = handle.over.clone();
         let notified = handle.control.send(Control::Shutdown).is_ok();
-        let paused = self.state_watch.look(|run| run.replicas.get(name).is_some_and(|r| r.is_paused()));
+        let paused = self.state_watch.read(|run| run.replicas.get(name).is_some_and(|r| r.is_paused()));
         let ended = notified && !paused && timeout(SHUTDOWN_LIMIT, over.wait_for(|over| *over)).await.is_ok();
         if !ended && handle.process.exit().is_none() {
             handle.process.kill().await.map_err(ActError::lab)?;

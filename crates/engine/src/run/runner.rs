@@ -21,7 +21,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-use super::environment::{Environment, Plan};
+use super::environment::{Environment, RunPlan};
 use super::error::ActError;
 use super::export::judged;
 use super::log::new_run_id;
@@ -148,7 +148,7 @@ pub async fn open(
     if let Err(error) = connections::check_size(&scenario.setup) {
         return Err(Outcome::BadScenario(error.to_string()));
     }
-    let plan = Plan {
+    let plan = RunPlan {
         id: new_run_id(),
         name: scenario.name.clone(),
         title: scenario.title.clone(),
@@ -227,7 +227,7 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
             // step.
             Err(
                 ActError::GateUnreachable(_) | ActError::Impossible(Obstacle::Replica(..)) | ActError::Inconclusive(_),
-            ) if env.state_watch.look(|run| run.adapters.has_failed) => {}
+            ) if env.state_watch.read(|run| run.adapters.has_failed) => {}
             Err(error) => return (Some(error), failed_asserts),
         }
     }

@@ -11,7 +11,7 @@ use domain::strategy::your_lock::Scripts;
 use redis::aio::MultiplexedConnection;
 use scenario::Scenario;
 
-use super::environment::{Environment, Plan};
+use super::environment::{Environment, RunPlan};
 use super::error::ActError;
 use super::log::new_run_id;
 use super::runner::script_hash;
@@ -21,11 +21,11 @@ use crate::arena::Sandbox;
 use crate::lab::Lab;
 use crate::starts::Urgency;
 
-/// How long a replica may take to come to rest after a step.
-const REST_LIMIT: Duration = Duration::from_secs(20);
+/// How long a replica may take to become quiescent after a step.
+const QUIESCENCE_LIMIT: Duration = Duration::from_secs(20);
 
 pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String) -> Result<Environment, ActError> {
-    let plan = Plan {
+    let plan = RunPlan {
         id: new_run_id(),
         name: scenario.name.clone(),
         title: scenario.title.clone(),
@@ -41,17 +41,17 @@ pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String)
 }
 
 /// Plays a run's steps one by one, so that the caller can choose each by what has happened.
-pub struct Player<'a> {
+pub struct SandboxPlayer<'a> {
     env: &'a Environment,
     redis: MultiplexedConnection,
     key: String,
     steps: u32,
 }
 
-impl<'a> Player<'a> {
-    pub async fn new(env: &'a Environment, scenario: &Scenario) -> Result<Player<'a>, ActError> {
+impl<'a> SandboxPlayer<'a> {
+    pub async fn new(env: &'a Environment, scenario: &Scenario) -> Result<SandboxPlayer<'a>, ActError> {
         let redis = env.arena.connect_redis(1).await.map_err(ActError::lab)?;
-        Ok(Player { env, redis, key: key(scenario), steps: 0 })
+        Ok(SandboxPlayer { env, redis, key: key(scenario), steps: 0 })
     }
 
     /// When this returns, the log has each reply that the step has caused, and the lock's key.
@@ -60,7 +60,7 @@ impl<'a> Player<'a> {
         self.steps += 1;
         actions::step(env, self.steps, action).await?;
         for name in env.replicas.names().iter().filter(|name| env.runs(name)) {
-            come_to_rest(env, name).await?;
+            wait_until_quiescent(env, name).await?;
         }
         observer::keys::read(&mut self.redis, 1, &self.key, &env.recorder, &mut BTreeSet::new())
             .await
@@ -73,15 +73,15 @@ fn key(scenario: &Scenario) -> String {
 }
 
 /// Unlike `lockstep`, this leaves a request on a held link, where it can still arrive late.
-async fn come_to_rest(env: &Environment, name: &str) -> Result<(), ActError> {
+async fn wait_until_quiescent(env: &Environment, name: &str) -> Result<(), ActError> {
     env.replicas.flush(name).await;
     let is_held = !env.reaches(name, &[Endpoint::Redis(1)]);
-    let is_at_rest = |run: &RunState| {
+    let is_quiescent = |run: &RunState| {
         let replica = run.replicas.get(name)?;
-        let stands_still = |attempt: &AttemptState| !attempt.at.is_empty() || attempt.long_wait_until_ms.is_some();
-        let is_idle = replica.fired.is_empty() && replica.attempts.values().all(stands_still);
+        let is_waiting = |attempt: &AttemptState| !attempt.at.is_empty() || attempt.long_wait_until_ms.is_some();
+        let is_idle = replica.fired.is_empty() && replica.attempts.values().all(is_waiting);
         if replica.commands.is_empty() { is_idle } else { is_held }.then_some(())
     };
-    let rested = env.state_watch.until(REST_LIMIT, is_at_rest).await;
-    rested.ok_or_else(|| ActError::Inconclusive(format!("{name} was still busy {REST_LIMIT:?} after a step")))
+    let reached = env.state_watch.until(QUIESCENCE_LIMIT, is_quiescent).await;
+    reached.ok_or_else(|| ActError::Inconclusive(format!("{name} was still busy {QUIESCENCE_LIMIT:?} after a step")))
 }

@@ -25,7 +25,7 @@ use domain::strategy::WAITING;
 
 use self::adapters::{AdapterState, OpenRequest};
 pub use self::callers::Caller;
-pub use self::deadlines::{Deadline, Deadlines, Expiring};
+pub use self::deadlines::{Deadline, DeadlineTarget, Deadlines};
 
 /// The action `step` skips a job or a strategy's wait that takes longer than this.
 pub(crate) const SHORT_WAIT_MS: u64 = 1000;
@@ -410,7 +410,7 @@ impl RunState {
                 }
             }
             Kind::Entered { attempt: id, .. } => {
-                self.deadlines.set(Expiring::Job(id.clone()), id, event.at_us, attempt.work_us);
+                self.deadlines.set(DeadlineTarget::Job(id.clone()), id, event.at_us, attempt.work_us);
                 attempt.works_until_us = Some(event.at_us.saturating_add(attempt.work_us));
                 attempt.long_wait_until_ms = end_if_long(attempt.work_us / 1000);
             }

@@ -52,7 +52,7 @@ impl StateWatch {
     }
 
     /// Applies all new events, then calls `read` with the run's state.
-    pub fn look<T>(&self, read: impl FnOnce(&RunState) -> T) -> T {
+    pub fn read<T>(&self, read: impl FnOnce(&RunState) -> T) -> T {
         let mut current = self.current.lock();
         current.catch_up(&self.recorder.log());
         read(&current.state)
@@ -64,7 +64,7 @@ impl StateWatch {
         loop {
             // Subscribe before reading, so that no event is missed in between.
             let mut changed = self.recorder.log().changed();
-            if let Some(found) = self.look(&mut find) {
+            if let Some(found) = self.read(&mut find) {
                 return Some(found);
             }
             timeout_at(deadline, changed.changed()).await.ok()?.ok()?;

@@ -132,7 +132,7 @@ impl Stores {
     /// Builds one event per store with its current process state. When the run's event log rolls over, the new log
     /// starts with these events.
     pub fn process_events(&self) -> Vec<Kind> {
-        let states = self.state_watch.look(|run| run.stores.clone());
+        let states = self.state_watch.read(|run| run.stores.clone());
         states.into_iter().filter_map(|(endpoint, state)| self.kind(endpoint, state)).collect()
     }
 
@@ -154,7 +154,7 @@ impl Stores {
 
     /// The state of the store's process. `None` for shared stores.
     pub fn state(&self, endpoint: Endpoint) -> Option<ProcessState> {
-        self.state_watch.look(|run| run.store(endpoint))
+        self.state_watch.read(|run| run.store(endpoint))
     }
 
     /// Pauses a store and waits until all its threads are stopped. Returns two timestamps: when the pause was
@@ -221,14 +221,14 @@ impl Stores {
     pub async fn wait_for_sessions(&self, endpoint: Endpoint, since_us: u64) -> Result<(), ActError> {
         // Do not wait for ZooKeeper sessions: a replica reconnects to ZooKeeper only when it has a command to send.
         // A user's application does not report its sessions.
-        if endpoint == Endpoint::ZooKeeper || self.state_watch.look(RunState::has_application) {
+        if endpoint == Endpoint::ZooKeeper || self.state_watch.read(RunState::has_application) {
             return Ok(());
         }
         let all_back = |run: &RunState| self.without_sessions(run, endpoint, since_us).is_empty().then_some(());
         if self.state_watch.until(SESSIONS_LIMIT, all_back).await.is_some() {
             return Ok(());
         }
-        let names = self.state_watch.look(|run| self.without_sessions(run, endpoint, since_us)).join(", ");
+        let names = self.state_watch.read(|run| self.without_sessions(run, endpoint, since_us)).join(", ");
         Err(ActError::Inconclusive(format!("{names} did not reconnect to {endpoint} within {SESSIONS_LIMIT:?}")))
     }
 

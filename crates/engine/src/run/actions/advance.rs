@@ -75,7 +75,7 @@ async fn pass_gates_until(
     until: &Gate,
     deadline: Instant,
 ) -> Result<Option<()>, ActError> {
-    let ended_before = env.state_watch.look(|state| Some(state.replicas.get(name)?.ended.as_ref()?.0.clone()));
+    let ended_before = env.state_watch.read(|state| Some(state.replicas.get(name)?.ended.as_ref()?.0.clone()));
     let mut moving: Option<AttemptId> = None;
     loop {
         let passed = env.state().passed.clone();
@@ -130,7 +130,7 @@ fn running_replica<'a>(state: &'a RunState, name: &str) -> Option<Result<&'a Rep
 
 /// Whether the replica has an unfinished attempt, or a fired slot for which it has not started an attempt yet.
 fn has_next(env: &Environment, name: &str) -> bool {
-    env.state_watch.look(|state| state.replicas.get(name).is_some_and(ReplicaState::has_next))
+    env.state_watch.read(|state| state.replicas.get(name).is_some_and(ReplicaState::has_next))
 }
 
 fn left(deadline: Instant) -> Duration {
@@ -144,7 +144,7 @@ fn check_time_for_work<T>(
     deadline: Instant,
     at_gate: impl Fn(&RunState) -> Option<T>,
 ) -> Result<(), ActError> {
-    let until_us = env.state_watch.look(|state| match at_gate(state) {
+    let until_us = env.state_watch.read(|state| match at_gate(state) {
         Some(_) => None,
         None => state.replicas.get(name)?.attempts.values().filter_map(|attempt| attempt.works_until_us).max(),
     });
@@ -174,7 +174,7 @@ fn missed_gate(env: &Environment, name: &str, advance: &Advance) -> ActError {
     if let Some(text) = role::why_locked_out(env, name) {
         return ActError::GateUnreachable(text);
     }
-    let at = env.state_watch.look(|state| {
+    let at = env.state_watch.read(|state| {
         let replica = state.replicas.get(name)?;
         replica.attempts.values().find_map(|attempt| attempt.at.front().map(|(gate, _)| gate.to_string()))
     });

@@ -37,7 +37,7 @@ pub(super) async fn run(env: &Environment, assert: &Assert) -> Result<(), ActErr
 async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<String>)), ActError> {
     let lock = env.observed_lock()?;
     env.observer.read_now().await?;
-    let found = env.state_watch.look(|state| {
+    let found = env.state_watch.read(|state| {
         let lock = state.locks.get(&lock);
         lock.map(|lock| (lock.state, lock.owner.as_ref().map(|attempt| attempt.replica.clone()))).unwrap_or_default()
     });

@@ -27,7 +27,7 @@ pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActError> 
     if call.request == Request::Cancel && !profile.can_cancel {
         return Err(ActError::NotApplicable("the adapter's answer to hello does not say \"cancel\":true"));
     }
-    let before = env.state_watch.look(|run| run.adapters.callers.of(name));
+    let before = env.state_watch.read(|run| run.adapters.callers.of(name));
     let Some(lock) = call.lock.clone().or_else(|| Some(env.state().catalog.first()?.name.clone())) else {
         return Err(ActError::BadValue("`call` needs a schedule, whose name is that of the lock".to_owned()));
     };
@@ -58,7 +58,7 @@ pub(super) async fn wait_for_answer(env: &Environment, name: &str) -> Result<(),
 }
 
 async fn wait_until(env: &Environment, name: &str, is_done: impl Fn(Caller) -> bool) {
-    let open = env.state_watch.look(|run| run.adapters.callers.of(name).open.filter(|_| !run.adapters.hangs(name)));
+    let open = env.state_watch.read(|run| run.adapters.callers.of(name).open.filter(|_| !run.adapters.hangs(name)));
     let Some((request, due_us)) = open else { return };
     let limit = ANSWER_LIMIT + Duration::from_micros(due_us.saturating_sub(now_us()));
     if !until(env, name, limit, is_done).await {
@@ -69,6 +69,6 @@ async fn wait_until(env: &Environment, name: &str, is_done: impl Fn(Caller) -> b
 /// Whether the replica's calls satisfy `is_done`, or its process has gone, within `limit`.
 async fn until(env: &Environment, name: &str, limit: Duration, is_done: impl Fn(Caller) -> bool) -> bool {
     let runs = |run: &RunState| run.replicas.get(name).is_some_and(|replica| replica.runs());
-    let look = |run: &RunState| (!runs(run) || is_done(run.adapters.callers.of(name))).then_some(());
-    env.state_watch.until(limit, look).await.is_some()
+    let check = |run: &RunState| (!runs(run) || is_done(run.adapters.callers.of(name))).then_some(());
+    env.state_watch.until(limit, check).await.is_some()
 }

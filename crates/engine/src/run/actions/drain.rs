@@ -38,7 +38,7 @@ async fn drain_one(env: &Environment, name: &str, grace: Duration) -> Result<boo
     // No fault ends during a step, so a learner need not sit out the grace period of a replica that is stuck.
     let unanswered = |run: &RunState| run.replicas.get(name).map_or(0, |replica| replica.unanswered);
     let stores = setup.info(&setup.strategy).map_or(1, |info| info.uses.len().max(1));
-    let too_many = env.state_watch.look(unanswered) + MAX_UNANSWERED * u32::try_from(stores).unwrap_or(1);
+    let too_many = env.state_watch.read(unanswered) + MAX_UNANSWERED * u32::try_from(stores).unwrap_or(1);
     let may_wait_too_long = Duration::from_millis(setup.acquire_timeout_ms) > grace;
     let is_stuck = |run: &RunState| {
         let has_working_holder =

@@ -16,7 +16,7 @@ pub(super) fn run(
     nth: Option<u64>,
     lasts: bool,
 ) -> Result<(), ActError> {
-    if env.state_watch.look(|run| run.adapters.profile.is_none()) {
+    if env.state_watch.read(|run| run.adapters.profile.is_none()) {
         let text = "`error_reply` fails a request of an own lock's adapter; set strategy = \"own/NAME\", and name the \
                     adapter with --lock";
         return Err(ActError::BadValue(text.to_owned()));

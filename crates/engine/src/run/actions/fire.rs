@@ -39,7 +39,7 @@ pub(super) async fn run(env: &Environment, fire: &Fire) -> Result<(), ActError> 
 
 /// The stage names a tick by its second, so two ticks that a learner fires must not share one.
 async fn wait_for_a_new_second(env: &Environment) {
-    if env.is_live() && env.is_in_lockstep() && env.hurry.is_none() {
+    if env.is_live() && env.is_in_lockstep() && env.fast_replay.is_none() {
         let next_second_ms = (env.state().newest_fire_ms / 1000 + 1) * 1000;
         let left_ms = (next_second_ms - super::time::now_ms(env)).clamp(0, 1000);
         sleep(Duration::from_millis(left_ms.unsigned_abs())).await;
@@ -53,7 +53,7 @@ async fn wait_for_a_new_second(env: &Environment) {
 
 fn latest_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
     let fired = env.state().fired.get(&fire.schedule).cloned();
-    let of_timers = || env.state_watch.look(|run| run.timer_slots.get(&fire.schedule).cloned());
+    let of_timers = || env.state_watch.read(|run| run.timer_slots.get(&fire.schedule).cloned());
     fired.or_else(of_timers).ok_or(ActError::NothingFired)
 }
 
@@ -64,7 +64,7 @@ fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
         let existing = state.catalog.iter().map(|schedule| schedule.name.clone()).collect();
         return Err(ActError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
     }
-    let repeated_ms = env.hurry.map(|hurry| hurry.fire_ms).filter(|fire_ms| *fire_ms > state.newest_fire_ms);
+    let repeated_ms = env.fast_replay.map(|hurry| hurry.fire_ms).filter(|fire_ms| *fire_ms > state.newest_fire_ms);
     let next = repeated_ms.unwrap_or(now_ms.max(state.newest_fire_ms) + 1);
     // Avoid whole seconds: timers fire at those times, so this slot could be identical to a timer's slot.
     state.newest_fire_ms = if next % 1_000 == 0 { next + 1 } else { next };

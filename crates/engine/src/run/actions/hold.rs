@@ -15,7 +15,7 @@ pub(super) async fn run(
     direction: Direction,
     nth: Option<u64>,
 ) -> Result<(), ActError> {
-    if nth.is_some() && env.state_watch.look(|run| run.adapters.profile.is_none()) {
+    if nth.is_some() && env.state_watch.read(|run| run.adapters.profile.is_none()) {
         let text = "`nth` counts the requests of an own lock's adapter; with a built-in strategy, advance to a gate \
                     such as `send:acquire` and hold from there";
         return Err(ActError::BadValue(text.to_owned()));

@@ -89,7 +89,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
                 | Action::PassTime { .. }
         )
     {
-        Box::pin(lockstep::come_to_rest(env)).await;
+        Box::pin(lockstep::wait_until_quiescent(env)).await;
         result = Box::pin(waiters::take_turns(env)).await;
     }
     let problem = result.as_ref().err().map(ActError::problem);

@@ -11,7 +11,7 @@ use crate::run::error::ActError;
 use crate::run::state::{AttemptState, ReplicaState};
 
 /// An attempt that waits at a gate.
-pub(super) struct Waiting {
+pub(super) struct GateStop {
     pub(super) attempt: AttemptId,
     pub(super) gate: Gate,
     /// A unique number for this arrival at the gate. An attempt may reach the same gate more than once.
@@ -21,15 +21,15 @@ pub(super) struct Waiting {
 
 /// Returns the gate at which an attempt has waited longest. Gates for which `Pass` was already sent are
 /// skipped, even if the log does not show that yet.
-pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
+pub(super) fn gate_of(id: &AttemptId, attempt: &AttemptState, passed: &BTreeMap<AttemptId, u64>) -> Option<GateStop> {
     let passed = passed.get(id).copied().unwrap_or(0);
     let (gate, number) = attempt.at.iter().find(|(_, number)| *number > passed)?;
-    Some(Waiting { attempt: id.clone(), gate: gate.clone(), number: *number, outcome: attempt.progress.outcome() })
+    Some(GateStop { attempt: id.clone(), gate: gate.clone(), number: *number, outcome: attempt.progress.outcome() })
 }
 
 /// Returns the gate that a replica should pass next, preferring running attempts to finished ones. Returns `None`
 /// if the replica has yet to start an attempt for a fired slot, because that attempt may take priority.
-pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> Option<Waiting> {
+pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64>) -> Option<GateStop> {
     if !replica.fired.is_empty() {
         return None;
     }
@@ -37,8 +37,8 @@ pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64
     waiting().find(|waiting| waiting.outcome.is_none()).or_else(|| waiting().next())
 }
 
-pub(super) fn pass(env: &Environment, waiting: Waiting) -> Result<(), ActError> {
-    let Waiting { attempt, gate, number, .. } = waiting;
+pub(super) fn pass(env: &Environment, waiting: GateStop) -> Result<(), ActError> {
+    let GateStop { attempt, gate, number, .. } = waiting;
     env.state().passed.insert(attempt.clone(), number);
     let name = attempt.replica.clone();
     env.replicas.send_control(&name, Control::Pass { attempt, gate: Some(gate) })

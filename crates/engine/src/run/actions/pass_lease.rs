@@ -39,7 +39,7 @@ pub(super) async fn skip_time(env: &Environment, mut left_ms: u64) -> Result<(),
     let renewal_ms = leases_ms(&setup).min().unwrap_or(setup.lease_ms).div_ceil(3);
     let limit = Duration::from_millis(setup.store_timeout_ms.max(setup.node_timeout_ms));
     while left_ms >= renewal_ms {
-        let mut before = env.state_watch.look(working_holders);
+        let mut before = env.state_watch.read(working_holders);
         before.retain(|attempt, _| can_renew(env, &setup, &attempt.replica));
         if before.is_empty() {
             break;

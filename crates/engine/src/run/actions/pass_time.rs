@@ -16,9 +16,9 @@ use tokio::time::Instant;
 use super::elapse::{SHIFT, StoppedClocks};
 use super::pass_lease::{EXPIRY_SLACK_MS, has_own_lock, leases_ms};
 use crate::protocol::control::Control;
-use crate::run::decisions::Inexact;
 use crate::run::environment::Environment;
 use crate::run::error::ActError;
+use crate::run::move_list::InexactReason;
 use crate::run::player::MAX_WAIT_MS;
 use crate::run::state::RunState;
 use crate::run::{keys, lockstep};
@@ -43,18 +43,18 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
 /// Lets time pass until the clock of real time shows `end_ms`. What it has not managed within [`MAX_WAIT_MS`] is left out.
 pub(in crate::run) async fn until(env: &Environment, end_ms: u64) -> Result<(), ActError> {
     let setup = env.state().setup.clone();
-    let passage = Passage { env, setup, end_ms, limit: Instant::now() + Duration::from_millis(MAX_WAIT_MS) };
-    if passage.left_ms() < MIN_SKIP_MS {
+    let skipper = TimeSkipper { env, setup, end_ms, limit: Instant::now() + Duration::from_millis(MAX_WAIT_MS) };
+    if skipper.left_ms() < MIN_SKIP_MS {
         return Ok(());
     }
-    Box::pin(passage.run()).await
+    Box::pin(skipper.run()).await
 }
 
 /// Why a replay could not repeat exactly what time does to the run as it stands.
-pub(in crate::run) fn why_inexact(env: &Environment) -> Option<Inexact> {
+pub(in crate::run) fn why_inexact(env: &Environment) -> Option<InexactReason> {
     let setup = env.state().setup.clone();
     if has_own_lock(&setup) {
-        return Some(Inexact::OwnLock);
+        return Some(InexactReason::OwnLock);
     }
     let is_out_of_reach = |run: &RunState, store: Endpoint| {
         let standby = run.situation.standby_of(store);
@@ -65,7 +65,9 @@ pub(in crate::run) fn why_inexact(env: &Environment) -> Option<Inexact> {
         !run.store_runs(store) || standby.is_some_and(|standby| !run.situation.reaches(&store.to_string(), standby))
     };
     let stores = setup.info(&setup.strategy)?.uses;
-    env.state_watch.look(|run| stores.iter().any(|store| is_out_of_reach(run, *store))).then_some(Inexact::StoreDown)
+    env.state_watch
+        .read(|run| stores.iter().any(|store| is_out_of_reach(run, *store)))
+        .then_some(InexactReason::StoreDown)
 }
 
 /// Moves the expiries in each running store by the repeated time that it has not had yet.
@@ -96,27 +98,28 @@ async fn age_rows(env: &Environment, ms: u64) -> Result<(), ActError> {
     Ok(())
 }
 
-struct Passage<'a> {
+/// Skips from timer to timer until `end_ms`. Gives up at `limit`.
+struct TimeSkipper<'a> {
     env: &'a Environment,
     setup: Setup,
     end_ms: u64,
     limit: Instant,
 }
 
-impl Passage<'_> {
+impl TimeSkipper<'_> {
     async fn run(&self) -> Result<(), ActError> {
         let env = self.env;
         let lease_ms = leases_ms(&self.setup).min().unwrap_or(self.setup.lease_ms);
         if !self.setup.is_in_lockstep() {
-            self.let_all_act().await;
+            self.wait_for_all_due_work().await;
             lockstep::read_stores(self.env).await;
         }
-        if has_own_lock(&self.setup) && lease_ms <= MAX_WAIT_MS && !self.outlast_own_lock(lease_ms).await {
+        if has_own_lock(&self.setup) && lease_ms <= MAX_WAIT_MS && !self.wait_out_own_lock(lease_ms).await {
             return Ok(());
         }
         let coarse_ms = self.left_ms().min(lease_ms).div_ceil(EXACT_SKIPS);
         for skips in 0.. {
-            env.state_watch.until(self.patience(), |run| self.is_quiet(run).then_some(())).await;
+            env.state_watch.until(self.wait_limit(), |run| self.is_quiet(run).then_some(())).await;
             if self.left_ms() == 0 || Instant::now() >= self.limit {
                 break;
             }
@@ -130,7 +133,7 @@ impl Passage<'_> {
     }
 
     /// How long it makes sense to wait for anything.
-    fn patience(&self) -> Duration {
+    fn wait_limit(&self) -> Duration {
         Duration::from_millis(self.left_ms()).min(self.limit.saturating_duration_since(Instant::now()))
     }
 
@@ -140,14 +143,14 @@ impl Passage<'_> {
 
     /// The timers of a user's library do not follow skipped time, so this really waits while the lock is held. Returns
     /// whether the rest of the time can be skipped.
-    async fn outlast_own_lock(&self, lease_ms: u64) -> bool {
+    async fn wait_out_own_lock(&self, lease_ms: u64) -> bool {
         let watch = &self.env.state_watch;
-        if watch.look(|run| run.lock_at == LockAt::Hidden) {
-            tokio::time::sleep(self.patience().min(Duration::from_millis(lease_ms + EXPIRY_SLACK_MS))).await;
+        if watch.read(|run| run.lock_at == LockAt::Hidden) {
+            tokio::time::sleep(self.wait_limit().min(Duration::from_millis(lease_ms + EXPIRY_SLACK_MS))).await;
             return false;
         }
         let is_free = |run: &RunState| run.locks.values().all(|lock| lock.state != LockState::Held).then_some(());
-        watch.until(self.patience(), is_free).await.is_some()
+        watch.until(self.wait_limit(), is_free).await.is_some()
     }
 
     async fn skip_to_next_timer(&self, least_ms: u64) -> Result<(), ActError> {
@@ -156,7 +159,7 @@ impl Passage<'_> {
         names.retain(|name| !env.is_gone(name));
         for name in &names {
             if env.ms_to_timer(name) == Some(0) {
-                self.let_act(name).await;
+                self.wait_for_due_work(name).await;
             }
         }
         let mut enforcer = env.enforcer.lock().await;
@@ -177,14 +180,14 @@ impl Passage<'_> {
             env.replicas.send_control(name, Control::Elapsed)?;
             if has_enforced || env.ms_to_timer(name) == Some(0) {
                 clocks.restart(|other| other == name)?;
-                self.let_act(name).await;
+                self.wait_for_due_work(name).await;
             }
         }
         drop(clocks);
         if has_enforced && self.setup.is_in_lockstep() {
             // A session that has ended passes its lock on to the next one in Postgres's queue.
             names.retain(|name| {
-                env.state_watch.look(|run| lockstep::is_waiter(run, name, &self.setup.of_replica(name)))
+                env.state_watch.read(|run| lockstep::is_waiter(run, name, &self.setup.of_replica(name)))
             });
             lockstep::wait_for_answers(env, &names).await;
         }
@@ -192,21 +195,21 @@ impl Passage<'_> {
         Ok(())
     }
 
-    async fn let_all_act(&self) {
-        join_all(self.env.replicas.names().iter().map(|name| self.let_act(name))).await;
+    async fn wait_for_all_due_work(&self) {
+        join_all(self.env.replicas.names().iter().map(|name| self.wait_for_due_work(name))).await;
     }
 
     /// Waits until the replica has done what is due, and has named its next timer.
-    async fn let_act(&self, name: &str) {
+    async fn wait_for_due_work(&self, name: &str) {
         let watch = &self.env.state_watch;
         let setup = self.setup.of_replica(name);
         let is_done = |run: &RunState| (!lockstep::is_acting(run, name, &setup)).then_some(());
-        let limit = Instant::now() + self.patience().max(ACT_LIMIT);
+        let limit = Instant::now() + self.wait_limit().max(ACT_LIMIT);
         loop {
             watch.until(limit.saturating_duration_since(Instant::now()), is_done).await;
             self.env.replicas.flush(name).await;
             let has_named_timer = self.env.ms_to_timer(name) != Some(0);
-            if (has_named_timer && watch.look(is_done).is_some()) || Instant::now() >= limit {
+            if (has_named_timer && watch.read(is_done).is_some()) || Instant::now() >= limit {
                 return;
             }
         }

@@ -52,7 +52,7 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
 
 /// Restarts killed stores, resumes paused ones, and ends faults on the connections to standbys.
 async fn repair_stores(env: &Environment) -> Result<(), ActError> {
-    let states = env.state_watch.look(|state| state.stores.clone());
+    let states = env.state_watch.read(|state| state.stores.clone());
     for (store, state) in states {
         match state {
             ProcessState::Stopped => env.stores.resume(store).await?,
@@ -73,7 +73,7 @@ async fn repair_stores(env: &Environment) -> Result<(), ActError> {
 
 /// Waits until the standbys are empty too. Otherwise a failover could bring back a lock from before the reset.
 async fn wait_for_standbys(env: &Environment) -> Result<(), ActError> {
-    for store in env.state_watch.look(|state| state.stores.clone()).into_keys() {
+    for store in env.state_watch.read(|state| state.stores.clone()).into_keys() {
         match store {
             Endpoint::PostgresReplica => postgres_pair::wait_for_standby(env).await?,
             Endpoint::RedisReplica(node) => redis_pair::wait_for_standby(env, node).await?,

@@ -15,7 +15,7 @@ pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActEr
         let asked_us = now_us();
         let terminated = backends::terminate_replica(env, name).await?;
         // A script must know if its fault has missed. A learner sees that.
-        if terminated == 0 && !env.state_watch.look(RunState::is_played) {
+        if terminated == 0 && !env.state_watch.read(RunState::is_played) {
             return Err(ActError::Inconclusive(format!("{name} has no Postgres connection to terminate")));
         }
         env.begin_fault(what.clone(), asked_us, Some(now_us()));

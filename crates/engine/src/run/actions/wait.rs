@@ -32,7 +32,7 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
     if !info.has_lease && states.contains(&LockState::Expired) {
         // This strategy has no lease to wait for. Instead, sleep for the longest `lease_ms` among the replicas with an
         // unfinished slot.
-        let leases = env.state_watch.look(|state| {
+        let leases = env.state_watch.read(|state| {
             let replicas = state.replicas.iter().filter(|(_, replica)| replica.has_next());
             replicas.map(|(name, _)| setup.of_replica(name).lease_ms).max()
         });
@@ -49,7 +49,7 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
     });
     reached.await.ok_or_else(|| {
         let expected: Vec<_> = states.iter().map(|state| state.name()).collect();
-        let found = env.state_watch.look(|state| state.locks.get(&lock).map(|lock| lock.state).unwrap_or_default());
+        let found = env.state_watch.read(|state| state.locks.get(&lock).map(|lock| lock.state).unwrap_or_default());
         let (expected, found) = (expected.join(" or "), found.name());
         ActError::timed_out(format!("lock {lock} was not {expected} within {limit_ms} ms; it is {found}"))
     })

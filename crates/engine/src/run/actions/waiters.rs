@@ -20,7 +20,7 @@ pub(super) const NOTICE_LIMIT: Duration = Duration::from_secs(2);
 /// The pause between two rounds of turns, in a step that really waits.
 pub(super) const PAUSE: Duration = Duration::from_millis(50);
 
-/// Gives each waiter one turn, and brings the run to rest.
+/// Gives each waiter one turn, and waits until the run is quiescent.
 pub(super) async fn take_turns(env: &Environment) -> Result<(), ActError> {
     let mut names = env.replicas.names();
     names.retain(|name| is_waiter(env, name));
@@ -28,7 +28,7 @@ pub(super) async fn take_turns(env: &Environment) -> Result<(), ActError> {
     let setup = env.state().setup.of_replica(first);
     wait_for_closed_sessions(env, first, &setup).await?;
     ask_in_turn(env, &names).await?;
-    lockstep::come_to_rest(env).await;
+    lockstep::wait_until_quiescent(env).await;
     Ok(())
 }
 
@@ -42,13 +42,13 @@ pub(super) async fn keep_taking_turns(env: &Environment) -> Result<Infallible, A
 
 pub(super) fn is_waiter(env: &Environment, name: &str) -> bool {
     let setup = env.state().setup.of_replica(name);
-    setup.is_in_lockstep() && env.state_watch.look(|run| lockstep::is_waiter(run, name, &setup))
+    setup.is_in_lockstep() && env.state_watch.read(|run| lockstep::is_waiter(run, name, &setup))
 }
 
 async fn ask_in_turn(env: &Environment, names: &[String]) -> Result<(), ActError> {
     for name in names {
         let setup = env.state().setup.of_replica(name);
-        for attempt in env.state_watch.look(|run| lockstep::awaiting_turn(run, name, &setup)) {
+        for attempt in env.state_watch.read(|run| lockstep::awaiting_turn(run, name, &setup)) {
             give_turn(env, &attempt).await?;
             tokio::select! {
                 () = lockstep::wait_for_answers(env, std::slice::from_ref(name)) => {}
@@ -65,7 +65,7 @@ async fn give_turn(env: &Environment, id: &AttemptId) -> Result<(), ActError> {
         let attempt = run.replicas.get(&id.replica)?.attempts.get(id)?;
         Some((attempt.sent, attempt.is_waiting, attempt.at.len()))
     };
-    let before = env.state_watch.look(progress);
+    let before = env.state_watch.read(progress);
     env.replicas.send_control(&id.replica, Control::Pass { attempt: id.clone(), gate: None })?;
     env.state_watch.until(NOTICE_LIMIT, |run| (progress(run) != before).then_some(())).await;
     Ok(())
@@ -84,7 +84,7 @@ pub(super) async fn wait_for_closed_sessions(env: &Environment, name: &str, setu
         return Ok(());
     }
     // Behind a fault, the close itself may be stuck.
-    if env.state_watch.look(|run| run.situation.links().any(|(_, to, link)| to != Endpoint::Bank && !link.passes()))
+    if env.state_watch.read(|run| run.situation.links().any(|(_, to, link)| to != Endpoint::Bank && !link.passes()))
         && setup.is_in_lockstep()
     {
         return Ok(());

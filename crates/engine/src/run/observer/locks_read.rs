@@ -137,7 +137,7 @@ impl Reading {
             .owner
             .as_ref()
             .and_then(|owner| owner.parse::<AttemptId>().ok())
-            .or_else(|| state_watch.look(|run| token.as_ref().and_then(|token| run.owners.get(token)).cloned()));
+            .or_else(|| state_watch.read(|run| token.as_ref().and_then(|token| run.owners.get(token)).cloned()));
         let kind = Kind::StoreSays {
             lock: self.lock.clone(),
             state: self.state,

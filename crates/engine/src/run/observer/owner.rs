@@ -14,7 +14,7 @@ pub(super) const EVENT_LIMIT: Duration = Duration::from_millis(250);
 pub(super) fn of_own_lock(reading: &Reading, before: Option<&Reading>, state_watch: &StateWatch) -> Option<String> {
     let known = before.filter(|before| before.token == reading.token).and_then(|before| before.owner.clone());
     known.or_else(|| {
-        state_watch.look(|run| Some(run.adapters.owner(&reading.lock, reading.token.as_ref()?)?.to_string()))
+        state_watch.read(|run| Some(run.adapters.owner(&reading.lock, reading.token.as_ref()?)?.to_string()))
     })
 }
 

@@ -91,11 +91,11 @@ impl Reader {
             LockAt::ZooKeeperQueue => Endpoint::ZooKeeper,
             _ => Endpoint::Etcd,
         };
-        if !watch.look(|run| run.store_runs(at)) {
+        if !watch.read(|run| run.store_runs(at)) {
             return Err(io::ErrorKind::NotConnected.into());
         }
         // Refresh the fencing tokens (epochs) from Postgres. If Postgres is down, keep the last known values.
-        if watch.look(|run| run.has_epochs && run.store_runs(Endpoint::Postgres))
+        if watch.read(|run| run.has_epochs && run.store_runs(Endpoint::Postgres))
             && let Ok(rows) =
                 sqlx::query_as::<_, (String, i64)>("select name, epoch from lock_epochs").fetch_all(&self.pool).await
         {
@@ -119,7 +119,7 @@ impl Reader {
         let reading = |lock: &LockName| {
             let holder = self.holders.get(lock).filter(|holder| holder.state != LockState::Free);
             let Holder { state, token, attempt, ends_us, .. } = holder.cloned().unwrap_or_default();
-            let owner = attempt.or_else(|| watch.look(|run| Some(run.owners.get(&Token(token.clone()?))?.to_string())));
+            let owner = attempt.or_else(|| watch.read(|run| Some(run.owners.get(&Token(token.clone()?))?.to_string())));
             let (epoch, ttl_us) =
                 (self.epochs.get(lock).copied(), ends_us.map(|ends_us| (ends_us - before_us as i64).max(0)));
             Reading {
@@ -137,7 +137,7 @@ impl Reader {
             }
         };
         let is_held = self.holders.values().any(|holder| holder.state == LockState::Held);
-        let may_change = is_held || watch.look(|run| run.has_attempts());
+        let may_change = is_held || watch.read(|run| run.has_attempts());
         Ok((known.iter().map(reading).collect(), may_change.then(|| Instant::now() + POLL_INTERVAL)))
     }
 
@@ -217,7 +217,7 @@ async fn read_waiters(
     watch: &StateWatch,
 ) -> io::Result<Vec<String>> {
     let line = admin.line(lock).await?;
-    let attempt_of = |token: &String| watch.look(|run| run.owners.get(&Token(token.clone())).cloned());
+    let attempt_of = |token: &String| watch.read(|run| run.owners.get(&Token(token.clone())).cloned());
     if let Some(first) = line.tokens.first() {
         // etcd rounds the TTL down to seconds, and reports 0 for a lease that has expired but is not yet removed. The
         // earlier estimate of the expiry is more precise, so keep it unless the TTL contradicts it.
@@ -227,14 +227,14 @@ async fn read_waiters(
             earlier.filter(|old| seconds <= 0 || old + TOLERANCE_US >= earliest_us).unwrap_or(earliest_us + SECOND_US)
         });
         // The store knows nothing of the time that a replay has repeated.
-        let early_us = attempt_of(first).and_then(|attempt| watch.look(|run| run.deadlines.of_etcd_lease(&attempt)));
+        let early_us = attempt_of(first).and_then(|attempt| watch.read(|run| run.deadlines.of_etcd_lease(&attempt)));
         let ends_us = early_us.map(u64::cast_signed).or(ends_us);
         *holder = Holder { state: LockState::Held, token: Some(first.clone()), ends_us, ..Holder::default() };
     } else if let Some(token) = &holder.token {
         // etcd and ZooKeeper do not say why a lock entry was removed. Treat the lock as expired unless its holder had
         // released it.
         let gone_us = *holder.gone_us.get_or_insert_with(now_us);
-        let has_resigned = |attempt| watch.look(|run| run.resigned_us.get(&attempt).is_some_and(|us| *us <= gone_us));
+        let has_resigned = |attempt| watch.read(|run| run.resigned_us.get(&attempt).is_some_and(|us| *us <= gone_us));
         holder.state = if attempt_of(token).is_none_or(has_resigned) { LockState::Free } else { LockState::Expired };
     }
     Ok(line.tokens.iter().skip(1).filter_map(attempt_of).map(|attempt| attempt.replica).collect())

@@ -69,7 +69,7 @@ pub(super) async fn read(
     for row in rows {
         let lock: LockName = row.try_get("name")?;
         let session: Option<String> = row.try_get("session")?;
-        let owner = session.as_deref().and_then(|session| state_watch.look(|run| owner(run, &lock, session)));
+        let owner = session.as_deref().and_then(|session| state_watch.read(|run| owner(run, &lock, session)));
         readings.push(Reading {
             lock,
             at: Endpoint::Postgres,
@@ -85,7 +85,7 @@ pub(super) async fn read(
         });
     }
     let held = readings.iter().any(|reading| reading.state == LockState::Held);
-    let may_change = held || state_watch.look(RunState::has_attempts);
+    let may_change = held || state_watch.read(RunState::has_attempts);
     Ok((readings, may_change.then(|| Instant::now() + POLL_INTERVAL)))
 }
 

@@ -17,7 +17,7 @@ use domain::role::{Roles, lease_over_us};
 use domain::setup::{Gated, Setup, SetupChange};
 use scenario::LIMIT_MS;
 
-use crate::run::decisions::MAX_TIME_MS;
+use crate::run::move_list::MAX_TIME_MS;
 
 /// A replay inserts a wait between two actions only if they were at least this far apart. Shorter gaps need no wait,
 /// because executing an action takes time anyway.

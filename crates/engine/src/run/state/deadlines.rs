@@ -15,7 +15,7 @@ use crate::protocol::session::SessionName;
 
 /// What ends at a deadline.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Expiring {
+pub enum DeadlineTarget {
     Job(AttemptId),
     /// With the lease's id.
     EtcdLease(String),
@@ -24,13 +24,13 @@ pub enum Expiring {
     PostgresSession(String),
 }
 
-impl Expiring {
+impl DeadlineTarget {
     pub fn store(&self) -> Option<Endpoint> {
         match self {
-            Expiring::Job(_) => None,
-            Expiring::EtcdLease(_) => Some(Endpoint::Etcd),
-            Expiring::ZooKeeperSession(_) => Some(Endpoint::ZooKeeper),
-            Expiring::PostgresSession(_) => Some(Endpoint::Postgres),
+            DeadlineTarget::Job(_) => None,
+            DeadlineTarget::EtcdLease(_) => Some(Endpoint::Etcd),
+            DeadlineTarget::ZooKeeperSession(_) => Some(Endpoint::ZooKeeper),
+            DeadlineTarget::PostgresSession(_) => Some(Endpoint::Postgres),
         }
     }
 }
@@ -56,10 +56,10 @@ impl Deadline {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Deadlines(BTreeMap<Expiring, Deadline>);
+pub struct Deadlines(BTreeMap<DeadlineTarget, Deadline>);
 
 impl Deadlines {
-    pub fn iter(&self) -> impl Iterator<Item = (&Expiring, &Deadline)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&DeadlineTarget, &Deadline)> {
         self.0.iter()
     }
 
@@ -67,11 +67,11 @@ impl Deadlines {
     pub fn of_etcd_lease(&self, attempt: &AttemptId) -> Option<u64> {
         let (_, deadline) = self
             .iter()
-            .find(|(what, deadline)| matches!(what, Expiring::EtcdLease(_)) && deadline.attempt == *attempt)?;
+            .find(|(what, deadline)| matches!(what, DeadlineTarget::EtcdLease(_)) && deadline.attempt == *attempt)?;
         (deadline.repeated_us > 0).then(|| deadline.at_us())
     }
 
-    pub(super) fn set(&mut self, what: Expiring, attempt: &AttemptId, set_us: u64, length_us: u64) {
+    pub(super) fn set(&mut self, what: DeadlineTarget, attempt: &AttemptId, set_us: u64, length_us: u64) {
         self.0.insert(what, Deadline { attempt: attempt.clone(), set_us, length_us, repeated_us: 0 });
     }
 
@@ -92,9 +92,9 @@ impl Deadlines {
                     deadline.restart(event.at_us);
                 }
             }
-            Kind::WorkEnded { attempt, .. } => _ = self.0.remove(&Expiring::Job(attempt.clone())),
+            Kind::WorkEnded { attempt, .. } => _ = self.0.remove(&DeadlineTarget::Job(attempt.clone())),
             Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
-                self.0.retain(|what, _| !matches!(what, Expiring::Job(attempt) if attempt.replica == *name));
+                self.0.retain(|what, _| !matches!(what, DeadlineTarget::Job(attempt) if attempt.replica == *name));
             }
             // After a restart, etcd and ZooKeeper give each client its full time again.
             Kind::Process { process: ProcessName::Store(store), state: ProcessState::Started, .. } => {
@@ -110,9 +110,9 @@ impl Deadlines {
         let is_last = matches!(command.name.known(), Some(CommandName::Release | CommandName::Rollback));
         let what = match (command.to, command.params.first()) {
             (Endpoint::Etcd, Some(Param::Text(id))) if is_last || [GRANT, RENEW].contains(&command.text.as_str()) => {
-                Expiring::EtcdLease(id.clone())
+                DeadlineTarget::EtcdLease(id.clone())
             }
-            (Endpoint::ZooKeeper, _) => Expiring::ZooKeeperSession(attempt.clone()),
+            (Endpoint::ZooKeeper, _) => DeadlineTarget::ZooKeeperSession(attempt.clone()),
             (Endpoint::Postgres, _) if command.binding.is_some() => postgres_session(attempt, &command.session),
             _ => return,
         };
@@ -130,7 +130,7 @@ impl Deadlines {
     }
 }
 
-fn postgres_session(attempt: &AttemptId, session: &str) -> Expiring {
+fn postgres_session(attempt: &AttemptId, session: &str) -> DeadlineTarget {
     let AttemptId { replica, incarnation, .. } = attempt.clone();
-    Expiring::PostgresSession(SessionName { replica, incarnation, session: session.to_owned() }.to_string())
+    DeadlineTarget::PostgresSession(SessionName { replica, incarnation, session: session.to_owned() }.to_string())
 }

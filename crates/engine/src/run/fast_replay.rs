@@ -9,7 +9,7 @@ use futures_util::future::try_join_all;
 use tokio::time::sleep;
 
 use super::actions;
-use super::environment::{Environment, Hurry};
+use super::environment::{Environment, FastReplay};
 use super::error::ActError;
 use super::state::RunState;
 use crate::clock::now_us;
@@ -23,7 +23,7 @@ const JOB_LIMIT: Duration = Duration::from_secs(20);
 /// Takes an action without waiting for jobs, and in lockstep also without waiting for timeouts and delayed payments.
 pub(super) async fn step(env: &Environment, step: u32, action: &Action, fire_ms: i64) -> Result<(), ActError> {
     let mut env = env.clone();
-    env.hurry = Some(Hurry { fire_ms });
+    env.fast_replay = Some(FastReplay { fire_ms });
     let is_in_lockstep = env.is_in_lockstep();
     env.links.lift_delays(|to| is_in_lockstep && to == Endpoint::Bank);
     let result = tokio::select! {

@@ -20,24 +20,24 @@ const WARNING_FRACTION: u64 = 10;
 
 /// The learner's actions since the run began or was last reset.
 #[derive(Clone, Debug)]
-pub struct Decisions {
+pub struct MoveList {
     /// The set-up before the learner's first action.
     pub from: Setup,
     /// The learner's actions, oldest first.
-    pub made: Vec<Decision>,
+    pub moves: Vec<ListedMove>,
     /// How many of the first actions set the scene, and cannot be undone.
     pub opening: usize,
 }
 
 #[derive(Clone, Debug)]
-pub struct Decision {
+pub struct ListedMove {
     pub action: Action,
-    pub cue: Cue,
+    pub condition: StartCondition,
 }
 
 /// What the player waits for before it takes an action.
 #[derive(Clone, Debug)]
-pub enum Cue {
+pub enum StartCondition {
     /// Nothing, because the action is new, or its script has waits of its own.
     Now,
     /// The replies to the previous action, so that requests reach the stores in their original order.
@@ -45,14 +45,14 @@ pub enum Cue {
     /// The same, for `elapse` and `wait`, which stand for time in the lists of earlier releases. Undo does not stop there.
     Time,
     /// The end of a time between two moves. Waiting for it takes the place of the action, and Undo does not stop there.
-    Passed { until_ms: u64, inexact: Option<Inexact> },
+    Passed { until_ms: u64, inexact: Option<InexactReason> },
     /// The run must stand as it did when the action was first taken.
-    Recorded(Recorded),
+    Recorded(RecordedState),
 }
 
 #[derive(Clone, Debug)]
-pub struct Recorded {
-    pub before: Position,
+pub struct RecordedState {
+    pub before: RunPosition,
     /// When the action was taken, counted from the beginning of the list.
     pub at_ms: u64,
     /// The fire time of the newest slot after the action. A replay gives the ticks the same times again.
@@ -61,47 +61,47 @@ pub struct Recorded {
 
 /// Why a replay cannot repeat some time exactly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Inexact {
+pub enum InexactReason {
     StoreDown,
     OwnLock,
     TooBusy,
 }
 
-impl Inexact {
+impl InexactReason {
     pub fn warning(self) -> String {
         let cause = match self {
-            Inexact::StoreDown => "Time passed while the lock’s store was down or cut off from its standby",
-            Inexact::OwnLock => "Your own lock ran on its own timers while you were thinking",
-            Inexact::TooBusy => "The replicas sent hundreds of commands between two of your moves",
+            InexactReason::StoreDown => "Time passed while the lock’s store was down or cut off from its standby",
+            InexactReason::OwnLock => "Your own lock ran on its own timers while you were thinking",
+            InexactReason::TooBusy => "The replicas sent hundreds of commands between two of your moves",
         };
         format!("{cause}. The lab can’t repeat that exactly, so a lease may end earlier or later than it did for you.")
     }
 }
 
-impl Decision {
-    pub fn now(action: Action) -> Decision {
-        Decision { action, cue: Cue::Now }
+impl ListedMove {
+    pub fn now(action: Action) -> ListedMove {
+        ListedMove { action, condition: StartCondition::Now }
     }
 
     /// An action from a link or a stored puzzle, which do not say where the run stood.
-    pub fn listed(action: Action) -> Decision {
-        let cue = match action {
-            Action::PassTime { .. } => Cue::Now,
-            _ if action.is_time() => Cue::Time,
-            _ => Cue::Replies,
+    pub fn listed(action: Action) -> ListedMove {
+        let condition = match action {
+            Action::PassTime { .. } => StartCondition::Now,
+            _ if action.is_time() => StartCondition::Time,
+            _ => StartCondition::Replies,
         };
-        Decision { action, cue }
+        ListedMove { action, condition }
     }
 
     pub fn is_move(&self) -> bool {
-        !matches!(self.cue, Cue::Time | Cue::Passed { .. })
+        !matches!(self.condition, StartCondition::Time | StartCondition::Passed { .. })
     }
 }
 
 /// The state that a replay waits for before it repeats an action. It records the gate of each waiting replica,
 /// the state of the latest slot's lock, and the number of payments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Position {
+pub struct RunPosition {
     replicas: BTreeMap<String, Vec<AttemptPosition>>,
     lock: LockState,
     payments: usize,
@@ -110,10 +110,10 @@ pub struct Position {
 /// The gates at which a lock attempt is stopped, and the attempt's outcome if it has finished.
 type AttemptPosition = (Vec<Gate>, Option<Outcome>);
 
-impl Position {
-    pub fn of(run: &RunState) -> Position {
-        let at_rest = run.replicas.iter().filter(|(_, replica)| replica.is_ready() && replica.is_idle());
-        let replicas = at_rest.map(|(name, replica)| {
+impl RunPosition {
+    pub fn of(run: &RunState) -> RunPosition {
+        let idle = run.replicas.iter().filter(|(_, replica)| replica.is_ready() && replica.is_idle());
+        let replicas = idle.map(|(name, replica)| {
             let waits = replica.attempts.values().map(|one| {
                 let gates = one.at.iter().map(|(gate, _)| gate.clone()).collect();
                 (gates, one.progress.outcome())
@@ -121,7 +121,7 @@ impl Position {
             (name.clone(), waits.collect())
         });
         let lock = run.latest_lock.as_ref().and_then(|lock| run.locks.get(lock));
-        Position {
+        RunPosition {
             replicas: replicas.collect(),
             lock: lock.map(|lock| lock.state).unwrap_or_default(),
             payments: run.payments,
@@ -129,44 +129,46 @@ impl Position {
     }
 
     /// Whether the run, whose current state is `now`, has reached this recorded state.
-    pub fn is_reached(&self, now: &Position) -> bool {
+    pub fn is_reached(&self, now: &RunPosition) -> bool {
         let awaits_expiry = self.lock == LockState::Expired && now.lock == LockState::Held;
         self.lagging(now).next().is_none() && !awaits_expiry && now.payments == self.payments
     }
 
     /// The replicas that, in state `now`, are not yet stopped at their recorded gates.
-    pub fn lagging<'a>(&'a self, now: &'a Position) -> impl Iterator<Item = &'a str> {
+    pub fn lagging<'a>(&'a self, now: &'a RunPosition) -> impl Iterator<Item = &'a str> {
         let lagging = self.replicas.iter().filter(|(name, waits)| now.replicas.get(*name) != Some(waits));
         lagging.map(|(name, _)| name.as_str())
     }
 }
 
-impl Decisions {
-    pub fn new(from: Setup) -> Decisions {
-        Decisions { from, made: Vec::new(), opening: 0 }
+impl MoveList {
+    pub fn new(from: Setup) -> MoveList {
+        MoveList { from, moves: Vec::new(), opening: 0 }
     }
 
     /// Adds time that has passed, to the previous time if no move lies between them.
-    pub(super) fn add_time(&mut self, mut ms: u64, until_ms: u64, mut inexact: Option<Inexact>) {
-        if let Some(Decision { action: Action::PassTime { ms: more_ms }, cue: Cue::Passed { inexact: before, .. } }) =
-            self.made[self.opening..].last()
+    pub(super) fn add_time(&mut self, mut ms: u64, until_ms: u64, mut inexact: Option<InexactReason>) {
+        if let Some(ListedMove {
+            action: Action::PassTime { ms: more_ms },
+            condition: StartCondition::Passed { inexact: before, .. },
+        }) = self.moves[self.opening..].last()
         {
             ms += more_ms;
             inexact = inexact.or(*before);
-            self.made.pop();
+            self.moves.pop();
         }
         let action = Action::PassTime { ms: ms.min(MAX_TIME_MS) };
-        self.made.push(Decision { action, cue: Cue::Passed { until_ms, inexact } });
+        self.moves.push(ListedMove { action, condition: StartCondition::Passed { until_ms, inexact } });
     }
 
     /// Why a replay may differ from what the learner saw.
-    pub fn inexact(&self) -> Option<Inexact> {
+    pub fn inexact(&self) -> Option<InexactReason> {
         let mut total_ms = 0;
         let mut lease_ms = self.from.lease_ms;
-        for decision in &self.made {
-            match (&decision.action, &decision.cue) {
+        for listed_move in &self.moves {
+            match (&listed_move.action, &listed_move.condition) {
                 (Action::Set(change), _) => lease_ms = change.lease_ms.unwrap_or(lease_ms),
-                (Action::PassTime { ms }, Cue::Passed { inexact: Some(why), .. }) => {
+                (Action::PassTime { ms }, StartCondition::Passed { inexact: Some(why), .. }) => {
                     total_ms += ms;
                     if total_ms >= lease_ms / WARNING_FRACTION {
                         return Some(*why);
@@ -179,20 +181,20 @@ impl Decisions {
     }
 
     pub fn undoable(&self) -> usize {
-        self.made[self.opening..].iter().filter(|decision| decision.is_move()).count()
+        self.moves[self.opening..].iter().filter(|listed_move| listed_move.is_move()).count()
     }
 
     /// The move that is `count` moves back, and all that came before it.
-    pub fn before(&self, count: usize) -> Option<(&Decision, &[Decision])> {
-        let mut moves = (self.opening..self.made.len()).filter(|at| self.made[*at].is_move());
-        self.made[..=moves.nth_back(count.checked_sub(1)?)?].split_last()
+    pub fn before(&self, count: usize) -> Option<(&ListedMove, &[ListedMove])> {
+        let mut moves = (self.opening..self.moves.len()).filter(|at| self.moves[*at].is_move());
+        self.moves[..=moves.nth_back(count.checked_sub(1)?)?].split_last()
     }
 
     /// Builds a relative URL that replays the learner's moves.
     pub fn address(&self) -> String {
         let setup = scenario(self.from.clone(), Vec::new()).to_toml();
         let setup = setup.split_once("[setup]\n").map_or("", |(_, setup)| setup).trim_end();
-        let moves: Vec<String> = self.made.iter().map(|decision| short_form(&decision.action)).collect();
+        let moves: Vec<String> = self.moves.iter().map(|listed_move| short_form(&listed_move.action)).collect();
         let mut query = form_urlencoded::Serializer::new(String::new());
         format!("/lab/moves?{}", query.append_pair("setup", setup).append_pair("do", &moves.join("; ")).finish())
     }
@@ -215,7 +217,7 @@ fn list(problems: &[Problem]) -> String {
     texts.collect::<Vec<_>>().join("; ")
 }
 
-/// Parses the set-up and the moves of a URL made by [`Decisions::address`], and validates them like a scenario file.
+/// Parses the set-up and the moves of a URL made by [`MoveList::address`], and validates them like a scenario file.
 pub fn parse_address(setup: &str, moves: &str) -> Result<(Setup, Vec<Action>), AddressError> {
     let mut text = format!("name = \"moves\"\ntitle = \"Moves\"\n\n[setup]\n{setup}\n");
     let words: Vec<&str> = moves.split(';').map(str::trim).filter(|word| !word.is_empty()).collect();
@@ -289,7 +291,7 @@ mod tests {
         let fire = Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });
         let actions = [fire, step("A"), step("B"), Action::Pause(vec!["A".to_owned()]), Action::Elapse { ms: 600_000 }];
         let address =
-            Decisions { opening: 0, from: from.clone(), made: actions.clone().map(Decision::now).into() }.address();
+            MoveList { opening: 0, from: from.clone(), moves: actions.clone().map(ListedMove::now).into() }.address();
         let query: BTreeMap<_, _> =
             form_urlencoded::parse(address.strip_prefix("/lab/moves?").unwrap().as_bytes()).collect();
         let [setup, moves] = ["setup", "do"].map(|name| &query[name]);
@@ -314,14 +316,14 @@ mod tests {
 
     #[test]
     fn times_without_a_move_between_them_add_up() {
-        let mut decisions = Decisions::new(Setup { lease_ms: 30_000, ..Setup::default() });
-        decisions.made.push(Decision::now(step("A")));
-        decisions.add_time(2000, 2000, Some(Inexact::StoreDown));
-        assert_eq!(decisions.inexact(), None);
-        decisions.add_time(1000, 3000, Some(Inexact::StoreDown));
-        assert_eq!(decisions.inexact(), Some(Inexact::StoreDown));
-        assert!(decisions.address().ends_with("do=A%3B+3000+ms"));
-        assert_eq!(decisions.undoable(), 1);
+        let mut move_list = MoveList::new(Setup { lease_ms: 30_000, ..Setup::default() });
+        move_list.moves.push(ListedMove::now(step("A")));
+        move_list.add_time(2000, 2000, Some(InexactReason::StoreDown));
+        assert_eq!(move_list.inexact(), None);
+        move_list.add_time(1000, 3000, Some(InexactReason::StoreDown));
+        assert_eq!(move_list.inexact(), Some(InexactReason::StoreDown));
+        assert!(move_list.address().ends_with("do=A%3B+3000+ms"));
+        assert_eq!(move_list.undoable(), 1);
     }
 
     #[test]
