@@ -102,7 +102,7 @@ pub struct NightResult {
     pub finding: String,
     /// The setting that `finding` ends by blaming. Results of earlier releases have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub blamed: Option<Blamed>,
+    pub blamed: Option<BlamedSetting>,
     /// The highest number of payments for one tick.
     pub payments: usize,
     /// The outcome of the worst tick. Results of earlier releases have none.
@@ -128,7 +128,7 @@ impl NightResult {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Blamed {
+pub struct BlamedSetting {
     pub setting: WrongSetting,
     /// The finding without its sentence about the setting.
     pub symptom: String,

@@ -14,7 +14,7 @@
 //! | [`machine`] | the state machines of a lock and of a task, which the web UI draws |
 //! | [`action`] | the actions of a learner or a scenario on a run |
 //! | [`situation`] | which actions are possible at a moment of a run |
-//! | [`lack`] | which runs a server cannot play, because a store is missing or shared |
+//! | [`capability`] | which runs a server cannot play, because a store is missing or shared |
 //! | [`event`] | the event log: everything that happened in a run |
 //! | [`packed`] | a compact encoding of the event log, which the server sends to the browser |
 //! | [`log_model`] | what a log tells about attempts, processes and faults |
@@ -34,6 +34,7 @@
 
 pub mod action;
 pub mod application;
+pub mod capability;
 pub mod catalog;
 mod command;
 pub mod event;
@@ -44,7 +45,6 @@ pub mod ids;
 pub mod incident;
 pub mod item;
 pub mod judge;
-pub mod lack;
 pub mod lock_request;
 pub mod log_model;
 pub mod machine;

@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use self::row::{Statement, Table};
-use self::sql::Sql;
+use self::row::{RowStatement, TableLayout};
+use self::sql::NormalizedSql;
 use crate::ids::Endpoint;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -57,13 +57,13 @@ pub struct LockRequest {
 /// The names of columns prove nothing: `set x = now()` releases one lock, and renews another. So the reader learns what
 /// the columns of a table mean from the statements that take its rows.
 #[derive(Clone, Debug, Default)]
-pub struct LockReader(BTreeMap<String, Table>);
+pub struct LockReader(BTreeMap<String, TableLayout>);
 
 impl LockReader {
     /// Returns whether it has learned something, so that earlier requests should be read again.
     pub fn learn(&mut self, store: Endpoint, text: &str) -> bool {
-        let Some(sql) = Sql::read(store, text) else { return false };
-        let Some(statement) = Statement::read(&sql) else { return false };
+        let Some(sql) = NormalizedSql::read(store, text) else { return false };
+        let Some(statement) = RowStatement::read(&sql) else { return false };
         let Some(table) = statement.layout() else { return false };
         let is_new = self.0.get(statement.table).is_none_or(|known| known.lease.is_none() && table.lease.is_some());
         if is_new {
@@ -76,8 +76,8 @@ impl LockReader {
         if matches!(store, Endpoint::Redis(_)) {
             return redis::read(text);
         }
-        let sql = Sql::read(store, text)?;
-        let Some(statement) = Statement::read(&sql) else { return sql.advisory() };
+        let sql = NormalizedSql::read(store, text)?;
+        let Some(statement) = RowStatement::read(&sql) else { return sql.advisory() };
         statement.on(self.0.get(statement.table)?)
     }
 }

@@ -22,7 +22,7 @@ pub fn lease_over_us(attempt: &Attempt, setup: &Setup) -> Option<u64> {
 #[derive(Clone, Debug, Default)]
 pub struct Roles {
     /// The attempts that hold a lock or wait for it.
-    parts: BTreeMap<AttemptId, Attempt>,
+    attempts: BTreeMap<AttemptId, Attempt>,
     /// The holders whose process was killed. The store may keep their lock until the lease expires.
     killed: BTreeSet<AttemptId>,
 }
@@ -37,41 +37,41 @@ impl Roles {
     pub fn push(&mut self, event: &Event) {
         match &event.kind {
             Kind::SlotDue { attempt, .. } | Kind::SlotTaken { attempt, .. } => {
-                self.parts.entry(attempt.clone()).or_default().apply(event);
+                self.attempts.entry(attempt.clone()).or_default().apply(event);
             }
-            Kind::Finished { attempt, .. } => drop(self.parts.remove(attempt)),
+            Kind::Finished { attempt, .. } => drop(self.attempts.remove(attempt)),
             Kind::Process { process: ProcessName::Replica(name), state: ProcessState::Gone, .. } => {
-                self.parts.retain(|attempt, part| attempt.replica != *name || part.held_us().is_some());
-                self.killed.extend(self.parts.keys().filter(|attempt| attempt.replica == *name).cloned());
+                self.attempts.retain(|attempt, progress| attempt.replica != *name || progress.held_us().is_some());
+                self.killed.extend(self.attempts.keys().filter(|attempt| attempt.replica == *name).cloned());
             }
             kind => {
-                if let Some(part) = kind.attempt().and_then(|attempt| self.parts.get_mut(attempt)) {
-                    part.apply(event);
+                if let Some(progress) = kind.attempt().and_then(|attempt| self.attempts.get_mut(attempt)) {
+                    progress.apply(event);
                 }
             }
         }
     }
 
     /// All attempts of a replica, including those of its killed processes.
-    pub fn parts<'a, 'n>(
+    pub fn attempts<'a, 'n>(
         &'a self,
         replica: &'n str,
     ) -> impl Iterator<Item = (&'a AttemptId, &'a Attempt)> + use<'a, 'n> {
-        self.parts.iter().filter(move |(attempt, _)| attempt.replica == replica)
+        self.attempts.iter().filter(move |(attempt, _)| attempt.replica == replica)
     }
 
     /// Finds the replica's attempt that holds or awaits the lock of `schedule`, or any lock if `schedule` is `None`.
     /// Prefers the attempt with the most recent grant.
-    pub fn part(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Attempt)> {
-        let mine = self.parts(replica).filter(|(attempt, _)| !self.killed.contains(attempt));
-        mine.filter(|(_, part)| schedule.is_none() || part.schedule() == schedule)
-            .max_by_key(|(_, part)| part.held_us())
+    pub fn active_attempt(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Attempt)> {
+        let mine = self.attempts(replica).filter(|(attempt, _)| !self.killed.contains(attempt));
+        mine.filter(|(_, progress)| schedule.is_none() || progress.schedule() == schedule)
+            .max_by_key(|(_, progress)| progress.held_us())
     }
 
     /// Returns the replica's role for the lock of `schedule`, or for any lock if `schedule` is `None`.
     pub fn role(&self, replica: &str, schedule: Option<&str>) -> Role {
-        match self.part(replica, schedule) {
-            Some((_, part)) if part.held_us().is_some() => Role::Holder,
+        match self.active_attempt(replica, schedule) {
+            Some((_, progress)) if progress.held_us().is_some() => Role::Holder,
             Some(_) => Role::Waiter,
             None => Role::Idle,
         }
@@ -80,18 +80,20 @@ impl Roles {
     /// Whether the replica has `role` and a fault can be injected now. A holder qualifies only once it has entered its
     /// critical section. If it were paused earlier, it would never enter, and the run would miss the case under test.
     pub fn is_target(&self, replica: &str, schedule: Option<&str>, role: Role) -> bool {
-        let is_entering =
-            |part: &Attempt| part.granted.is_some() && part.at_enter_us.is_none() && part.entered.is_none();
-        self.role(replica, schedule) == role && !self.part(replica, schedule).is_some_and(|(_, part)| is_entering(part))
+        let is_entering = |progress: &Attempt| {
+            progress.granted.is_some() && progress.at_enter_us.is_none() && progress.entered.is_none()
+        };
+        self.role(replica, schedule) == role
+            && !self.active_attempt(replica, schedule).is_some_and(|(_, progress)| is_entering(progress))
     }
 
     /// If `attempt` is waiting for a lock, returns the attempt that holds this lock.
     pub fn holder_before(&self, attempt: &AttemptId) -> Option<&AttemptId> {
-        let waiting = self.parts.get(attempt).filter(|part| part.held_us().is_none())?;
-        let holds = |(other, part): &(&AttemptId, &Attempt)| {
-            *other != attempt && part.lock == waiting.lock && part.held_us().is_some()
+        let waiting = self.attempts.get(attempt).filter(|progress| progress.held_us().is_none())?;
+        let holds = |(other, progress): &(&AttemptId, &Attempt)| {
+            *other != attempt && progress.lock == waiting.lock && progress.held_us().is_some()
         };
-        self.parts.iter().find(holds).map(|(other, _)| other)
+        self.attempts.iter().find(holds).map(|(other, _)| other)
     }
 }
 
@@ -165,8 +167,8 @@ mod tests {
         };
         let roles = Roles::of(&[due(1, "A.1.1"), due(1, "B.1.1"), entered(2, "A.1.1"), entered(3, "B.1.1")]);
         assert_eq!([roles.role("A", None), roles.role("B", None)], [Role::Holder; 2]);
-        let (_, part) = roles.part("A", None).unwrap();
-        assert_eq!(lease_over_us(part, &under("none")), Some(5_002), "the time that a lease would have taken");
+        let (_, progress) = roles.active_attempt("A", None).unwrap();
+        assert_eq!(lease_over_us(progress, &under("none")), Some(5_002), "the time that a lease would have taken");
     }
 
     #[test]
@@ -179,8 +181,12 @@ mod tests {
         };
         let roles = Roles::of(&[due(1, "A.1.1"), granted(2, "A.1.1", Some(9)), event(3, gone)]);
         assert_eq!(roles.role("A", None), Role::Idle);
-        let (_, part) = roles.parts("A").next().unwrap();
-        assert_eq!(lease_over_us(part, &under("pg-lease")), Some(9));
-        assert_eq!(lease_over_us(part, &under("pg-row-lock")), Some(5_002), "a row lock's time limit is not a lease");
+        let (_, progress) = roles.attempts("A").next().unwrap();
+        assert_eq!(lease_over_us(progress, &under("pg-lease")), Some(9));
+        assert_eq!(
+            lease_over_us(progress, &under("pg-row-lock")),
+            Some(5_002),
+            "a row lock's time limit is not a lease"
+        );
     }
 }

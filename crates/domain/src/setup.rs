@@ -14,8 +14,8 @@ use crate::guard::Guard;
 pub use crate::ids::StrategyName;
 use crate::ids::{CommandName, Endpoint, Gate, SinkName};
 use crate::incident::Incident;
-use crate::strategy::own::Profile;
-use crate::strategy::{self, Info, LockAt, redlock};
+use crate::strategy::own::AdapterProfile;
+use crate::strategy::{self, LockAt, StrategyInfo, redlock};
 pub use change::SetupChange;
 pub use minimum::MinimumError;
 
@@ -232,7 +232,7 @@ pub struct Setup {
     pub start_time: Option<String>,
     /// The user-supplied locks that the run may use, by name. Only the server sets this field; a scenario file cannot.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub own_locks: BTreeMap<String, Profile>,
+    pub own_locks: BTreeMap<String, AdapterProfile>,
     /// Set if copies of a user's application run in place of the lab's replicas. A scenario file cannot set it either.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub application: Option<crate::application::Profile>,
@@ -372,13 +372,14 @@ impl Setup {
         [&self.strategy].into_iter().chain(self.replica.values().filter_map(|own| own.strategy.as_ref()))
     }
 
-    pub fn profile(&self, name: &StrategyName) -> Option<&Profile> {
+    pub fn profile(&self, name: &StrategyName) -> Option<&AdapterProfile> {
         self.own_locks.get(name.own()?)
     }
 
     /// Describes the strategy `name`, which may be built in or supplied by the user.
-    pub fn info(&self, name: &StrategyName) -> Option<Info> {
-        let of_user = self.application.map(|application| application.info()).or(self.profile(name).map(Profile::info));
+    pub fn info(&self, name: &StrategyName) -> Option<StrategyInfo> {
+        let of_user =
+            self.application.map(|application| application.info()).or(self.profile(name).map(AdapterProfile::info));
         of_user.or_else(|| strategy::info(&name.strategy).copied())
     }
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Tool {
+pub enum PuzzleTool {
     Pause,
     Crash,
     /// Lets the lease run out.
@@ -16,20 +16,20 @@ pub enum Tool {
     Menus,
 }
 
-impl Tool {
+impl PuzzleTool {
     /// Whether a learner with these tools may take the action with this name.
-    pub fn any_allows(tools: &[Tool], action: &str) -> bool {
+    pub fn any_allows(tools: &[PuzzleTool], action: &str) -> bool {
         action == "step" || tools.iter().any(|tool| tool.actions().contains(&action))
     }
 
     fn actions(self) -> &'static [&'static str] {
         match self {
-            Tool::Pause => &["pause", "resume"],
-            Tool::Crash => &["kill", "start"],
-            Tool::Lease => &["pass_lease"],
-            Tool::Menus => &["cut", "heal", "hold", "let_go", "lose_reply", "node"],
+            PuzzleTool::Pause => &["pause", "resume"],
+            PuzzleTool::Crash => &["kill", "start"],
+            PuzzleTool::Lease => &["pass_lease"],
+            PuzzleTool::Menus => &["cut", "heal", "hold", "let_go", "lose_reply", "node"],
             // Their actions are allowed only as a whole move.
-            Tool::LoseMessage | Tool::RestartNode => &[],
+            PuzzleTool::LoseMessage | PuzzleTool::RestartNode => &[],
         }
     }
 }

@@ -23,7 +23,7 @@ pub fn short(folder: &Path) -> Option<String> {
 /// Adds to the description of a failure that the disk is short of space, if it is.
 pub fn explained(failure: String, folder: &Path) -> String {
     match short(folder) {
-        Some(lack) if !failure.contains(REMEDY) => format!("{lack}. That may be why this failed: {failure}"),
+        Some(shortage) if !failure.contains(REMEDY) => format!("{shortage}. That may be why this failed: {failure}"),
         _ => failure,
     }
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use domain::lack::Lack;
+use domain::capability::MissingCapability;
 
 use crate::disk;
 use crate::stores::StoreError;
@@ -82,9 +82,9 @@ impl LabError {
     }
 }
 
-impl From<Lack> for LabError {
-    fn from(lack: Lack) -> LabError {
-        LabError::NotApplicable(lack.text())
+impl From<MissingCapability> for LabError {
+    fn from(missing: MissingCapability) -> LabError {
+        LabError::NotApplicable(missing.text())
     }
 }
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use domain::capability::MissingCapabilities;
 use domain::ids::Endpoint;
-use domain::lack::Lacks;
 use domain::setup::NodeSetup;
 use futures_util::future::BoxFuture;
 use tokio::sync::{Mutex, Semaphore};
@@ -323,14 +323,15 @@ impl Lab {
     }
 
     /// Looks for a missing store each time, because it may be installed while the lab runs.
-    pub fn lacks(&self) -> Lacks {
+    pub fn missing_capabilities(&self) -> MissingCapabilities {
         if let StoreConfig::Shared(shared) = &self.arena_config.stores {
-            return shared.lacks();
+            return shared.missing_capabilities();
         }
         let mut unfound = self.unfound.lock();
-        let (stores, lacks) = unfound.iter().filter_map(|store| Some((*store, Installed::find(*store).err()?))).unzip();
+        let (stores, missing) =
+            unfound.iter().filter_map(|store| Some((*store, Installed::find(*store).err()?))).unzip();
         *unfound = stores;
-        Lacks(lacks)
+        MissingCapabilities(missing)
     }
 
     pub fn warden_pid(&self) -> u32 {

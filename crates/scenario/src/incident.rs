@@ -4,11 +4,11 @@
 //! A script has only moves that a learner can make in the lab, and never waits for the clock. It needs no branches,
 //! because a `step` does nothing if the replica has no move left.
 
-use domain::action::{Action, Fire, Links, Milestone, NodeAction, PostgresAction};
+use domain::action::{Action, Fire, LinkSet, Milestone, NodeAction, PostgresAction};
 use domain::ids::Endpoint;
 use domain::incident::Incident;
 use domain::setup::{Gated, Handler, Setup, restart_delay_ms};
-use domain::strategy::{Info, LockAt, SYNC_STANDBY};
+use domain::strategy::{LockAt, SYNC_STANDBY, StrategyInfo};
 
 use self::Part::{A, All, B};
 use crate::{Expect, Scenario, Step};
@@ -91,7 +91,7 @@ fn adapted(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
 
 struct Script {
     setup: Setup,
-    info: Info,
+    info: StrategyInfo,
     schedule: String,
     actions: Vec<Action>,
 }
@@ -193,7 +193,7 @@ impl Script {
             [Endpoint::Redis(node), ..] => (Endpoint::Redis(*node), Endpoint::RedisReplica(*node)),
             _ => (Endpoint::Postgres, Endpoint::PostgresReplica),
         };
-        self.actions.push(Action::Cut(Links { replica: Vec::new(), endpoint: vec![standby] }));
+        self.actions.push(Action::Cut(LinkSet { replica: Vec::new(), endpoint: vec![standby] }));
         self.wake(A);
         if self.setup.strategy.variant.as_deref() == Some(SYNC_STANDBY.name) {
             // Without its standby, Postgres confirms nothing, not even the release of a failed try.
@@ -220,8 +220,8 @@ impl Script {
         self.run(B, Milestone::Done);
     }
 
-    fn links_of_a(&self) -> Links {
-        Links { replica: self.names(A), endpoint: self.info.uses.to_vec() }
+    fn links_of_a(&self) -> LinkSet {
+        LinkSet { replica: self.names(A), endpoint: self.info.uses.to_vec() }
     }
 
     fn has_fleet(&self) -> bool {
@@ -261,7 +261,7 @@ impl Script {
 
 #[cfg(test)]
 mod tests {
-    use domain::lack::{Lack, Lacks};
+    use domain::capability::{MissingCapabilities, MissingCapability};
 
     use super::*;
 
@@ -276,7 +276,7 @@ mod tests {
                 };
                 let text = scenario.to_toml();
                 assert_eq!(Scenario::parse(&text).expect(&text).setup, scenario.setup);
-                let shared = Lacks(vec![Lack::OwnStores]);
+                let shared = MissingCapabilities(vec![MissingCapability::OwnStores]);
                 let of_script = shared.of_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action));
                 assert_eq!(shared.of_incident(&scenario.setup, incident), of_script, "{text}");
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use domain::action::{
-    Action, Advance, Assert, Direction, Drain, EventPattern, Fire, Links, NodeAction, PostgresAction, Role, RoleStep,
+    Action, Advance, Assert, Direction, Drain, EventPattern, Fire, LinkSet, NodeAction, PostgresAction, Role, RoleStep,
     StoreError, Wait,
 };
 use domain::catalog::{Change, Edit, Misfire};
@@ -131,11 +131,11 @@ prop_compose! {
     }
 }
 
-fn links() -> impl Strategy<Value = Links> {
+fn links() -> impl Strategy<Value = LinkSet> {
     let redis: Vec<Endpoint> = (1..=5).map(Endpoint::Redis).collect();
     let endpoints = prop_oneof![Just(redis), subsequence(Endpoint::of_replicas().collect::<Vec<_>>(), 1..=3)];
-    let of_replicas = (names(), endpoints).prop_map(|(replica, endpoint)| Links { replica, endpoint });
-    let of_a_pair = Just(Links { replica: Vec::new(), endpoint: vec![Endpoint::RedisReplica(1)] });
+    let of_replicas = (names(), endpoints).prop_map(|(replica, endpoint)| LinkSet { replica, endpoint });
+    let of_a_pair = Just(LinkSet { replica: Vec::new(), endpoint: vec![Endpoint::RedisReplica(1)] });
     prop_oneof![4 => of_replicas, 1 => of_a_pair]
 }
 
@@ -170,7 +170,7 @@ fn on_stores() -> impl Strategy<Value = Action> {
         (1..1000_u64).prop_map(|ms| Action::PassTime { ms }),
         (names(), of(select(domain::action::Milestone::ALL.to_vec())))
             .prop_map(|(names, until)| Action::step(&names, until)),
-        names().prop_map(|replica| Action::LoseReply(Links { replica, endpoint: vec![Endpoint::Bank] })),
+        names().prop_map(|replica| Action::LoseReply(LinkSet { replica, endpoint: vec![Endpoint::Bank] })),
         (0..99_u64, 1..9_u64, ms()).prop_map(|(seed, faults, limit_ms)| Action::Chaos { seed, faults, limit_ms }),
         text().prop_map(Action::Sql),
         (text(), node()).prop_map(|(command, node)| Action::Redis { command, node }),
@@ -276,7 +276,7 @@ fn action() -> impl Strategy<Value = Action> {
 fn error_reply() -> impl Strategy<Value = Action> {
     (names(), select(StoreError::ALL.to_vec()), of(1..9_u64), any::<bool>()).prop_map(|(replica, error, nth, lasts)| {
         let endpoint = Endpoint::of_replicas().filter(|store| StoreError::of(*store).contains(&error)).collect();
-        Action::ErrorReply { links: Links { replica, endpoint }, error, nth, lasts }
+        Action::ErrorReply { links: LinkSet { replica, endpoint }, error, nth, lasts }
     })
 }
 

@@ -9,7 +9,7 @@ pub use domain::event::{EffectAnswer, Param, Reply, Why, WorkEnd};
 use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, Slot, Token};
 use domain::machine::Outcome;
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 
 /// The name of a strategy's own connection to a store. The connection never comes from a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -34,7 +34,7 @@ pub struct SessionSpec {
 pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
     /// The commands that the strategy sends to stores.
     type Op: Op;
-    fn info() -> &'static Info;
+    fn info() -> &'static StrategyInfo;
     /// Creates the state machine. `setup` already includes the replica's overrides, and `host` is its host name.
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self;
     fn sessions(&self) -> Vec<SessionSpec>;

@@ -1,14 +1,14 @@
 //! Finds the state machine and the texts of a strategy.
 
 use domain::setup::StrategyName;
-use domain::strategy::{self, Info, Unknown};
+use domain::strategy::{self, StrategyInfo, UnknownStrategy};
 
 use crate::contract::Visitor;
 use crate::{model, own};
 
 /// The texts in a strategy's folder.
 pub struct Texts {
-    pub info: &'static Info,
+    pub info: &'static StrategyInfo,
     /// The contents of the strategy's `expected.toml`. It says which faults of the failure matrix the strategy covers,
     /// and why.
     pub expected: &'static str,
@@ -27,7 +27,7 @@ macro_rules! registry {
         }),*];
 
         /// Call the visitor with the state machine of the named strategy.
-        pub fn dispatch<V: Visitor>(name: &StrategyName, visitor: V) -> Result<V::Out, Unknown> {
+        pub fn dispatch<V: Visitor>(name: &StrategyName, visitor: V) -> Result<V::Out, UnknownStrategy> {
             let (info, variant) = strategy::find(name)?;
             let variant = variant.map(|variant| variant.name);
             $(if info.name == strategy::$module::INFO.name {

@@ -2,7 +2,7 @@
 
 use domain::ids::{At, Endpoint};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::your_lock::{INFO, Script};
 
 use crate::contract::{Language, Op, Param, Reply, Session, Wire};
@@ -48,7 +48,7 @@ impl Op for ScriptCall {
 impl LeaseStrategy for ScriptCalls {
     type Op = ScriptCall;
 
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
     const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Redis(1), Session("lock"))];
 
     fn new(_: &Setup, _: Option<&'static str>, _: &str) -> Self {

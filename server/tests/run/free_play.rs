@@ -13,7 +13,7 @@ use domain::event::{Event, Kind};
 use domain::guard::Guard;
 use domain::judge::Verdict;
 use domain::setup::SetupChange;
-use domain::strategy::{self, Info, LockAt};
+use domain::strategy::{self, StrategyInfo, LockAt};
 use engine::lab::Lab;
 use engine::run::move_list::{ListedMove, parse_address};
 use engine::run::runner::{Outcome, run};
@@ -73,7 +73,7 @@ async fn two_hundred_seeds() {
     play_all(seeds.split(',').flat_map(range)).await;
 }
 
-fn lock_of(seed: u64) -> &'static Info {
+fn lock_of(seed: u64) -> &'static StrategyInfo {
     strategy::ALL[seed as usize % strategy::ALL.len()]
 }
 

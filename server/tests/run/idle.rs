@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use app::run::data::{IdleEnd, IdleReason, PreviousRun};
 use domain::action::Action;
-use domain::event::{Closing, Kind};
+use domain::event::{CloseReason, Kind};
 use domain::machine::LockState;
 use domain::setup::SetupChange;
 use server::control::archive::RunArchive;
@@ -53,7 +53,7 @@ async fn moves_come_back_unless_the_learner_has_ended_the_run() {
         let moves = first.decision_summary().await;
 
         let second = lose_and_return(sessions).await;
-        assert_eq!(count(&first.log().after(0), |kind| *kind == Kind::BrokenOff { cause: Some(Closing::Idle) }), 1);
+        assert_eq!(count(&first.log().after(0), |kind| *kind == Kind::BrokenOff { cause: Some(CloseReason::Idle) }), 1);
         let idle = Some(IdleEnd { reason: IdleReason::PlaceNeeded, moves: 9, repeated: 9 });
         assert_eq!(sessions.take_previous("ann"), Some(PreviousRun { id: first.id(), idle }));
         assert_eq!(second.decision_summary().await, moves);
@@ -63,7 +63,7 @@ async fn moves_come_back_unless_the_learner_has_ended_the_run() {
         until("A pays a second time", || count(&second.log().after(0), is_double) == 1).await;
         assert_eq!(second.undo().await.unwrap().count, 10);
 
-        second.suspend(Closing::EndedByOwner).await;
+        second.suspend(CloseReason::EndedByOwner).await;
         assert_eq!(sessions.open_by_hand("ann").await.unwrap().decision_summary().await.count, 0);
     })
     .await;

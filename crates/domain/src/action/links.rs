@@ -8,14 +8,14 @@ use crate::ids::Endpoint;
 /// A set of network links: one from each replica in `replica` to each store in `endpoint`. For a standby store, the set
 /// contains the replication link from its primary instead, whatever `replica` says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
-pub struct Links {
+pub struct LinkSet {
     /// The names of the scheduler replicas. Empty if `endpoint` lists only standby stores.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replica: Vec<String>,
     pub endpoint: Vec<Endpoint>,
 }
 
-impl Links {
+impl LinkSet {
     /// List each link as `(source, endpoint)`. The source is a replica's name, or the primary's name for a replication
     /// link.
     pub fn each(&self) -> Vec<(String, Endpoint)> {

@@ -23,7 +23,7 @@ mod store_error;
 pub use arguments::{Advance, Assert, CatalogUpdate, Drain, Fire, NodeAction, PostgresAction, Role, RoleStep, Wait};
 pub use call::{ANSWER_LIMIT_MS, Call, Request};
 pub use description::{Description, MenuEntry, Timeouts};
-pub use links::{Direction, Links};
+pub use links::{Direction, LinkSet};
 pub use pattern::EventPattern;
 pub use step::{Milestone, NextMove};
 pub use store_error::StoreError;
@@ -45,17 +45,17 @@ pub enum Action {
     Add(Vec<String>),
     Remove(Vec<String>),
     Set(SetupChange),
-    Cut(Links),
+    Cut(LinkSet),
     Heal {
         #[serde(flatten)]
-        links: Links,
+        links: LinkSet,
         /// Whether to reset the connections instead of delivering the waiting bytes.
         #[serde(default)]
         drop: bool,
     },
     Delay {
         #[serde(flatten)]
-        links: Links,
+        links: LinkSet,
         ms: u64,
         /// The maximum random delay that is added to `ms`. The run's seed determines the random values.
         #[serde(default)]
@@ -63,7 +63,7 @@ pub enum Action {
     },
     Hold {
         #[serde(flatten)]
-        links: Links,
+        links: LinkSet,
         what: Direction,
         /// With an own lock: the adapter's request at which the hold begins, counted from 1 on each link. `None`: its
         /// first request that may write.
@@ -72,7 +72,7 @@ pub enum Action {
     },
     LetGo {
         #[serde(flatten)]
-        links: Links,
+        links: LinkSet,
         /// The direction in which held messages are released. `None` releases both directions.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         what: Option<Direction>,
@@ -116,10 +116,10 @@ pub enum Action {
         until: Option<Milestone>,
     },
     PassLease,
-    LoseReply(Links),
+    LoseReply(LinkSet),
     ErrorReply {
         #[serde(flatten)]
-        links: Links,
+        links: LinkSet,
         error: StoreError,
         /// The adapter's request that fails, as in `Hold`. If it cannot get this error, the next one that can does.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -173,7 +173,7 @@ impl Action {
     }
 
     /// The network links that the action affects, if any.
-    pub fn links(&self) -> Option<&Links> {
+    pub fn links(&self) -> Option<&LinkSet> {
         match self {
             Action::Cut(links)
             | Action::LoseReply(links)
@@ -203,13 +203,13 @@ impl Action {
             | Action::Advance(Advance { replica: names, .. })
             | Action::Clock { replica: names, .. }
             | Action::StepEach { replica: names, .. }
-            | Action::Cut(Links { replica: names, .. })
-            | Action::LoseReply(Links { replica: names, .. })
-            | Action::ErrorReply { links: Links { replica: names, .. }, .. }
-            | Action::Heal { links: Links { replica: names, .. }, .. }
-            | Action::Delay { links: Links { replica: names, .. }, .. }
-            | Action::Hold { links: Links { replica: names, .. }, .. }
-            | Action::LetGo { links: Links { replica: names, .. }, .. } => names,
+            | Action::Cut(LinkSet { replica: names, .. })
+            | Action::LoseReply(LinkSet { replica: names, .. })
+            | Action::ErrorReply { links: LinkSet { replica: names, .. }, .. }
+            | Action::Heal { links: LinkSet { replica: names, .. }, .. }
+            | Action::Delay { links: LinkSet { replica: names, .. }, .. }
+            | Action::Hold { links: LinkSet { replica: names, .. }, .. }
+            | Action::LetGo { links: LinkSet { replica: names, .. }, .. } => names,
             Action::Wait(
                 Wait::Blocked { replica, .. }
                 | Wait::Lease { replica, .. }

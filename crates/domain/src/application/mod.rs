@@ -12,11 +12,11 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
 pub use self::store::{Store, StoreSet};
-pub use self::strike::{BankError, Phase, Strike, Untried};
-pub use self::trial::{Section, Trial};
-pub use self::witness::{Design, Situation, Target, Witness};
+pub use self::strike::{AppPhase, BankErrorTiming, Strike, UntriedReason};
+pub use self::trial::{ReportSection, Trial};
+pub use self::witness::{DesignTrait, IntendedSituation, TargetStatus, Witness};
 use crate::ids::{AttemptId, Endpoint, Slot};
-use crate::strategy::{Info, LockAt, none};
+use crate::strategy::{LockAt, StrategyInfo, none};
 
 /// The strategy of an application's run is `app/NAME`. It is not in the registry, so no scenario can name it.
 pub const STRATEGY: &str = "app";
@@ -54,7 +54,7 @@ impl Profile {
     }
 
     /// Describes the application like a strategy whose lock the lab cannot read.
-    pub fn info(&self) -> Info {
+    pub fn info(&self) -> StrategyInfo {
         const REDIS: Endpoint = Endpoint::Redis(1);
         let named = [Store::Postgres, Store::Redis, Store::Other].map(|store| self.store.contains(store));
         let uses: &[Endpoint] = match named {
@@ -67,7 +67,7 @@ impl Profile {
             [false, true, true] => &[REDIS, Endpoint::Other],
             [true, true, true] => &[Endpoint::Postgres, REDIS, Endpoint::Other],
         };
-        Info { name: STRATEGY, lock_at: LockAt::Hidden, uses, transitions: &[], ..none::INFO }
+        StrategyInfo { name: STRATEGY, lock_at: LockAt::Hidden, uses, transitions: &[], ..none::INFO }
     }
 }
 
@@ -86,7 +86,7 @@ pub enum Note {
     /// How the job introduced itself to the bank.
     Called {
         attempt: AttemptId,
-        naming: Naming,
+        naming: TickNaming,
         has_idempotency_key: bool,
         /// Equal for equal idempotency keys. Older logs lack it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -97,8 +97,10 @@ pub enum Note {
     /// A strike of the fault is over.
     Healed,
     /// The application did something that its author should know about.
-    Mishap {
-        mishap: Mishap,
+    #[serde(rename = "mishap")]
+    AppProblem {
+        #[serde(rename = "mishap")]
+        app_problem: AppProblem,
         text: String,
     },
     /// A strike begins. It aims at the tick of `tick_ms`, which is an estimate if the job does not follow the clock.
@@ -115,12 +117,12 @@ pub enum Note {
     },
     Untried {
         strikes: u32,
-        why: Untried,
+        why: UntriedReason,
     },
     /// The bank has answered a payment with status 500.
     BankFailed {
         attempt: AttemptId,
-        error: BankError,
+        error: BankErrorTiming,
     },
     /// A row that counted as a payment is missing on the final primary.
     RowLost {
@@ -133,7 +135,7 @@ pub enum Note {
     },
     /// What the newest strike has found on the links.
     Target {
-        target: Target,
+        target: TargetStatus,
     },
     /// Whether the newest strike has hit. If `is_tried_again`, the next strike takes its place.
     Witnessed {
@@ -156,7 +158,7 @@ pub enum Note {
 /// How the bank learns which tick a job belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Naming {
+pub enum TickNaming {
     /// The job sends its planned fire time.
     Slot { given_ms: i64 },
     /// The job sends an id that a retry keeps.
@@ -168,7 +170,7 @@ pub enum Naming {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[derive(Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Mishap {
+pub enum AppProblem {
     CannotStart,
     /// A process ended although nobody asked it to.
     Exited,
@@ -192,10 +194,10 @@ pub enum Mishap {
     SigtermNotPassedOn,
 }
 
-impl Mishap {
+impl AppProblem {
     /// Whether the run cannot be judged after it.
-    pub fn spoils_the_run(self) -> bool {
-        matches!(self, Mishap::CannotStart | Mishap::Forks | Mishap::WrongCall | Mishap::FloodsCalls)
+    pub fn invalidates_run(self) -> bool {
+        matches!(self, AppProblem::CannotStart | AppProblem::Forks | AppProblem::WrongCall | AppProblem::FloodsCalls)
     }
 }
 
@@ -203,12 +205,12 @@ impl std::fmt::Display for Note {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Note::Trial { trial } => write!(f, "this run tries the fault {}", trial.name()),
-            Note::Output { text } | Note::Mishap { text, .. } => f.write_str(text),
+            Note::Output { text } | Note::AppProblem { text, .. } => f.write_str(text),
             Note::Called { attempt, naming, has_idempotency_key, .. } => {
                 let with = match naming {
-                    Naming::Slot { .. } => "its planned time",
-                    Naming::Key => "an id",
-                    Naming::Arrival => "neither a time nor an id",
+                    TickNaming::Slot { .. } => "its planned time",
+                    TickNaming::Key => "an id",
+                    TickNaming::Arrival => "neither a time nor an id",
                 };
                 let key = if *has_idempotency_key { "an" } else { "no" };
                 write!(f, "the job {attempt} sent {with}, and {key} idempotency key")
@@ -220,14 +222,14 @@ impl std::fmt::Display for Note {
             Note::TimerLate { replica, late_ms, .. } => write!(f, "{replica} gets to its tick {late_ms} ms late"),
             Note::Untried { strikes: 1, why } => write!(f, "one strike was left out, because {why}"),
             Note::Untried { strikes, why } => write!(f, "{strikes} strikes were left out, because {why}"),
-            Note::BankFailed { attempt, error: BankError::BeforePaying } => {
+            Note::BankFailed { attempt, error: BankErrorTiming::BeforePaying } => {
                 write!(f, "the bank answers the job {attempt} with 500, and does not pay")
             }
-            Note::BankFailed { attempt, error: BankError::AfterPaying } => {
+            Note::BankFailed { attempt, error: BankErrorTiming::AfterPaying } => {
                 write!(f, "the bank has paid, but answers the job {attempt} with 500")
             }
             Note::Rules { version } => write!(f, "this run follows version {version} of the rules"),
-            Note::Target { target: Target::Struck } => f.write_str("the strike has found its target"),
+            Note::Target { target: TargetStatus::Struck } => f.write_str("the strike has found its target"),
             Note::Target { .. } => f.write_str("the strike has not found its target"),
             Note::Witnessed { witness, is_tried_again: false } => write!(f, "{witness}"),
             Note::Witnessed { witness, is_tried_again: true } => write!(f, "{witness}, so it is tried again"),

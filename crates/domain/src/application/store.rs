@@ -80,27 +80,27 @@ impl FromIterator<Store> for StoreSet {
 /// In JSON, only a set of several stores is a list.
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
-enum Written {
+enum StoreSetJson {
     One(Store),
     Several(Vec<Store>),
 }
 
-impl From<Written> for StoreSet {
-    fn from(written: Written) -> StoreSet {
+impl From<StoreSetJson> for StoreSet {
+    fn from(written: StoreSetJson) -> StoreSet {
         match written {
-            Written::One(store) => StoreSet::of(store),
-            Written::Several(stores) => stores.into_iter().collect(),
+            StoreSetJson::One(store) => StoreSet::of(store),
+            StoreSetJson::Several(stores) => stores.into_iter().collect(),
         }
     }
 }
 
-impl From<StoreSet> for Written {
-    fn from(set: StoreSet) -> Written {
+impl From<StoreSet> for StoreSetJson {
+    fn from(set: StoreSet) -> StoreSetJson {
         let stores: Vec<Store> = set.iter().collect();
         match stores[..] {
-            [] => Written::One(Store::None),
-            [store] => Written::One(store),
-            _ => Written::Several(stores),
+            [] => StoreSetJson::One(Store::None),
+            [store] => StoreSetJson::One(store),
+            _ => StoreSetJson::Several(stores),
         }
     }
 }

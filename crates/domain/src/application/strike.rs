@@ -21,11 +21,11 @@ pub enum Strike {
     LateRetry,
     /// The phase is played with no request disturbed, to learn its requests and the harm that it does by itself.
     Rehearsal {
-        phase: Phase,
+        phase: AppPhase,
     },
     /// One store request. In `text`, a `?` stands for what changes from one time to the next.
     Request {
-        phase: Phase,
+        phase: AppPhase,
         text: String,
         /// Whether its sender has run the job of this tick.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -38,7 +38,7 @@ pub enum Strike {
 /// A part of an application's life whose store requests are disturbed one by one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Phase {
+pub enum AppPhase {
     Start,
     Tick,
     /// What the other replicas do after one was killed in its job.
@@ -48,7 +48,7 @@ pub enum Phase {
 /// Why a run has left out strikes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Untried {
+pub enum UntriedReason {
     NotRecovered,
     OverCap,
     /// Only logs of the first rules have this. Since then, the witness of the strike says so.
@@ -58,7 +58,7 @@ pub enum Untried {
 /// When the bank answers a payment with an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum BankError {
+pub enum BankErrorTiming {
     BeforePaying,
     AfterPaying,
 }
@@ -80,22 +80,22 @@ impl fmt::Display for Strike {
     }
 }
 
-impl fmt::Display for Phase {
+impl fmt::Display for AppPhase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Phase::Start => "a start",
-            Phase::Tick => "a tick",
-            Phase::Takeover => "a takeover",
+            AppPhase::Start => "a start",
+            AppPhase::Tick => "a tick",
+            AppPhase::Takeover => "a takeover",
         })
     }
 }
 
-impl fmt::Display for Untried {
+impl fmt::Display for UntriedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Untried::NotRecovered => "the application had not recovered from the strike before",
-            Untried::OverCap => "the application sends more distinct requests than the lab tries",
-            Untried::NotSent => "the application did not send the request to be struck",
+            UntriedReason::NotRecovered => "the application had not recovered from the strike before",
+            UntriedReason::OverCap => "the application sends more distinct requests than the lab tries",
+            UntriedReason::NotSent => "the application did not send the request to be struck",
         })
     }
 }

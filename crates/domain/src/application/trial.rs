@@ -35,7 +35,7 @@ pub enum Trial {
 /// The parts of a report, with what matters most at the top.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Section {
+pub enum ReportSection {
     Lasting,
     Everyday,
     Design,
@@ -43,29 +43,34 @@ pub enum Section {
     NotTried,
 }
 
-impl Section {
-    pub const ALL: [Section; 5] =
-        [Section::Lasting, Section::Everyday, Section::Design, Section::Store, Section::NotTried];
+impl ReportSection {
+    pub const ALL: [ReportSection; 5] = [
+        ReportSection::Lasting,
+        ReportSection::Everyday,
+        ReportSection::Design,
+        ReportSection::Store,
+        ReportSection::NotTried,
+    ];
 
     pub fn title(self) -> &'static str {
         match self {
-            Section::Lasting => "Harm that does not end",
-            Section::Everyday => "What any job should survive",
-            Section::Design => "The price of the design",
-            Section::Store => "Rare faults of the store",
-            Section::NotTried => "What was not tried",
+            ReportSection::Lasting => "Harm that does not end",
+            ReportSection::Everyday => "What any job should survive",
+            ReportSection::Design => "The price of the design",
+            ReportSection::Store => "Rare faults of the store",
+            ReportSection::NotTried => "What was not tried",
         }
     }
 
     pub fn detail(self) -> &'static str {
         match self {
-            Section::Lasting => "The schedule stopped, or went on repeating, after the fault was over.",
-            Section::Everyday => "These happen on an ordinary day, so a bad result is a bug.",
-            Section::Design => {
+            ReportSection::Lasting => "The schedule stopped, or went on repeating, after the fault was over.",
+            ReportSection::Everyday => "These happen on an ordinary day, so a bad result is a bug.",
+            ReportSection::Design => {
                 "After a crash, a job with retries may pay twice, and a job without them may lose the tick."
             }
-            Section::Store => "Weigh these by how often your store fails.",
-            Section::NotTried => "These faults do not apply, or their runs prove nothing.",
+            ReportSection::Store => "Weigh these by how often your store fails.",
+            ReportSection::NotTried => "These faults do not apply, or their runs prove nothing.",
         }
     }
 }
@@ -112,9 +117,9 @@ impl Trial {
     }
 
     /// Where a report lists this fault, unless its result moves it.
-    pub fn section(self) -> Section {
+    pub fn section(self) -> ReportSection {
         match self {
-            Trial::Healthy | Trial::LateTimer | Trial::Race | Trial::RollingRestart => Section::Everyday,
+            Trial::Healthy | Trial::LateTimer | Trial::Race | Trial::RollingRestart => ReportSection::Everyday,
             Trial::KillInJob
             | Trial::KillAfterEffect
             | Trial::Pause
@@ -123,13 +128,13 @@ impl Trial {
             | Trial::SlowStart
             | Trial::BankError
             | Trial::BankErrorAfterPaying
-            | Trial::AllDown => Section::Design,
+            | Trial::AllDown => ReportSection::Design,
             Trial::StoreRestart
             | Trial::StoreEmptied
             | Trial::Failover
             | Trial::ConnectionReset
             | Trial::RequestFails
-            | Trial::RequestStalls => Section::Store,
+            | Trial::RequestStalls => ReportSection::Store,
         }
     }
 

@@ -9,15 +9,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Witness {
-    Seen(Situation),
-    RuledOut(Design),
-    Missed(Situation),
+    Seen(IntendedSituation),
+    RuledOut(DesignTrait),
+    Missed(IntendedSituation),
 }
 
 /// What a strike must bring about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Situation {
+pub enum IntendedSituation {
     InJob,
     AcrossTick,
     BeforeTick,
@@ -37,7 +37,7 @@ pub enum Situation {
 /// A trait of the application that keeps a situation from arising.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Design {
+pub enum DesignTrait {
     NoRival,
     NoWrite,
     OneCommand,
@@ -50,7 +50,7 @@ pub enum Design {
 /// What became of the store request, or of the connections, that a strike was aimed at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Target {
+pub enum TargetStatus {
     Struck,
     /// It was not there, and the application can do without it.
     Absent,
@@ -68,37 +68,37 @@ impl fmt::Display for Witness {
     }
 }
 
-impl fmt::Display for Situation {
+impl fmt::Display for IntendedSituation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Situation::InJob => "the job was running when the fault began",
-            Situation::AcrossTick => "the outage covered a tick",
-            Situation::BeforeTick => "SIGTERM came just before a tick",
-            Situation::LateInInterval => "SIGTERM came in the last quarter of an interval",
-            Situation::BankFailed => "the job got the bank's error",
-            Situation::LateRetry => "the retry came in the next period",
-            Situation::NamedRetry => "a retry in the next period keeps its idempotency key",
-            Situation::LongJob => "the job was still running when the next tick was due",
-            Situation::TickDuringStart => "a tick ran before the new replica reached the store",
-            Situation::JobFinished => "another replica had finished the tick before the late one woke",
-            Situation::LockReleased => "the request that follows the job was sent before the late replica woke",
-            Situation::BothRead => "two replicas asked for the tick before either wrote",
-            Situation::ConnectionOpen => "an open connection was reset",
-            Situation::RequestStruck => "the chosen request was disturbed",
+            IntendedSituation::InJob => "the job was running when the fault began",
+            IntendedSituation::AcrossTick => "the outage covered a tick",
+            IntendedSituation::BeforeTick => "SIGTERM came just before a tick",
+            IntendedSituation::LateInInterval => "SIGTERM came in the last quarter of an interval",
+            IntendedSituation::BankFailed => "the job got the bank's error",
+            IntendedSituation::LateRetry => "the retry came in the next period",
+            IntendedSituation::NamedRetry => "a retry in the next period keeps its idempotency key",
+            IntendedSituation::LongJob => "the job was still running when the next tick was due",
+            IntendedSituation::TickDuringStart => "a tick ran before the new replica reached the store",
+            IntendedSituation::JobFinished => "another replica had finished the tick before the late one woke",
+            IntendedSituation::LockReleased => "the request that follows the job was sent before the late replica woke",
+            IntendedSituation::BothRead => "two replicas asked for the tick before either wrote",
+            IntendedSituation::ConnectionOpen => "an open connection was reset",
+            IntendedSituation::RequestStruck => "the chosen request was disturbed",
         })
     }
 }
 
-impl fmt::Display for Design {
+impl fmt::Display for DesignTrait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Design::NoRival => "one replica had the tick to itself, and no other competed for it",
-            Design::NoWrite => "the replica that ran the tick did not write to the store to take it",
-            Design::OneCommand => "the tick is taken with a single Redis command, and nothing is read before it",
-            Design::NoRetry => "no retry came within `recover_s`",
-            Design::CancelsJob => "the application ended the job before the next tick was due",
-            Design::NoConnection => "the replica had no connection open between two ticks",
-            Design::OneOffRequest => "a request of the rehearsal was not sent again",
+            DesignTrait::NoRival => "one replica had the tick to itself, and no other competed for it",
+            DesignTrait::NoWrite => "the replica that ran the tick did not write to the store to take it",
+            DesignTrait::OneCommand => "the tick is taken with a single Redis command, and nothing is read before it",
+            DesignTrait::NoRetry => "no retry came within `recover_s`",
+            DesignTrait::CancelsJob => "the application ended the job before the next tick was due",
+            DesignTrait::NoConnection => "the replica had no connection open between two ticks",
+            DesignTrait::OneOffRequest => "a request of the rehearsal was not sent again",
         })
     }
 }

@@ -439,7 +439,7 @@ pub enum Kind {
     /// The run is left as it stands. The processes that exit from here on do so only for that reason.
     BrokenOff {
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        cause: Option<Closing>,
+        cause: Option<CloseReason>,
     },
     /// Real time has passed since the learner's last move. A replay takes `action` in place of that time.
     TimePassed {
@@ -506,7 +506,7 @@ pub enum EndReason {
 /// Why a lab was closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Closing {
+pub enum CloseReason {
     EndedByOwner,
     /// Its owner has started another run.
     Replaced,

@@ -22,7 +22,7 @@ pub use crate::command::{Binding, Param, Reply, StoreCommand};
 pub use crate::ids::{CommandName, LoggedName};
 pub use effect::{EffectAnswer, WorkEnd};
 pub use fault::Fault;
-pub use kind::{Closing, EndReason, Kind};
+pub use kind::{CloseReason, EndReason, Kind};
 pub use problem::{Blame, Problem};
 pub use process::{ProcessName, ProcessState};
 pub use run_kind::{RunKind, is_lab_run};

@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::View;
+use super::FactsView;
 use crate::ids::Slot;
 
-pub(super) fn count(view: &View) -> BTreeMap<Slot, u32> {
+pub(super) fn count(view: &FactsView) -> BTreeMap<Slot, u32> {
     let accepted = &view.facts.accepted;
     let counted = accepted.iter().filter(|effect| view.counts(&effect.attempt) && effect.at.until_us >= view.done_us);
     let slots: BTreeSet<&Slot> = counted.map(|effect| &effect.slot).collect();

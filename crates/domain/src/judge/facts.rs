@@ -13,14 +13,14 @@ use std::sync::Arc;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 use super::catalog::Catalogs;
-use super::timing::{Normal, Timing};
+use super::timing::{ExpectedTimes, Timing};
 use crate::action::{Action, Direction};
 use crate::application::Note;
 use crate::event::{
     Binding, CommandName, EffectAnswer, EndReason, Event, Fault, Kind, LoggedName, Param, ProcessName, Reply,
 };
 use crate::ids::{AttemptId, CommandId, Endpoint, Slot};
-use crate::log_model::{Attempt, FaultSpan, Faults, Moment, Processes, SettledEffect, token_in};
+use crate::log_model::{Attempt, FaultSpan, Faults, Moment, ProcessRecords, SettledEffect, token_in};
 
 fn takes_lock(name: CommandName) -> bool {
     matches!(name, CommandName::Acquire | CommandName::Rescue)
@@ -36,7 +36,7 @@ fn ends_grant(name: CommandName) -> bool {
 
 /// A command that takes a lock, or changes or ends a grant.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
-pub(super) struct Command {
+pub(super) struct LockCommand {
     pub verb: CommandName,
     /// The store to which the command was sent.
     pub to: Option<Endpoint>,
@@ -57,7 +57,7 @@ pub(super) struct Command {
     pub lease: Option<u64>,
 }
 
-impl Command {
+impl LockCommand {
     /// Whether the command may have changed another attempt's grant. A command that carries an owner token cannot do
     /// so, because the store checks the token.
     pub fn can_be_foreign(&self) -> bool {
@@ -98,10 +98,10 @@ pub(super) struct AttemptFacts {
     /// Whether the sink ignored the attempt's effect, because it had seen its key before.
     pub is_ignored_repeat: bool,
     /// `None` if the attempt began in an earlier segment of the log.
-    pub normal: Option<Normal>,
+    pub expected_times: Option<ExpectedTimes>,
     /// The attempt's lock commands. Boxed to save memory: a map reserves room for unused entries, and the browser keeps
     /// many copies of these facts.
-    pub commands: BTreeMap<CommandId, Box<Command>>,
+    pub commands: BTreeMap<CommandId, Box<LockCommand>>,
 }
 
 impl Deref for AttemptFacts {
@@ -125,7 +125,7 @@ impl AttemptFacts {
         there.map(|(_, at)| at).min_by_key(|at| at.at_us)
     }
 
-    fn releases(&self, since_us: u64) -> impl Iterator<Item = (&Command, Moment)> {
+    fn releases(&self, since_us: u64) -> impl Iterator<Item = (&LockCommand, Moment)> {
         let effective = self.commands.values().filter(|command| command.took_effect && ends_grant(command.verb));
         let executed = effective.filter_map(|command| Some((&**command, command.executed()?)));
         executed.filter(move |(_, at)| at.at_us >= since_us)
@@ -178,7 +178,7 @@ pub(super) struct Facts {
     began: Option<(u64, i64)>,
     /// The facts about each attempt. Checkpoints share the attempts that have not changed between them.
     pub attempts: BTreeMap<AttemptId, Arc<AttemptFacts>>,
-    pub processes: Processes,
+    pub processes: ProcessRecords,
     pub accepted: Vec<SettledEffect>,
     pub faults: Faults,
     /// The slots that must produce an effect. These are the slots that the `fire` action triggered, and each attempt's
@@ -264,7 +264,8 @@ impl Facts {
             Kind::SlotDue { attempt, slot, by_timer, .. } => {
                 self.undelivered.remove(&(attempt.replica.clone(), slot.clone()));
                 self.retries.remove(&(attempt.replica.clone(), slot.clone()));
-                self.attempt_mut(attempt, at).normal = Some(self.timing.normal(&attempt.replica, slot, *by_timer));
+                self.attempt_mut(attempt, at).expected_times =
+                    Some(self.timing.expected_times(&attempt.replica, slot, *by_timer));
                 self.apply_to_attempt(event, at);
             }
             Kind::RetryPlanned { attempt, slot } => {
@@ -383,7 +384,7 @@ impl Facts {
         command: CommandId,
         name: &LoggedName,
         at: Moment,
-    ) -> Option<&mut Command> {
+    ) -> Option<&mut LockCommand> {
         let verb = name.known().filter(|name| takes_lock(*name) || changes_grant(*name) || ends_grant(*name))?;
         let command = self.attempt_mut(id, at).commands.entry(command).or_default();
         command.verb = verb;

@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use super::facts::{AttemptFacts, Command};
-use super::{Finding, View, names};
+use super::facts::{AttemptFacts, LockCommand};
+use super::{FactsView, Finding, names};
 use crate::ids::{AttemptId, Endpoint};
 use crate::log_model::Moment;
 
@@ -24,7 +24,7 @@ struct Acquisition<'a> {
 /// Acquisitions by lock and store, in order of time.
 type Acquisitions<'a> = BTreeMap<(&'a str, Endpoint), Vec<Acquisition<'a>>>;
 
-pub(super) fn find(view: &View) -> Vec<Finding> {
+pub(super) fn find(view: &FactsView) -> Vec<Finding> {
     let mut suspects = Vec::new();
     for (id, attempt) in view.attempts() {
         let Some(lock) = attempt.lock.as_deref() else { continue };
@@ -42,7 +42,7 @@ pub(super) fn find(view: &View) -> Vec<Finding> {
     view.counted(judged.collect())
 }
 
-fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
+fn acquisitions<'a>(view: &FactsView<'a>) -> Acquisitions<'a> {
     let mut acquisitions = Acquisitions::new();
     // Skip locks that are bound to a transaction or session, because no other attempt can change them.
     for (id, attempt) in view.facts.attempts.iter().filter(|(_, attempt)| !attempt.is_session_bound) {
@@ -74,7 +74,7 @@ fn acquisitions<'a>(view: &View<'a>) -> Acquisitions<'a> {
 }
 
 /// Report `command` as foreign if another attempt held the lock when the store executed it.
-fn judge(id: &AttemptId, lock: &str, command: &Command, acquisitions: &[Acquisition]) -> Option<Finding> {
+fn judge(id: &AttemptId, lock: &str, command: &LockCommand, acquisitions: &[Acquisition]) -> Option<Finding> {
     let executed = command.executed()?;
     // The holder is the last attempt that acquired the lock before the command ran.
     let before = acquisitions.partition_point(|acquisition| acquisition.at.may_be_before(&executed));

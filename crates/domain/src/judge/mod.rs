@@ -17,6 +17,7 @@
 //! ```
 
 mod catalog;
+mod disturbances;
 mod effects;
 mod facts;
 mod foreign;
@@ -24,7 +25,6 @@ mod job;
 mod outcomes;
 mod overlap;
 mod stale;
-mod story;
 mod takeover;
 #[cfg(test)]
 mod tests;
@@ -41,10 +41,10 @@ use crate::ids::{AttemptId, Slot};
 use crate::log_model::{Grant, SettledEffect};
 use crate::machine::Outcome;
 use crate::outcome::{Summary, TickResult};
+pub use disturbances::Disturbance;
 use facts::{AttemptFacts, Facts};
 pub use job::Job;
 use overlap::OpenSections;
-pub use story::Disturbance;
 
 /// Version of the judge's rules. Raise it with every change that can change a log's verdict, so that the stored
 /// verdicts of earlier versions are computed again.
@@ -64,7 +64,7 @@ impl Judge {
 
     /// The verdict on the whole log so far. Provisional until the run has ended.
     pub fn verdict(&self) -> Verdict {
-        self.verdict_of(View::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
+        self.verdict_of(FactsView::new(&self.facts, 0, 0), OpenSections::UntilLastReport)
     }
 
     /// Returns the verdict for the time since the last set-up change.
@@ -75,16 +75,16 @@ impl Judge {
     /// A replica is assumed to be in its critical section until the log says that it left. An overlap therefore counts
     /// as soon as the second replica enters.
     pub fn verdict_since(&self, began_us: u64, done_us: u64) -> Verdict {
-        self.verdict_of(View::new(&self.facts, began_us, done_us), OpenSections::UntilNow)
+        self.verdict_of(FactsView::new(&self.facts, began_us, done_us), OpenSections::UntilNow)
     }
 
     /// The foreign releases and the takeovers, with skips, of [`Judge::verdict_since`]. They cost far less than the rest.
     pub fn lock_findings_since(&self, since_us: u64) -> (Vec<Finding>, Vec<Option<u64>>) {
-        let view = View::new(&self.facts, since_us, since_us);
+        let view = FactsView::new(&self.facts, since_us, since_us);
         (foreign::find(&view), view.takeovers_with_skips_ms())
     }
 
-    fn verdict_of(&self, view: View, open: OpenSections) -> Verdict {
+    fn verdict_of(&self, view: FactsView, open: OpenSections) -> Verdict {
         let (missed_slots, open_slots) = outcomes::slots_without_effect(&view);
         let verdict = Verdict {
             provisional: self.facts.ended.is_none(),
@@ -99,7 +99,7 @@ impl Judge {
             open_slots,
             outcomes: outcomes::by_replica(&view),
             ticks: Vec::new(),
-            disturbances: story::tell(&view),
+            disturbances: disturbances::find(&view),
             lab_failure: self.lab_failure().map(str::to_owned),
         };
         Verdict { ticks: ticks::judge(&self.facts, &verdict), ..verdict }
@@ -110,7 +110,7 @@ impl Judge {
     pub fn waits_until_us(&self) -> Option<u64> {
         let mut later = self.facts.clone();
         later.now_us = later.now_us.saturating_add(outcomes::GRACE_US);
-        let open_slots = |facts| outcomes::slots_without_effect(&View::new(facts, 0, 0)).1;
+        let open_slots = |facts| outcomes::slots_without_effect(&FactsView::new(facts, 0, 0)).1;
         (open_slots(&later) != open_slots(&self.facts)).then_some(later.now_us)
     }
 
@@ -140,12 +140,12 @@ impl Judge {
 
     /// Finds the writes that were accepted under an outdated grant, in the whole run and across all set-up changes.
     pub fn stale_effects(&self) -> Vec<Finding> {
-        stale::find(&View::new(&self.facts, 0, 0))
+        stale::find(&FactsView::new(&self.facts, 0, 0))
     }
 }
 
 /// The facts of a run, restricted to the period that is being judged.
-struct View<'a> {
+struct FactsView<'a> {
     facts: &'a Facts,
     /// Attempts that began before this time are not judged.
     began_us: u64,
@@ -167,8 +167,8 @@ struct AttemptGrant<'a> {
     grant: &'a Grant,
 }
 
-impl<'a> View<'a> {
-    fn new(facts: &'a Facts, began_us: u64, done_us: u64) -> View<'a> {
+impl<'a> FactsView<'a> {
+    fn new(facts: &'a Facts, began_us: u64, done_us: u64) -> FactsView<'a> {
         // A grant from a quorum of several stores counts as confirmed, even if other stores did not answer.
         let by_quorum = |attempt: &AttemptFacts| attempt.granted.as_ref().is_some_and(|grant| grant.nodes.len() > 1);
         let confirmed =
@@ -188,7 +188,7 @@ impl<'a> View<'a> {
             let highest = of_lock.last().and_then(|(highest, _)| *highest);
             of_lock.push((highest.max(one.grant.epoch), one));
         }
-        View { facts, began_us, done_us, grants, epochs }
+        FactsView { facts, began_us, done_us, grants, epochs }
     }
 
     /// The attempts that began in the judged period.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::View;
+use super::FactsView;
 use crate::ids::{AttemptId, Slot};
 use crate::item;
 use crate::machine::Outcome;
@@ -12,7 +12,7 @@ use crate::machine::Outcome;
 pub(super) const GRACE_US: u64 = 500_000;
 
 /// Each replica's outcomes, ordered by slot and then by attempt.
-pub(super) fn by_replica(view: &View) -> BTreeMap<String, Vec<Outcome>> {
+pub(super) fn by_replica(view: &FactsView) -> BTreeMap<String, Vec<Outcome>> {
     let mut by_replica: BTreeMap<&str, BTreeMap<(i64, &Slot, &AttemptId), Outcome>> = BTreeMap::new();
     for (id, attempt) in view.attempts() {
         let Some(slot) = &attempt.slot else { continue };
@@ -49,7 +49,7 @@ impl SlotAttempts {
 
 /// Returns the fired slots without an accepted effect, as `(missed, pending)`. Only pending slots can still get an
 /// effect. Slots that a reset interrupted are in neither list.
-pub(super) fn slots_without_effect(view: &View) -> (Vec<Slot>, Vec<Slot>) {
+pub(super) fn slots_without_effect(view: &FactsView) -> (Vec<Slot>, Vec<Slot>) {
     let facts = view.facts;
     let was_broken_off = facts.ended.is_some() && facts.broken_off_seq.is_some();
     let mut slots: BTreeMap<&Slot, SlotAttempts> = BTreeMap::new();

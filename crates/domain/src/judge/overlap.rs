@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::facts::AttemptFacts;
-use super::{Finding, Job, View, names};
+use super::{FactsView, Finding, Job, names};
 use crate::ids::AttemptId;
 use crate::log_model::Moment;
 
@@ -16,7 +16,7 @@ pub(super) const MAX_OVERLAPS: usize = 30_000;
 
 /// A critical section whose exact start and end are uncertain. It lasted at least from `start.until_us` to `end.0`, and
 /// ended no later than `end.1`.
-struct Section<'a> {
+struct SectionSpan<'a> {
     id: &'a AttemptId,
     lock: &'a str,
     start: Moment,
@@ -33,12 +33,12 @@ pub(super) enum OpenSections {
     UntilNow,
 }
 
-pub(super) fn find(view: &View, open: OpenSections) -> Vec<Finding> {
-    let mut by_schedule: BTreeMap<&str, Vec<Section>> = BTreeMap::new();
+pub(super) fn find(view: &FactsView, open: OpenSections) -> Vec<Finding> {
+    let mut by_schedule: BTreeMap<&str, Vec<SectionSpan>> = BTreeMap::new();
     for (id, attempt) in view.attempts() {
         if let (Some(lock), Some(start)) = (attempt.lock.as_deref(), attempt.entered) {
             let end = end(view, id, attempt, start, open);
-            by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(Section { id, lock, start, end });
+            by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(SectionSpan { id, lock, start, end });
         }
     }
     let mut found = Vec::new();
@@ -46,13 +46,13 @@ pub(super) fn find(view: &View, open: OpenSections) -> Vec<Finding> {
         sections.sort_by_key(|section| (section.start.at_us, section.start.seq));
         // Group the open critical sections by slot, to save comparisons. A slot's lock conflicts only with locks for
         // the same slot or for the whole schedule.
-        let mut inside: BTreeMap<Option<i64>, Vec<&Section>> = BTreeMap::new();
+        let mut inside: BTreeMap<Option<i64>, Vec<&SectionSpan>> = BTreeMap::new();
         for section in &sections {
             if found.len() >= MAX_OVERLAPS {
                 break;
             }
             let slot = Job::of_lock(section.lock).fire_ms;
-            let mut compare = |others: &mut Vec<&Section>| {
+            let mut compare = |others: &mut Vec<&SectionSpan>| {
                 others.retain(|other| other.end.1 > section.start.at_us);
                 let left = MAX_OVERLAPS.saturating_sub(found.len());
                 found.extend(others.iter().filter_map(|other| intersect(other, section)).take(left));
@@ -74,7 +74,7 @@ pub(super) fn find(view: &View, open: OpenSections) -> Vec<Finding> {
 }
 
 /// When a section ended: the earliest and the latest possible time, in microseconds.
-fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open: OpenSections) -> (u64, u64) {
+fn end(view: &FactsView, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open: OpenSections) -> (u64, u64) {
     let facts = view.facts;
     let process = facts.processes.of_attempt(id);
     let known = attempt.left.or(process.and_then(|process| process.gone)).or(facts.ended);
@@ -94,7 +94,7 @@ fn end(view: &View, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open:
 }
 
 /// The overlap of two critical sections, if any. `b` must not start before `a`.
-fn intersect(a: &Section, b: &Section) -> Option<Finding> {
+fn intersect(a: &SectionSpan, b: &SectionSpan) -> Option<Finding> {
     let from_us = b.start.at_us;
     let until_us = a.end.1.min(b.end.1);
     if until_us <= from_us {

@@ -10,19 +10,19 @@
 //! therefore ordered by time.
 
 use super::facts::AttemptFacts;
-use super::{AttemptGrant, Finding, View, names};
+use super::{AttemptGrant, FactsView, Finding, names};
 use crate::event::Fault;
 use crate::ids::Endpoint;
 use crate::log_model::{Grant, SettledEffect};
 
-pub(super) fn find(view: &View) -> Vec<Finding> {
+pub(super) fn find(view: &FactsView) -> Vec<Finding> {
     let effects = view.facts.accepted.iter().filter(|effect| view.counts(&effect.attempt));
     let found = effects.filter_map(|effect| Some(finding(effect, first_newer(view, effect)?))).collect();
     view.counted(found)
 }
 
 /// Finds the first grant that superseded the sender's grant before the sink accepted the effect.
-fn first_newer<'v>(view: &'v View, effect: &'v SettledEffect) -> Option<&'v AttemptGrant<'v>> {
+fn first_newer<'v>(view: &'v FactsView, effect: &'v SettledEffect) -> Option<&'v AttemptGrant<'v>> {
     let in_time = |newer: &&AttemptGrant| newer.grant.at.may_be_before(&effect.at);
     let failover = Fault::Failover { node: Endpoint::Postgres };
     let has_failed_over =

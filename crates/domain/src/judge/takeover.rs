@@ -1,12 +1,12 @@
 //! Measures takeovers. A takeover lasts from a fault on a lock holder until another replica gets a lock for the same
 //! job. If the holder released its lock first, there was no takeover.
 
-use super::View;
+use super::FactsView;
 use super::facts::{AttemptFacts, disabled_replica};
 use crate::ids::AttemptId;
 
 /// Returns the takeover time in milliseconds for each fault on a lock holder, or `None` where nobody took over.
-pub(super) fn measure(view: &View, ms_between: impl Fn(u64, u64) -> u64) -> Vec<Option<u64>> {
+pub(super) fn measure(view: &FactsView, ms_between: impl Fn(u64, u64) -> u64) -> Vec<Option<u64>> {
     let faults = view.facts.faults.iter().filter(|fault| fault.began.at_us >= view.began_us);
     let mut faults: Vec<_> = faults.filter_map(|fault| Some((disabled_replica(&fault.what)?, fault.began))).collect();
     faults.sort_by_key(|(_, began)| (began.at_us, began.seq));
@@ -27,7 +27,7 @@ pub(super) fn measure(view: &View, ms_between: impl Fn(u64, u64) -> u64) -> Vec<
 }
 
 /// Whether the attempt held its lock at `at_us`. Returns `false` if the replica had been restarted by then.
-fn held(view: &View, at_us: u64, id: &AttemptId, attempt: &AttemptFacts) -> bool {
+fn held(view: &FactsView, at_us: u64, id: &AttemptId, attempt: &AttemptFacts) -> bool {
     let before = |at: u64| at <= at_us;
     let next_process = view.facts.processes.get(&id.replica, id.incarnation + 1);
     let is_replaced = next_process.is_some_and(|next| next.started.is_some_and(|started| before(started.at_us)));

@@ -15,7 +15,7 @@ const NOTICE_US: u64 = 1_000_000;
 
 /// What the log has about one tick.
 #[derive(Default)]
-struct Tick<'a> {
+struct TickFacts<'a> {
     accepted: Vec<&'a SettledEffect>,
     notes: BTreeSet<TickNote>,
     /// When each replica began its first attempt.
@@ -32,9 +32,9 @@ struct Tick<'a> {
 
 /// The results of the ticks that `verdict` covers, in the order of their fire times.
 pub(super) fn judge(facts: &Facts, verdict: &Verdict) -> Vec<TickResult> {
-    let others = verdict.effects_per_slot.keys().chain(&verdict.open_slots).map(|slot| (slot, Tick::default()));
-    let missed = verdict.missed_slots.iter().map(|slot| (slot, Tick { is_missed: true, ..Tick::default() }));
-    let mut ticks: BTreeMap<&Slot, Tick> = others.chain(missed).collect();
+    let others = verdict.effects_per_slot.keys().chain(&verdict.open_slots).map(|slot| (slot, TickFacts::default()));
+    let missed = verdict.missed_slots.iter().map(|slot| (slot, TickFacts { is_missed: true, ..TickFacts::default() }));
+    let mut ticks: BTreeMap<&Slot, TickFacts> = others.chain(missed).collect();
     for (id, attempt) in &facts.attempts {
         if let Some(tick) = attempt.slot.as_ref().and_then(|slot| ticks.get_mut(slot)) {
             tick.add(facts, id, attempt);
@@ -75,7 +75,7 @@ fn notes<'a>(facts: &'a Facts, verdict: &Verdict) -> Vec<(&'a Slot, TickNote)> {
     overlaps.chain(stale.filter_map(|found| Some((slot_of(found.events.last())?, TickNote::ByFormerHolder)))).collect()
 }
 
-impl<'a> Tick<'a> {
+impl<'a> TickFacts<'a> {
     fn add(&mut self, facts: &Facts, id: &'a AttemptId, attempt: &AttemptFacts) {
         let first_us = self.first_us.entry(&id.replica).or_insert(attempt.began_us);
         *first_us = attempt.began_us.min(*first_us);
@@ -84,7 +84,8 @@ impl<'a> Tick<'a> {
             self.abandoned_us = self.abandoned_us.into_iter().chain(ended_us).min();
         }
         self.ended_us = self.ended_us.max(ended_us);
-        self.late_ms = self.late_ms.into_iter().chain(attempt.normal.map(|normal| normal.late_ms)).min();
+        self.late_ms =
+            self.late_ms.into_iter().chain(attempt.expected_times.map(|expected_times| expected_times.late_ms)).min();
         self.is_in_progress |= ended_us.is_none() || (attempt.is_effect_on_its_way() && facts.can_still_arrive(0));
         if attempt.is_ignored_repeat {
             self.notes.insert(TickNote::RepeatIgnored);
@@ -103,12 +104,12 @@ impl<'a> Tick<'a> {
             self.is_in_progress && (facts.end_reason != Some(EndReason::Done) || facts.broken_off_seq.is_some());
         let is_known = !payments.is_empty() || (self.is_missed && !is_broken_off);
         let is_over = facts.ended.is_some() || (is_known && !self.is_in_progress);
-        let is_known = is_known && !self.is_spoiled(facts, slot);
+        let is_known = is_known && !self.may_be_lab_failure(facts, slot);
         TickResult { slot: slot.clone(), outcome: is_known.then_some(outcome), notes: self.notes, payments, is_over }
     }
 
     /// Whether a failure of the lab itself may have decided the tick.
-    fn is_spoiled(&self, facts: &Facts, slot: &Slot) -> bool {
+    fn may_be_lab_failure(&self, facts: &Facts, slot: &Slot) -> bool {
         let Some((failed_us, _)) = facts.lab_failure else { return false };
         let over_us = self.ended_us.max(self.due_us(facts, slot));
         self.is_in_progress || over_us.is_none_or(|over_us| over_us.saturating_add(NOTICE_US) >= failed_us)
@@ -126,14 +127,14 @@ impl<'a> Tick<'a> {
 
     /// `None` if the log does not have the start of the attempt, as in a later segment of a run.
     fn delay_ms(&self, facts: &Facts, payer: &AttemptFacts, effect: &SettledEffect) -> Option<u64> {
-        let normal = payer.normal?;
-        let due_us = match normal.follows_wall_clock {
+        let expected_times = payer.expected_times?;
+        let due_us = match expected_times.follows_wall_clock {
             true => facts.log_time_us(effect.slot.fire_ms)?,
             false => self.due_us(facts, &effect.slot)?,
         };
         // A script may move its clock and skip time for the same wait, so the two do not add up.
         let scripted_ms = facts.timing.scripted_ms_since(&effect.slot, effect.at.at_us);
-        Some(match normal.work_ms {
+        Some(match expected_times.work_ms {
             Some(work_ms) => {
                 facts.timing.ms_between(due_us, effect.at.until_us).max(scripted_ms).saturating_sub(work_ms)
             }

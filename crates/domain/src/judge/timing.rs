@@ -11,7 +11,7 @@ use crate::setup::{Gated, Setup};
 
 /// The times of an undisturbed attempt, from the settings with which it began.
 #[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
-pub(super) struct Normal {
+pub(super) struct ExpectedTimes {
     /// How long the job works before it pays. `None` if it may take as long as it does.
     pub work_ms: Option<u64>,
     /// The delay from which a payment is late.
@@ -24,7 +24,7 @@ pub(super) struct Normal {
 pub(super) struct Timing {
     setup: Box<Setup>,
     trial: Option<Trial>,
-    skips: Vec<Skip>,
+    skips: Vec<TimeSkip>,
     /// When the scripted clock was set, and to which time.
     scripted: Vec<(u64, i64)>,
     /// Logs up to format version 4 have no `undone`. In their live sessions with gates, a `reset` stands for it.
@@ -35,7 +35,7 @@ pub(super) struct Timing {
 
 /// An `elapse` step, or repeated time, which has no step.
 #[derive(Clone, Copy, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
-struct Skip {
+struct TimeSkip {
     step: Option<u32>,
     at_us: u64,
     /// The time that this step and all earlier ones have skipped.
@@ -65,20 +65,20 @@ impl Timing {
 
     fn skip(&mut self, step: Option<u32>, at_us: u64, ms: u64) {
         let total_ms = self.skips.last().map_or(0, |skip| skip.total_ms).saturating_add(ms);
-        self.skips.push(Skip { step, at_us, total_ms });
+        self.skips.push(TimeSkip { step, at_us, total_ms });
     }
 
-    pub fn normal(&self, replica: &str, slot: &Slot, by_timer: bool) -> Normal {
+    pub fn expected_times(&self, replica: &str, slot: &Slot, by_timer: bool) -> ExpectedTimes {
         let setup = &self.setup;
         if let Some(profile) = setup.application {
-            return Normal {
+            return ExpectedTimes {
                 work_ms: (self.trial != Some(Trial::LongJob)).then_some(profile.work_ms().unsigned_abs()),
                 late_ms: profile.period_ms().unsigned_abs(),
                 follows_wall_clock: true,
             };
         }
         let schedule = setup.schedules.iter().find(|schedule| schedule.name == slot.schedule);
-        Normal {
+        ExpectedTimes {
             work_ms: Some(setup.work_ms_of(replica, schedule)),
             late_ms: setup.replica.get(replica).and_then(|own| own.lease_ms).unwrap_or(setup.lease_ms),
             follows_wall_clock: by_timer && setup.start_time.is_none(),

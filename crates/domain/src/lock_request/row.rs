@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::sql::Sql;
+use super::sql::NormalizedSql;
 use super::{LockKind, LockRequest, Operation};
 
 /// The words with which a duration is written, apart from its values.
@@ -17,7 +17,7 @@ const LATER: [&str; 2] = ["NOW +", "+ NOW"];
 const MINIMUM: [&str; 2] = ["case when locked_at + > NOW then locked_at + else NOW end", "greatest locked_at + , NOW"];
 
 #[derive(Clone, Debug)]
-pub(super) struct Table {
+pub(super) struct TableLayout {
     key: String,
     /// The column with the end of the lease, and whether the database's clock is compared with it.
     pub lease: Option<(String, bool)>,
@@ -32,20 +32,20 @@ enum Verb {
 }
 
 /// A column, and the words of its value.
-type Pair<'a> = (&'a str, &'a str);
+type ColumnValue<'a> = (&'a str, &'a str);
 
-pub(super) struct Statement<'a> {
-    sql: &'a Sql,
+pub(super) struct RowStatement<'a> {
+    sql: &'a NormalizedSql,
     verb: Verb,
     pub table: &'a str,
     conflict: Option<&'a str>,
     set: BTreeMap<&'a str, &'a str>,
     /// Each condition compares a column with a value, by `=`, `<` or `>`.
-    conditions: Vec<(char, Pair<'a>)>,
+    conditions: Vec<(char, ColumnValue<'a>)>,
 }
 
-impl<'a> Statement<'a> {
-    pub fn read(sql: &'a Sql) -> Option<Statement<'a>> {
+impl<'a> RowStatement<'a> {
+    pub fn read(sql: &'a NormalizedSql) -> Option<RowStatement<'a>> {
         let shape = sql.shape.split(" returning ").next()?;
         let (change, conditions) = shape.split_once(" where ").unwrap_or((shape, ""));
         let (change, assignments) = change.split_once(" set ").unwrap_or((change, ""));
@@ -73,15 +73,15 @@ impl<'a> Statement<'a> {
         }
         let conditions = conditions.split_terminator(" and ").map(comparison).collect::<Option<_>>()?;
         let ([table] | [table, _] | [table, "as", _]) = target.split(' ').collect::<Vec<_>>()[..] else { return None };
-        Some(Statement { sql, verb, table, conflict, set, conditions })
+        Some(RowStatement { sql, verb, table, conflict, set, conditions })
     }
 
-    fn compared(&self, sign: char) -> Vec<Pair<'a>> {
+    fn compared(&self, sign: char) -> Vec<ColumnValue<'a>> {
         self.conditions.iter().filter(|(other, _)| *other == sign).map(|(_, pair)| *pair).collect()
     }
 
     /// What this statement shows about its table, if it takes a row.
-    pub fn layout(&self) -> Option<Table> {
+    pub fn layout(&self) -> Option<TableLayout> {
         let lease = self.lease().map(|(end, clock)| (end.to_owned(), clock == "NOW"));
         let key = match (self.verb, &self.compared('=')[..]) {
             (Verb::Insert, _) if self.set.len() == 1 => self.set.keys().next()?,
@@ -90,18 +90,18 @@ impl<'a> Statement<'a> {
             (Verb::Update, &[(key, _)]) if lease.is_some() => key,
             _ => return None,
         };
-        Some(Table { key: key.to_owned(), lease })
+        Some(TableLayout { key: key.to_owned(), lease })
     }
 
     /// The column and the clock of a statement that sets a new end for a lease only if the old one has passed.
-    fn lease(&self) -> Option<Pair<'a>> {
+    fn lease(&self) -> Option<ColumnValue<'a>> {
         let ([(end, clock)], []) = (&self.compared('<')[..], &self.compared('>')[..]) else { return None };
         let value = self.set.get(end)?;
         let has_times = self.time(value).zip(self.time(clock)).is_some_and(|(end, now)| end != now);
         (has_times || (*clock == "NOW" && is_among(value, &LATER))).then_some((end, clock))
     }
 
-    pub fn on(&self, table: &Table) -> Option<LockRequest> {
+    pub fn on(&self, table: &TableLayout) -> Option<LockRequest> {
         let equal = BTreeMap::from_iter(self.compared('='));
         let named_in = if matches!(self.verb, Verb::Insert | Verb::Upsert) { &self.set } else { &equal };
         let name = format!("{} in {}", self.sql.value(named_in.get(&*table.key)?)?, self.table);
@@ -137,7 +137,7 @@ impl<'a> Statement<'a> {
 }
 
 /// Reads one comparison of a column with a value. It may also allow for a column that is still null.
-fn comparison(condition: &str) -> Option<(char, Pair<'_>)> {
+fn comparison(condition: &str) -> Option<(char, ColumnValue<'_>)> {
     let (left, sign, right) = match condition.split(' ').collect::<Vec<_>>()[..] {
         [left, sign, right] | ["(", left, sign, right, ")"] => (left, sign, right),
         ["(", column, "is", "null", "or", left, sign, right, ")"]

@@ -11,14 +11,14 @@ use crate::ids::Endpoint;
 const CLOCKS: [&str; 5] =
     ["now ( )", "clock_timestamp ( )", "current_timestamp", "timezone ( UTC , NOW )", "NOW at time zone UTC"];
 
-pub(super) struct Sql {
+pub(super) struct NormalizedSql {
     pub shape: String,
     values: Vec<String>,
 }
 
-impl Sql {
+impl NormalizedSql {
     /// Reads a request with one statement. The log has its parameters in a comment behind it, and may have cut both short.
-    pub fn read(store: Endpoint, text: &str) -> Option<Sql> {
+    pub fn read(store: Endpoint, text: &str) -> Option<NormalizedSql> {
         let text = text.replace("; -- ", " -- ");
         let is_frame = |one: &str| ["begin", "commit"].iter().any(|word| one.eq_ignore_ascii_case(word));
         let statements = text.split("; ").map(|one| one.trim_end_matches([';', ' '])).filter(|one| !is_frame(one));
@@ -51,7 +51,7 @@ impl Sql {
             }
         }
         let shape = CLOCKS.iter().fold(words.join(" "), |shape, clock| shape.replace(clock, "NOW"));
-        rest.is_empty().then_some(Sql { shape, values })
+        rest.is_empty().then_some(NormalizedSql { shape, values })
     }
 
     /// The value for which a word of the shape stands.

@@ -4,7 +4,7 @@
 //! nothing here depends on the order in which events of different sources arrive.
 //!
 //! - [`Attempt`]: slot, lock, grant, critical section and outcome of one attempt.
-//! - [`Processes`]: the processes of all replicas.
+//! - [`ProcessRecords`]: the processes of all replicas.
 //! - [`Faults`]: past and present faults.
 //! - [`LockReading`] and [`SettledEffect`]: a lock's state in its store, and whether a job's write was accepted.
 
@@ -18,7 +18,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 
 pub use attempt::{Attempt, Grant};
 pub use fault::{FaultSpan, Faults};
-pub use process::{Process, Processes};
+pub use process::{ProcessRecord, ProcessRecords};
 pub use report::{LockReading, SettledEffect};
 
 use crate::event::{Event, Param};

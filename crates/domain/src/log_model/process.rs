@@ -10,7 +10,7 @@ use crate::ids::AttemptId;
 
 /// One process of a replica. Each restart creates a new process with the next incarnation number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Process {
+pub struct ProcessRecord {
     pub started: Option<Moment>,
     /// When the process last reported that it is ready: after its start, and after each change of the set-up.
     pub ready: Option<Moment>,
@@ -22,12 +22,12 @@ pub struct Process {
 
 /// All processes of all replicas, by the replica's name and the incarnation.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct Processes {
-    by_id: BTreeMap<String, BTreeMap<u32, Process>>,
+pub struct ProcessRecords {
+    by_id: BTreeMap<String, BTreeMap<u32, ProcessRecord>>,
 }
 
-impl Processes {
-    pub fn get(&self, replica: &str, incarnation: u32) -> Option<&Process> {
+impl ProcessRecords {
+    pub fn get(&self, replica: &str, incarnation: u32) -> Option<&ProcessRecord> {
         self.by_id.get(replica)?.get(&incarnation)
     }
 
@@ -37,12 +37,12 @@ impl Processes {
     }
 
     /// The process in which an attempt runs.
-    pub fn of_attempt(&self, attempt: &AttemptId) -> Option<&Process> {
+    pub fn of_attempt(&self, attempt: &AttemptId) -> Option<&ProcessRecord> {
         self.get(&attempt.replica, attempt.incarnation)
     }
 
     /// All processes, each with its replica's name and its incarnation.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, u32, &Process)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&str, u32, &ProcessRecord)> {
         self.by_id.iter().flat_map(|(replica, processes)| {
             processes.iter().map(|(incarnation, process)| (replica.as_str(), *incarnation, process))
         })
@@ -67,7 +67,7 @@ impl Processes {
         }
     }
 
-    fn get_mut(&mut self, replica: &str, incarnation: u32) -> &mut Process {
+    fn get_mut(&mut self, replica: &str, incarnation: u32) -> &mut ProcessRecord {
         self.by_id.entry(replica.to_owned()).or_default().entry(incarnation).or_default()
     }
 }

@@ -2,7 +2,7 @@
 //! instead of releasing it. That needs a lock with an expiry of its own, which outlives its holder.
 
 use super::Setup;
-use crate::strategy::{ALL, Info, LockAt, LockScope, own};
+use crate::strategy::{ALL, LockAt, LockScope, StrategyInfo, own};
 
 /// Why a set-up cannot keep its lock for `lock_at_least_ms`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -32,7 +32,7 @@ impl MinimumError {
     }
 }
 
-impl Info {
+impl StrategyInfo {
     /// Whether the strategy supports `lock_at_least_ms`.
     pub fn can_keep_lock(&self) -> bool {
         self.why_not_kept().is_none()
@@ -60,7 +60,7 @@ impl Setup {
             return Ok(());
         }
         for name in self.strategy_names() {
-            if let Some(why) = crate::strategy::info(&name.strategy).and_then(Info::why_not_kept) {
+            if let Some(why) = crate::strategy::info(&name.strategy).and_then(StrategyInfo::why_not_kept) {
                 return Err(MinimumError::Strategy { strategy: name.to_string(), why });
             }
         }

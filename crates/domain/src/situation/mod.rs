@@ -32,7 +32,7 @@ pub enum Status {
 
 /// The faults of one network link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Link {
+pub struct LinkFaults {
     pub is_cut: bool,
     pub delay_ms: u64,
     pub holds_requests: bool,
@@ -42,7 +42,7 @@ pub struct Link {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-struct Replica {
+struct ReplicaSituation {
     status: Status,
     /// Whether its present process has been given a tick.
     has_tick: bool,
@@ -54,7 +54,7 @@ struct Replica {
 /// The processes and the faults of a run at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Situation {
-    replicas: BTreeMap<String, Replica>,
+    replicas: BTreeMap<String, ReplicaSituation>,
     removed: BTreeSet<String>,
     /// The replicas that the current step removes, unless it fails.
     leaving: Vec<String>,
@@ -63,12 +63,12 @@ pub struct Situation {
     /// The stores that have been mentioned. The others count as running.
     stores: BTreeMap<Endpoint, Status>,
     /// By replica and endpoint. A link to a standby begins at its primary, and has that store's name.
-    links: BTreeMap<(String, Endpoint), Link>,
+    links: BTreeMap<(String, Endpoint), LinkFaults>,
     /// Whether the lab manages the stores' processes. Shared external stores log no process events.
     pub has_own_stores: bool,
 }
 
-impl Link {
+impl LinkFaults {
     fn hold(&mut self, direction: Direction, holds: bool) {
         match direction {
             Direction::Request => self.holds_requests = holds,
@@ -85,7 +85,7 @@ impl Link {
 impl Situation {
     /// The situation before a run's first step.
     pub fn new(setup: &Setup) -> Situation {
-        let replicas = setup.replicas.iter().map(|name| (name.clone(), Replica::default())).collect();
+        let replicas = setup.replicas.iter().map(|name| (name.clone(), ReplicaSituation::default())).collect();
         Situation { replicas, ..Situation::default() }
     }
 
@@ -118,12 +118,12 @@ impl Situation {
         self.stores.keys().copied().find(|store| store.primary() == Some(primary))
     }
 
-    pub fn link(&self, from: &str, to: Endpoint) -> Link {
+    pub fn link(&self, from: &str, to: Endpoint) -> LinkFaults {
         self.links.get(&(from.to_owned(), to)).copied().unwrap_or_default()
     }
 
     /// The links that have or had a fault.
-    pub fn links(&self) -> impl Iterator<Item = (&str, Endpoint, Link)> {
+    pub fn links(&self) -> impl Iterator<Item = (&str, Endpoint, LinkFaults)> {
         self.links.iter().map(|((from, to), link)| (from.as_str(), *to, *link))
     }
 
@@ -132,11 +132,11 @@ impl Situation {
         self.link(from, to).passes() && self.store(to) == Status::Running
     }
 
-    fn link_mut(&mut self, from: &str, to: Endpoint) -> &mut Link {
+    fn link_mut(&mut self, from: &str, to: Endpoint) -> &mut LinkFaults {
         self.links.entry((from.to_owned(), to)).or_default()
     }
 
-    fn change(&mut self, name: &str, change: impl FnOnce(&mut Replica)) {
+    fn change(&mut self, name: &str, change: impl FnOnce(&mut ReplicaSituation)) {
         if let Some(replica) = self.replicas.get_mut(name) {
             change(replica);
         }

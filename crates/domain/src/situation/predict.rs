@@ -1,7 +1,7 @@
 //! What an action will make of a situation. The part of an action that is impossible changes nothing.
 
-use super::{Link, Replica, Situation, Status};
-use crate::action::{Action, Direction, Drain, Links, NodeAction, PostgresAction};
+use super::{LinkFaults, ReplicaSituation, Situation, Status};
+use crate::action::{Action, Direction, Drain, LinkSet, NodeAction, PostgresAction};
 use crate::ids::Endpoint;
 
 /// What an action does to a process.
@@ -96,7 +96,7 @@ impl Situation {
                 self.stores.insert(*store, Status::Running);
             }
             Action::Reset => {
-                self.replicas.values_mut().for_each(|replica| *replica = Replica::default());
+                self.replicas.values_mut().for_each(|replica| *replica = ReplicaSituation::default());
                 self.fired.clear();
                 self.stores.clear();
                 self.links.clear();
@@ -106,7 +106,7 @@ impl Situation {
         }
     }
 
-    fn change_links(&mut self, links: &Links, change: impl Fn(&mut Link)) {
+    fn change_links(&mut self, links: &LinkSet, change: impl Fn(&mut LinkFaults)) {
         for (from, to) in links.each() {
             change(self.link_mut(&from, to));
         }

@@ -2,7 +2,7 @@
 
 use super::predict::{ALIVE, RUNNING, of_replicas, of_store};
 use super::{Situation, Status};
-use crate::action::{Action, Direction, Links, NodeAction};
+use crate::action::{Action, Direction, LinkSet, NodeAction};
 use crate::ids::Endpoint;
 use crate::setup::{Gated, Setup, restart_delay_ms};
 
@@ -54,19 +54,19 @@ impl Obstacle {
 impl Situation {
     /// Everything that stands in the way of an action. It is possible if there is nothing.
     pub fn obstacles(&self, action: &Action, setup: &Setup) -> Vec<Obstacle> {
-        let mut needs = Needs { situation: self, setup, unmet: Vec::new() };
+        let mut needs = ObstacleCheck { situation: self, setup, unmet: Vec::new() };
         needs.of(action);
         needs.unmet
     }
 }
 
-struct Needs<'a> {
+struct ObstacleCheck<'a> {
     situation: &'a Situation,
     setup: &'a Setup,
     unmet: Vec<Obstacle>,
 }
 
-impl Needs<'_> {
+impl ObstacleCheck<'_> {
     fn of(&mut self, action: &Action) {
         let situation = self.situation;
         if let Some((names, transition)) = of_replicas(action) {
@@ -175,12 +175,12 @@ impl Needs<'_> {
         }
     }
 
-    fn cuts(&mut self, links: &Links) {
+    fn cuts(&mut self, links: &LinkSet) {
         let whole = links.each().into_iter().find(|(from, to)| !self.situation.link(from, *to).is_cut);
         self.unmet.extend(whole.map(|(from, to)| Obstacle::NotCut(from, to)));
     }
 
-    fn holds(&mut self, links: &Links, what: Option<Direction>) {
+    fn holds(&mut self, links: &LinkSet, what: Option<Direction>) {
         for (from, to) in links.each() {
             let link = self.situation.link(&from, to);
             let holds = match what {

@@ -2,7 +2,7 @@
 //! the lock's prefix. The key with the lowest revision holds the lock, and that revision is the epoch.
 
 use super::recipe::transitions;
-use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs};
 use crate::ids::{CommandName, Endpoint};
 
 pub const OWN_KEY_UNCHECKED: &str = "own-key-unchecked";
@@ -30,7 +30,7 @@ pub const LOOK_UNCHECKED: &str = r#"kv/range {"key": "/locks/$1/", "range_end": 
   "sort_target": "CREATE", "sort_order": "ASCEND", "limit": 1}"#;
 pub const DELETE_ALL: &str = r#"kv/deleterange {"key": "/locks/$1/", "range_end": "/locks/$1/~"}"#;
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "etcd-lease",
     text: "Each replica creates a key in etcd, bound to a lease. The key with the lowest revision holds the lock, and \
            disappears when its lease is revoked or expires.",
@@ -59,7 +59,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: true,
-    epochs: Epochs::Own,
+    epochs: EpochSource::Own,
     lock_at: LockAt::EtcdQueue,
     uses: &[Endpoint::Etcd],
     transitions: transitions!(lease, "its key is the oldest", "an older key exists"),

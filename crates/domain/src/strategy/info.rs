@@ -5,7 +5,7 @@ use crate::command::Binding;
 use crate::ids::{CommandName, Endpoint, LockName, Slot};
 
 #[derive(Clone, Copy, Debug)]
-pub struct Info {
+pub struct StrategyInfo {
     /// The strategy's name in scenario files, such as `pg-lease`.
     pub name: &'static str,
     /// How the strategy works, in one or two sentences for learners.
@@ -15,7 +15,7 @@ pub struct Info {
     pub scope: LockScope,
     /// Whether a grant expires.
     pub has_lease: bool,
-    pub epochs: Epochs,
+    pub epochs: EpochSource,
     /// Where the lock is stored. The lab reads the lock's state from there, and the UI shows the location.
     pub lock_at: LockAt,
     /// The stores that the strategy itself needs. A guard may need more.
@@ -120,7 +120,7 @@ impl LockAt {
 
 /// Where a grant's epoch (its fencing token) comes from. Granted epochs are stored in the table `lock_epochs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Epochs {
+pub enum EpochSource {
     /// Grants have no epoch.
     None,
     /// The statement that grants the lock also increments the lock's epoch.
@@ -133,7 +133,7 @@ pub enum Epochs {
     Own,
 }
 
-impl Info {
+impl StrategyInfo {
     pub fn variant(&self, name: &str) -> Option<&'static Variant> {
         self.variants.iter().find(|variant| variant.name == name)
     }
@@ -145,9 +145,9 @@ impl Info {
     /// Whether grants carry an epoch. `are_needed` says whether a guard checks them.
     pub fn has_epochs(&self, are_needed: bool) -> bool {
         match self.epochs {
-            Epochs::None => false,
-            Epochs::Granted => true,
-            Epochs::Minted | Epochs::Own => are_needed,
+            EpochSource::None => false,
+            EpochSource::Granted => true,
+            EpochSource::Minted | EpochSource::Own => are_needed,
         }
     }
 
@@ -157,7 +157,7 @@ impl Info {
         self.transitions.iter().find(|row| row.0 == from && row.2 == to).map(|row| row.1)
     }
 
-    /// Like [`Info::command`], but takes the variant by name. Returns an empty text if there is no such command.
+    /// Like [`StrategyInfo::command`], but takes the variant by name. Returns an empty text if there is no such command.
     pub fn text_of(&self, variant: Option<&str>, name: CommandName) -> &'static str {
         self.command(variant.and_then(|variant| self.variant(variant)), name).unwrap_or_default()
     }

@@ -5,7 +5,7 @@
 //! leader keeps the Lease between slots, and stops working if its last write is older than two thirds of that duration.
 
 use super::recipe::transitions;
-use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs};
 use crate::ids::{CommandName, Endpoint};
 
 pub const TRUSTS_TIMES: &str = "trusts-times";
@@ -24,7 +24,7 @@ pub const WRITE: &str = r#"kv/txn {
 "success": [{"request_put": {"key": "/registry/leases/aegis/$1", "value": "$3"}}],
 "failure": [{"request_range": {"key": "/registry/leases/aegis/$1"}}]}"#;
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "k8s-lease",
     text: "Leader election as in Kubernetes: the leader renews a Lease object in etcd and runs every tick. Another \
            replica takes over when the Lease has not changed for a full lease duration.",
@@ -58,7 +58,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: true,
-    epochs: Epochs::Own,
+    epochs: EpochSource::Own,
     lock_at: LockAt::LeaseObject,
     uses: &[Endpoint::Etcd],
     transitions: transitions!(

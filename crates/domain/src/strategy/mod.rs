@@ -1,4 +1,4 @@
-//! Describes the lock strategies, the ways in which replicas can agree on who runs a job. Each has an [`Info`] here: its
+//! Describes the lock strategies, the ways in which replicas can agree on who runs a job. Each has an [`StrategyInfo`] here: its
 //! name, variants, transition table, commands and listing. That is all that the pages and the judge need. The state
 //! machines are in the crate `strategies`.
 
@@ -12,7 +12,7 @@ pub mod listing;
 mod recipe;
 pub mod redis_keys;
 
-pub use info::{Commands, Epochs, Info, LockAt, LockScope, SYNC_STANDBY, Variant};
+pub use info::{Commands, EpochSource, LockAt, LockScope, SYNC_STANDBY, StrategyInfo, Variant};
 pub use labels::label_in_words;
 pub use listing::{Anchor, Listing};
 
@@ -38,7 +38,7 @@ pub const WAITING: &str = "waiting";
 pub const WAITS_FOR_REPLICA: &str = "wait-1";
 
 /// All strategies, in the order in which pages list them.
-pub const ALL: &[&Info] = &[
+pub const ALL: &[&StrategyInfo] = &[
     &none::INFO,
     &pg_lease::INFO,
     &pg_claim::INFO,
@@ -57,13 +57,13 @@ pub const ALL: &[&Info] = &[
 pub const FIRST_VIEW: [&str; 6] = ["none", "pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"];
 
 /// Looks up a strategy by name. The name must not include a variant.
-pub fn info(name: &str) -> Option<&'static Info> {
+pub fn info(name: &str) -> Option<&'static StrategyInfo> {
     ALL.iter().copied().chain([&own::INFO, &your_lock::INFO]).find(|info| info.name == name)
 }
 
 /// The error for an unknown strategy or variant name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unknown {
+pub enum UnknownStrategy {
     #[error(
         "no strategy is called {name:?}; the strategies are {}",
         ALL.iter().map(|info| info.name).collect::<Vec<_>>().join(", ")
@@ -83,16 +83,20 @@ fn variants(allowed: &[&str]) -> String {
 }
 
 /// Looks up the strategy and the optional variant that `name` refers to.
-pub fn find(name: &StrategyName) -> Result<(&'static Info, Option<&'static Variant>), Unknown> {
-    let info = info(&name.strategy).ok_or_else(|| Unknown::Strategy { name: name.strategy.clone() })?;
+pub fn find(name: &StrategyName) -> Result<(&'static StrategyInfo, Option<&'static Variant>), UnknownStrategy> {
+    let info = info(&name.strategy).ok_or_else(|| UnknownStrategy::Strategy { name: name.strategy.clone() })?;
     if info.name == own::INFO.name {
-        return name.own().filter(|name| own::is_valid_name(name)).map(|_| (info, None)).ok_or(Unknown::OwnName);
+        return name
+            .own()
+            .filter(|name| own::is_valid_name(name))
+            .map(|_| (info, None))
+            .ok_or(UnknownStrategy::OwnName);
     }
     match &name.variant {
         None => Ok((info, None)),
         Some(variant) => match info.variant(variant) {
             Some(variant) => Ok((info, Some(variant))),
-            None => Err(Unknown::Variant {
+            None => Err(UnknownStrategy::Variant {
                 strategy: info.name,
                 name: variant.clone(),
                 allowed: info.variants.iter().map(|variant| variant.name).collect(),

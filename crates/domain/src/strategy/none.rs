@@ -1,15 +1,15 @@
 //! The strategy `none` uses no lock, so every replica runs every slot that it receives. It is the baseline for the
 //! other strategies.
 
-use super::{Anchor, Epochs, Info, LockAt, LockScope};
+use super::{Anchor, EpochSource, LockAt, LockScope, StrategyInfo};
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "none",
     text: "No coordination: every replica whose timer fires runs the job.",
     variants: &[],
     scope: LockScope::Schedule,
     has_lease: false,
-    epochs: Epochs::None,
+    epochs: EpochSource::None,
     lock_at: LockAt::Nowhere,
     uses: &[],
     transitions: &[

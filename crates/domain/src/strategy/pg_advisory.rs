@@ -2,7 +2,7 @@
 //! closes. Postgres closes the holder's connection if it is idle for three times `lease_ms`.
 
 use super::recipe::transitions;
-use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs};
 use crate::ids::{CommandName, Endpoint};
 
 pub const POOLED: &str = "pooled";
@@ -36,7 +36,7 @@ pub const RELEASE_SHORT: &str = "\
 select set_config('idle_session_timeout', '0', false)
  where pg_advisory_unlock(hashtext($1::text) & 1)";
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "pg-advisory",
     text: "An advisory lock: Postgres locks a number in its memory, not a table row. The lock ends on an unlock, a \
            closed connection or a restart of Postgres, or when the session is idle for three times the lease.",
@@ -79,7 +79,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: false,
-    epochs: Epochs::Minted,
+    epochs: EpochSource::Minted,
     lock_at: LockAt::Advisory,
     uses: &[Endpoint::Postgres],
     transitions: transitions!(session, "the session has the lock", "another session has the lock"),

@@ -3,7 +3,7 @@
 //! during the work. The commit marks the row as `done`. The transaction has the same idle limit as under `pg-row-lock`.
 
 use super::recipe::transitions;
-use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs};
 use crate::ids::{CommandName, Endpoint};
 
 pub const LIMIT_IN_SUBQUERY: &str = "limit-in-subquery";
@@ -41,7 +41,7 @@ update slot_jobs set state = 'done'
  where slot = (select slot from slot_jobs where slot = $1::text for update skip locked)
 returning slot";
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "pg-skip-locked",
     text: "A table as a queue: each replica takes the oldest due row with FOR UPDATE SKIP LOCKED, and commits it as \
            done after the work. If the transaction is not committed, the tick is due again.",
@@ -64,7 +64,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Slot,
     has_lease: false,
-    epochs: Epochs::Minted,
+    epochs: EpochSource::Minted,
     lock_at: LockAt::JobRow,
     uses: &[Endpoint::Postgres],
     transitions: transitions!(session, "a due row is locked", "no due row is free"),

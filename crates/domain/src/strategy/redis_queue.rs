@@ -3,7 +3,7 @@
 //! another worker moves the slot back to the queue.
 
 use super::recipe::transitions;
-use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs};
 use crate::ids::{CommandName, Endpoint};
 
 pub const LATEST_ONLY: &str = "latest-only";
@@ -84,7 +84,7 @@ redis.call('DEL', KEYS[2], KEYS[4])
 redis.call('ZREM', KEYS[1], ARGV[1])
 return done";
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "redis-queue",
     text: "A queue in Redis: each tick is queued once, and one worker moves it to a list of its own. If the worker's \
            heartbeat expires, the tick goes back to the queue.",
@@ -126,7 +126,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Slot,
     has_lease: true,
-    epochs: Epochs::Minted,
+    epochs: EpochSource::Minted,
     lock_at: LockAt::Queue,
     uses: &[Endpoint::Redis(1)],
     transitions: transitions!(

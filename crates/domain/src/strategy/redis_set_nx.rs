@@ -3,7 +3,7 @@
 //!
 //! A failover, a restart or a clock jump of the node can lose the key, and the lock with it.
 
-use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
+use super::{Anchor, Commands, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs, redis_keys};
 use crate::ids::{CommandName, Endpoint};
 
 pub const WAIT_1: &str = "wait-1";
@@ -33,7 +33,7 @@ const fn broken(name: &'static str, text: &'static str, commands: Commands) -> V
     Variant { name, text, broken: true, commands }
 }
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "redis-set-nx",
     text: "The lock is one key on one Redis node, set by SET NX PX with a random token. A replica deletes or extends \
            the key only if the token still matches.",
@@ -110,7 +110,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: true,
-    epochs: Epochs::Minted,
+    epochs: EpochSource::Minted,
     lock_at: LockAt::Keys { nodes: 1, quorum: 1 },
     uses: &[Endpoint::Redis(1)],
     transitions: super::lease::MINTING_TRANSITIONS,

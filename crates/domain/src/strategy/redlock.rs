@@ -2,7 +2,7 @@
 //! timeout. It holds the lock if three nodes granted it and the lease has time left, after subtracting the duration of
 //! the requests and the possible drift of the nodes' clocks. Otherwise it releases the key on every node.
 
-use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant, epochs, redis_keys};
+use super::{Anchor, Commands, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs, redis_keys};
 use crate::ids::{CommandName, Endpoint};
 
 pub const DELAYED_RESTART: &str = "delayed-restart";
@@ -23,7 +23,7 @@ pub const COMMANDS: Commands = &[
     (CommandName::Publish, epochs::PUBLISH_IF_UNCHANGED),
 ];
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "redlock",
     text: "The lock is the same key on five Redis nodes. A replica holds the lock if three nodes granted it and enough \
            of the lease is left.",
@@ -64,7 +64,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: true,
-    epochs: Epochs::Minted,
+    epochs: EpochSource::Minted,
     lock_at: LockAt::Keys { nodes: NODES.len() as u8, quorum: QUORUM },
     uses: &NODES,
     transitions: super::lease::MINTING_TRANSITIONS,

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Anchor, Epochs, Info, Listing, redis_set_nx};
+use super::{Anchor, EpochSource, Listing, StrategyInfo, redis_set_nx};
 use crate::ids::CommandName;
 
 /// Why a run that only names this lock is refused.
@@ -21,11 +21,11 @@ const LISTING: Listing = &[
     (Anchor::Release, "lock.release(); // in finally"),
 ];
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "your-lock",
     text: "The lock is one key on one Redis node. Your own scripts acquire, renew and release it.",
     variants: &[],
-    epochs: Epochs::None,
+    epochs: EpochSource::None,
     commands: &[
         (CommandName::Acquire, Script::Acquire.placeholder()),
         (CommandName::Release, Script::Release.placeholder()),

@@ -6,7 +6,7 @@
 //! lock.
 
 use super::recipe::transitions;
-use super::{Anchor, Epochs, Info, LockAt, LockScope, Variant, epochs};
+use super::{Anchor, EpochSource, LockAt, LockScope, StrategyInfo, Variant, epochs};
 use crate::ids::{CommandName, Endpoint};
 
 pub const CREATES_AGAIN: &str = "creates-again";
@@ -29,7 +29,7 @@ pub const CLOSE: &str = "close";
 
 pub const WAIT_FOR_ANY: &str = "ls -w /locks/$1 $2";
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "zookeeper",
     text: "Each replica creates a numbered node in ZooKeeper, which is deleted when the replica's session ends. The \
            lowest number holds the lock, and each waiter watches the node before its own.",
@@ -58,7 +58,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: true,
-    epochs: Epochs::Own,
+    epochs: EpochSource::Own,
     lock_at: LockAt::ZooKeeperQueue,
     uses: &[Endpoint::ZooKeeper],
     transitions: transitions!(lease, "this replica's node has the lowest sequence number", "watch the preceding node"),

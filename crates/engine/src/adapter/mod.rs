@@ -8,7 +8,7 @@ pub mod shebang;
 use std::process::Stdio;
 use std::time::Duration;
 
-use domain::strategy::own::protocol::{AdapterReply, CANCEL, Loss};
+use domain::strategy::own::protocol::{AdapterReply, CANCEL, LossReport};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -141,7 +141,7 @@ impl Adapter {
             let output = match self.stdout.next_line() {
                 Some(line) => match serde_json::from_str::<Map<String, Value>>(&line) {
                     Ok(object) if object.get("lost") == Some(&Value::Bool(true)) => {
-                        return Ok(Message::Lost(Loss::parse(&line).and_then(|loss| loss.lock)));
+                        return Ok(Message::Lost(LossReport::parse(&line).and_then(|loss| loss.lock)));
                     }
                     Ok(_) => return self.answer(line),
                     Err(_) => Some(line),

@@ -10,8 +10,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use domain::capability::{MissingCapabilities, MissingCapability};
 use domain::ids::Endpoint;
-use domain::lack::{Lack, Lacks};
 use redis::aio::MultiplexedConnection;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
@@ -120,10 +120,12 @@ impl SharedConfig {
         Ok(SharedConfig { postgres, redis, upstreams, advice, why_unobservable, budget })
     }
 
-    pub fn lacks(&self) -> Lacks {
+    pub fn missing_capabilities(&self) -> MissingCapabilities {
         let unnamed = Endpoint::COORDINATORS.into_iter().filter(|store| !self.upstreams.contains_key(store));
-        let events = self.why_unobservable.is_some().then_some(Lack::KeyspaceEvents);
-        Lacks(unnamed.map(coordinators::missing).chain(events).chain([Lack::OwnStores]).collect())
+        let events = self.why_unobservable.is_some().then_some(MissingCapability::KeyspaceEvents);
+        MissingCapabilities(
+            unnamed.map(coordinators::missing).chain(events).chain([MissingCapability::OwnStores]).collect(),
+        )
     }
 
     pub fn budget(&self) -> &ConnectionBudget {

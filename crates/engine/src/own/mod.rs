@@ -8,7 +8,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use domain::setup::StrategyName;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 use parking_lot::Mutex;
 
 use crate::adapter::check::Report;
@@ -21,7 +21,7 @@ use crate::protocol::adapter::Program;
 pub struct OwnLock {
     pub name: String,
     pub program: Program,
-    pub profile: Profile,
+    pub profile: AdapterProfile,
     /// Whether the lock has no lease, and stays held even when its holder is killed.
     pub outlives_holder: bool,
     /// The mistakes that the protocol check found.

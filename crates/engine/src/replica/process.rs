@@ -8,7 +8,7 @@ use std::time::Duration;
 use domain::event::{Blame, Kind, Problem, Schedule};
 use domain::ids::{Endpoint, Slot};
 use domain::setup::Setup;
-use domain::strategy::Unknown;
+use domain::strategy::UnknownStrategy;
 use scenario::cron::timetable::parse_time;
 use strategies::dispatch;
 use tokio::sync::mpsc;
@@ -30,7 +30,7 @@ pub(super) enum Error {
     #[error("cannot use standard output: {0}")]
     Stdout(#[from] std::io::Error),
     #[error(transparent)]
-    Strategy(#[from] Unknown),
+    Strategy(#[from] UnknownStrategy),
     #[error("there is no link to {0}")]
     NoLink(Endpoint),
 }

@@ -424,7 +424,7 @@ impl EnvironmentParts {
     /// Calls `act` with the replica name and the endpoint of each link that `links` selects.
     pub fn each_link(
         &self,
-        links: &action::Links,
+        links: &action::LinkSet,
         mut act: impl FnMut(&str, Endpoint) -> Result<(), LinkError>,
     ) -> Result<(), ActError> {
         links.each().iter().try_for_each(|(name, endpoint)| act(name, *endpoint).map_err(ActError::lab))

@@ -10,7 +10,7 @@ mod replay;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use domain::action::{Action, Drain, Links};
+use domain::action::{Action, Drain, LinkSet};
 use domain::event::{Blame, Event, Kind, RunKind, in_force};
 use domain::ids::Endpoint;
 use domain::setup::Setup;
@@ -81,14 +81,15 @@ fn only_possible(actions: Vec<Action>, setup: &Setup) -> Vec<Action> {
 /// Splits an action that ends a fault on several links, of which only some may have it.
 fn link_by_link(action: &Action) -> Vec<Action> {
     let single = |(from, to): (String, Endpoint)| {
-        let links = Links { replica: if to.primary().is_some() { Vec::new() } else { vec![from] }, endpoint: vec![to] };
+        let links =
+            LinkSet { replica: if to.primary().is_some() { Vec::new() } else { vec![from] }, endpoint: vec![to] };
         match *action {
             Action::Heal { drop, .. } => Some(Action::Heal { links, drop }),
             Action::LetGo { what, .. } => Some(Action::LetGo { links, what }),
             _ => None,
         }
     };
-    action.links().into_iter().flat_map(Links::each).filter_map(single).collect()
+    action.links().into_iter().flat_map(LinkSet::each).filter_map(single).collect()
 }
 
 /// Finds where a replay can start: after the last reset, because that empties the stores. Returns the index of

@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use domain::action::Links;
+use domain::action::LinkSet;
 use domain::guard::Guard;
 use domain::ids::{Endpoint, Gate, InvalidName};
 use domain::setup::{Setup, StrategyName};
@@ -222,7 +222,7 @@ fn endpoints(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<End
 
 /// Parses the keys `replica` and `endpoint`, which select network links. For a link between a store and its standby,
 /// `replica` must be absent.
-pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Links> {
+pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<LinkSet> {
     let endpoint = table.need("endpoint", problems).and_then(|node| endpoints(node, "endpoint", problems));
     let of_pair = |endpoint: &Endpoint| endpoint.primary().is_some();
     if let Some(all) = endpoint.as_ref().filter(|all| all.iter().all(of_pair)) {
@@ -230,10 +230,10 @@ pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Li
             let what = "remove the key `replica`: this endpoint is the link between a store and its standby";
             problems.add(&node.span, what, "`{ endpoint = \"redis-1/replica\" }` alone");
         }
-        return Some(Links { replica: Vec::new(), endpoint: all.clone() });
+        return Some(LinkSet { replica: Vec::new(), endpoint: all.clone() });
     }
     let replica = table.need("replica", problems).and_then(|node| replicas(node, "replica", problems));
-    Some(Links { replica: replica?, endpoint: endpoint? })
+    Some(LinkSet { replica: replica?, endpoint: endpoint? })
 }
 
 /// Parses the `guard` setting: `none`, one guard, or a list of guards.
@@ -273,11 +273,11 @@ pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<Stra
         Ok(_) => Some(name),
         Err(unknown) => {
             let (what, names): (_, Vec<&str>) = match &unknown {
-                strategy::Unknown::OwnName => (unknown.to_string(), vec!["own/mine"]),
-                strategy::Unknown::Strategy { name } => {
+                strategy::UnknownStrategy::OwnName => (unknown.to_string(), vec!["own/mine"]),
+                strategy::UnknownStrategy::Strategy { name } => {
                     (format!("no strategy is called {name:?}"), strategy::ALL.iter().map(|info| info.name).collect())
                 }
-                strategy::Unknown::Variant { strategy, name, allowed } => {
+                strategy::UnknownStrategy::Variant { strategy, name, allowed } => {
                     (format!("`{strategy}` has no mutant {name:?}"), allowed.clone())
                 }
             };

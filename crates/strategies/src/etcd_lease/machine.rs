@@ -3,7 +3,7 @@
 use domain::event::Why;
 use domain::ids::{At, Endpoint, Token};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::etcd_lease::*;
 
 use crate::contract::{Param, SessionSpec};
@@ -36,7 +36,7 @@ impl EtcdRecipe {
 
 impl Recipe for EtcdRecipe {
     type Action = EtcdAction;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         let (host, lease_ms) = (host.to_owned(), setup.lease_ms);

@@ -4,7 +4,7 @@
 use domain::event::{CommandName, Why};
 use domain::ids::{At, Endpoint, Token};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::k8s_lease::*;
 
 use super::commands::timestamp;
@@ -80,7 +80,7 @@ impl ElectionRecipe {
 
 impl Recipe for ElectionRecipe {
     type Action = LeaseObjectAction;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         ElectionRecipe {

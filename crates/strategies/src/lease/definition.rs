@@ -6,7 +6,7 @@ use std::hash::Hash;
 use domain::event::Why;
 use domain::ids::{At, AttemptId, Endpoint, LockName, Token};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 
 use crate::contract::{Op, Param, Reply, Session};
 use crate::epochs::EpochStatement;
@@ -54,7 +54,7 @@ pub struct Defects {
 /// What each lease strategy must supply to the shared state machine: its commands, and how to read their replies.
 pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     type Op: Op;
-    const INFO: &'static Info;
+    const INFO: &'static StrategyInfo;
     /// The stores that keep the lock, each with the name of its connection. Commands go to all stores in parallel.
     const STORES: &'static [(Endpoint, Session)];
     /// Creates the strategy or its `variant`, for a replica that runs on `host`.

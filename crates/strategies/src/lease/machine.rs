@@ -7,7 +7,7 @@ use domain::event::Why;
 use domain::ids::{At, CommandId, Endpoint};
 use domain::machine::Outcome;
 use domain::setup::Setup;
-use domain::strategy::{Epochs, Info};
+use domain::strategy::{EpochSource, StrategyInfo};
 
 use super::attempt::{AfterRelease, LeaseAttempt, PendingCall, Phase, ReceivedGrant};
 use super::definition::{AcquireReply, ChangeReply, LeaseSettings, LeaseStrategy, LockRequest, read_change_reply};
@@ -38,14 +38,14 @@ pub(super) type Outputs<O> = Vec<Output<O>>;
 impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
     type Op = L::Op;
 
-    fn info() -> &'static Info {
+    fn info() -> &'static StrategyInfo {
         L::INFO
     }
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         let lease = L::new(setup, variant, host);
         let mut settings = lease.settings(setup);
-        settings.epochs &= L::INFO.epochs == Epochs::Minted;
+        settings.epochs &= L::INFO.epochs == EpochSource::Minted;
         LeaseMachine { lease, settings, commands: 0, attempt: None }
     }
 

@@ -4,7 +4,7 @@ use domain::event::Why;
 use domain::ids::{At, AttemptId};
 use domain::machine::Outcome;
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::none::INFO;
 
 use crate::contract::{Input, Op, Output, Reply, SessionSpec, Strategy, Wire};
@@ -32,7 +32,7 @@ impl Op for NoCommand {
 impl Strategy for NoLock {
     type Op = NoCommand;
 
-    fn info() -> &'static Info {
+    fn info() -> &'static StrategyInfo {
         &INFO
     }
 

@@ -5,7 +5,7 @@ use domain::event::{CommandName, Why};
 use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
 use domain::machine::Outcome;
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::own::protocol::{self, AdapterReply};
 use domain::strategy::own::{INFO, SESSION};
 
@@ -92,7 +92,7 @@ type Outputs = Vec<Output<Request>>;
 impl Strategy for OwnLock {
     type Op = Request;
 
-    fn info() -> &'static Info {
+    fn info() -> &'static StrategyInfo {
         &INFO
     }
 

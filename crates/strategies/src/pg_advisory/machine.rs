@@ -3,7 +3,7 @@
 use domain::event::{CommandName, Why};
 use domain::ids::{At, Endpoint};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::pg_advisory::*;
 use domain::strategy::pg_row_lock::idle_limit_ms;
 
@@ -30,7 +30,7 @@ impl AdvisoryRecipe {
 
 impl Recipe for AdvisoryRecipe {
     type Action = AdvisoryAction;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
 
     fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
         AdvisoryRecipe { variant, idle_ms: idle_limit_ms(setup.lease_ms) }

@@ -8,7 +8,7 @@ use domain::event::Why;
 use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, Token};
 use domain::machine::Outcome;
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::pg_claim::{CLAIMS_BY_ID, COMMANDS, EFFECT_BEFORE_KEY, INFO, RESCUES_LIVE, UNCHECKED_COMPLETE};
 
 use super::ending::ClaimEnding;
@@ -98,7 +98,7 @@ pub(super) type Outputs = Vec<Output<ClaimStatement>>;
 impl Strategy for PgClaim {
     type Op = ClaimStatement;
 
-    fn info() -> &'static Info {
+    fn info() -> &'static StrategyInfo {
         &INFO
     }
 

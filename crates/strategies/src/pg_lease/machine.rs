@@ -4,7 +4,7 @@
 use domain::event::Why;
 use domain::ids::{At, Endpoint, Token};
 use domain::setup::{Clock, Setup};
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::pg_lease::sql::*;
 use domain::strategy::pg_lease::{
     HOST_TOKEN, INFO, LEADS_ON, NO_OWNER_CHECK, REPLICA_CLOCK, TIMEOUT_AS_GRANTED, ZONE_LESS,
@@ -37,7 +37,7 @@ impl PgLease {
 
 impl LeaseStrategy for PgLeaseCommands {
     type Op = LeaseStatement;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
     const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Postgres, Session("lock"))];
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {

@@ -8,7 +8,7 @@ use domain::event::Why;
 use domain::ids::{At, AttemptId, CommandId, Endpoint, LockName, SinkName, Token};
 use domain::machine::Outcome;
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::pg_row_lock::sql::{
     ACQUIRE, ACQUIRE_WAITING, BEGIN, BEGIN_REPEATABLE, COMMIT, CONFIRM, ENSURE, ROLLBACK,
 };
@@ -84,7 +84,7 @@ pub(super) type Outputs = Vec<Output<RowLockStatement>>;
 impl Strategy for PgRowLock {
     type Op = RowLockStatement;
 
-    fn info() -> &'static Info {
+    fn info() -> &'static StrategyInfo {
         &INFO
     }
 

@@ -3,7 +3,7 @@
 use domain::event::{CommandName, Why};
 use domain::ids::{At, Endpoint};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::pg_row_lock::idle_limit_ms;
 use domain::strategy::pg_skip_locked::*;
 
@@ -29,7 +29,7 @@ pub struct JobRecipe {
 
 impl Recipe for JobRecipe {
     type Action = JobAction;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
     const COMMITS_EFFECT: bool = true;
 
     fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {

@@ -7,7 +7,7 @@ use std::hash::Hash;
 use domain::event::Why;
 use domain::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 
 use crate::contract::{Op, Param, Reply, Session, SessionSpec, Wire};
 use crate::epochs::{EpochStatement, EpochTables};
@@ -139,11 +139,11 @@ pub enum Renewal {
     TryAgain,
 }
 
-/// The strategy-specific commands that the shared state machine runs. If [`Info`] declares no lease, the lock is
+/// The strategy-specific commands that the shared state machine runs. If [`StrategyInfo`] declares no lease, the lock is
 /// released when the connection `LOCK` closes.
 pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     type Action: Action;
-    const INFO: &'static Info;
+    const INFO: &'static StrategyInfo;
     /// Whether the release commits a transaction. If so, an effect written on the lock's connection counts only after
     /// that commit.
     const COMMITS_EFFECT: bool = false;

@@ -5,7 +5,7 @@ use domain::event::{CommandName, Why};
 use domain::ids::{At, CommandId, Endpoint, SinkName};
 use domain::machine::Outcome;
 use domain::setup::Setup;
-use domain::strategy::{Info, epochs};
+use domain::strategy::{StrategyInfo, epochs};
 
 use super::{Action, LOCK, Recipe, RecipeCommand, Request, lock_session};
 use crate::contract::{EffectAnswer, Input, Op, Output, Reply, Session, SessionSpec, Strategy};
@@ -74,7 +74,7 @@ pub(super) enum Phase {
 impl<R: Recipe> Strategy for RecipeMachine<R> {
     type Op = Command<R>;
 
-    fn info() -> &'static Info {
+    fn info() -> &'static StrategyInfo {
         R::INFO
     }
 

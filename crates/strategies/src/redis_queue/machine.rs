@@ -3,7 +3,7 @@
 use domain::event::{CommandName, Why};
 use domain::ids::{At, Endpoint};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::redis_queue::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
@@ -41,7 +41,7 @@ impl QueueRecipe {
 
 impl Recipe for QueueRecipe {
     type Action = QueueAction;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
 
     fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
         // In lockstep, nobody adds a slot while this worker has its turn.

@@ -5,7 +5,7 @@ use domain::event::Why;
 use domain::ids::{At, Endpoint, Token};
 use domain::setup::Setup;
 use domain::strategy::redis_set_nx::*;
-use domain::strategy::{Info, redis_keys};
+use domain::strategy::{StrategyInfo, redis_keys};
 
 use crate::contract::{Param, Reply, Session};
 use crate::epochs::EpochStatement;
@@ -36,7 +36,7 @@ impl SetNxCommands {
 
 impl LeaseStrategy for SetNxCommands {
     type Op = KeyLockCommand;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
     const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Redis(1), Session("lock"))];
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {

@@ -4,7 +4,7 @@
 use domain::ids::{At, Endpoint};
 use domain::setup::Setup;
 use domain::strategy::redlock::*;
-use domain::strategy::{Info, redis_keys};
+use domain::strategy::{StrategyInfo, redis_keys};
 
 use crate::contract::{Reply, Session};
 use crate::epochs::EpochStatement;
@@ -26,7 +26,7 @@ impl RedlockCommands {
 
 impl LeaseStrategy for RedlockCommands {
     type Op = KeyLockCommand;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
     const STORES: &'static [(Endpoint, Session)] = &[
         (NODES[0], Session("lock-1")),
         (NODES[1], Session("lock-2")),

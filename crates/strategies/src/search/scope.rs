@@ -5,7 +5,7 @@ use domain::guard::Guard;
 use domain::ids::Endpoint;
 use domain::setup::{MinimumError, Setup};
 use domain::strategy::pg_row_lock::idle_limit_ms;
-use domain::strategy::{self, Info, LockAt, Unknown, Variant};
+use domain::strategy::{self, LockAt, StrategyInfo, UnknownStrategy, Variant};
 
 pub(super) const MAX_MOVES: usize = 8;
 pub(super) const MAX_FAULTS: usize = 2;
@@ -24,13 +24,13 @@ pub enum SearchError {
     #[error("{}.", .0.with_remedy())]
     Minimum(MinimumError),
     #[error(transparent)]
-    Unknown(#[from] Unknown),
+    Unknown(#[from] UnknownStrategy),
 }
 
 #[derive(Clone, Debug)]
 pub struct Scope {
     pub(super) setup: Setup,
-    pub(super) info: &'static Info,
+    pub(super) info: &'static StrategyInfo,
     pub(super) variant: Option<&'static Variant>,
     is_shortened: bool,
 }
@@ -128,6 +128,6 @@ impl Scope {
 }
 
 /// How long the store keeps a lock after its holder has stopped sending commands.
-pub(super) fn grant_ms(info: &Info, lease_ms: u64) -> u64 {
+pub(super) fn grant_ms(info: &StrategyInfo, lease_ms: u64) -> u64 {
     if info.has_lease || info.lock_at == LockAt::Nowhere { lease_ms } else { idle_limit_ms(lease_ms) }
 }

@@ -3,7 +3,7 @@
 use domain::event::Why;
 use domain::ids::{At, Endpoint};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use domain::strategy::zookeeper::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
@@ -49,7 +49,7 @@ impl NodeRecipe {
 
 impl Recipe for NodeRecipe {
     type Action = ZnodeAction;
-    const INFO: &'static Info = &INFO;
+    const INFO: &'static StrategyInfo = &INFO;
 
     fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
         // In lockstep, nobody releases the lock while this replica has its turn.

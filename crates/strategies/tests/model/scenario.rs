@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use domain::action::{Action, Advance, Direction, Fire, Links, NodeAction, Wait};
+use domain::action::{Action, Advance, Direction, Fire, LinkSet, NodeAction, Wait};
 use domain::event::CommandName;
 use domain::ids::{Endpoint, Gate};
 use domain::machine::{LockState, Outcome};
@@ -158,7 +158,11 @@ impl<S: Checkable> Script<'_, S> {
         let out_of_reach = |node: &u8| !reach.is_empty() && !reach.contains(node);
         let endpoint: Vec<_> = (1..=Endpoint::REDIS_NODES).filter(out_of_reach).map(Endpoint::Redis).collect();
         if !endpoint.is_empty() {
-            self.actions.push(Action::Hold { links: Links { replica, endpoint }, what: Direction::Request, nth: None });
+            self.actions.push(Action::Hold {
+                links: LinkSet { replica, endpoint },
+                what: Direction::Request,
+                nth: None,
+            });
         }
     }
 

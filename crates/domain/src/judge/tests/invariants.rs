@@ -10,7 +10,7 @@ use super::*;
 const NODE: Endpoint = Endpoint::Redis(1);
 
 /// A replica's attempt that has not finished.
-struct Try {
+struct OpenAttempt {
     id: String,
     granted: bool,
     entered: bool,
@@ -20,17 +20,17 @@ struct Try {
 /// advance replica A, B or C, and 3 deletes the key. The values 4 to 6 also advance A, B or C, but make it abandon the
 /// acquisition.
 #[derive(Default)]
-struct Play {
+struct RandomRun {
     log: Log,
     ms: u64,
     holder: Option<String>,
-    tries: BTreeMap<u8, Try>,
+    tries: BTreeMap<u8, OpenAttempt>,
     begun: u32,
 }
 
-impl Play {
+impl RandomRun {
     fn of(steps: &[u8]) -> Log {
-        let mut play = Play { ms: 10, ..Play::default() };
+        let mut play = RandomRun { ms: 10, ..RandomRun::default() };
         for step in steps {
             play.ms += 10;
             match step {
@@ -50,7 +50,7 @@ impl Play {
             self.begun += 1;
             let id = format!("{}.1.{}", ["A", "B", "C"][usize::from(replica)], self.begun);
             self.log.due(ms, &id, slot);
-            self.tries.insert(replica, Try { id, granted: false, entered: false });
+            self.tries.insert(replica, OpenAttempt { id, granted: false, entered: false });
             return;
         };
         let id = one.id.clone();
@@ -108,7 +108,7 @@ proptest! {
 
     #[test]
     fn release_of_the_own_key_is_never_foreign(steps in proptest::collection::vec(0..7_u8, 0..60)) {
-        prop_assert_eq!(Play::of(&steps).verdict().foreign_releases, []);
+        prop_assert_eq!(RandomRun::of(&steps).verdict().foreign_releases, []);
     }
 
     #[test]
@@ -116,7 +116,7 @@ proptest! {
         steps in proptest::collection::vec(0..7_u8, 0..60),
         delays in proptest::collection::vec(0..400_u64, 1..8),
     ) {
-        let log = Play::of(&steps);
+        let log = RandomRun::of(&steps);
         let late = Log { events: arriving(&log, &delays), ..Log::default() };
         prop_assert_eq!(late.verdict(), log.verdict());
     }

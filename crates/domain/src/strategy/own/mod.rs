@@ -4,7 +4,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use super::{Epochs, Info, LockAt, LockScope, epochs, redlock};
+use super::{EpochSource, LockAt, LockScope, StrategyInfo, epochs, redlock};
 use crate::ids::{CommandName, Endpoint};
 
 pub mod protocol;
@@ -25,7 +25,7 @@ pub fn is_valid_name(name: &str) -> bool {
 /// An adapter's capabilities, as detected by the protocol check. The event log contains this profile, but never the
 /// adapter's command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
-pub struct Profile {
+pub struct AdapterProfile {
     /// The adapter's own description, such as `redis-py 8.2.1`.
     pub title: String,
     /// The stores that the adapter uses. The lock itself is in the first store.
@@ -44,8 +44,8 @@ pub struct Profile {
     pub several_locks: bool,
 }
 
-impl Profile {
-    pub fn info(&self) -> Info {
+impl AdapterProfile {
+    pub fn info(&self) -> StrategyInfo {
         let (uses, keys): (&[Endpoint], _) = match self.uses.first() {
             Some(Endpoint::Redis(_)) if self.uses.contains(&Endpoint::Redis(2)) => {
                 (redlock::INFO.uses, redlock::INFO.lock_at)
@@ -55,11 +55,11 @@ impl Profile {
             Some(Endpoint::ZooKeeper) => (&[Endpoint::ZooKeeper], LockAt::Hidden),
             _ => (&[Endpoint::Postgres], LockAt::Hidden),
         };
-        Info {
+        StrategyInfo {
             uses,
             lock_at: if self.key.is_some() { keys } else { LockAt::Hidden },
             has_lease: self.has_lease,
-            epochs: if self.has_fence { Epochs::Minted } else { Epochs::None },
+            epochs: if self.has_fence { EpochSource::Minted } else { EpochSource::None },
             ..INFO
         }
     }
@@ -69,14 +69,14 @@ impl Profile {
     }
 }
 
-/// The description that all user-supplied locks share. [`Profile::info`] describes a particular one.
-pub const INFO: Info = Info {
+/// The description that all user-supplied locks share. [`AdapterProfile::info`] describes a particular one.
+pub const INFO: StrategyInfo = StrategyInfo {
     name: crate::ids::StrategyName::OWN,
     text: "Your own lock. Each replica asks your adapter program to acquire, renew and release it.",
     variants: &[],
     scope: LockScope::Schedule,
     has_lease: false,
-    epochs: Epochs::None,
+    epochs: EpochSource::None,
     lock_at: LockAt::Hidden,
     uses: &[],
     transitions: &[

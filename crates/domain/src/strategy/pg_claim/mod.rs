@@ -9,7 +9,7 @@
 //! dies, the effect may have arrived, so the slot ends as `doubtful` and never runs again. Each claim and rescue
 //! increments the row's version, which is also the epoch. The holder's later updates all check that version.
 
-use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
+use super::{Anchor, Commands, EpochSource, LockAt, LockScope, StrategyInfo, Variant};
 use crate::ids::{CommandName, Endpoint};
 
 pub mod sql;
@@ -29,7 +29,7 @@ pub const COMMANDS: Commands = &[
     (CommandName::Release, sql::RELEASE),
 ];
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "pg-claim",
     text: "One row per tick, claimed by a compare-and-set on its version. A heartbeat keeps the claim alive. If the \
            heartbeat stops, another replica takes the claim over with a higher fencing token.",
@@ -66,7 +66,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Slot,
     has_lease: true,
-    epochs: Epochs::Granted,
+    epochs: EpochSource::Granted,
     lock_at: LockAt::SlotRow,
     uses: &[Endpoint::Postgres],
     transitions: &[

@@ -1,7 +1,7 @@
 //! `pg-lease`: a lease in a Postgres row. A single statement takes a free or expired lock and increments its epoch. The
 //! database's clock measures the lease.
 
-use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
+use super::{Anchor, Commands, EpochSource, LockAt, LockScope, StrategyInfo, Variant};
 use crate::ids::{CommandName, Endpoint};
 
 pub mod sql;
@@ -16,7 +16,7 @@ pub const LEADS_ON: &str = "leads-on";
 pub const COMMANDS: Commands =
     &[(CommandName::Acquire, sql::ACQUIRE), (CommandName::Renew, sql::RENEW), (CommandName::Release, sql::RELEASE)];
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "pg-lease",
     text: "One row per lock. A replica inserts it, or takes it over once it has expired by the database's clock. Each \
            grant raises the fencing token.",
@@ -74,7 +74,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: true,
-    epochs: Epochs::Granted,
+    epochs: EpochSource::Granted,
     lock_at: LockAt::LocksRow,
     uses: &[Endpoint::Postgres],
     transitions: super::lease::TRANSITIONS,

@@ -5,7 +5,7 @@
 //! transaction that is idle for [`IDLE_LIMIT_LEASES`] times `lease_ms`. The replica stops trusting its lock by then. A
 //! holder that is paused for longer loses the lock, just as it would lose a lease.
 
-use super::{Anchor, Commands, Epochs, Info, LockAt, LockScope, Variant};
+use super::{Anchor, Commands, EpochSource, LockAt, LockScope, StrategyInfo, Variant};
 use crate::ids::{CommandName, Endpoint};
 
 pub mod sql;
@@ -35,7 +35,7 @@ pub const COMMANDS: Commands = &[
     (CommandName::Rollback, sql::ROLLBACK),
 ];
 
-pub const INFO: Info = Info {
+pub const INFO: StrategyInfo = StrategyInfo {
     name: "pg-row-lock",
     text: "A row locked FOR UPDATE in a transaction that stays open during the work. The lock ends with the \
            transaction: on a commit, a closed connection or a restart of Postgres, or when the transaction is idle for \
@@ -71,7 +71,7 @@ pub const INFO: Info = Info {
     ],
     scope: LockScope::Schedule,
     has_lease: false,
-    epochs: Epochs::Minted,
+    epochs: EpochSource::Minted,
     lock_at: LockAt::RowLock,
     uses: &[Endpoint::Postgres],
     transitions: &[

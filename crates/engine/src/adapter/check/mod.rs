@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use domain::ids::Endpoint;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 use domain::strategy::own::protocol::expected;
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
@@ -37,7 +37,7 @@ const REFUSED: &str = r#"{"granted":false}"#;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Report {
-    pub profile: Profile,
+    pub profile: AdapterProfile,
     /// Whether the lock has no lease, and stays held even when its holder is killed.
     pub outlives_holder: bool,
     pub passed: Vec<String>,
@@ -407,8 +407,8 @@ fn unknown_field(client: &Client) -> Option<Mistake> {
     ))
 }
 
-/// Builds the lock's [`Profile`] from the adapter's answer to the `hello` request.
-fn profile(client: &Client) -> Result<Profile, Mistake> {
+/// Builds the lock's [`AdapterProfile`] from the adapter's answer to the `hello` request.
+fn profile(client: &Client) -> Result<AdapterProfile, Mistake> {
     let hello: Value = serde_json::from_str(&client.received).unwrap_or_default();
     let uses: Vec<Endpoint> = serde_json::from_value(hello["uses"].clone()).unwrap_or_default();
     let nodes: Vec<u8> = (1..=Endpoint::REDIS_NODES).filter(|node| uses.contains(&Endpoint::Redis(*node))).collect();
@@ -431,5 +431,12 @@ fn profile(client: &Client) -> Result<Profile, Mistake> {
             return Err(client.mistake(text, r#""several_locks":true"#));
         }
     };
-    Ok(Profile { title, uses, key, several_locks, can_cancel: hello["cancel"] == true, ..Profile::default() })
+    Ok(AdapterProfile {
+        title,
+        uses,
+        key,
+        several_locks,
+        can_cancel: hello["cancel"] == true,
+        ..AdapterProfile::default()
+    })
 }

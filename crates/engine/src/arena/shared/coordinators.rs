@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use domain::capability::MissingCapability;
 use domain::ids::Endpoint;
-use domain::lack::Lack;
 
 use crate::address;
 use crate::error::LabError;
@@ -34,8 +34,8 @@ fn host_and_port(text: &str) -> Option<Upstream> {
     (!host.is_empty() && !host.contains(['@', ',', '/'])).then_some(Upstream::Tcp { host, port })
 }
 
-pub(in crate::arena) fn missing(store: Endpoint) -> Lack {
-    if store == Endpoint::Etcd { Lack::SharedEtcd } else { Lack::SharedZooKeeper }
+pub(in crate::arena) fn missing(store: Endpoint) -> MissingCapability {
+    if store == Endpoint::Etcd { MissingCapability::SharedEtcd } else { MissingCapability::SharedZooKeeper }
 }
 
 /// Deletes an arena's keys. A store that does not answer is skipped, because most runs never use it.

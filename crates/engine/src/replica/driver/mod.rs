@@ -18,7 +18,7 @@ use domain::action::Request;
 use domain::event::{EffectAnswer, Kind, Reply, WorkEnd};
 use domain::ids::{At, AttemptId, CommandId, Gate, LockName, Slot};
 use domain::setup::Setup;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 use strategies::{Input, Output, Session};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
@@ -103,7 +103,7 @@ struct Driver {
     schedule: String,
     setup: Setup,
     strategy: Box<dyn AnyStrategy>,
-    info: &'static Info,
+    info: &'static StrategyInfo,
     stores: BTreeMap<Session, Store>,
     sink: Sink,
     audit: Audit,

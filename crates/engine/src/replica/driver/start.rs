@@ -7,7 +7,7 @@ use std::time::Duration;
 use domain::ids::{At, Endpoint, LockName, SinkName, Slot};
 use domain::setup::Setup;
 use domain::strategy::pg_advisory::SHARED_SESSION;
-use domain::strategy::{Info, LockScope, SYNC_STANDBY};
+use domain::strategy::{LockScope, SYNC_STANDBY, StrategyInfo};
 use strategies::{SessionSpec, Strategy, Visitor};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -79,7 +79,7 @@ impl Spec {
     fn start(
         self,
         strategy: Box<dyn AnyStrategy>,
-        info: &'static Info,
+        info: &'static StrategyInfo,
         variant: Option<&'static str>,
         own: Setup,
     ) -> Result<DriverHandle, Error> {

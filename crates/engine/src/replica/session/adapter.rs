@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use domain::event::{Kind, Reply};
 use domain::ids::At;
-use domain::strategy::own::protocol::Loss;
+use domain::strategy::own::protocol::LossReport;
 use tokio::sync::{Notify, mpsc, oneshot};
 
 use super::Spec;
@@ -108,7 +108,7 @@ async fn serve(
                 // An adapter for one name may write anything here, such as its key in the store.
                 let lock = lock.filter(|lock| asked_for.contains(lock));
                 if reported.insert(lock.clone()) {
-                    context.emit(Kind::AdapterOutput { text: Loss { lock }.line() });
+                    context.emit(Kind::AdapterOutput { text: LossReport { lock }.line() });
                     (spec.on_lost)();
                 }
             }

@@ -1,6 +1,6 @@
 //! `cut`: makes the links block traffic in both directions. The bytes stay buffered until the action `heal`.
 
-use domain::action::Links;
+use domain::action::LinkSet;
 use domain::event::Fault;
 
 use crate::clock::now_us;
@@ -9,7 +9,7 @@ use crate::run::error::ActError;
 
 use super::start_pairs;
 
-pub(super) async fn run(env: &Environment, links: &Links) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet) -> Result<(), ActError> {
     start_pairs(env, links).await?;
     env.each_link(links, |replica, endpoint| {
         env.links.cut(replica, endpoint)?;

@@ -1,6 +1,6 @@
 //! `delay`: adds latency to all traffic through the selected links. A delay of 0 without jitter removes the latency.
 
-use domain::action::Links;
+use domain::action::LinkSet;
 use domain::event::Fault;
 
 use crate::clock::now_us;
@@ -10,7 +10,7 @@ use crate::run::error::ActError;
 
 use super::start_pairs;
 
-pub(super) async fn run(env: &Environment, links: &Links, ms: u64, jitter_ms: u64) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet, ms: u64, jitter_ms: u64) -> Result<(), ActError> {
     let seed = env.state().setup.seed;
     start_pairs(env, links).await?;
     env.each_link(links, |replica, endpoint| {

@@ -2,7 +2,7 @@
 //! ends at once. The fault is logged only if it strikes before `let_go` withdraws it. Of errors that last, only the
 //! first is logged as a fault, because a client that retries without a pause would fill the log.
 
-use domain::action::{Links, StoreError};
+use domain::action::{LinkSet, StoreError};
 use domain::event::Fault;
 
 use crate::link::{Checkpoint, WaitingRequest};
@@ -11,7 +11,7 @@ use crate::run::error::ActError;
 
 pub(super) fn run(
     env: &Environment,
-    links: &Links,
+    links: &LinkSet,
     error: StoreError,
     nth: Option<u64>,
     lasts: bool,

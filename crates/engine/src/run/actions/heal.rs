@@ -1,7 +1,7 @@
 //! `heal`: ends a network partition made by `cut`, and delivers the buffered bytes. With the option `drop`, it resets
 //! the connections instead.
 
-use domain::action::Links;
+use domain::action::LinkSet;
 use domain::event::Fault;
 
 use crate::run::environment::Environment;
@@ -9,7 +9,7 @@ use crate::run::error::ActError;
 
 use super::{each_link_in_turn, start_pairs};
 
-pub(super) async fn run(env: &Environment, links: &Links, drop: bool) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet, drop: bool) -> Result<(), ActError> {
     start_pairs(env, links).await?;
     let heal = |replica: &str, endpoint| {
         let what = Fault::Cut { replica: replica.to_owned(), endpoint };

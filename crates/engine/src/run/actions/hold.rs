@@ -1,6 +1,6 @@
 //! `hold`: makes the links buffer requests or replies until the action `let_go`.
 
-use domain::action::{Direction, Links};
+use domain::action::{Direction, LinkSet};
 use domain::event::Fault;
 
 use crate::clock::now_us;
@@ -11,7 +11,7 @@ use super::start_pairs;
 
 pub(super) async fn run(
     env: &Environment,
-    links: &Links,
+    links: &LinkSet,
     direction: Direction,
     nth: Option<u64>,
 ) -> Result<(), ActError> {

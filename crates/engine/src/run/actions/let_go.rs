@@ -1,7 +1,7 @@
 //! `let_go`: makes the links deliver the messages that the action `hold` has buffered, and stop buffering. Without a
 //! direction, it also withdraws an `error_reply` that has not struck.
 
-use domain::action::{Direction, Links};
+use domain::action::{Direction, LinkSet};
 use domain::event::Fault;
 
 use crate::run::environment::Environment;
@@ -9,7 +9,7 @@ use crate::run::error::ActError;
 
 use super::{each_link_in_turn, start_pairs};
 
-pub(super) async fn run(env: &Environment, links: &Links, what: Option<Direction>) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet, what: Option<Direction>) -> Result<(), ActError> {
     let directions = what.map_or(vec![Direction::Request, Direction::Reply], |one| vec![one]);
     start_pairs(env, links).await?;
     each_link_in_turn(env, links, |replica, endpoint| {

@@ -5,7 +5,7 @@
 //! gone, a start when the replica is ready. An action that is impossible returns an error and changes nothing.
 //! [`domain::situation`] decides that, so the actions need not.
 
-use domain::action::{Action, Links, RoleStep};
+use domain::action::{Action, LinkSet, RoleStep};
 use domain::event::Kind;
 use domain::ids::Endpoint;
 use domain::situation::Obstacle;
@@ -105,7 +105,7 @@ fn check(env: &Environment, action: &Action) -> Result<(), Obstacle> {
 }
 
 /// Starts the standby of each replication link in `links`, unless that standby is already running.
-async fn start_pairs(env: &Environment, links: &Links) -> Result<(), ActError> {
+async fn start_pairs(env: &Environment, links: &LinkSet) -> Result<(), ActError> {
     if links.endpoint.contains(&Endpoint::PostgresReplica) {
         postgres_pair::ready(env).await?;
     }
@@ -118,7 +118,7 @@ async fn start_pairs(env: &Environment, links: &Links) -> Result<(), ActError> {
 /// Changes one link after the other. In lockstep, the requests that they let go thus reach the store in that order.
 async fn each_link_in_turn(
     env: &Environment,
-    links: &Links,
+    links: &LinkSet,
     act: impl Fn(&str, Endpoint) -> Result<(), LinkError>,
 ) -> Result<(), ActError> {
     for (name, endpoint) in links.each() {

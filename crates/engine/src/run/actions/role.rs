@@ -49,8 +49,9 @@ fn find_replica(env: &Environment, roles: &Roles, step: &RoleStep, own: &str) ->
         return has_role(own).then(|| own.to_owned());
     }
     let candidates = env.replicas.names().into_iter().filter(|name| has_role(name) && !env.has_fault_on(name));
-    let best =
-        candidates.max_by_key(|name| (name == own, roles.part(name, schedule).and_then(|(_, part)| part.held_us())));
+    let best = candidates.max_by_key(|name| {
+        (name == own, roles.active_attempt(name, schedule).and_then(|(_, progress)| progress.held_us()))
+    });
     best.filter(|name| roles.is_target(name, schedule, step.is))
 }
 
@@ -71,9 +72,9 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
     let setup = env.state().setup.of_replica(replica);
     let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
     let roles = current_roles(env);
-    let held = || roles.parts(replica).filter(|(_, part)| part.held_us().is_some());
+    let held = || roles.attempts(replica).filter(|(_, progress)| progress.held_us().is_some());
     if !has_lease {
-        let over_us = held().filter_map(|(_, part)| lease_over_us(part, &setup)).max().unwrap_or(0);
+        let over_us = held().filter_map(|(_, progress)| lease_over_us(progress, &setup)).max().unwrap_or(0);
         let left = Duration::from_micros(over_us.saturating_sub(now_us()));
         sleep(left.min(Duration::from_millis(limit_ms))).await;
         return Ok(());
@@ -81,8 +82,8 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
     // Read the locks again, because the previous scenario step may have changed them.
     env.observer.read_now().await?;
     let over = env.state_watch.until(Duration::from_millis(limit_ms), |state| {
-        let holds = held().any(|(attempt, part)| {
-            let lock = part.lock.as_ref().and_then(|lock| state.locks.get(lock));
+        let holds = held().any(|(attempt, progress)| {
+            let lock = progress.lock.as_ref().and_then(|lock| state.locks.get(lock));
             lock.is_some_and(|lock| lock.state == LockState::Held && lock.owner.as_ref() == Some(attempt))
         });
         (!holds).then_some(())
@@ -93,9 +94,9 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
 /// Returns a message that names the lock holder blocking replica `name`, or `None` if `name` is not waiting for a lock.
 pub(super) fn why_locked_out(env: &Environment, name: &str) -> Option<String> {
     let roles = current_roles(env);
-    let (attempt, part) = roles.part(name, None)?;
+    let (attempt, progress) = roles.active_attempt(name, None)?;
     let holder = roles.holder_before(attempt)?;
-    let (holder, lock) = (&holder.replica, part.lock.as_ref()?);
+    let (holder, lock) = (&holder.replica, progress.lock.as_ref()?);
     Some(format!("{name} was kept out of the critical section: {holder} has the lock {lock}"))
 }
 

@@ -74,7 +74,7 @@ pub(super) struct ReadResult {
 
 pub(super) struct Reader {
     /// Set if the current strategy is a user-supplied lock, whose adapter chooses its own key names.
-    pub(super) own_lock: Option<domain::strategy::own::Profile>,
+    pub(super) own_lock: Option<domain::strategy::own::AdapterProfile>,
     /// Whether the current strategy has epochs. Asking Postgres for them delays each reading, and most of all the first.
     pub(super) has_epochs: bool,
     arena: Arc<Arena>,

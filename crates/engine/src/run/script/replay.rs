@@ -184,9 +184,9 @@ impl Writer<'_> {
     /// Builds a `role` step, so that `name` refers to the replica that has the same role in the replay. Returns `None`
     /// if the step was already emitted, if all replicas are idle, or if the moves decide who gets which role.
     fn role(&mut self, name: &str) -> Option<RoleStep> {
-        let part = self.roles.part(name, None);
-        let attempt = part.map(|(attempt, _)| attempt.clone());
-        let schedule = part.and_then(|(_, part)| part.schedule()).map(str::to_owned);
+        let progress = self.roles.active_attempt(name, None);
+        let attempt = progress.map(|(attempt, _)| attempt.clone());
+        let schedule = progress.and_then(|(_, progress)| progress.schedule()).map(str::to_owned);
         let is = self.roles.role(name, None);
         let all_idle = self.setup.replicas.iter().all(|name| self.roles.role(name, None) == Role::Idle);
         if all_idle || self.setup.is_in_lockstep() || self.assigned_roles.get(name) == Some(&attempt) {
@@ -232,8 +232,8 @@ impl Writer<'_> {
     fn lease_over(&self, since_us: u64, at_us: u64) -> Option<(String, u64)> {
         let over = self.setup.replicas.iter().flat_map(|name| {
             let setup = self.setup.of_replica(name);
-            self.roles.parts(name).filter_map(move |(attempt, part)| {
-                let over_us = lease_over_us(part, &setup).filter(|over_us| (since_us..at_us).contains(over_us))?;
+            self.roles.attempts(name).filter_map(move |(attempt, progress)| {
+                let over_us = lease_over_us(progress, &setup).filter(|over_us| (since_us..at_us).contains(over_us))?;
                 let was_hit = self.assigned_roles.get(name) == Some(&Some(attempt.clone()));
                 Some((was_hit, over_us, name))
             })

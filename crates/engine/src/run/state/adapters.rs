@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use domain::action::Direction;
 use domain::event::{Event, Kind, ProcessName, ProcessState, Reply, Source};
 use domain::ids::{AttemptId, LockName};
-use domain::strategy::own::{self, Profile};
+use domain::strategy::own::{self, AdapterProfile};
 
 use super::callers::Callers;
 
 #[derive(Clone, Debug, Default)]
 pub struct AdapterState {
     /// What the protocol check found out about the run's user-supplied lock. `None` for a built-in strategy.
-    pub profile: Option<Profile>,
+    pub profile: Option<AdapterProfile>,
     /// Whether any adapter has exited, hung or broken the protocol.
     pub has_failed: bool,
     pub callers: Callers,

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use domain::capability::MissingCapability;
 use domain::ids::Endpoint;
-use domain::lack::Lack;
 
 use crate::stores::fetched::search_path;
 use crate::stores::programs::version_of;
@@ -20,14 +20,14 @@ pub enum Installed {
 
 impl Installed {
     /// Finds the installed etcd or ZooKeeper.
-    pub fn find(store: Endpoint) -> Result<Installed, Lack> {
+    pub fn find(store: Endpoint) -> Result<Installed, MissingCapability> {
         let in_path = |name: &'static str| search_path().into_iter().map(move |folder| folder.join(name));
         if store == Endpoint::Etcd {
             let etcd = in_path("etcd").filter_map(|path| version_of(&path)).find(|etcd| etcd.version >= OLDEST_ETCD);
-            return etcd.map(|etcd| Installed::Etcd(etcd.path)).ok_or(Lack::Etcd);
+            return etcd.map(|etcd| Installed::Etcd(etcd.path)).ok_or(MissingCapability::Etcd);
         }
         let (java, class_path) =
-            in_path("java").find(|path| path.is_file()).zip(class_path()).ok_or(Lack::ZooKeeper)?;
+            in_path("java").find(|path| path.is_file()).zip(class_path()).ok_or(MissingCapability::ZooKeeper)?;
         Ok(Installed::ZooKeeper { java, class_path })
     }
 

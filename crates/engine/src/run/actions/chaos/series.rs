@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use domain::action::{Action, Direction, Links, NodeAction, PostgresAction};
+use domain::action::{Action, Direction, LinkSet, NodeAction, PostgresAction};
 use domain::ids::Endpoint;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -85,7 +85,7 @@ enum Target {
 fn draw_fault(random: &mut StdRng, state: &ChaosState) -> Option<(Target, Action, Option<Action>)> {
     let name = state.replicas.choose(random)?.clone();
     let endpoint = *[Endpoint::Postgres, Endpoint::Redis(1), Endpoint::Bank].choose(random)?;
-    let links = Links { replica: vec![name.clone()], endpoint: vec![endpoint] };
+    let links = LinkSet { replica: vec![name.clone()], endpoint: vec![endpoint] };
     let node = Endpoint::Redis(random.random_range(1..=Endpoint::REDIS_NODES));
     let ms = random.random_range(1..=60);
     let names = vec![name.clone()];

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use super::View;
+use super::FactsView;
 use super::facts::AttemptFacts;
 use crate::action::Direction;
 use crate::event::{Fault, ProcessName};
@@ -52,17 +52,19 @@ impl Disturbance {
 type Holders<'a> = BTreeMap<(&'a str, u64), &'a AttemptFacts>;
 
 /// Each kind once, in the order of its first occurrence.
-pub(super) fn tell(view: &View) -> Vec<Disturbance> {
+pub(super) fn find(view: &FactsView) -> Vec<Disturbance> {
     let holders: Holders =
         attempts(view).filter_map(|(id, attempt)| Some(((id.replica.as_str(), attempt.held_us()?), attempt))).collect();
     let faults =
         view.facts.faults.iter().filter(|span| span.began.at_us >= view.began_us.max(view.facts.timing.restarted_us));
     let mut found: Vec<_> = faults.map(|span| (span.began.at_us, of_fault(view, &holders, span))).collect();
-    let is_long = |attempt: &AttemptFacts| attempt.normal.is_some_and(|normal| normal.work_ms > Some(normal.late_ms));
+    let is_long = |attempt: &AttemptFacts| {
+        attempt.expected_times.is_some_and(|expected_times| expected_times.work_ms > Some(expected_times.late_ms))
+    };
     let long_job_us =
         holders.values().filter(|attempt| is_long(attempt)).filter_map(|attempt| attempt.entered_us()).min();
     found.extend(long_job_us.map(|at_us| (at_us, Disturbance::Incident(Incident::LongJob))));
-    if found.is_empty() && holders.values().any(|holder| stands_still(view, holder)) {
+    if found.is_empty() && holders.values().any(|holder| outlasted_lease(view, holder)) {
         return vec![Disturbance::Incident(Incident::LongPause)];
     }
     if found.is_empty() && has_late_timer(view) {
@@ -79,18 +81,20 @@ pub(super) fn tell(view: &View) -> Vec<Disturbance> {
 }
 
 /// The attempts that were not undone.
-fn attempts<'a>(view: &View<'a>) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
+fn attempts<'a>(view: &FactsView<'a>) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
     view.attempts().filter(|(_, attempt)| attempt.began_us >= view.facts.timing.restarted_us)
 }
 
 /// Whether a holder stood still for a whole lease, as it does when a learner lets the lease run out.
-fn stands_still(view: &View, holder: &AttemptFacts) -> bool {
+fn outlasted_lease(view: &FactsView, holder: &AttemptFacts) -> bool {
     let took_ms =
         view.facts.timing.ms_between(holder.held_us().unwrap_or(0), holder.finished_us().unwrap_or(view.facts.now_us));
-    holder.normal.is_some_and(|normal| normal.work_ms.is_some() && took_ms >= normal.late_ms)
+    holder
+        .expected_times
+        .is_some_and(|expected_times| expected_times.work_ms.is_some() && took_ms >= expected_times.late_ms)
 }
 
-fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
+fn of_fault(view: &FactsView, holders: &Holders, span: &FaultSpan) -> Disturbance {
     let at_us = span.began.at_us;
     let holder = span.what.replica().and_then(|name| holders.range((name, 0)..=(name, at_us)).next_back());
     let holder = holder.map(|(_, attempt)| attempt).filter(|attempt| attempt.finished_us().is_none_or(|us| us > at_us));
@@ -103,7 +107,7 @@ fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
         Fault::Pause { process: ProcessName::Replica(_) } => {
             let until_us = span.ended.map_or(view.facts.now_us, |ended| ended.at_us);
             let outlasts = |attempt: &AttemptFacts| {
-                Some(view.facts.timing.ms_between(attempt.began_us, until_us) >= attempt.normal?.late_ms)
+                Some(view.facts.timing.ms_between(attempt.began_us, until_us) >= attempt.expected_times?.late_ms)
             };
             match holder.and_then(|attempt| outlasts(attempt)) {
                 Some(true) => Disturbance::Incident(Incident::LongPause),
@@ -126,7 +130,7 @@ fn of_fault(view: &View, holders: &Holders, span: &FaultSpan) -> Disturbance {
 }
 
 /// Whether a replica got to a tick that another had already finished.
-fn has_late_timer(view: &View) -> bool {
+fn has_late_timer(view: &FactsView) -> bool {
     let mut finished: BTreeMap<&Slot, u64> = BTreeMap::new();
     for (_, attempt) in attempts(view) {
         if let (Some(slot), Some((Outcome::Executed, at))) = (&attempt.slot, attempt.finished) {

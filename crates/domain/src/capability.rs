@@ -12,7 +12,7 @@ use crate::strategy::{SYNC_STANDBY, WAITS_FOR_REPLICA};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Lack {
+pub enum MissingCapability {
     Etcd,
     #[serde(rename = "zookeeper")]
     ZooKeeper,
@@ -25,49 +25,51 @@ pub enum Lack {
     OwnStores,
 }
 
-impl Lack {
+impl MissingCapability {
     /// A few words that fit into a cell of the matrix.
     pub fn label(self) -> &'static str {
         match self {
-            Lack::Etcd | Lack::SharedEtcd => "needs etcd",
-            Lack::ZooKeeper | Lack::SharedZooKeeper => "needs ZooKeeper",
-            Lack::KeyspaceEvents => "needs keyspace events",
-            Lack::OwnStores => "not on shared stores",
+            MissingCapability::Etcd | MissingCapability::SharedEtcd => "needs etcd",
+            MissingCapability::ZooKeeper | MissingCapability::SharedZooKeeper => "needs ZooKeeper",
+            MissingCapability::KeyspaceEvents => "needs keyspace events",
+            MissingCapability::OwnStores => "not on shared stores",
         }
     }
 
     /// The remedy in a few words, for a menu.
     pub fn hint(self) -> &'static str {
         match self {
-            Lack::Etcd | Lack::ZooKeeper => "start with `scripts/run --all-stores`",
-            Lack::SharedEtcd => "set `AEGIS_ETCD_URL`",
-            Lack::SharedZooKeeper => "set `AEGIS_ZOOKEEPER`",
-            Lack::KeyspaceEvents => "set `notify-keyspace-events`",
-            Lack::OwnStores => "start the lab without them",
+            MissingCapability::Etcd | MissingCapability::ZooKeeper => "start with `scripts/run --all-stores`",
+            MissingCapability::SharedEtcd => "set `AEGIS_ETCD_URL`",
+            MissingCapability::SharedZooKeeper => "set `AEGIS_ZOOKEEPER`",
+            MissingCapability::KeyspaceEvents => "set `notify-keyspace-events`",
+            MissingCapability::OwnStores => "start the lab without them",
         }
     }
 
     /// The cause and the remedy, without a final full stop.
     pub fn text(self) -> &'static str {
         match self {
-            Lack::Etcd => {
+            MissingCapability::Etcd => {
                 "etcd 3.4 or newer was not found. Start the lab with scripts/run --all-stores, or install it: sudo \
                  apt-get install etcd-server, or brew install etcd"
             }
-            Lack::ZooKeeper => {
+            MissingCapability::ZooKeeper => {
                 "ZooKeeper or Java was not found. Start the lab with scripts/run --all-stores, or install both: sudo \
                  apt-get install zookeeper, or brew install zookeeper. If you unpacked a ZooKeeper release yourself, \
                  set ZOOKEEPER_HOME to its folder"
             }
-            Lack::SharedEtcd => "The lab cannot reach a shared etcd. Start one, and set AEGIS_ETCD_URL to its address",
-            Lack::SharedZooKeeper => {
+            MissingCapability::SharedEtcd => {
+                "The lab cannot reach a shared etcd. Start one, and set AEGIS_ETCD_URL to its address"
+            }
+            MissingCapability::SharedZooKeeper => {
                 "The lab cannot reach a shared ZooKeeper. Start one, and set AEGIS_ZOOKEEPER to its address"
             }
-            Lack::KeyspaceEvents => {
+            MissingCapability::KeyspaceEvents => {
                 "The shared Redis nodes do not report changes of their keys. Set notify-keyspace-events to KEA on each \
                  node, and start the lab again"
             }
-            Lack::OwnStores => {
+            MissingCapability::OwnStores => {
                 "This run needs stores of its own, but the lab uses shared ones. Start it without --postgres-url and \
                  --redis-urls, or their variables AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS"
             }
@@ -78,14 +80,16 @@ impl Lack {
         format!("{}.", self.text())
     }
 
-    fn stops_setup(self, setup: &Setup) -> bool {
+    fn prevents_setup(self, setup: &Setup) -> bool {
         let mut stores = setup.strategy_names().filter_map(|name| setup.info(name)).flat_map(|info| info.uses);
         let mut variants = setup.strategy_names().filter_map(|name| name.variant.as_deref());
         match self {
-            Lack::Etcd | Lack::SharedEtcd => stores.any(|store| *store == Endpoint::Etcd),
-            Lack::ZooKeeper | Lack::SharedZooKeeper => stores.any(|store| *store == Endpoint::ZooKeeper),
-            Lack::KeyspaceEvents => stores.any(|store| matches!(store, Endpoint::Redis(_))),
-            Lack::OwnStores => {
+            MissingCapability::Etcd | MissingCapability::SharedEtcd => stores.any(|store| *store == Endpoint::Etcd),
+            MissingCapability::ZooKeeper | MissingCapability::SharedZooKeeper => {
+                stores.any(|store| *store == Endpoint::ZooKeeper)
+            }
+            MissingCapability::KeyspaceEvents => stores.any(|store| matches!(store, Endpoint::Redis(_))),
+            MissingCapability::OwnStores => {
                 !setup.node.is_empty() || variants.any(|name| [SYNC_STANDBY.name, WAITS_FOR_REPLICA].contains(&name))
             }
         }
@@ -94,14 +98,18 @@ impl Lack {
 
 /// All that one server lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Lacks(pub Vec<Lack>);
+pub struct MissingCapabilities(pub Vec<MissingCapability>);
 
-impl Lacks {
-    pub fn of_setup(&self, setup: &Setup) -> Option<Lack> {
-        self.0.iter().copied().find(|lack| lack.stops_setup(setup))
+impl MissingCapabilities {
+    pub fn of_setup(&self, setup: &Setup) -> Option<MissingCapability> {
+        self.0.iter().copied().find(|missing| missing.prevents_setup(setup))
     }
 
-    pub fn of_run<'a>(&self, setup: &Setup, actions: impl IntoIterator<Item = &'a Action>) -> Option<Lack> {
+    pub fn of_run<'a>(
+        &self,
+        setup: &Setup,
+        actions: impl IntoIterator<Item = &'a Action>,
+    ) -> Option<MissingCapability> {
         let of_action = |action: &Action| {
             let Action::Set(change) = action else { return self.own_stores_if(needs_own_stores(action)) };
             let mut changed = setup.clone();
@@ -111,14 +119,14 @@ impl Lacks {
         self.of_setup(setup).or_else(|| actions.into_iter().find_map(of_action))
     }
 
-    /// The same as [`Lacks::of_run`] for the incident's script, which the browser does not have.
-    pub fn of_incident(&self, setup: &Setup, incident: Incident) -> Option<Lack> {
+    /// The same as [`MissingCapabilities::of_run`] for the incident's script, which the browser does not have.
+    pub fn of_incident(&self, setup: &Setup, incident: Incident) -> Option<MissingCapability> {
         let restarts_coordinator = incident == Incident::StoreRestarts && !setup.coordinators().is_empty();
         self.of_setup(setup).or(self.own_stores_if(restarts_coordinator || incident == Incident::StoreFailsOver))
     }
 
-    fn own_stores_if(&self, are_needed: bool) -> Option<Lack> {
-        (are_needed && self.0.contains(&Lack::OwnStores)).then_some(Lack::OwnStores)
+    fn own_stores_if(&self, are_needed: bool) -> Option<MissingCapability> {
+        (are_needed && self.0.contains(&MissingCapability::OwnStores)).then_some(MissingCapability::OwnStores)
     }
 }
 
