@@ -8,7 +8,7 @@ use std::time::Duration;
 use domain::capability::MissingCapability;
 
 use crate::disk;
-use crate::stores::StoreError;
+use crate::stores::StoreStartError;
 use crate::warden::WardenError;
 
 #[derive(Debug, thiserror::Error)]
@@ -54,7 +54,7 @@ pub enum LabError {
     #[error("the lab itself failed: {0}")]
     Lab(String),
     #[error(transparent)]
-    Store(#[from] StoreError),
+    Store(#[from] StoreStartError),
     #[error(transparent)]
     Warden(WardenError),
     #[error("Postgres: {0}")]
@@ -70,8 +70,9 @@ impl LabError {
     pub(crate) fn or_full_disk(self, folder: &Path) -> LabError {
         let may_be_disk = matches!(
             self,
-            LabError::Store(StoreError::Died { .. } | StoreError::Silent { .. } | StoreError::File { .. })
-                | LabError::Postgres(_)
+            LabError::Store(
+                StoreStartError::Died { .. } | StoreStartError::Silent { .. } | StoreStartError::File { .. }
+            ) | LabError::Postgres(_)
                 | LabError::Warden(_)
         );
         if may_be_disk && disk::short(folder).is_some() {

@@ -23,9 +23,9 @@ use crate::data_dir::{DataDir, LabFolder, PROCESSES};
 use crate::disk;
 use crate::error::LabError;
 use crate::output;
-use crate::starts::Starts;
-use crate::stores::coordinators::programs::Installed;
-use crate::stores::programs::{self, Postgres};
+use crate::starts::StartLimiter;
+use crate::stores::coordinators::programs::InstalledCoordinator;
+use crate::stores::programs::{self, PostgresPrograms};
 use crate::stores::sockets::Sockets;
 use crate::stores::template::{self, Template, TemplateRecipe};
 use crate::stores::user::store_user;
@@ -71,7 +71,7 @@ pub struct LabConfig {
 }
 
 pub struct Lab {
-    pub starts: Starts,
+    pub starts: StartLimiter,
     config: LabConfig,
     arena_config: Arc<ArenaConfig>,
     data_dir: DataDir,
@@ -128,7 +128,7 @@ impl Lab {
             }
             None => {
                 check_environment()?;
-                Some((Postgres::find()?, programs::find_redis()?))
+                Some((PostgresPrograms::find()?, programs::find_redis()?))
             }
         };
         let aegis = match &config.aegis {
@@ -150,7 +150,7 @@ impl Lab {
             StoreConfig::Shared(_) => None,
         };
         let lab = Lab {
-            starts: Starts::new(config.starts_at_once),
+            starts: StartLimiter::new(config.starts_at_once),
             config,
             arena_config: Arc::new(ArenaConfig { warden, aegis, user, stores, sandbox: None }),
             data_dir,
@@ -197,10 +197,10 @@ impl Lab {
     }
 
     /// Starts stores for a learner's scripts. They are private even if the lab's other runs share theirs.
-    pub async fn sandbox_arena(&self, sandbox: arena::Sandbox) -> Result<Arena, LabError> {
+    pub async fn sandbox_arena(&self, sandbox: arena::SandboxConfig) -> Result<Arena, LabError> {
         let mut config = ArenaConfig { sandbox: Some(sandbox), ..ArenaConfig::clone(&self.arena_config) };
         if !self.has_private_stores() {
-            let programs = (Postgres::find()?, programs::find_redis()?);
+            let programs = (PostgresPrograms::find()?, programs::find_redis()?);
             config.stores =
                 private_stores(programs, self.warden(), self.store_user(), &self.data_dir, &self.folder).await?;
         }
@@ -329,7 +329,7 @@ impl Lab {
         }
         let mut unfound = self.unfound.lock();
         let (stores, missing) =
-            unfound.iter().filter_map(|store| Some((*store, Installed::find(*store).err()?))).unzip();
+            unfound.iter().filter_map(|store| Some((*store, InstalledCoordinator::find(*store).err()?))).unzip();
         *unfound = stores;
         MissingCapabilities(missing)
     }
@@ -385,7 +385,7 @@ impl Lab {
 }
 
 async fn private_stores(
-    (postgres, redis): (Postgres, programs::Program),
+    (postgres, redis): (PostgresPrograms, programs::InstalledProgram),
     warden: &Warden,
     user: Option<&User>,
     data_dir: &DataDir,

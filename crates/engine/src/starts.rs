@@ -7,19 +7,19 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit, watch};
 use tokio::time::timeout;
 
 /// How long a grading's start gives way to short work. With a limit, a stream of short work cannot starve it.
-const GIVE_WAY_LIMIT: Duration = Duration::from_secs(1);
+const YIELD_LIMIT: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Urgency {
+pub enum StartPriority {
     /// A learner waits for this start.
-    Click,
+    Interactive,
     /// A run that grades homework. It is served like a click, but such starts together leave one core free, and they
-    /// give way to [`Starts::short_work`].
+    /// give way to [`StartLimiter::short_work`].
     Grading,
     Background,
 }
 
-pub struct Starts {
+pub struct StartLimiter {
     free: Semaphore,
     free_for_grading: Semaphore,
     /// Has one receiver for each piece of short work.
@@ -28,18 +28,18 @@ pub struct Starts {
 }
 
 /// The right to start stores, until it is dropped.
-pub struct Turn<'a> {
+pub struct StartPermit<'a> {
     permit: Option<SemaphorePermit<'a>>,
     _grading: Option<SemaphorePermit<'a>>,
     freed: &'a Notify,
 }
 
-impl Starts {
+impl StartLimiter {
     /// A server's `at_once` is one more than its number of cores.
-    pub fn new(at_once: Option<usize>) -> Starts {
+    pub fn new(at_once: Option<usize>) -> StartLimiter {
         let at_once = at_once.unwrap_or(Semaphore::MAX_PERMITS);
         let for_grading = at_once.saturating_sub(2).max(1);
-        Starts {
+        StartLimiter {
             free: Semaphore::new(at_once),
             free_for_grading: Semaphore::new(for_grading),
             short_work: watch::Sender::new(()),
@@ -55,30 +55,30 @@ impl Starts {
     }
 
     /// Clicks are served in their order. Background work starts only while no click waits.
-    pub async fn turn(&self, urgency: Urgency) -> Turn<'_> {
+    pub async fn acquire(&self, priority: StartPriority) -> StartPermit<'_> {
         let mut grading = None;
-        if urgency == Urgency::Grading {
+        if priority == StartPriority::Grading {
             grading = self.free_for_grading.acquire().await.ok();
-            _ = timeout(GIVE_WAY_LIMIT, self.short_work.closed()).await;
+            _ = timeout(YIELD_LIMIT, self.short_work.closed()).await;
         }
         // It exists already, so that a click which is cancelled just as it gets its permit wakes the others too.
-        let mut turn = Turn { permit: None, _grading: grading, freed: &self.freed };
-        if urgency != Urgency::Background {
-            turn.permit = self.free.acquire().await.ok();
-            return turn;
+        let mut start = StartPermit { permit: None, _grading: grading, freed: &self.freed };
+        if priority != StartPriority::Background {
+            start.permit = self.free.acquire().await.ok();
+            return start;
         }
         loop {
             let freed = self.freed.notified();
-            turn.permit = self.free.try_acquire().ok();
-            if turn.permit.is_some() {
-                return turn;
+            start.permit = self.free.try_acquire().ok();
+            if start.permit.is_some() {
+                return start;
             }
             freed.await;
         }
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for StartPermit<'_> {
     fn drop(&mut self) {
         self.permit = None;
         self.freed.notify_waiters();
@@ -95,34 +95,34 @@ mod tests {
 
     #[tokio::test]
     async fn a_grading_gives_way_to_short_work_but_not_for_ever() {
-        let starts = Starts::new(None);
+        let starts = StartLimiter::new(None);
         let work = starts.short_work();
-        let mut grading = pin!(starts.turn(Urgency::Grading));
+        let mut grading = pin!(starts.acquire(StartPriority::Grading));
         assert!(grading.as_mut().now_or_never().is_none());
         drop(work);
         assert!(grading.now_or_never().is_some());
 
         let _endless = starts.short_work();
-        assert!(timeout(GIVE_WAY_LIMIT * 30, starts.turn(Urgency::Grading)).await.is_ok());
+        assert!(timeout(YIELD_LIMIT * 30, starts.acquire(StartPriority::Grading)).await.is_ok());
     }
 
     #[tokio::test]
     async fn gradings_leave_room_for_others() {
-        let starts = Starts::new(Some(3));
-        let first = starts.turn(Urgency::Grading).now_or_never().unwrap();
-        let mut second = pin!(starts.turn(Urgency::Grading));
+        let starts = StartLimiter::new(Some(3));
+        let first = starts.acquire(StartPriority::Grading).now_or_never().unwrap();
+        let mut second = pin!(starts.acquire(StartPriority::Grading));
         assert!(second.as_mut().now_or_never().is_none());
-        assert!(starts.turn(Urgency::Click).now_or_never().is_some());
+        assert!(starts.acquire(StartPriority::Interactive).now_or_never().is_some());
         drop(first);
         assert!(second.now_or_never().is_some());
     }
 
     #[test]
     fn click_goes_before_background_work_that_has_waited_longer() {
-        let starts = Starts::new(Some(1));
-        let first = starts.turn(Urgency::Background).now_or_never().unwrap();
-        let mut background = pin!(starts.turn(Urgency::Background));
-        let mut click = pin!(starts.turn(Urgency::Click));
+        let starts = StartLimiter::new(Some(1));
+        let first = starts.acquire(StartPriority::Background).now_or_never().unwrap();
+        let mut background = pin!(starts.acquire(StartPriority::Background));
+        let mut click = pin!(starts.acquire(StartPriority::Interactive));
         assert!(background.as_mut().now_or_never().is_none() && click.as_mut().now_or_never().is_none());
         drop(first);
         assert!(background.as_mut().now_or_never().is_none());

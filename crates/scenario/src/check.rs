@@ -17,7 +17,7 @@ use crate::toml_text;
 
 /// The result of one expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Checked {
+pub struct ExpectationResult {
     /// What was checked, such as `overlaps`.
     pub what: String,
     pub expected: String,
@@ -32,7 +32,7 @@ pub struct Checked {
     pub first_event: Option<u64>,
 }
 
-impl Checked {
+impl ExpectationResult {
     /// What was checked, in the words of the pages. `what` keeps its keys, because readers of the JSON report rely on
     /// them.
     pub fn title(&self) -> &str {
@@ -47,7 +47,7 @@ impl Checked {
 
 impl Expect {
     /// Check all expectations against a finished run. `verdict` must be the final verdict of `events`.
-    pub fn check(&self, verdict: &Verdict, events: &[Event]) -> Vec<Checked> {
+    pub fn check(&self, verdict: &Verdict, events: &[Event]) -> Vec<ExpectationResult> {
         let mut checked = Vec::new();
         let findings = [
             ("overlaps", self.overlaps, &verdict.overlaps),
@@ -73,7 +73,7 @@ fn first_excess<T>(bound: Bound, items: &[T]) -> Option<&T> {
     items.get(usize::try_from(bound.max?).ok()?)
 }
 
-fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> Checked {
+fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> ExpectationResult {
     let certain: Vec<_> = found.iter().filter(|finding| finding.certain).collect();
     let undecided = found.len() - certain.len();
     let mut observed = certain.len().to_string();
@@ -85,7 +85,7 @@ fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> Checked {
     }
     let (least, most) = (certain.len() as u64, found.len() as u64);
     let holds = (least..=most).all(|count| bound.holds(count));
-    Checked {
+    ExpectationResult {
         what: what.to_owned(),
         expected: bound.to_string(),
         observed,
@@ -95,7 +95,7 @@ fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> Checked {
     }
 }
 
-fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
+fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> ExpectationResult {
     let most = u64::from(verdict.most_effects());
     let mut of_slot: BTreeMap<&Slot, Vec<u64>> = BTreeMap::new();
     for event in sorted_by_time(events) {
@@ -104,7 +104,7 @@ fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
         }
     }
     let first_event = of_slot.values().filter_map(|seqs| first_excess(bound, seqs)).min().copied();
-    Checked {
+    ExpectationResult {
         what: "effects per slot".to_owned(),
         expected: bound.to_string(),
         observed: most.to_string(),
@@ -114,7 +114,7 @@ fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
     }
 }
 
-fn check_missed(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
+fn check_missed(bound: Bound, verdict: &Verdict, events: &[Event]) -> ExpectationResult {
     let missed = &verdict.missed_slots;
     let count = missed.len() as u64;
     // A count that was cut proves only that a limit was reached.
@@ -123,7 +123,7 @@ fn check_missed(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
         let is = |event: &&Event| matches!(&event.kind, Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } if slot == missed);
         events.iter().find(is).map(|event| event.seq)
     };
-    Checked {
+    ExpectationResult {
         what: "missed slots".to_owned(),
         expected: bound.to_string(),
         observed: verdict.missed_in_words(),
@@ -135,9 +135,9 @@ fn check_missed(bound: Bound, verdict: &Verdict, events: &[Event]) -> Checked {
 
 /// Checks that every lock takeover took a time within `bound`. Fails if there was no takeover, because nothing was
 /// tested then.
-fn check_takeovers(bound: Bound, takeovers: &[Option<u64>]) -> Checked {
+fn check_takeovers(bound: Bound, takeovers: &[Option<u64>]) -> ExpectationResult {
     let shown = |ms: &Option<u64>| ms.map_or_else(|| "none".to_owned(), |ms| format!("{ms} ms"));
-    Checked {
+    ExpectationResult {
         what: "takeover".to_owned(),
         expected: format!("{bound} ms"),
         observed: match takeovers {
@@ -155,14 +155,14 @@ fn check_outcomes(
     expected: &[Outcome],
     found: &BTreeMap<String, Vec<Outcome>>,
     events: &[Event],
-) -> Checked {
+) -> ExpectationResult {
     let observed = found.get(replica).map_or(&[][..], |outcomes| &outcomes[..]);
     let differs = (0..expected.len().max(observed.len())).find(|at| expected.get(*at) != observed.get(*at));
     let list = |outcomes: &[Outcome]| match outcomes {
         [] => "none".to_owned(),
         _ => outcomes.iter().map(|outcome| outcome.name()).collect::<Vec<_>>().join(", "),
     };
-    Checked {
+    ExpectationResult {
         what: format!("outcomes of {replica}"),
         expected: list(expected),
         observed: list(observed),
@@ -186,7 +186,7 @@ fn last_event_of_attempt(replica: &str, at: usize, events: &[Event]) -> Option<u
     attempts.into_values().nth(at)
 }
 
-fn check_events(expected: &ExpectEvent, events: &[Event]) -> Checked {
+fn check_events(expected: &ExpectEvent, events: &[Event]) -> ExpectationResult {
     let mut matching = sorted_by_time(events);
     matching.retain(|event| expected.event.matches(event));
     let count = matching.len() as u64;
@@ -218,7 +218,7 @@ fn check_events(expected: &ExpectEvent, events: &[Event]) -> Checked {
         observed += &nearest(expected, events);
     }
     let first_event = first_excess(expected.count, &matching).or(too_late).or(group_excess);
-    Checked {
+    ExpectationResult {
         what: format!("event {}", pattern_in_words(&expected.event)),
         expected: expected_text,
         observed,

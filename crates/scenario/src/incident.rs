@@ -10,12 +10,12 @@ use domain::incident::Incident;
 use domain::setup::{Gated, Handler, Setup, restart_delay_ms};
 use domain::strategy::{LockAt, SYNC_STANDBY, StrategyInfo};
 
-use self::Part::{A, All, B};
+use self::Actor::{A, All, B};
 use crate::{Expect, Scenario, Step};
 
 /// Who makes a move.
 #[derive(Clone, Copy)]
-enum Part {
+enum Actor {
     A,
     /// Every replica but A.
     B,
@@ -33,9 +33,9 @@ pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
 /// Like [`script`], with so many replicas, but at least two. They keep their names, and the first one plays A.
 pub fn script_among(incident: Incident, wanted: &Setup, replicas: usize) -> Option<Scenario> {
     let info = wanted.info(&wanted.strategy).filter(|_| wanted.allows(incident))?;
-    let setup = adapted(incident, wanted, replicas.max(2));
+    let setup = setup_for(incident, wanted, replicas.max(2));
     let schedule = setup.catalog().into_iter().next()?.name;
-    let mut script = Script { setup, info, schedule, actions: Vec::new() };
+    let mut script = IncidentScript { setup, info, schedule, actions: Vec::new() };
     match incident {
         Incident::WakeTogether => script.wake_together(),
         Incident::LateTimer => script.late_timer(),
@@ -61,8 +61,8 @@ pub fn script_among(incident: Incident, wanted: &Setup, replicas: usize) -> Opti
 
 /// The wanted set-up, with what the story takes for granted: equal replicas that do not wait for a busy lock, and
 /// a job that fits into its lease, unless the story needs a long one.
-fn adapted(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
-    let patient = Setup::by_hand();
+fn setup_for(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
+    let by_hand = Setup::by_hand();
     let mut setup = Setup {
         replicas: wanted.replicas_resized(replicas),
         replica: Default::default(),
@@ -70,9 +70,9 @@ fn adapted(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
         cron: false,
         retry: wanted.retry || wanted.retries_by_itself(),
         acquire_timeout_ms: 0,
-        work_ms: wanted.work_ms.min(patient.work_ms),
-        store_timeout_ms: wanted.store_timeout_ms.max(patient.store_timeout_ms),
-        node_timeout_ms: wanted.node_timeout_ms.max(patient.node_timeout_ms),
+        work_ms: wanted.work_ms.min(by_hand.work_ms),
+        store_timeout_ms: wanted.store_timeout_ms.max(by_hand.store_timeout_ms),
+        node_timeout_ms: wanted.node_timeout_ms.max(by_hand.node_timeout_ms),
         ..wanted.clone()
     };
     setup.schedules.iter_mut().for_each(|schedule| schedule.work_ms = None);
@@ -89,20 +89,20 @@ fn adapted(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
     setup
 }
 
-struct Script {
+struct IncidentScript {
     setup: Setup,
     info: StrategyInfo,
     schedule: String,
     actions: Vec<Action>,
 }
 
-impl Script {
+impl IncidentScript {
     fn wake_together(&mut self) {
         if self.has_fleet() {
             self.wake(All);
             self.run(All, Milestone::Done);
         } else {
-            self.meet();
+            self.b_asks_before_a_pays();
             self.run(A, Milestone::Done);
         }
         self.retry(B, Milestone::Done);
@@ -126,7 +126,7 @@ impl Script {
     }
 
     fn crash(&mut self, at: Milestone) {
-        self.meet();
+        self.b_asks_before_a_pays();
         self.run(A, at);
         self.actions.push(Action::Kill(self.names(A)));
         if self.info.has_lease || self.setup.strategy.own().is_some() {
@@ -136,7 +136,7 @@ impl Script {
     }
 
     fn long_pause(&mut self) {
-        self.meet();
+        self.b_asks_before_a_pays();
         self.actions.extend([Action::Pause(self.names(A)), Action::PassLease]);
         self.retry(B, Milestone::Done);
         self.actions.push(Action::Resume(self.names(A)));
@@ -185,7 +185,7 @@ impl Script {
                 self.actions.push(Action::Node(NodeAction::Start(store)));
             }
         }
-        self.challenge();
+        self.b_asks_late();
     }
 
     fn fail_over(&mut self) {
@@ -202,11 +202,11 @@ impl Script {
             self.run(A, Milestone::Effect);
         }
         self.actions.push(Action::Failover(store));
-        self.challenge();
+        self.b_asks_late();
     }
 
     /// B gets the tick only now. If it gets the lock too, A pays first.
-    fn challenge(&mut self) {
+    fn b_asks_late(&mut self) {
         self.wake(B);
         self.run(B, Milestone::Effect);
         self.run(A, Milestone::Done);
@@ -214,7 +214,7 @@ impl Script {
     }
 
     /// Both get the tick. A is about to pay when B asks for the lock. A fleet asks right after A.
-    fn meet(&mut self) {
+    fn b_asks_before_a_pays(&mut self) {
         self.wake(All);
         self.run(if self.has_fleet() { All } else { A }, Milestone::Effect);
         self.run(B, Milestone::Done);
@@ -228,7 +228,7 @@ impl Script {
         self.setup.replicas.len() > 2
     }
 
-    fn names(&self, part: Part) -> Vec<String> {
+    fn names(&self, part: Actor) -> Vec<String> {
         let all = &self.setup.replicas;
         match part {
             A => all[..1].to_vec(),
@@ -237,24 +237,24 @@ impl Script {
         }
     }
 
-    fn wake(&mut self, part: Part) {
+    fn wake(&mut self, part: Actor) {
         let to = Some(self.names(part));
         let again = self.actions.iter().any(|action| matches!(action, Action::Fire(_)));
         self.actions.push(Action::Fire(Fire { schedule: self.schedule.clone(), to, again }));
     }
 
-    fn retry(&mut self, part: Part, until: Milestone) {
+    fn retry(&mut self, part: Actor, until: Milestone) {
         if self.setup.retry && self.info.lock_at != LockAt::Nowhere {
             self.step(part);
             self.run(part, until);
         }
     }
 
-    fn step(&mut self, part: Part) {
+    fn step(&mut self, part: Actor) {
         self.actions.push(Action::step(&self.names(part), None));
     }
 
-    fn run(&mut self, part: Part, until: Milestone) {
+    fn run(&mut self, part: Actor, until: Milestone) {
         self.actions.push(Action::step(&self.names(part), Some(until)));
     }
 }

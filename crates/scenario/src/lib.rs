@@ -34,7 +34,7 @@ mod script_state;
 pub(crate) mod toml_text;
 pub(crate) mod write;
 
-pub use check::Checked;
+pub use check::ExpectationResult;
 pub use problem::Problem;
 
 /// The manual of the scenario file format. `aegis format` prints it.

@@ -90,7 +90,7 @@ fn clause(event: &Event) -> String {
         Kind::EffectSent { slot, sink, epoch, .. } => {
             format!("{who} sent its payment for the tick {slot} to the {sink}{}", with_epoch(*epoch))
         }
-        Kind::EffectAnswered { answer, .. } => format!("{who} noted that its payment {}", fate(answer)),
+        Kind::EffectAnswered { answer, .. } => format!("{who} noted that its payment {}", effect_result(answer)),
         Kind::Left { lock, why, .. } => format!("{who} left the critical section of {lock}{}", because(why)),
         Kind::Finished { slot, outcome, why, .. } => {
             format!("{who} finished the tick {slot} as {}{}", outcome.name(), because(why))
@@ -122,7 +122,7 @@ fn clause(event: &Event) -> String {
             format!("{who} accepted {}'s payment for the tick {slot}, which then had {nth} payments", attempt.replica)
         }
         Kind::EffectSettled { attempt, slot, answer, .. } => {
-            format!("{}'s payment for the tick {slot} reached {who} and {}", attempt.replica, fate(answer))
+            format!("{}'s payment for the tick {slot} reached {who} and {}", attempt.replica, effect_result(answer))
         }
     }
 }
@@ -145,7 +145,7 @@ fn process_change(state: ProcessState) -> &'static str {
     }
 }
 
-fn fate(answer: &EffectAnswer) -> String {
+fn effect_result(answer: &EffectAnswer) -> String {
     match answer {
         EffectAnswer::Accepted => "was accepted".to_owned(),
         _ if answer.is_ignored_repeat() => "was ignored as a repeat".to_owned(),

@@ -59,7 +59,7 @@ pub trait Strategy: Clone + Eq + Hash + Debug + Send + 'static {
 pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
     /// How the command acts on a simulated store. Used by tests and by the model checker, but not by the driver.
     type Store: Clone + Eq + Hash + Debug + Default;
-    fn wire(&self) -> Wire;
+    fn wire(&self) -> WireCommand;
     /// Run the command on the model. `store_now` is the time of the store's clock.
     fn apply(&self, store: &mut Self::Store, store_now: At) -> Reply;
 
@@ -95,7 +95,7 @@ pub enum Language {
 
 /// A command in the form in which it is sent to a store: its text and parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wire {
+pub struct WireCommand {
     /// The command's name, such as `acquire` or `release`. The gate before it is called `send:<name>`.
     pub name: CommandName,
     pub language: Language,

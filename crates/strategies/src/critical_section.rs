@@ -33,7 +33,7 @@ pub(super) fn end_after_answer(answer: &EffectAnswer) -> AttemptEnd {
 
 /// The lock as it was granted to an attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Grant {
+pub(super) struct HeldLock {
     pub token: Option<Token>,
     pub epoch: Option<u64>,
     /// Until when the replica trusts the grant. `None`: the grant does not expire.
@@ -84,8 +84,8 @@ pub(super) struct CriticalSection {
 impl CriticalSection {
     /// Ask the driver to enter the critical section. If `stubborn` is set, the job's handler keeps working past the
     /// grant's deadline once it has started.
-    pub fn enter<O>(attempt: AttemptId, grant: Grant, stubborn: bool, out: &mut Vec<Output<O>>) -> CriticalSection {
-        let Grant { token, epoch, not_after, nodes } = grant;
+    pub fn enter<O>(attempt: AttemptId, grant: HeldLock, stubborn: bool, out: &mut Vec<Output<O>>) -> CriticalSection {
+        let HeldLock { token, epoch, not_after, nodes } = grant;
         out.push(Output::Enter { attempt: attempt.clone(), token, epoch, not_after, nodes });
         let deadline = not_after.filter(|_| !stubborn);
         CriticalSection {

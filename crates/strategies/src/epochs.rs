@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::LockName;
 use domain::strategy::epochs::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
 
-use crate::contract::{Language, Param, Reply, Wire};
+use crate::contract::{Language, Param, Reply, WireCommand};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum EpochStatement {
@@ -44,7 +44,7 @@ impl EpochStatement {
     }
 
     /// Returns the SQL text and parameters to send. See [`Op::wire`](crate::Op::wire).
-    pub fn wire(&self) -> Wire {
+    pub fn wire(&self) -> WireCommand {
         let name_of = |lock: &LockName| Param::Text(lock.clone());
         let (name, text, params) = match self {
             EpochStatement::Mint => (CommandName::Mint, MINT, Vec::new()),
@@ -58,7 +58,7 @@ impl EpochStatement {
                 vec![name_of(lock), int(*epoch), seen.map_or(Param::Null, int)],
             ),
         };
-        Wire { name, language: Language::Sql, text, params }
+        WireCommand { name, language: Language::Sql, text, params }
     }
 
     /// Simulates the statement on the in-memory `tables`, and returns the reply that Postgres would give.

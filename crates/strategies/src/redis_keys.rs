@@ -6,9 +6,9 @@ use domain::event::CommandName;
 use domain::ids::{At, Endpoint, LockName, Token};
 use domain::strategy::redis_keys::*;
 
-use crate::contract::{Language, Op, Param, Reply, Why, Wire};
+use crate::contract::{Language, Op, Param, Reply, Why, WireCommand};
 use crate::epochs::{EpochStatement, EpochTables};
-use crate::lease::{AcquireReply, LockRequest};
+use crate::lease::{AcquireReply, LeaseRequest};
 
 /// A command to a Redis node, or a statement to Postgres about epochs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -62,7 +62,7 @@ pub enum KeyAction {
 
 impl KeyAction {
     /// The command that performs this action on the lock's key on one node.
-    pub(crate) fn command(self, request: &LockRequest, node: Endpoint) -> KeyCommand {
+    pub(crate) fn command(self, request: &LeaseRequest, node: Endpoint) -> KeyCommand {
         let (lock, token) = (request.lock.clone(), request.token.clone());
         KeyCommand { action: self, node, lock, token, by_hash: false }
     }
@@ -95,7 +95,7 @@ impl KeyLockModel {
 impl Op for KeyLockCommand {
     type Store = KeyLockModel;
 
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         match self {
             KeyLockCommand::Key(command) => command.wire(),
             KeyLockCommand::Epoch(statement) => statement.wire(),
@@ -111,7 +111,7 @@ impl Op for KeyLockCommand {
 }
 
 impl KeyCommand {
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         let int = |n: u64| Param::Int(i64::try_from(n).unwrap_or(i64::MAX));
         let (key, token) = (Param::Key(self.lock.clone()), Param::Text(self.token.0.clone()));
         let lua = if self.by_hash { Language::LuaByHash } else { Language::Lua };
@@ -143,7 +143,7 @@ impl KeyCommand {
             KeyAction::Shorten { rest_ms } => (CommandName::Release, plain, EXPIRE, vec![key, int(rest_ms)]),
             KeyAction::Wait { timeout_ms } => (CommandName::Confirm, plain, WAIT, vec![int(timeout_ms)]),
         };
-        Wire { name, language, text, params }
+        WireCommand { name, language, text, params }
     }
 
     fn apply(&self, store: &mut KeyLockModel, now: At) -> Reply {

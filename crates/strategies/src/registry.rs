@@ -36,7 +36,7 @@ macro_rules! registry {
             if info.name == strategy::your_lock::INFO.name {
                 return Ok(visitor.visit::<crate::your_lock::YourLock>(None));
             }
-            Ok(visitor.visit::<own::OwnLock>(None))
+            Ok(visitor.visit::<own::OwnLockMachine>(None))
         }
 
         /// Like [`dispatch`], but for the model checker. Returns `None` if no built-in strategy has this name.

@@ -147,7 +147,7 @@ impl<S: Strategy> FakeDriver<S> {
         self
     }
 
-    pub fn last_command(&self) -> Wire {
+    pub fn last_command(&self) -> WireCommand {
         self.sent.last().expect("a command was sent").2.wire()
     }
 }

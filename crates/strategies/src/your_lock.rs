@@ -5,8 +5,8 @@ use domain::setup::Setup;
 use domain::strategy::StrategyInfo;
 use domain::strategy::your_lock::{INFO, Script};
 
-use crate::contract::{Language, Op, Param, Reply, Session, Wire};
-use crate::lease::{AcquireReply, LeaseMachine, LeaseStrategy, LockRequest};
+use crate::contract::{Language, Op, Param, Reply, Session, WireCommand};
+use crate::lease::{AcquireReply, LeaseMachine, LeaseRequest, LeaseStrategy};
 use crate::redis_keys::read_acquire_reply;
 
 pub type YourLock = LeaseMachine<ScriptCalls>;
@@ -21,7 +21,7 @@ pub struct ScriptCall {
 }
 
 /// The script gets the key, the token and the `numbers`.
-fn call(script: Script, request: &LockRequest, numbers: &[u64]) -> ScriptCall {
+fn call(script: Script, request: &LeaseRequest, numbers: &[u64]) -> ScriptCall {
     let mut params = vec![Param::Key(request.lock.clone()), Param::Text(request.token.0.clone())];
     params.extend(numbers.iter().map(|number| Param::Int(number.cast_signed())));
     ScriptCall { script, params }
@@ -30,8 +30,8 @@ fn call(script: Script, request: &LockRequest, numbers: &[u64]) -> ScriptCall {
 impl Op for ScriptCall {
     type Store = ();
 
-    fn wire(&self) -> Wire {
-        Wire {
+    fn wire(&self) -> WireCommand {
+        WireCommand {
             name: self.script.command(),
             language: Language::Lua,
             text: self.script.placeholder(),
@@ -59,20 +59,20 @@ impl LeaseStrategy for ScriptCalls {
         Vec::new()
     }
 
-    fn acquire(&self, request: &LockRequest, lease_ms: u64, _: Endpoint) -> ScriptCall {
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, _: Endpoint) -> ScriptCall {
         call(Script::Acquire, request, &[lease_ms])
     }
 
-    fn renew(&self, request: &LockRequest, lease_ms: u64, now: At, _: Endpoint) -> ScriptCall {
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, now: At, _: Endpoint) -> ScriptCall {
         call(Script::Renew, request, &[lease_ms, now.0])
     }
 
-    fn release(&self, request: &LockRequest, _: Endpoint) -> ScriptCall {
+    fn release(&self, request: &LeaseRequest, _: Endpoint) -> ScriptCall {
         call(Script::Release, request, &[])
     }
 
     /// No night keeps the lock for a minimum time.
-    fn release_after(&self, request: &LockRequest, _: u64, at: Endpoint) -> ScriptCall {
+    fn release_after(&self, request: &LeaseRequest, _: u64, at: Endpoint) -> ScriptCall {
         self.release(request, at)
     }
 

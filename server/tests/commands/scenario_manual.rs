@@ -1,7 +1,7 @@
 //! Tests that the example in `docs/reference/scenarios.md` behaves as that document describes.
 
 use domain::guard::Guard;
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use scenario::{FORMAT, Scenario};
 
 use crate::common;
@@ -20,9 +20,9 @@ async fn example_holds_with_the_guard_and_fails_without() {
     let guarded = example();
     assert_eq!(guarded.setup.guard, [Guard::CurrentEpoch]);
     let finished = run(&lab, &guarded, None).await;
-    assert_eq!(finished.outcome, Outcome::Held, "{:#?}", finished.checks);
+    assert_eq!(finished.outcome, RunOutcome::Held, "{:#?}", finished.checks);
     let mut open = guarded.clone();
     open.setup.guard.clear();
-    assert_eq!(run(&lab, &open, None).await.outcome, Outcome::Failed);
+    assert_eq!(run(&lab, &open, None).await.outcome, RunOutcome::Failed);
     lab.close().await;
 }

@@ -140,7 +140,7 @@ fn every_broken_variant_is_caught() {
         .filter_map(|(name, path)| {
             let (right, wrong) = (files.get(name.strip_suffix("-wrong")?)?, read(path).setup);
             let breaks = wrong.strategy.variant.is_some() || !wrong.broken_parts.is_empty();
-            breaks.then_some(Changed { path: right, strategy: wrong.strategy, parts: wrong.broken_parts })
+            breaks.then_some(ScenarioVariant { path: right, strategy: wrong.strategy, parts: wrong.broken_parts })
         })
         .collect();
     for (changed, outcome, report) in run_changed(&changed) {
@@ -162,7 +162,11 @@ fn every_helpful_variant_is_needed_by_a_file() {
         .values()
         .map(|path| (path, read(path).setup.strategy))
         .filter(|(_, name)| strategy::find(name).unwrap().1.is_some_and(helps))
-        .map(|(path, name)| Changed { path, strategy: StrategyName { variant: None, ..name }, parts: Vec::new() })
+        .map(|(path, name)| ScenarioVariant {
+            path,
+            strategy: StrategyName { variant: None, ..name },
+            parts: Vec::new(),
+        })
         .collect();
     for (changed, outcome, report) in run_changed(&without) {
         // With its strategy variant removed, a scenario may wait for an event that never happens, so allow an
@@ -178,17 +182,17 @@ fn every_helpful_variant_is_needed_by_a_file() {
 
 /// A scenario file, and the strategy and deliberately broken components to substitute when running it.
 #[derive(Debug)]
-struct Changed<'a> {
+struct ScenarioVariant<'a> {
     path: &'a PathBuf,
     strategy: StrategyName,
     parts: Vec<String>,
 }
 
 /// Runs each scenario with its overrides. Returns the outcome and the JSON report of each run.
-fn run_changed<'a>(all: &'a [Changed<'a>]) -> Vec<(&'a Changed<'a>, String, Value)> {
+fn run_changed<'a>(all: &'a [ScenarioVariant<'a>]) -> Vec<(&'a ScenarioVariant<'a>, String, Value)> {
     assert!(!all.is_empty());
     let folder = common::data_dir();
-    let write = |(nth, changed): (usize, &Changed)| {
+    let write = |(nth, changed): (usize, &ScenarioVariant)| {
         let mut scenario = read(changed.path);
         scenario.setup.strategy = changed.strategy.clone();
         scenario.setup.broken_parts.clone_from(&changed.parts);

@@ -20,7 +20,7 @@ use strategies::pg_claim::{
     ClaimAction, ClaimRow, ClaimStatement, ClaimTables, Claimer, CompletionCheck, FinalState, SlotState,
 };
 use strategies::pg_row_lock::{RowLockAction, RowLockStatement, RowLockTables};
-use strategies::{Op, Wire};
+use strategies::{Op, WireCommand};
 use tokio::runtime::Runtime;
 use tokio_stream::StreamExt;
 
@@ -29,7 +29,7 @@ use crate::common;
 const HOUR_MS: u64 = 3_600_000;
 
 /// Run a statement on Postgres, and read the reply like a replica does.
-async fn on_postgres(postgres: &mut PgConnection, wire: Wire) -> Reply {
+async fn on_postgres(postgres: &mut PgConnection, wire: WireCommand) -> Reply {
     let mut query = sqlx::query(wire.text);
     for param in wire.params {
         query = match param {
@@ -72,13 +72,13 @@ fn values(row: &PgRow) -> Vec<Param> {
 /// Runs a property test with random statement sequences against a real Postgres.
 fn check<T: std::fmt::Debug, F: Future<Output = Result<(), TestCaseError>>>(
     series: impl Strategy<Value = Vec<T>>,
-    run: impl Fn(Shared, Vec<T>) -> F,
+    run: impl Fn(SharedArena, Vec<T>) -> F,
 ) {
     let runtime = Runtime::new().unwrap();
     let data = common::data_dir();
     let (lab, arena) = runtime.block_on(async {
         let lab = common::lab(data.path()).await;
-        let arena = Shared::new(lab.arena(&BTreeMap::new()).await.unwrap());
+        let arena = SharedArena::new(lab.arena(&BTreeMap::new()).await.unwrap());
         (lab, arena)
     });
     let mut runner = TestRunner::new(Config { cases: 60, failure_persistence: None, ..Config::default() });
@@ -94,11 +94,11 @@ fn check<T: std::fmt::Debug, F: Future<Output = Result<(), TestCaseError>>>(
 
 /// The running stores that all cases of a property test share.
 #[derive(Clone)]
-struct Shared(std::rc::Rc<RefCell<Option<Arena>>>);
+struct SharedArena(std::rc::Rc<RefCell<Option<Arena>>>);
 
-impl Shared {
+impl SharedArena {
     fn new(arena: Arena) -> Self {
-        Shared(std::rc::Rc::new(RefCell::new(Some(arena))))
+        SharedArena(std::rc::Rc::new(RefCell::new(Some(arena))))
     }
 
     async fn connect(&self) -> PgConnection {

@@ -55,12 +55,12 @@ fn commands() -> impl Strategy<Value = KeyLockCommand> {
     prop_oneof![4 => of_key, 1 => of_epoch.prop_map(KeyLockCommand::Epoch)]
 }
 
-struct Stores {
+struct RealStores {
     nodes: BTreeMap<u8, MultiplexedConnection>,
     postgres: sqlx::PgConnection,
 }
 
-impl Stores {
+impl RealStores {
     async fn empty(&mut self) {
         for node in self.nodes.values_mut() {
             redis::cmd("FLUSHALL").query_async::<()>(node).await.unwrap();
@@ -173,7 +173,7 @@ fn key_commands_do_the_same_in_the_model_and_in_redis() {
         for node in NODES {
             nodes.insert(node, arena.connect_redis(node).await.unwrap());
         }
-        let stores = Stores { nodes, postgres: arena.connect_postgres().await.unwrap() };
+        let stores = RealStores { nodes, postgres: arena.connect_postgres().await.unwrap() };
         (lab, arena, RefCell::new(stores))
     });
     let took_effect = Cell::new(0_u64);

@@ -61,7 +61,7 @@ fn the_exit_status_shows_the_result() {
 
     let mut piped = Command::new(aegis());
     piped.args(["run", "--data-dir"]).arg(data.path()).arg("-").stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut piped = Killed(piped.spawn().unwrap());
+    let mut piped = KillOnDrop(piped.spawn().unwrap());
     piped.0.stdin.take().unwrap().write_all(GOOD.as_bytes()).unwrap();
     let mut out = String::new();
     piped.0.stdout.take().unwrap().read_to_string(&mut out).unwrap();
@@ -131,7 +131,7 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
         let mut command = Command::new("env");
         command.arg("--default-signal=HUP").arg(aegis());
         command.args(["run", "--jobs", "1", "--data-dir"]).arg(data.path()).args(files);
-        let mut child = Killed(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
+        let mut child = KillOnDrop(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
         let mut out = BufReader::new(child.0.stdout.take().unwrap());
         let mut first = String::new();
         out.read_line(&mut first).unwrap();
@@ -157,9 +157,9 @@ async fn after_a_signal_it_reports_finished_runs_and_leaves_no_process_or_folder
 }
 
 /// Kills the process when the test ends, also if it fails.
-struct Killed(Child);
+struct KillOnDrop(Child);
 
-impl Drop for Killed {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         // Ignore errors, because the process may have exited already.
         let _ = self.0.kill();

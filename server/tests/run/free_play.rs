@@ -13,10 +13,10 @@ use domain::event::{Event, Kind};
 use domain::guard::Guard;
 use domain::judge::Verdict;
 use domain::setup::SetupChange;
-use domain::strategy::{self, StrategyInfo, LockAt};
+use domain::strategy::{self, LockAt, StrategyInfo};
 use engine::lab::Lab;
 use engine::run::move_list::{ListedMove, parse_address};
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use film::{Film, Focus, Index};
 use futures_util::{FutureExt, StreamExt, stream};
 use rand::rngs::StdRng;
@@ -87,7 +87,7 @@ async fn play_all(seeds: impl Iterator<Item = u64>) {
     let archive = RunArchive::new(lab.clone());
     let sessions = Sessions::new(lab.clone(), archive.clone(), Limits { sessions: AT_A_TIME, ..Limits::default() });
     let play = async |seed: u64| {
-        let mut game = Box::pin(Game::begin(&sessions, seed)).await;
+        let mut game = Box::pin(RandomSession::begin(&sessions, seed)).await;
         let played = AssertUnwindSafe(Box::pin(game.play(&lab, &archive, &sessions))).catch_unwind().await;
         game.live.close().await;
         let panic = played.err()?;
@@ -101,7 +101,7 @@ async fn play_all(seeds: impl Iterator<Item = u64>) {
 }
 
 /// A session, and what its page has received of it.
-struct Game {
+struct RandomSession {
     live: Arc<LiveSession>,
     random: StdRng,
     transcript: Vec<String>,
@@ -110,8 +110,8 @@ struct Game {
     state: RunState,
 }
 
-impl Game {
-    async fn begin(sessions: &Sessions, seed: u64) -> Game {
+impl RandomSession {
+    async fn begin(sessions: &Sessions, seed: u64) -> RandomSession {
         let mut random = StdRng::seed_from_u64(seed);
         let guard = [Guard::UniqueSlot, Guard::MaxSeen, Guard::CurrentEpoch].get(random.random_range(0..6));
         let is_short = seed.is_multiple_of(SHORT_LEASE_EVERY) && lock_of(seed).has_lease;
@@ -132,11 +132,11 @@ impl Game {
         let transcript = vec![to_toml_inline(&Action::Set(set.clone())), format!("{} replicas", replicas.unwrap_or(2))];
         let live =
             sessions.start(&format!("learner-{seed}"), Start { set, replicas, ..Start::default() }).await.unwrap();
-        Game { transcript, ..Game::on(live, random) }
+        RandomSession { transcript, ..RandomSession::on(live, random) }
     }
 
-    fn on(live: Arc<LiveSession>, random: StdRng) -> Game {
-        Game {
+    fn on(live: Arc<LiveSession>, random: StdRng) -> RandomSession {
+        RandomSession {
             live,
             random,
             transcript: Vec::new(),
@@ -184,7 +184,7 @@ impl Game {
 
         let scenario = Scenario::parse(&file).unwrap_or_else(|problems| panic!("{file}\n{problems:#?}"));
         let replayed = Box::pin(run(lab, &scenario, None)).await;
-        assert_eq!(replayed.outcome, Outcome::Held, "{file}");
+        assert_eq!(replayed.outcome, RunOutcome::Held, "{file}");
         assert_same("the saved file", &shown.outcomes, &outcomes(&replayed.verdict));
     }
 
@@ -199,10 +199,11 @@ impl Game {
     }
 
     /// Opens a link to moves, which ends this game's session.
-    async fn follow(&self, sessions: &Sessions, link: &str) -> Picture {
+    async fn follow(&self, sessions: &Sessions, link: &str) -> PageSnapshot {
         let query: BTreeMap<_, _> = url::form_urlencoded::parse(link.split_once('?').unwrap().1.as_bytes()).collect();
         let (setup, moves) = parse_address(&query["setup"], &query["do"]).expect("the link is refused");
-        let mut other = Game::on(sessions.replace(self.live.owner(), setup).await.unwrap(), StdRng::seed_from_u64(0));
+        let mut other =
+            RandomSession::on(sessions.replace(self.live.owner(), setup).await.unwrap(), StdRng::seed_from_u64(0));
         let _watching = other.live.watch();
         let is_played = other.live.play(moves.into_iter().map(ListedMove::listed).collect()).await;
         let picture = other.picture_at_rest().await;
@@ -291,14 +292,14 @@ impl Game {
         Film::indexed(&self.events, &self.index, &focus(), &self.state.verdict().ticks).unwrap()
     }
 
-    async fn picture_at_rest(&mut self) -> Picture {
+    async fn picture_at_rest(&mut self) -> PageSnapshot {
         self.live.come_to_rest().await;
         self.receive();
         let run = &self.state;
         let step = |name: &String| format!("{}: {:?}", controls::step_label(run, name), controls::step(run, name));
         let mut buttons: Vec<String> = run.replicas.keys().map(step).collect();
         buttons.push(format!("{:?}, {:?}", controls::pass_lease(run), controls::next_tick(run, JOB)));
-        Picture { frame: last_frame(&self.film()), outcomes: outcomes(run.verdict()), buttons }
+        PageSnapshot { frame: last_frame(&self.film()), outcomes: outcomes(run.verdict()), buttons }
     }
 }
 
@@ -321,14 +322,14 @@ fn from_menu(random: &mut StdRng, mut entries: Vec<Entry>) -> Action {
     }
 }
 
-struct Picture {
+struct PageSnapshot {
     frame: Vec<String>,
     outcomes: Vec<String>,
     buttons: Vec<String>,
 }
 
-impl Picture {
-    fn assert_is(&self, what: &str, expected: &Picture) {
+impl PageSnapshot {
+    fn assert_is(&self, what: &str, expected: &PageSnapshot) {
         assert_same(what, &expected.frame, &self.frame);
         assert_same(what, &expected.outcomes, &self.outcomes);
         assert_same(what, &expected.buttons, &self.buttons);

@@ -3,7 +3,7 @@
 
 use domain::event::{Kind, ProcessName, ProcessState, Reply};
 use domain::machine::LockState;
-use engine::run::runner::Outcome;
+use engine::run::runner::RunOutcome;
 
 use super::{assert_held, count, run_text};
 
@@ -151,7 +151,7 @@ overlaps = 0
 "#,
     )
     .await;
-    assert!(matches!(finished.outcome, Outcome::Inconclusive(_)), "{:?}", finished.outcome);
+    assert!(matches!(finished.outcome, RunOutcome::Inconclusive(_)), "{:?}", finished.outcome);
 }
 
 #[tokio::test]
@@ -186,7 +186,7 @@ overlaps = 0
 "#
         ))
         .await;
-        let Outcome::Inconclusive(why) = finished.outcome else { panic!("{:?}", finished.outcome) };
+        let RunOutcome::Inconclusive(why) = finished.outcome else { panic!("{:?}", finished.outcome) };
         assert!(why.contains("A did not reach gate done within 100 ms") && why.contains(cause), "{why}");
         assert!(why.ends_with("a higher `limit_ms` gives the step more time"), "{why}");
     }
@@ -219,7 +219,7 @@ assert = { lock = "held" }
 "#,
     )
     .await;
-    assert_eq!(finished.outcome, Outcome::Failed);
+    assert_eq!(finished.outcome, RunOutcome::Failed);
     assert!(finished.checks[0].observed.contains("is Free, but must be Held"), "{:?}", finished.checks);
 }
 

@@ -5,7 +5,7 @@ use domain::event::{CommandName, EndReason, Kind};
 use domain::machine::LockState;
 use domain::setup::Setup;
 use engine::run::actions::step as execute;
-use engine::run::environment::{Environment, RunPlan};
+use engine::run::environment::{Environment, RunSpec};
 use serde_json::json;
 
 use super::common::{data_dir, lab};
@@ -98,7 +98,7 @@ outcomes = { A = ["skipped"], B = ["executed"] }
 async fn changes_of_redis_keys_are_logged() {
     let data = data_dir();
     let lab = lab(data.path()).await;
-    let plan = RunPlan {
+    let plan = RunSpec {
         id: engine::run::log::new_run_id(),
         name: "keys".to_owned(),
         title: "A key is set and expires".to_owned(),

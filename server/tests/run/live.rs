@@ -9,7 +9,7 @@ use domain::ids::Gate;
 use domain::setup::{Gated, Setup, SetupChange};
 use domain::situation::{Obstacle, Status};
 use engine::lab::Lab;
-use engine::run::ActError;
+use engine::run::ActionError;
 use engine::run::log::Log;
 use scenario::Scenario;
 use server::control::archive::RunArchive;
@@ -78,7 +78,7 @@ async fn a_session_can_be_saved_as_a_scenario_and_its_run_is_stored() {
     wait_for_event(&log, "grant under pg-lease", |kind| matches!(kind, Kind::Granted { .. })).await;
     live.act(Action::Pause(vec!["A".to_owned()])).await.unwrap();
     let again = live.act(Action::Pause(vec!["A".to_owned()])).await.unwrap_err();
-    assert!(matches!(again, ActError::Impossible(Obstacle::Replica(_, Status::Paused))), "{again}");
+    assert!(matches!(again, ActionError::Impossible(Obstacle::Replica(_, Status::Paused))), "{again}");
     let unknown = live.act(Action::Kill(vec!["Z".to_owned()])).await.unwrap_err();
     assert_eq!(unknown.to_string(), "there is no replica Z; choose from A, B, C");
 
@@ -94,7 +94,7 @@ async fn a_session_can_be_saved_as_a_scenario_and_its_run_is_stored() {
     assert_eq!(archive.log(&id).await.unwrap().newest(), log.newest(), "the whole log is stored");
     let listed = archive.list(OWNER).await.unwrap();
     assert_eq!((listed.len(), listed[0].counted.unwrap().effects_per_slot), (1, 3));
-    assert!(matches!(live.act(Action::Resume(vec!["A".to_owned()])).await, Err(ActError::Ended)));
+    assert!(matches!(live.act(Action::Resume(vec!["A".to_owned()])).await, Err(ActionError::Ended)));
     lab.close().await;
 }
 
@@ -115,7 +115,7 @@ async fn a_step_of_a_working_replica_is_refused_at_once() {
     wait_for_event(&log, "replica at work", |kind| matches!(kind, Kind::Entered { .. })).await;
     let step = timeout(Duration::from_secs(20), live.act(advance(None)));
     let refused = step.await.expect("the step does not wait for the work").unwrap_err();
-    assert!(matches!(refused, ActError::AtWork { .. }), "{refused}");
+    assert!(matches!(refused, ActionError::AtWork { .. }), "{refused}");
     assert!(refused.to_string().contains("a higher `limit_ms` gives the step more time"), "{refused}");
     assert!(
         refused.to_string().contains("A is running its job") && refused.to_string().contains("the job ends within"),
@@ -226,7 +226,7 @@ async fn replicas_can_be_added_and_removed_and_schedules_changed() {
     let many = live.act(Action::Add(names[..6].to_vec())).await.unwrap();
     assert!(many > 0);
     let more = live.act(Action::Add(('K'..='Z').map(String::from).collect())).await.unwrap_err();
-    assert!(matches!(more, ActError::TooMany { most: 24, .. }), "{more}");
+    assert!(matches!(more, ActionError::TooMany { most: 24, .. }), "{more}");
     sessions.close_all().await;
     lab.close().await;
 }
@@ -244,9 +244,9 @@ async fn closing_a_session_aborts_the_running_action() {
     });
     wait_for_event(&log, "step", |kind| matches!(kind, Kind::StepBegan { .. })).await;
     timeout(LIMIT, live.close()).await.expect("closing does not wait for the action");
-    assert_eq!(waiting.await.unwrap(), Err(ActError::Ended));
+    assert_eq!(waiting.await.unwrap(), Err(ActionError::Ended));
     wait_for_event(&log, "end of the step", |kind| matches!(kind, Kind::StepEnded { problem: Some(_), .. })).await;
-    assert_eq!(live.act(Action::Wait(Wait::Ms(1))).await, Err(ActError::Ended));
+    assert_eq!(live.act(Action::Wait(Wait::Ms(1))).await, Err(ActionError::Ended));
     lab.close().await;
 }
 
@@ -278,7 +278,7 @@ async fn an_undo_waits_for_its_turn_to_start_stores() {
     let (sessions, _) = sessions(&lab, Limits::default());
     let live = sessions.open_by_hand(OWNER).await.unwrap();
     live.act(Action::Pause(vec!["A".to_owned()])).await.unwrap();
-    let turn = lab.starts.turn(engine::starts::Urgency::Background).await;
+    let turn = lab.starts.turn(engine::starts::StartPriority::Background).await;
     let mut undo = Box::pin(live.undo());
     assert!(tokio::time::timeout(3 * began.elapsed(), &mut undo).await.is_err());
     drop(turn);
@@ -304,7 +304,7 @@ async fn an_undo_that_fails_changes_nothing() {
     let steps_before = steps();
 
     let refused = live.undo().await.unwrap_err();
-    assert!(matches!(refused, ActError::NotUndone(_)), "{refused}");
+    assert!(matches!(refused, ActionError::NotUndone(_)), "{refused}");
     assert_eq!((live.decision_summary().await, steps()), (moves, steps_before));
     step().await;
     wait_for_event(&live.log(), "payment", settled(1)).await;

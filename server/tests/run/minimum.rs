@@ -1,6 +1,6 @@
 //! Tests of `lock_at_least_ms` under a strategy that replaces the one in the file.
 
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use scenario::Scenario;
 
 use super::common;
@@ -14,5 +14,5 @@ async fn a_strategy_that_cannot_keep_its_lock_does_not_ignore_the_minimum() {
     let outcome = run(&lab, &scenario, None).await.outcome;
     lab.close().await;
     let cause = "`lock_at_least_ms` does not work with `pg-advisory`";
-    assert!(matches!(&outcome, Outcome::NotApplicable(why) if why.starts_with(cause)), "{outcome:?}");
+    assert!(matches!(&outcome, RunOutcome::NotApplicable(why) if why.starts_with(cause)), "{outcome:?}");
 }

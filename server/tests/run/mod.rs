@@ -29,7 +29,7 @@ use std::time::Duration;
 use domain::action::{Action, Advance, Wait};
 use domain::event::{Event, Kind};
 use domain::setup::Setup;
-use engine::run::runner::{Finished, Outcome, run};
+use engine::run::runner::{Finished, RunOutcome, run};
 use scenario::{LIMIT_MS, Scenario};
 
 /// The timeout for events that must happen. It is generous, because the tests run in parallel on a slow machine.
@@ -67,7 +67,7 @@ fn raise_default_limit(action: &mut Action) {
 
 /// Checks that all expectations held, and shows the report if not.
 fn assert_held(finished: &Finished) {
-    assert_eq!(finished.outcome, Outcome::Held, "{}", server::cli::run_report::text("test", finished));
+    assert_eq!(finished.outcome, RunOutcome::Held, "{}", server::cli::run_report::text("test", finished));
 }
 
 fn count(events: &[Arc<Event>], matches: impl Fn(&Kind) -> bool) -> usize {

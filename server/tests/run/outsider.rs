@@ -2,7 +2,7 @@
 //! privileges, and their replies are logged.
 
 use domain::event::Kind;
-use engine::run::runner::Outcome;
+use engine::run::runner::RunOutcome;
 
 use super::{assert_held, count, run_text};
 
@@ -23,14 +23,18 @@ async fn a_statement_has_the_rights_of_a_replica_and_its_answer_is_logged() {
     assert_eq!(count(&finished.events, answered), 1);
 
     let refused = run_text(&script("sql = \"drop table locks\"")).await;
-    assert!(matches!(&refused.outcome, Outcome::BadScenario(text) if text.contains("owner")), "{:?}", refused.outcome);
+    assert!(
+        matches!(&refused.outcome, RunOutcome::BadScenario(text) if text.contains("owner")),
+        "{:?}",
+        refused.outcome
+    );
 }
 
 #[tokio::test]
 async fn administrator_commands_are_refused() {
     for command in ["SHUTDOWN", "CONFIG SET maxmemory 1", "BLPOP x 0", "SUBSCRIBE x"] {
         let refused = run_text(&script(&format!("redis = {{ command = \"{command}\", node = \"redis-1\" }}"))).await;
-        let says_so = matches!(&refused.outcome, Outcome::BadScenario(text) if text.contains("is not allowed here"));
+        let says_so = matches!(&refused.outcome, RunOutcome::BadScenario(text) if text.contains("is not allowed here"));
         assert!(says_so, "{command}: {:?}", refused.outcome);
     }
 }

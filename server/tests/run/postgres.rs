@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use domain::event::{EndReason, Fault, Kind, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 use domain::setup::Setup;
-use engine::run::environment::{Environment, RunPlan};
+use engine::run::environment::{Environment, RunSpec};
 use engine::run::log::new_run_id;
 
 use super::{assert_held, common, count, run_text};
@@ -144,7 +144,7 @@ async fn rows_whose_notification_was_lost_are_logged_once_after_a_reconnect() {
         where datname = current_database() and query ilike 'listen %'";
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;
-    let plan = RunPlan {
+    let plan = RunSpec {
         id: new_run_id(),
         name: "lost-notices".to_owned(),
         title: String::new(),

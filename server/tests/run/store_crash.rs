@@ -7,9 +7,9 @@ use domain::action::{Action, Fire, PostgresAction};
 use domain::event::{Kind, ProcessName};
 use domain::ids::Endpoint;
 use domain::setup::Setup;
-use engine::run::ActError;
+use engine::run::ActionError;
 use engine::run::log::Log;
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use scenario::Scenario;
@@ -44,9 +44,9 @@ async fn a_live_session_reports_the_crash_and_works_again_after_a_restart_of_the
     let fire = || Action::Fire(Fire { schedule: "settle-invoices".to_owned(), to: None, again: false });
     let began = Instant::now();
     let error = live.act(fire()).await.unwrap_err();
-    assert!(matches!(error, ActError::StoreCrashed { store: Endpoint::Postgres, .. }), "{error}");
+    assert!(matches!(error, ActionError::StoreCrashed { store: Endpoint::Postgres, .. }), "{error}");
     let error = live.act(Action::Add(vec!["D".to_owned()])).await.unwrap_err();
-    assert!(matches!(error, ActError::StoreCrashed { .. }), "{error}");
+    assert!(matches!(error, ActionError::StoreCrashed { .. }), "{error}");
     assert!(began.elapsed() < Duration::from_secs(10), "actions fail without waiting for the store");
     live.act(Action::Postgres(PostgresAction::Start)).await.unwrap();
     live.act(fire()).await.unwrap();
@@ -76,7 +76,7 @@ async fn the_run_of_a_scenario_ends_with_the_reason() {
     };
     let (finished, ()) = tokio::join!(run(&lab, &scenario, None), crash);
     assert!(
-        matches!(&finished.outcome, Outcome::LabFailed(text) if text.contains("redis-2")),
+        matches!(&finished.outcome, RunOutcome::LabFailed(text) if text.contains("redis-2")),
         "{:?}",
         finished.outcome
     );

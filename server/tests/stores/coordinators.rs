@@ -7,17 +7,17 @@ use std::process::Command;
 use domain::event::CommandName;
 use domain::ids::{At, AttemptId, Endpoint, Slot, Token};
 use engine::link::{Links, Upstream};
-use engine::stores::coordinators::etcd::{Etcd, entries};
-use engine::stores::coordinators::zookeeper::ZooKeeper;
-use engine::stores::programs::{Postgres, find_redis};
+use engine::stores::coordinators::etcd::{EtcdClient, entries};
+use engine::stores::coordinators::zookeeper::ZooKeeperClient;
+use engine::stores::programs::{PostgresPrograms, find_redis};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use strategies::etcd_lease::EtcdAction;
 use strategies::k8s_lease::{LeaseObjectAction, LeaseSpec};
-use strategies::recipe::{Action, Request};
+use strategies::recipe::{RecipeAction, RecipeRequest};
 use strategies::zookeeper::ZnodeAction;
-use strategies::{Param, Reply, Wire};
+use strategies::{Param, Reply, WireCommand};
 
 use crate::common::{OwnArena, aegis, data_dir};
 use crate::stores::shared_stores::addresses;
@@ -38,7 +38,7 @@ fn measure(env: &[(&str, &str)]) -> (Option<i32>, BTreeMap<String, Value>, Strin
 fn missing_program_stops_only_its_own_strategies() {
     let programs = data_dir();
     for (name, path) in
-        [("postgres", Postgres::find().unwrap().postgres.path), ("redis-server", find_redis().unwrap().path)]
+        [("postgres", PostgresPrograms::find().unwrap().postgres.path), ("redis-server", find_redis().unwrap().path)]
     {
         std::os::unix::fs::symlink(path, programs.path().join(name)).unwrap();
     }
@@ -83,9 +83,9 @@ async fn shared_stores_are_optional_and_left_empty() {
     let (_, results, text) = with(&format!("http://{etcd}"), &zookeeper);
     assert_eq!(results.values().filter(|result| **result == "covered").count(), 3, "{text}");
 
-    let mut etcd = Etcd::connect(&host.upstream(Endpoint::Etcd).unwrap(), "test", "").await.unwrap();
+    let mut etcd = EtcdClient::connect(&host.upstream(Endpoint::Etcd).unwrap(), "test", "").await.unwrap();
     assert!(entries(&etcd.request("kv/range", json!({ "key": " ", "range_end": "~" })).await.unwrap()).is_empty());
-    let mut zookeeper = ZooKeeper::new(("127.0.0.1".to_owned(), ports[&Endpoint::ZooKeeper]), "test", "");
+    let mut zookeeper = ZooKeeperClient::new(("127.0.0.1".to_owned(), ports[&Endpoint::ZooKeeper]), "test", "");
     zookeeper.execute("connect 60000", &[]).await.unwrap();
     let only_its_own = Reply::Rows { affected: 1, row: vec![Param::Text("zookeeper".to_owned())] };
     assert_eq!(zookeeper.execute("ls /", &[]).await.unwrap(), only_its_own);
@@ -96,9 +96,9 @@ const CLIENTS: usize = 3;
 
 /// Sends random commands from three clients to both the real store and its model. Checks that the replies have the same
 /// affected count and the same tokens. `choose` builds a command from a client index and a random number.
-async fn compare<A: Action>(
+async fn compare<A: RecipeAction>(
     mut choose: impl FnMut(usize, usize) -> A,
-    mut send: impl AsyncFnMut(usize, Wire) -> Reply,
+    mut send: impl AsyncFnMut(usize, WireCommand) -> Reply,
 ) {
     let essence = |reply: Reply| {
         let Reply::Rows { affected, mut row } = reply else { panic!("{reply:?}") };
@@ -108,7 +108,7 @@ async fn compare<A: Action>(
     let (mut random, mut model) = (StdRng::seed_from_u64(1), A::Store::default());
     for step in 0..300 {
         let client = random.random_range(0..CLIENTS);
-        let request = Request {
+        let request = RecipeRequest {
             attempt: AttemptId { replica: "A".to_owned(), incarnation: 1, n: 1 },
             slot: Slot { schedule: "job".to_owned(), fire_ms: 0 },
             lock: "job".to_owned(),
@@ -127,7 +127,7 @@ async fn models_answer_correctly_with_all_stores() {
     for store in Endpoint::COORDINATORS {
         arena.start_coordinator(store).await.unwrap();
     }
-    let mut etcd = Etcd::connect(&arena.upstream(Endpoint::Etcd).unwrap(), "test", "").await.unwrap();
+    let mut etcd = EtcdClient::connect(&arena.upstream(Endpoint::Etcd).unwrap(), "test", "").await.unwrap();
 
     let lease = |client, dice: usize| match dice % 6 {
         5 => LeaseObjectAction::Look,
@@ -158,7 +158,7 @@ async fn models_answer_correctly_with_all_stores() {
     let Some(Upstream::Tcp { host, port }) = arena.upstream(Endpoint::ZooKeeper) else {
         panic!("ZooKeeper has no port")
     };
-    let mut clients = [(); CLIENTS].map(|()| ZooKeeper::new((host.clone(), port), "test", ""));
+    let mut clients = [(); CLIENTS].map(|()| ZooKeeperClient::new((host.clone(), port), "test", ""));
     let mut steps = [0; CLIENTS];
     let node = |client: usize, dice: usize| {
         steps[client] += 1;

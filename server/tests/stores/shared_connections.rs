@@ -4,7 +4,7 @@ use domain::action::Action;
 use domain::event::{Kind, in_force};
 use domain::ids::Endpoint;
 use engine::lab::{Lab, LabConfig};
-use engine::run::ActError;
+use engine::run::ActionError;
 use serde_json::{Value, json};
 use server::control::archive::RunArchive;
 use server::live::{Limits, Sessions, Start};
@@ -140,13 +140,13 @@ async fn undo_that_fails_without_room_makes_all_moves_again() {
     live.act(Action::Step { replica: "A".to_owned(), until: None }).await.unwrap();
     let moves = live.decision_summary().await;
 
-    assert!(matches!(live.undo().await, Err(ActError::NotUndone(_))));
+    assert!(matches!(live.undo().await, Err(ActionError::NotUndone(_))));
     assert_eq!(live.decision_summary().await, moves);
     let log = live.log().after(0);
     assert!(matches!(in_force(&log)[0].kind, Kind::Undone { .. }) && !live.log().is_ended());
     assert!(in_force(&log).iter().any(|event| matches!(event.kind, Kind::Granted { .. })));
 
-    assert_eq!(live.undo().await, Err(ActError::Ended), "this time the moves cannot be made again either");
+    assert_eq!(live.undo().await, Err(ActionError::Ended), "this time the moves cannot be made again either");
     assert!(sessions.count() == 0 && archive.log(&live.id()).await.unwrap().is_ended());
     deciding.await.unwrap();
     lab.close().await;

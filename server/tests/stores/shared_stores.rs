@@ -8,7 +8,7 @@ use domain::ids::Endpoint;
 use engine::arena::Arena;
 use engine::lab::{Lab, LabConfig};
 use engine::link::Upstream;
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use scenario::Scenario;
 use sqlx::{ConnectOptions, Connection};
 
@@ -162,10 +162,11 @@ async fn faults_on_store_processes_are_not_applicable() {
         [[step]]\nadvance = { replica = \"A\", until = \"done\" }\n\
         [expect]\noutcomes = { A = [\"executed\"] }\n";
     let finished = run(&guest, &scenario(restart), None).await;
-    assert_eq!(finished.outcome, Outcome::Held, "{}", server::cli::run_report::text("test", &finished));
+    assert_eq!(finished.outcome, RunOutcome::Held, "{}", server::cli::run_report::text("test", &finished));
     for step in ["postgres = \"pause\"", "node = { pause = \"redis-1\" }", "failover = \"redis-1\""] {
         let finished = run(&guest, &scenario(&format!("[[step]]\n{step}\n")), None).await;
-        let is = matches!(&finished.outcome, Outcome::NotApplicable(text) if text.starts_with("not applicable here"));
+        let is =
+            matches!(&finished.outcome, RunOutcome::NotApplicable(text) if text.starts_with("not applicable here"));
         assert!(is, "{step}: {:?}", finished.outcome);
     }
     guest.close().await;
@@ -227,9 +228,9 @@ async fn unsuitable_settings_of_nodes_are_reported_with_the_fix_and_not_changed(
     assert!(advice.is_some_and(|text| text.ends_with("CONFIG SET maxmemory-policy noeviction")), "{advice:?}");
     arena.close().await;
     // The problem with Redis does not affect strategies that keep their lock in Postgres.
-    assert_eq!(played("pg-lease").await, Outcome::Held);
+    assert_eq!(played("pg-lease").await, RunOutcome::Held);
     match played("redis-set-nx").await {
-        Outcome::LabFailed(why) => {
+        RunOutcome::LabFailed(why) => {
             let is_named = why.starts_with("AEGIS_REDIS_URLS (") && why.contains("redis-2") && !why.contains("redis-3");
             assert!(is_named && why.ends_with("CONFIG SET notify-keyspace-events xEKA"), "{why}");
         }

@@ -20,7 +20,8 @@ pub enum Strike {
     /// Like `InJob`, but so late that a retry falls into the next period.
     LateRetry,
     /// The phase is played with no request disturbed, to learn its requests and the harm that it does by itself.
-    Rehearsal {
+    #[serde(rename = "rehearsal")]
+    BaselineRun {
         phase: AppPhase,
     },
     /// One store request. In `text`, a `?` stands for what changes from one time to the next.
@@ -72,7 +73,7 @@ impl fmt::Display for Strike {
             Strike::RestartAtTick => f.write_str("with a stop and a start just before a tick"),
             Strike::Flush => f.write_str("with a flush and no outage"),
             Strike::LateRetry => f.write_str("so late that the retry falls into the next period"),
-            Strike::Rehearsal { phase } => write!(f, "in a rehearsal of {phase}"),
+            Strike::BaselineRun { phase } => write!(f, "in a rehearsal of {phase}"),
             Strike::LateInInterval => f.write_str("late in an interval"),
             Strike::Request { text, is_after_job: true, .. } => write!(f, "at the request `{text}` after the job"),
             Strike::Request { phase, text, .. } => write!(f, "at the request `{text}` of {phase}"),

@@ -8,7 +8,7 @@ pub mod shebang;
 use std::process::Stdio;
 use std::time::Duration;
 
-use domain::strategy::own::protocol::{AdapterReply, CANCEL, LossReport};
+use domain::strategy::own::protocol::{AdapterReply, CANCEL, Loss};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -18,7 +18,7 @@ use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use tokio::time::{sleep, timeout};
 
 use self::lines::Lines;
-use crate::protocol::adapter::Program;
+use crate::protocol::adapter::AdapterProgram;
 use crate::text::shortened;
 use crate::warden::processes;
 
@@ -37,7 +37,7 @@ const EXIT_LIMIT: Duration = Duration::from_secs(3);
 
 /// How an adapter broke the protocol. Each message is printed after the words "The adapter".
 #[derive(Debug, thiserror::Error)]
-pub enum Failure {
+pub enum AdapterFailure {
     #[error("cannot be started: {0}: {1}{remedy}", remedy = start_remedy(.1))]
     Start(String, std::io::Error),
     #[error("cannot be started: {script} {mistake}, or name its interpreter, as in `python3 adapter.py`")]
@@ -70,7 +70,7 @@ fn start_remedy(error: &std::io::Error) -> &'static str {
     }
 }
 
-pub enum Message {
+pub enum AdapterMessage {
     Answer {
         line: String,
         answer: AdapterReply,
@@ -93,11 +93,11 @@ pub struct Adapter {
 }
 
 impl Adapter {
-    pub fn start(program: &Program) -> Result<Adapter, Failure> {
+    pub fn start(program: &AdapterProgram) -> Result<Adapter, AdapterFailure> {
         if let Some(mistake) = shebang::mistake(program) {
-            return Err(Failure::Shebang { script: program.command.clone(), mistake });
+            return Err(AdapterFailure::Shebang { script: program.command.clone(), mistake });
         }
-        let failed = |error| Failure::Start(program.command.clone(), error);
+        let failed = |error| AdapterFailure::Start(program.command.clone(), error);
         // Become the parent of any orphaned descendants of the adapter, so that pausing or killing this process tree
         // reaches them too.
         processes::become_subreaper().map_err(failed)?;
@@ -107,7 +107,7 @@ impl Adapter {
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(failed)?;
         let (Some(stdin), Some(stdout), Some(stderr)) = (child.stdin.take(), child.stdout.take(), child.stderr.take())
         else {
-            return Err(Failure::Closed);
+            return Err(AdapterFailure::Closed);
         };
         Ok(Adapter {
             child,
@@ -132,16 +132,16 @@ impl Adapter {
     }
 
     /// Waits for the adapter's next line, without a time limit. Cancel-safe.
-    pub async fn receive(&mut self) -> Result<Message, Failure> {
+    pub async fn receive(&mut self) -> Result<AdapterMessage, AdapterFailure> {
         let mut polls = 0;
         loop {
             if self.stdout.bytes_read + self.stderr.bytes_read > MAX_OUTPUT {
-                return Err(Failure::Flood);
+                return Err(AdapterFailure::Flood);
             }
             let output = match self.stdout.next_line() {
                 Some(line) => match serde_json::from_str::<Map<String, Value>>(&line) {
                     Ok(object) if object.get("lost") == Some(&Value::Bool(true)) => {
-                        return Ok(Message::Lost(LossReport::parse(&line).and_then(|loss| loss.lock)));
+                        return Ok(AdapterMessage::Lost(Loss::parse(&line).and_then(|loss| loss.lock)));
                     }
                     Ok(_) => return self.answer(line),
                     Err(_) => Some(line),
@@ -151,7 +151,7 @@ impl Adapter {
             if let Some(line) = output {
                 self.output_lines += 1;
                 if self.output_lines <= MAX_LOGGED_LINES {
-                    return Ok(Message::Output(shortened(&line, 300)));
+                    return Ok(AdapterMessage::Output(shortened(&line, 300)));
                 }
                 continue;
             }
@@ -161,22 +161,22 @@ impl Adapter {
                 biased;
                 () = self.stderr.read(), if !self.stderr.is_closed => {}
                 () = self.stdout.read(), if !self.stdout.is_closed => {}
-                status = self.child.wait() => return Err(status.map_or(Failure::Closed, Failure::Exited)),
+                status = self.child.wait() => return Err(status.map_or(AdapterFailure::Closed, AdapterFailure::Exited)),
                 () = sleep(POLL_INTERVAL), if is_stuck => polls += 1,
             }
             if polls == HALF_LINE_POLLS {
                 let text = shortened(&String::from_utf8_lossy(self.stdout.unfinished()), 300);
-                return Err(if has_half_line { Failure::HalfLine(text) } else { Failure::Closed });
+                return Err(if has_half_line { AdapterFailure::HalfLine(text) } else { AdapterFailure::Closed });
             }
         }
     }
 
-    fn answer(&mut self, line: String) -> Result<Message, Failure> {
-        let op = self.open_request.take().ok_or_else(|| Failure::OutOfTurn(shortened(&line, 300)))?;
+    fn answer(&mut self, line: String) -> Result<AdapterMessage, AdapterFailure> {
+        let op = self.open_request.take().ok_or_else(|| AdapterFailure::OutOfTurn(shortened(&line, 300)))?;
         match AdapterReply::parse(op, &line) {
-            _ if line.len() > MAX_ANSWER => Err(Failure::Flood),
-            Ok(answer) => Ok(Message::Answer { line, answer }),
-            Err(expected) => Err(Failure::WrongAnswer { op, line: shortened(&line, 300), expected }),
+            _ if line.len() > MAX_ANSWER => Err(AdapterFailure::Flood),
+            Ok(answer) => Ok(AdapterMessage::Answer { line, answer }),
+            Err(expected) => Err(AdapterFailure::WrongAnswer { op, line: shortened(&line, 300), expected }),
         }
     }
 

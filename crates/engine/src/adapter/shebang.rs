@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use crate::protocol::adapter::Program;
+use crate::protocol::adapter::AdapterProgram;
 
 /// How many bytes of a `#!` line Linux reads.
 const MAX_BYTES: u64 = 256;
@@ -12,7 +12,7 @@ const MAX_BYTES: u64 = 256;
 const BYTE_ORDER_MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
 
 /// Returns the mistake and its remedy, if the program is a script with a broken `#!` line.
-pub fn mistake(program: &Program) -> Option<String> {
+pub fn mistake(program: &AdapterProgram) -> Option<String> {
     let path = program.folder.join(&program.command);
     // A command without a slash is looked up on the PATH.
     if !program.command.contains('/') || !path.is_file() {

@@ -9,7 +9,7 @@ use crate::error::LabError;
 
 /// How many connections to Postgres a run opens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Demand {
+pub struct ConnectionDemand {
     /// The minimum number of connections that the run needs.
     pub required: usize,
     /// The number of connections in use when all replicas write their jobs' results at the same time.
@@ -40,12 +40,12 @@ impl ConnectionBudget {
     }
 }
 
-/// Where a run finds room that replaces another one.
+/// Whether the connections suffice to start a run while the one that it replaces is still open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Room {
-    Beside,
+pub enum ReplacementOrder {
+    NewRunFirst,
     /// The old run must end before the new one starts.
-    Instead,
+    OldRunEndsFirst,
 }
 
 /// The Postgres connections that one run has reserved. Dropping the reservation frees them for other runs.
@@ -59,7 +59,7 @@ pub struct Reservation {
 impl Reservation {
     /// Waits until `demand.peak` connections are reserved. If the budget is smaller than that, reserves the whole
     /// budget. Fails at once if `demand.required` exceeds the budget. Cancelling the future reserves nothing.
-    pub async fn grow_to(&self, demand: Demand) -> Result<(), LabError> {
+    pub async fn grow_to(&self, demand: ConnectionDemand) -> Result<(), LabError> {
         let capacity = self.budget.capacity;
         if demand.required > capacity {
             return Err(LabError::Config(format!(
@@ -78,16 +78,21 @@ impl Reservation {
 
     /// Reserves for a run that replaces the one which holds `old`. If the free connections are too few, but enough
     /// together with the old ones, it takes those over.
-    pub async fn succeed(&self, old: &Reservation, demand: Demand) -> Result<Room, LabError> {
+    pub async fn reserve_to_replace(
+        &self,
+        old: &Reservation,
+        demand: ConnectionDemand,
+    ) -> Result<ReplacementOrder, LabError> {
         let peak = demand.peak.min(self.budget.capacity);
-        self.grow_to(Demand { peak: peak.saturating_sub(old.held.load(Ordering::Relaxed)), ..demand }).await?;
+        self.grow_to(ConnectionDemand { peak: peak.saturating_sub(old.held.load(Ordering::Relaxed)), ..demand })
+            .await?;
         if self.try_grow_to(peak) {
-            return Ok(Room::Beside);
+            return Ok(ReplacementOrder::NewRunFirst);
         }
         self.budget
             .free
             .send_modify(|_| _ = self.held.fetch_add(old.held.swap(0, Ordering::Relaxed), Ordering::Relaxed));
-        Ok(Room::Instead)
+        Ok(ReplacementOrder::OldRunEndsFirst)
     }
 
     fn try_grow_to(&self, total: usize) -> bool {
@@ -122,7 +127,7 @@ mod tests {
     use super::*;
 
     fn grows_at_once(reservation: &Reservation, peak: usize) -> bool {
-        matches!(reservation.grow_to(Demand { required: 1, peak }).now_or_never(), Some(Ok(())))
+        matches!(reservation.grow_to(ConnectionDemand { required: 1, peak }).now_or_never(), Some(Ok(())))
     }
 
     #[test]
@@ -130,7 +135,7 @@ mod tests {
         let budget = ConnectionBudget::new(10);
         let [first, large, small] = [(); 3].map(|()| budget.empty_reservation());
         assert!(grows_at_once(&first, 6));
-        let mut waiting = pin!(large.grow_to(Demand { required: 10, peak: 20 }));
+        let mut waiting = pin!(large.grow_to(ConnectionDemand { required: 10, peak: 20 }));
         assert!(waiting.as_mut().now_or_never().is_none());
         assert!(grows_at_once(&small, 4));
         drop(first);
@@ -145,11 +150,13 @@ mod tests {
         let budget = ConnectionBudget::new(10);
         let [old, other] = [(); 2].map(|()| budget.empty_reservation());
         assert!(grows_at_once(&old, 4) && grows_at_once(&other, 3));
-        let room = |peak| budget.empty_reservation().succeed(&old, Demand { required: 1, peak }).now_or_never();
-        assert!(matches!(room(3), Some(Ok(Room::Beside))));
+        let room = |peak| {
+            budget.empty_reservation().reserve_to_replace(&old, ConnectionDemand { required: 1, peak }).now_or_never()
+        };
+        assert!(matches!(room(3), Some(Ok(ReplacementOrder::NewRunFirst))));
         assert!(room(8).is_none());
         assert!(!grows_at_once(&other, 7), "the old run has kept its connections so far");
-        assert!(matches!(room(7), Some(Ok(Room::Instead))));
+        assert!(matches!(room(7), Some(Ok(ReplacementOrder::OldRunEndsFirst))));
         assert!(grows_at_once(&other, 10));
     }
 

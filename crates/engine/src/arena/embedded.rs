@@ -11,16 +11,16 @@ use futures_util::future::join_all;
 use sqlx::postgres::PgConnectOptions;
 use tokio::sync::OnceCell;
 
-use super::process::Store;
+use super::process::ManagedStore;
 use super::standby::Standby;
 use crate::error::LabError;
 use crate::link::Upstream;
 use crate::protocol::control::PostgresLogin;
 use crate::stores::cluster::{self, Cluster, DATABASE, REPLICA_ROLE};
-use crate::stores::coordinators::programs::Installed;
-use crate::stores::coordinators::server::Server;
-use crate::stores::programs::{Postgres, Program};
-use crate::stores::redis_node::{self, Node};
+use crate::stores::coordinators::programs::InstalledCoordinator;
+use crate::stores::coordinators::server::CoordinatorServer;
+use crate::stores::programs::{InstalledProgram, PostgresPrograms};
+use crate::stores::redis_node::{self, RedisNode};
 use crate::stores::sockets::Sockets;
 use crate::stores::template::Template;
 use crate::warden::limits::ResourceLimits;
@@ -32,19 +32,19 @@ const NO_SUCH_NODE: LabError = LabError::NotApplicable("there is no such Redis n
 
 #[derive(Clone, Debug)]
 pub struct EmbeddedConfig {
-    pub postgres: Postgres,
-    pub redis: Program,
+    pub postgres: PostgresPrograms,
+    pub redis: InstalledProgram,
     pub template: Template,
 }
 
 #[derive(Debug)]
-pub(super) struct Embedded {
-    postgres: Store,
+pub(super) struct EmbeddedStores {
+    postgres: ManagedStore,
     options: PgConnectOptions,
     nodes: Vec<NodePair>,
     pub(super) standby: Standby,
-    etcd: OnceCell<Store>,
-    zookeeper: OnceCell<Store>,
+    etcd: OnceCell<ManagedStore>,
+    zookeeper: OnceCell<ManagedStore>,
     redis: redis_node::RedisLauncher,
     folder: PathBuf,
     /// Must be the last field: fields are dropped in order, and dropping `Sockets` removes the folder with the stores'
@@ -55,37 +55,37 @@ pub(super) struct Embedded {
 /// A Redis node and its optional standby.
 #[derive(Debug)]
 struct NodePair {
-    first: Store,
-    second: OnceCell<Store>,
+    first: ManagedStore,
+    second: OnceCell<ManagedStore>,
     /// True after a failover: then `second` is the primary.
     is_swapped: AtomicBool,
 }
 
 impl NodePair {
-    fn new(first: Store) -> NodePair {
+    fn new(first: ManagedStore) -> NodePair {
         NodePair { first, second: OnceCell::new(), is_swapped: AtomicBool::new(false) }
     }
 
-    fn primary(&self) -> &Store {
+    fn primary(&self) -> &ManagedStore {
         match self.second.get() {
             Some(second) if self.is_swapped.load(Ordering::Acquire) => second,
             _ => &self.first,
         }
     }
 
-    fn replica(&self) -> Option<&Store> {
+    fn replica(&self) -> Option<&ManagedStore> {
         let second = self.second.get()?;
         Some(if self.is_swapped.load(Ordering::Acquire) { &self.first } else { second })
     }
 }
 
-impl Embedded {
+impl EmbeddedStores {
     /// Copies the Postgres template. Starts no process.
     pub(super) async fn prepare(
         stores: &EmbeddedConfig,
         config: &super::ArenaConfig,
         folder: &Path,
-    ) -> Result<Embedded, LabError> {
+    ) -> Result<EmbeddedStores, LabError> {
         let sockets = Sockets::for_folder(folder, config.user.as_ref())?;
         let redis = redis_node::RedisLauncher {
             warden: config.warden.clone(),
@@ -96,8 +96,8 @@ impl Embedded {
         let node = |number: u8| {
             let name = Endpoint::Redis(number).to_string();
             let log = folder.join(format!("{name}.log"));
-            let node = Node { name, folder: sockets.folder().to_owned(), log, setup: NodeSetup::default() };
-            NodePair::new(Store::redis(node, redis.clone()))
+            let node = RedisNode { name, folder: sockets.folder().to_owned(), log, setup: NodeSetup::default() };
+            NodePair::new(ManagedStore::redis(node, redis.clone()))
         };
         let (template, user) = (stores.template.clone(), config.user.clone());
         let data = folder.join(POSTGRES);
@@ -117,12 +117,22 @@ impl Embedded {
             limits: ResourceLimits::default(),
         };
         let standby = Standby::new(folder, cluster.clone(), launcher.clone());
-        let postgres = Store::postgres(cluster, launcher);
+        let postgres = ManagedStore::postgres(cluster, launcher);
         let options =
             postgres.superuser().ok_or_else(|| LabError::Lab("the Postgres store has no superuser".to_owned()))?;
         let nodes = (1..=Endpoint::REDIS_NODES).map(node).collect();
         let (etcd, zookeeper) = (OnceCell::new(), OnceCell::new());
-        Ok(Embedded { postgres, options, nodes, standby, etcd, zookeeper, redis, folder: folder.to_owned(), sockets })
+        Ok(EmbeddedStores {
+            postgres,
+            options,
+            nodes,
+            standby,
+            etcd,
+            zookeeper,
+            redis,
+            folder: folder.to_owned(),
+            sockets,
+        })
     }
 
     /// Starts Postgres and Redis nodes concurrently. A node is started if it is in `nodes` or has settings in `setups`.
@@ -149,16 +159,16 @@ impl Embedded {
         let name = format!("{}-replica", Endpoint::Redis(node));
         let log = self.folder.join(format!("{name}.log"));
         let setup = pair.first.node_setup();
-        let node = Node { name, folder: self.sockets.folder().to_owned(), log, setup };
-        pair.second.get_or_try_init(|| Store::redis(node, self.redis.clone()).started()).await?;
+        let node = RedisNode { name, folder: self.sockets.folder().to_owned(), log, setup };
+        pair.second.get_or_try_init(|| ManagedStore::redis(node, self.redis.clone()).started()).await?;
         Ok(())
     }
 
     pub(super) async fn start_coordinator(&self, store: Endpoint) -> Result<(), LabError> {
         let start = || async {
-            let installed = Installed::find(store)?;
-            let server = Server::new(installed, &self.folder, self.sockets.folder())?;
-            Store::coordinator(server, self.redis.warden.clone(), self.redis.user.clone()).started().await
+            let installed = InstalledCoordinator::find(store)?;
+            let server = CoordinatorServer::new(installed, &self.folder, self.sockets.folder())?;
+            ManagedStore::coordinator(server, self.redis.warden.clone(), self.redis.user.clone()).started().await
         };
         let cell = if store == Endpoint::Etcd { &self.etcd } else { &self.zookeeper };
         cell.get_or_try_init(start).await.map(drop)
@@ -176,7 +186,7 @@ impl Embedded {
     }
 
     /// Looks up a store. Redis nodes are returned even before they start, because their addresses are already known.
-    pub(super) fn store(&self, endpoint: Endpoint) -> Option<&Store> {
+    pub(super) fn store(&self, endpoint: Endpoint) -> Option<&ManagedStore> {
         match endpoint {
             Endpoint::Postgres => Some(&self.postgres),
             Endpoint::Redis(node) => self.pair(node).map(NodePair::primary),
@@ -189,11 +199,11 @@ impl Embedded {
     }
 
     pub(super) fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
-        self.store(endpoint).map(Store::upstream)
+        self.store(endpoint).map(ManagedStore::upstream)
     }
 
     pub(super) fn node_socket(&self, node: u8) -> Option<PathBuf> {
-        self.store(Endpoint::Redis(node)).map(Store::socket)
+        self.store(Endpoint::Redis(node)).map(ManagedStore::socket)
     }
 
     pub(super) fn postgres_options(&self) -> PgConnectOptions {

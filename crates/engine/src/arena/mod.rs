@@ -36,16 +36,16 @@ use sqlx::{ConnectOptions, PgConnection};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
-use crate::arena::process::Store;
+use crate::arena::process::ManagedStore;
 use crate::error::LabError;
 use crate::link::Upstream;
 use crate::protocol::control::{PostgresLogin, RedisLogin, RedisUser};
 use crate::stores::coordinators::admin::Admin;
 use crate::stores::{at, log_file, private_folder, reader, redis_node, redis_sandbox};
 use crate::warden::{User, Warden};
-use embedded::Embedded;
+use embedded::EmbeddedStores;
 use replica::ReplicaProcess;
-use shared::Shared;
+use shared::SharedStores;
 
 /// How long the lab itself may take to connect to Postgres.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
@@ -60,11 +60,11 @@ pub struct ArenaConfig {
     pub user: Option<User>,
     pub stores: StoreConfig,
     /// Set if the replicas run a learner's scripts. The stores are then private.
-    pub sandbox: Option<Sandbox>,
+    pub sandbox: Option<SandboxConfig>,
 }
 
 #[derive(Clone, Debug)]
-pub struct Sandbox {
+pub struct SandboxConfig {
     pub scripts: Scripts,
     /// The lock's key. Scripts can create any number of other keys, which the lab neither watches nor logs.
     pub key: String,
@@ -79,17 +79,17 @@ pub enum StoreConfig {
 }
 
 #[derive(Debug)]
-enum Stores {
-    Embedded(Box<Embedded>),
-    Shared(Box<Shared>),
+enum ArenaStores {
+    Embedded(Box<EmbeddedStores>),
+    Shared(Box<SharedStores>),
 }
 
 #[derive(Debug)]
 pub struct Arena {
     folder: PathBuf,
     config: Arc<ArenaConfig>,
-    stores: Arc<Stores>,
-    replicas: replica::Replicas,
+    stores: Arc<ArenaStores>,
+    replicas: replica::ReplicaProcesses,
     closed: AtomicBool,
     /// Counts the arena towards the limit on running clusters, until its processes are gone.
     permit: Mutex<Option<OwnedSemaphorePermit>>,
@@ -100,10 +100,12 @@ impl Arena {
     pub(crate) async fn prepare(config: Arc<ArenaConfig>, folder: PathBuf) -> Result<Arena, LabError> {
         private_folder(&folder, config.user.as_ref())?;
         let stores = match &config.stores {
-            StoreConfig::Embedded(own) => Stores::Embedded(Box::new(Embedded::prepare(own, &config, &folder).await?)),
-            StoreConfig::Shared(shared) => Stores::Shared(Box::new(Shared::open(shared, &folder).await?)),
+            StoreConfig::Embedded(own) => {
+                ArenaStores::Embedded(Box::new(EmbeddedStores::prepare(own, &config, &folder).await?))
+            }
+            StoreConfig::Shared(shared) => ArenaStores::Shared(Box::new(SharedStores::open(shared, &folder).await?)),
         };
-        let replicas = replica::Replicas::default();
+        let replicas = replica::ReplicaProcesses::default();
         Ok(Arena {
             folder,
             config,
@@ -124,9 +126,9 @@ impl Arena {
     ) -> Result<(), LabError> {
         *self.permit.lock() = permit;
         match &*self.stores {
-            Stores::Embedded(own) => own.start(setups, nodes).await,
-            Stores::Shared(_) if setups.is_empty() => Ok(()),
-            Stores::Shared(_) => Err(LabError::NotApplicable("settings of shared Redis nodes")),
+            ArenaStores::Embedded(own) => own.start(setups, nodes).await,
+            ArenaStores::Shared(_) if setups.is_empty() => Ok(()),
+            ArenaStores::Shared(_) => Err(LabError::NotApplicable("settings of shared Redis nodes")),
         }
     }
 
@@ -138,29 +140,29 @@ impl Arena {
     /// Returns the store's real address, to which its link forwards. `None` for the bank, which is not a store.
     pub fn upstream(&self, endpoint: Endpoint) -> Option<Upstream> {
         match &*self.stores {
-            Stores::Embedded(own) => own.upstream(endpoint),
-            Stores::Shared(shared) => shared.upstream(endpoint),
+            ArenaStores::Embedded(own) => own.upstream(endpoint),
+            ArenaStores::Shared(shared) => shared.upstream(endpoint),
         }
     }
 
     /// How replicas log in to Postgres.
     pub fn postgres_login(&self) -> PostgresLogin {
         match &*self.stores {
-            Stores::Embedded(_) => embedded::postgres_login(),
-            Stores::Shared(shared) => shared.postgres_login(),
+            ArenaStores::Embedded(_) => embedded::postgres_login(),
+            ArenaStores::Shared(shared) => shared.postgres_login(),
         }
     }
 
     /// Returns the Redis credentials and key prefix for replicas.
     pub fn redis_login(&self) -> RedisLogin {
         let nodes = match &*self.stores {
-            Stores::Embedded(_) if self.sandbox().is_some() => {
+            ArenaStores::Embedded(_) if self.sandbox().is_some() => {
                 // This user accepts any password, but a client logs in only if it has one.
                 let name = Some(redis_sandbox::LEARNER.to_owned());
                 BTreeMap::from([(Endpoint::Redis(1), RedisUser { user: name.clone(), password: name, database: 0 })])
             }
-            Stores::Embedded(_) => BTreeMap::new(),
-            Stores::Shared(shared) => shared.redis_users(),
+            ArenaStores::Embedded(_) => BTreeMap::new(),
+            ArenaStores::Shared(shared) => shared.redis_users(),
         };
         RedisLogin {
             key_prefix: self.key_prefix().to_owned(),
@@ -169,7 +171,7 @@ impl Arena {
         }
     }
 
-    pub fn sandbox(&self) -> Option<&Sandbox> {
+    pub fn sandbox(&self) -> Option<&SandboxConfig> {
         self.config.sandbox.as_ref()
     }
 
@@ -182,16 +184,16 @@ impl Arena {
     /// For a single connection, use [`Arena::connect_postgres`].
     pub fn postgres_options(&self) -> PgConnectOptions {
         match &*self.stores {
-            Stores::Embedded(own) => own.postgres_options(),
-            Stores::Shared(shared) => shared.postgres_options(),
+            ArenaStores::Embedded(own) => own.postgres_options(),
+            ArenaStores::Shared(shared) => shared.postgres_options(),
         }
     }
 
     /// Like [`Arena::postgres_options`], but read-only. The caller must roll back its transactions.
     pub fn reader_options(&self) -> PgConnectOptions {
         match &*self.stores {
-            Stores::Embedded(_) => reader::postgres(self.postgres_options(), reader::READER_ROLE),
-            Stores::Shared(shared) => shared.reader_options(),
+            ArenaStores::Embedded(_) => reader::postgres(self.postgres_options(), reader::READER_ROLE),
+            ArenaStores::Shared(shared) => shared.reader_options(),
         }
     }
 
@@ -208,10 +210,10 @@ impl Arena {
     pub fn redis_client(&self, node: u8) -> Result<redis::Client, LabError> {
         let unknown = || LabError::NotApplicable("there is no such Redis node");
         match &*self.stores {
-            Stores::Embedded(own) => {
+            ArenaStores::Embedded(own) => {
                 Ok(redis::Client::open(redis_node::unix(&own.node_socket(node).ok_or_else(unknown)?))?)
             }
-            Stores::Shared(shared) => Ok(redis::Client::open(shared.redis_url(node).ok_or_else(unknown)?)?),
+            ArenaStores::Shared(shared) => Ok(redis::Client::open(shared.redis_url(node).ok_or_else(unknown)?)?),
         }
     }
 
@@ -226,8 +228,8 @@ impl Arena {
         let (user, password) = match &*self.stores {
             // The password equals the user name. It need not be secret: only the lab can reach these sockets, and its
             // links already allow a login as Redis's default user.
-            Stores::Embedded(_) => (reader::READER_ROLE, reader::READER_ROLE),
-            Stores::Shared(shared) => shared.reader(),
+            ArenaStores::Embedded(_) => (reader::READER_ROLE, reader::READER_ROLE),
+            ArenaStores::Shared(shared) => shared.reader(),
         };
         Ok(reader::redis(to, user, password, self.key_prefix()).await?)
     }
@@ -235,22 +237,22 @@ impl Arena {
     /// Prefix of every Redis key of this arena. Empty for private nodes.
     pub fn key_prefix(&self) -> &str {
         match &*self.stores {
-            Stores::Embedded(_) => "",
-            Stores::Shared(shared) => shared.key_prefix(),
+            ArenaStores::Embedded(_) => "",
+            ArenaStores::Shared(shared) => shared.key_prefix(),
         }
     }
 
     /// The process of a store. `None` for the bank, for a store that has never started, and for shared stores, whose
     /// processes the lab must not touch.
-    pub fn store(&self, endpoint: Endpoint) -> Option<&Store> {
+    pub fn store(&self, endpoint: Endpoint) -> Option<&ManagedStore> {
         match &*self.stores {
-            Stores::Embedded(own) => own.store(endpoint).filter(|store| store.incarnation() > 0),
-            Stores::Shared(_) => None,
+            ArenaStores::Embedded(own) => own.store(endpoint).filter(|store| store.incarnation() > 0),
+            ArenaStores::Shared(_) => None,
         }
     }
 
     /// All store processes, Postgres first. Empty for shared stores.
-    pub fn stores(&self) -> impl Iterator<Item = (Endpoint, &Store)> {
+    pub fn stores(&self) -> impl Iterator<Item = (Endpoint, &ManagedStore)> {
         let replicas = (1..=Endpoint::REDIS_NODES).map(Endpoint::RedisReplica);
         let all =
             Endpoint::of_replicas().chain(replicas).chain(Endpoint::COORDINATORS).chain([Endpoint::PostgresReplica]);
@@ -268,24 +270,24 @@ impl Arena {
     /// Starts a Redis node, unless it is running.
     pub async fn start_node(&self, node: u8) -> Result<(), LabError> {
         match &*self.stores {
-            Stores::Embedded(own) => own.start_node(node).await,
-            Stores::Shared(_) => Ok(()),
+            ArenaStores::Embedded(own) => own.start_node(node).await,
+            ArenaStores::Shared(_) => Ok(()),
         }
     }
 
     /// Starts a standby process for a Redis node, unless one exists.
     pub async fn start_replica(&self, node: u8) -> Result<(), LabError> {
         match &*self.stores {
-            Stores::Embedded(own) => own.start_replica(node).await,
-            Stores::Shared(_) => Err(LabError::NotApplicable("replicas of shared Redis nodes")),
+            ArenaStores::Embedded(own) => own.start_replica(node).await,
+            ArenaStores::Shared(_) => Err(LabError::NotApplicable("replicas of shared Redis nodes")),
         }
     }
 
     /// Starts etcd or ZooKeeper, unless it was started before. With shared stores, only checks that it is reachable.
     pub async fn start_coordinator(&self, store: Endpoint) -> Result<(), LabError> {
         match &*self.stores {
-            Stores::Embedded(own) => own.start_coordinator(store).await,
-            Stores::Shared(_) => {
+            ArenaStores::Embedded(own) => own.start_coordinator(store).await,
+            ArenaStores::Shared(_) => {
                 self.connect_coordinator(store).await.map(drop).map_err(|_| shared::coordinators::missing(store).into())
             }
         }
@@ -299,22 +301,22 @@ impl Arena {
 
     pub fn standby(&self) -> Result<&standby::Standby, LabError> {
         match &*self.stores {
-            Stores::Embedded(own) => Ok(&own.standby),
-            Stores::Shared(_) => Err(LabError::NotApplicable("a standby of a shared Postgres")),
+            ArenaStores::Embedded(own) => Ok(&own.standby),
+            ArenaStores::Shared(_) => Err(LabError::NotApplicable("a standby of a shared Postgres")),
         }
     }
 
     /// Swaps the roles of a Redis primary and its standby. The node's name, such as `redis-1`, then refers to the
     /// former standby.
     pub fn swap(&self, node: u8) {
-        if let Stores::Embedded(own) = &*self.stores {
+        if let ArenaStores::Embedded(own) = &*self.stores {
             own.swap(node);
         }
     }
 
     /// Whether the stores are also used by other arenas.
     pub fn is_shared(&self) -> bool {
-        matches!(&*self.stores, Stores::Shared(_))
+        matches!(&*self.stores, ArenaStores::Shared(_))
     }
 
     /// Returns recommended changes to the shared stores' settings. Without these changes, the lab runs with fewer
@@ -368,14 +370,14 @@ impl Arena {
     }
 }
 
-async fn end(replicas: replica::Replicas, stores: Arc<Stores>, folder: PathBuf) {
+async fn end(replicas: replica::ReplicaProcesses, stores: Arc<ArenaStores>, folder: PathBuf) {
     replicas.kill().await;
     match &*stores {
-        Stores::Embedded(own) => own.close().await,
+        ArenaStores::Embedded(own) => own.close().await,
         // The clean-up failed. Keep the folder, because it names the database that must still be dropped. The lab tries
         // again at shutdown.
-        Stores::Shared(shared) if !shared.close().await => return,
-        Stores::Shared(_) => {}
+        ArenaStores::Shared(shared) if !shared.close().await => return,
+        ArenaStores::Shared(_) => {}
     }
     let removed = tokio::task::spawn_blocking(move || at(&folder, fs::remove_dir_all(&folder))).await;
     if let Ok(Err(error)) = removed {

@@ -6,14 +6,14 @@ use tokio::sync::Mutex;
 use crate::error::LabError;
 use crate::link::Upstream;
 use crate::stores::cluster::{self, Cluster};
-use crate::stores::coordinators::server::Server;
+use crate::stores::coordinators::server::CoordinatorServer;
 use crate::stores::memory;
-use crate::stores::redis_node::{self, Node};
+use crate::stores::redis_node::{self, RedisNode};
 use crate::warden::{Process, User, Warden};
 
 #[derive(Debug)]
-pub struct Store {
-    program: Program,
+pub struct ManagedStore {
+    program: StoreProgram,
     running: Mutex<Option<Process>>,
     /// The store's latest pid and its start count. They are not part of `running`, because that mutex stays locked
     /// while the store starts.
@@ -21,31 +21,31 @@ pub struct Store {
 }
 
 #[derive(Debug)]
-enum Program {
+enum StoreProgram {
     Postgres(Cluster, cluster::PostgresLauncher),
-    Redis(parking_lot::Mutex<Node>, redis_node::RedisLauncher),
-    Coordinator(Server, Warden, Option<User>),
+    Redis(parking_lot::Mutex<RedisNode>, redis_node::RedisLauncher),
+    Coordinator(CoordinatorServer, Warden, Option<User>),
 }
 
-impl Store {
-    pub(super) fn postgres(cluster: Cluster, launcher: cluster::PostgresLauncher) -> Store {
-        Store::new(Program::Postgres(cluster, launcher))
+impl ManagedStore {
+    pub(super) fn postgres(cluster: Cluster, launcher: cluster::PostgresLauncher) -> ManagedStore {
+        ManagedStore::new(StoreProgram::Postgres(cluster, launcher))
     }
 
-    pub(super) fn redis(node: Node, launcher: redis_node::RedisLauncher) -> Store {
-        Store::new(Program::Redis(parking_lot::Mutex::new(node), launcher))
+    pub(super) fn redis(node: RedisNode, launcher: redis_node::RedisLauncher) -> ManagedStore {
+        ManagedStore::new(StoreProgram::Redis(parking_lot::Mutex::new(node), launcher))
     }
 
-    pub(super) fn coordinator(server: Server, warden: Warden, user: Option<User>) -> Store {
-        Store::new(Program::Coordinator(server, warden, user))
+    pub(super) fn coordinator(server: CoordinatorServer, warden: Warden, user: Option<User>) -> ManagedStore {
+        ManagedStore::new(StoreProgram::Coordinator(server, warden, user))
     }
 
     /// Creates the store without starting its process.
-    fn new(program: Program) -> Store {
-        Store { program, running: Mutex::new(None), last_started: parking_lot::Mutex::new((0, 0)) }
+    fn new(program: StoreProgram) -> ManagedStore {
+        ManagedStore { program, running: Mutex::new(None), last_started: parking_lot::Mutex::new((0, 0)) }
     }
 
-    pub(super) async fn started(self) -> Result<Store, LabError> {
+    pub(super) async fn started(self) -> Result<ManagedStore, LabError> {
         self.start().await?;
         Ok(self)
     }
@@ -92,9 +92,9 @@ impl Store {
             return Ok(());
         }
         let process = match &self.program {
-            Program::Postgres(cluster, launcher) => cluster.start(launcher).await?,
-            Program::Coordinator(server, warden, user) => server.start(warden, user.as_ref()).await?,
-            Program::Redis(node, launcher) => {
+            StoreProgram::Postgres(cluster, launcher) => cluster.start(launcher).await?,
+            StoreProgram::Coordinator(server, warden, user) => server.start(warden, user.as_ref()).await?,
+            StoreProgram::Redis(node, launcher) => {
                 let node = node.lock().clone();
                 node.start(launcher).await?
             }
@@ -109,7 +109,7 @@ impl Store {
     /// Ends the store and starts it again. Postgres does an immediate shutdown, which ends all sessions.
     pub async fn restart(&self) -> Result<(), LabError> {
         match (&self.program, self.process().await) {
-            (Program::Postgres(..), Some(process)) => cluster::quit(&process).await?,
+            (StoreProgram::Postgres(..), Some(process)) => cluster::quit(&process).await?,
             _ => self.kill().await?,
         }
         self.start().await
@@ -117,11 +117,11 @@ impl Store {
 
     /// Shuts the store down permanently and releases its shared memory.
     pub(super) async fn close(&self) -> Result<(), LabError> {
-        if let (Program::Postgres(..), Some(process)) = (&self.program, self.process().await) {
+        if let (StoreProgram::Postgres(..), Some(process)) = (&self.program, self.process().await) {
             cluster::quit(&process).await?;
         }
         self.kill().await?;
-        if let Program::Postgres(cluster, _) = &self.program {
+        if let StoreProgram::Postgres(cluster, _) = &self.program {
             // A killed Postgres leaks its shared memory, so release it here. After a clean shutdown, this is a no-op.
             memory::free(&cluster.data);
         }
@@ -131,14 +131,14 @@ impl Store {
     /// The options for connecting as superuser. `None` if the store is not Postgres.
     pub(crate) fn superuser(&self) -> Option<sqlx::postgres::PgConnectOptions> {
         match &self.program {
-            Program::Postgres(cluster, _) => Some(cluster.superuser(cluster::DATABASE)),
-            Program::Redis(..) | Program::Coordinator(..) => None,
+            StoreProgram::Postgres(cluster, _) => Some(cluster.superuser(cluster::DATABASE)),
+            StoreProgram::Redis(..) | StoreProgram::Coordinator(..) => None,
         }
     }
 
     /// Deletes the data of a killed etcd or ZooKeeper. Redis nodes keep no data on disk.
     pub fn delete_data(&self) -> Result<(), LabError> {
-        if let Program::Coordinator(server, ..) = &self.program {
+        if let StoreProgram::Coordinator(server, ..) = &self.program {
             server.delete_data()?;
         }
         Ok(())
@@ -146,31 +146,31 @@ impl Store {
 
     pub fn upstream(&self) -> Upstream {
         match &self.program {
-            Program::Coordinator(server, ..) => server.upstream(),
+            StoreProgram::Coordinator(server, ..) => server.upstream(),
             _ => Upstream::Unix(self.socket()),
         }
     }
 
-    /// The socket of Postgres or Redis. For other stores, use [`Store::upstream`].
+    /// The socket of Postgres or Redis. For other stores, use [`ManagedStore::upstream`].
     pub fn socket(&self) -> std::path::PathBuf {
         match &self.program {
-            Program::Postgres(cluster, _) => cluster.socket(),
-            Program::Coordinator(..) => std::path::PathBuf::new(),
-            Program::Redis(node, _) => node.lock().socket(),
+            StoreProgram::Postgres(cluster, _) => cluster.socket(),
+            StoreProgram::Coordinator(..) => std::path::PathBuf::new(),
+            StoreProgram::Redis(node, _) => node.lock().socket(),
         }
     }
 
     /// The settings with which a Redis node is started.
     pub(super) fn node_setup(&self) -> domain::setup::NodeSetup {
         match &self.program {
-            Program::Redis(node, _) => node.lock().setup.clone(),
-            Program::Postgres(..) | Program::Coordinator(..) => domain::setup::NodeSetup::default(),
+            StoreProgram::Redis(node, _) => node.lock().setup.clone(),
+            StoreProgram::Postgres(..) | StoreProgram::Coordinator(..) => domain::setup::NodeSetup::default(),
         }
     }
 
     /// Changes the settings with which a Redis node is started.
     pub(super) fn set_node(&self, setup: &domain::setup::NodeSetup) {
-        if let Program::Redis(node, _) = &self.program {
+        if let StoreProgram::Redis(node, _) = &self.program {
             node.lock().setup = setup.clone();
         }
     }

@@ -24,11 +24,11 @@ pub struct ReplicaProcess {
 
 /// An arena's replica processes that have not exited yet.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Replicas {
+pub(super) struct ReplicaProcesses {
     processes: Arc<Mutex<Vec<Process>>>,
 }
 
-impl Replicas {
+impl ReplicaProcesses {
     pub(super) async fn spawn(
         &self,
         config: &ArenaConfig,

@@ -226,7 +226,7 @@ async fn delete_keys(connection: &mut MultiplexedConnection, pattern: &str) -> R
 
 /// The part of the shared stores that belongs to one arena.
 #[derive(Debug)]
-pub(super) struct Shared {
+pub(super) struct SharedStores {
     config: SharedConfig,
     /// Name of the database and of the role for replicas.
     name: String,
@@ -236,8 +236,8 @@ pub(super) struct Shared {
     password: String,
 }
 
-impl Shared {
-    pub(super) async fn open(config: &SharedConfig, folder: &Path) -> Result<Shared, LabError> {
+impl SharedStores {
+    pub(super) async fn open(config: &SharedConfig, folder: &Path) -> Result<SharedStores, LabError> {
         let name = format!("{PREFIX}{:016x}", rand::random::<u64>());
         let note: PathBuf = folder.join(DATABASE_NAME_FILE);
         // Record the database name before creating anything, so that the next lab can clean up after a crash midway.
@@ -245,7 +245,7 @@ impl Shared {
         let key_prefix = format!("{name}:");
         let password = format!("{:032x}", rand::random::<u128>());
         let reader = reader_of(&name);
-        let shared = Shared { config: config.clone(), name, reader, key_prefix, password };
+        let shared = SharedStores { config: config.clone(), name, reader, key_prefix, password };
         match timeout(DATABASE_LIMIT, shared.make()).await {
             Ok(made) => made?,
             Err(_) => return Err(LabError::Silent { what: "the shared Postgres".to_owned(), limit: DATABASE_LIMIT }),

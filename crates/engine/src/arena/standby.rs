@@ -11,7 +11,7 @@ use sqlx::postgres::PgConnectOptions;
 use tokio::sync::OnceCell;
 
 use super::embedded::POSTGRES;
-use super::process::Store;
+use super::process::ManagedStore;
 use crate::error::LabError;
 use crate::stores::cluster::{Cluster, DATABASE, PostgresLauncher, SUPERUSER, write_private};
 use crate::stores::sockets::Sockets;
@@ -31,13 +31,13 @@ pub struct Standby {
     folder: PathBuf,
     primary: Cluster,
     launcher: PostgresLauncher,
-    standby: OnceCell<Running>,
-    bank: OnceCell<Running>,
+    standby: OnceCell<RunningStandby>,
+    bank: OnceCell<RunningStandby>,
 }
 
 #[derive(Debug)]
-struct Running {
-    store: Store,
+struct RunningStandby {
+    store: ManagedStore,
     cluster: Cluster,
     _sockets: Sockets,
 }
@@ -48,17 +48,17 @@ impl Standby {
         Standby { folder: folder.to_owned(), primary, launcher, standby: OnceCell::new(), bank: OnceCell::new() }
     }
 
-    pub(super) fn store(&self) -> Option<&Store> {
+    pub(super) fn store(&self) -> Option<&ManagedStore> {
         self.standby.get().map(|running| &running.store)
     }
 
-    pub(super) fn stores(&self) -> impl Iterator<Item = &Store> {
+    pub(super) fn stores(&self) -> impl Iterator<Item = &ManagedStore> {
         self.standby.get().into_iter().chain(self.bank.get()).map(|running| &running.store)
     }
 
     /// Copies the primary and starts the copy as a standby. It replicates through the link at `port`.
     pub async fn start(&self, port: u16) -> Result<(), LabError> {
-        if let Some(Running { store, cluster, .. }) = self.standby.get() {
+        if let Some(RunningStandby { store, cluster, .. }) = self.standby.get() {
             self.copy_primary(cluster, port).await?;
             return store.start().await;
         }
@@ -69,7 +69,7 @@ impl Standby {
 
     /// Moves the promoted standby's data to the primary's folder. Both servers must be stopped. Starts a separate
     /// Postgres for the bank on the old primary's data, and returns its connection options.
-    pub async fn replace(&self, primary: &Store) -> Result<PgConnectOptions, LabError> {
+    pub async fn replace(&self, primary: &ManagedStore) -> Result<PgConnectOptions, LabError> {
         let standby = self.standby.get().ok_or(LabError::NotRunning)?;
         for (store, cluster) in [(primary, &self.primary), (&standby.store, &standby.cluster)] {
             store.close().await?;
@@ -110,9 +110,9 @@ impl Standby {
         Ok(write_private(&to.data.join("standby.signal"), "", self.launcher.user.as_ref())?)
     }
 
-    async fn run(&self, cluster: Cluster, sockets: Sockets) -> Result<Running, LabError> {
-        Ok(Running {
-            store: Store::postgres(cluster.clone(), self.launcher.clone()).started().await?,
+    async fn run(&self, cluster: Cluster, sockets: Sockets) -> Result<RunningStandby, LabError> {
+        Ok(RunningStandby {
+            store: ManagedStore::postgres(cluster.clone(), self.launcher.clone()).started().await?,
             cluster,
             _sockets: sockets,
         })

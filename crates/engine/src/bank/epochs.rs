@@ -8,7 +8,7 @@ use sqlx::postgres::PgConnectOptions;
 use super::connections::{BorrowedConnection, Connections};
 
 #[derive(Debug)]
-pub(super) struct Epochs(Connections);
+pub(super) struct EpochReader(Connections);
 
 /// A lock's epoch (fencing token). Its database row is locked, so the epoch cannot change until `unlock` is called.
 #[derive(Debug)]
@@ -18,10 +18,10 @@ pub(super) struct LockedEpoch<'a> {
     connection: BorrowedConnection<'a>,
 }
 
-impl Epochs {
-    pub(super) fn new(arena: PgConnectOptions) -> Epochs {
+impl EpochReader {
+    pub(super) fn new(arena: PgConnectOptions) -> EpochReader {
         // Without this timeout, the query would go on waiting for the row lock after the bank has given up.
-        Epochs(Connections::new(arena.application_name("bank").options([("lock_timeout", "1s")])))
+        EpochReader(Connections::new(arena.application_name("bank").options([("lock_timeout", "1s")])))
     }
 
     /// Reads the epoch (fencing token) of `lock`, and takes a Postgres row lock so that the epoch cannot change.

@@ -41,7 +41,7 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 
 /// A payment request whose outcome, accepted or rejected, the bank has committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settled {
+pub struct SettledPayment {
     /// The time of the commit, in microseconds of the machine's monotonic clock. With the `current-epoch` guard, the
     /// lock's epoch cannot have changed between the check and this time.
     pub at_us: u64,
@@ -82,7 +82,7 @@ impl Bank {
     pub async fn start(
         arena: PgConnectOptions,
         guards: &[Guard],
-        settled: mpsc::UnboundedSender<Settled>,
+        settled: mpsc::UnboundedSender<SettledPayment>,
     ) -> Result<Bank, BankError> {
         let own = Box::pin(prepare(&arena)).await?;
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(BankError::Listen)?;

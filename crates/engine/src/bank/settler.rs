@@ -11,8 +11,8 @@ use tokio::time::{sleep, timeout};
 use tokio_util::task::TaskTracker;
 
 use super::connections::{BorrowedConnection, Connections};
-use super::epochs::{Epochs, LockedEpoch};
-use super::{BankError, Settled, tables};
+use super::epochs::{EpochReader, LockedEpoch};
+use super::{BankError, SettledPayment, tables};
 use crate::clock::now_us;
 use crate::protocol::bank::{BankReply, Settlement, SettlementRecord};
 
@@ -32,9 +32,9 @@ pub(super) struct Settler {
     pub(super) under_way: TaskTracker,
     /// The latest error of the bank's own database.
     pub(super) failure: watch::Sender<Option<String>>,
-    epochs: Epochs,
+    epochs: EpochReader,
     guards: Mutex<Vec<Guard>>,
-    settled: mpsc::UnboundedSender<Settled>,
+    settled: mpsc::UnboundedSender<SettledPayment>,
 }
 
 impl Settler {
@@ -42,13 +42,20 @@ impl Settler {
         own: PgConnectOptions,
         arena: PgConnectOptions,
         guards: &[Guard],
-        settled: mpsc::UnboundedSender<Settled>,
+        settled: mpsc::UnboundedSender<SettledPayment>,
     ) -> Settler {
         let guards = Mutex::new(guards.to_vec());
         let under_way = TaskTracker::new();
         under_way.close();
         let failure = watch::Sender::new(None);
-        Settler { connections: Connections::new(own), under_way, failure, epochs: Epochs::new(arena), guards, settled }
+        Settler {
+            connections: Connections::new(own),
+            under_way,
+            failure,
+            epochs: EpochReader::new(arena),
+            guards,
+            settled,
+        }
     }
 
     pub(super) fn set_guards(&self, guards: &[Guard]) {
@@ -109,7 +116,7 @@ impl Settler {
         if committed.is_ok() {
             let Settlement { attempt, lock, slot, epoch, .. } = settlement.clone();
             // Ignore a failed send: the receiver may be gone.
-            self.settled.send(Settled { at_us, attempt, lock, slot, epoch, answer, nth }).unwrap_or_default();
+            self.settled.send(SettledPayment { at_us, attempt, lock, slot, epoch, answer, nth }).unwrap_or_default();
         }
         unlock(locked).await;
         committed?;

@@ -6,16 +6,16 @@ use domain::ids::Endpoint;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::decoder::Target;
+use super::decoder::FallibleSpan;
 use super::{Decoded, LinkId};
 
 /// While this exists, each request on the adapter ports of some replicas waits here.
 pub struct Checkpoint(mpsc::UnboundedReceiver<WaitingRequest>);
 
 impl Checkpoint {
-    pub(super) fn open() -> (Entrance, Checkpoint) {
+    pub(super) fn open() -> (CheckpointSender, Checkpoint) {
         let (sender, receiver) = mpsc::unbounded_channel();
-        (Entrance(sender), Checkpoint(receiver))
+        (CheckpointSender(sender), Checkpoint(receiver))
     }
 
     /// Lets requests pass until one is wanted. Returns `None` if the links are gone.
@@ -37,19 +37,19 @@ pub struct WaitingRequest {
     /// Also true for a request that the link cannot read, or that is pipelined with a write.
     pub may_write: bool,
     pub since: Instant,
-    target: Option<Target>,
-    failure: oneshot::Sender<Failure>,
-    reply: Reply,
+    target: Option<FallibleSpan>,
+    failure: oneshot::Sender<InjectedFailure>,
+    reply: PendingReply,
 }
 
 impl WaitingRequest {
-    pub fn pass(self) -> Reply {
+    pub fn pass(self) -> PendingReply {
         self.reply
     }
 
     /// Resets the request's connection instead of forwarding the request.
     pub fn fail(self) {
-        _ = self.failure.send(Failure::Reset);
+        _ = self.failure.send(InjectedFailure::Reset);
     }
 
     /// Whether a real store might answer this request with `error`, and the link can still keep it from running.
@@ -60,20 +60,20 @@ impl WaitingRequest {
     /// Makes the store answer with `error` instead of running the request. A request that cannot get it passes.
     pub fn answer_with(self, error: StoreError) {
         if let Some(target) = self.target.filter(|target| target.command.can_get(error)) {
-            _ = self.failure.send(Failure::Error(target, error));
+            _ = self.failure.send(InjectedFailure::Error(target, error));
         }
     }
 }
 
-pub(super) enum Failure {
+pub(super) enum InjectedFailure {
     Reset,
-    Error(Target, StoreError),
+    Error(FallibleSpan, StoreError),
 }
 
 /// The store's reply to a request. The end of the connection counts as a reply.
-pub struct Reply(oneshot::Sender<()>);
+pub struct PendingReply(oneshot::Sender<()>);
 
-impl Reply {
+impl PendingReply {
     pub async fn arrival(&mut self) {
         self.0.closed().await;
     }
@@ -85,27 +85,27 @@ impl Reply {
 
 /// The links' side of a checkpoint.
 #[derive(Clone, Debug)]
-pub(super) struct Entrance(mpsc::UnboundedSender<WaitingRequest>);
+pub(super) struct CheckpointSender(mpsc::UnboundedSender<WaitingRequest>);
 
-impl PartialEq for Entrance {
-    fn eq(&self, other: &Entrance) -> bool {
+impl PartialEq for CheckpointSender {
+    fn eq(&self, other: &CheckpointSender) -> bool {
         self.0.same_channel(&other.0)
     }
 }
 
-impl Eq for Entrance {}
+impl Eq for CheckpointSender {}
 
 /// The requests that one connection has sent to a checkpoint.
 #[derive(Default)]
-pub(super) struct Checked {
+pub(super) struct StoppedRequests {
     /// One for each waiting request. It gets a value if the request fails, and is closed if the request may pass.
-    pub(super) failures: Vec<oneshot::Receiver<Failure>>,
+    pub(super) failures: Vec<oneshot::Receiver<InjectedFailure>>,
     /// By the number of the request. Dropping an entry announces its reply.
     unanswered: Vec<(u64, oneshot::Receiver<()>)>,
 }
 
-impl Checked {
-    pub(super) fn stop(&mut self, entrance: &Entrance, link: &LinkId, request: &Decoded, may_write: bool) {
+impl StoppedRequests {
+    pub(super) fn stop(&mut self, sender: &CheckpointSender, link: &LinkId, request: &Decoded, may_write: bool) {
         let (failure, failed) = oneshot::channel();
         let (reply, unanswered) = oneshot::channel();
         let waiting = WaitingRequest {
@@ -116,9 +116,9 @@ impl Checked {
             since: Instant::now(),
             target: request.target.clone(),
             failure,
-            reply: Reply(reply),
+            reply: PendingReply(reply),
         };
-        if entrance.0.send(waiting).is_ok() {
+        if sender.0.send(waiting).is_ok() {
             self.failures.push(failed);
             self.unanswered.push((request.nth, unanswered));
         }

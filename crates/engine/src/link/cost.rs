@@ -14,13 +14,13 @@ use crate::protocol::control::PostgresLogin;
 
 /// Median round-trip times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cost {
+pub struct RoundTripTimes {
     /// The round-trip time of a direct connection to the store's socket.
     pub bare: Duration,
     pub linked: Duration,
 }
 
-impl Cost {
+impl RoundTripTimes {
     pub fn added(&self) -> Duration {
         self.linked.saturating_sub(self.bare)
     }
@@ -35,7 +35,7 @@ pub enum CostError {
 }
 
 /// Times the prepared statement `select 1` over a direct connection and through a link, `rounds` times each.
-pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -> Result<Cost, CostError> {
+pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -> Result<RoundTripTimes, CostError> {
     let (sender, passed) = mpsc::unbounded_channel();
     // Every endpoint needs an address, but only the Postgres link is used. So point them all at Postgres.
     let links = Links::start(|_| postgres.clone(), sender)?;
@@ -53,7 +53,7 @@ pub async fn measure(postgres: Upstream, login: &PostgresLogin, rounds: usize) -
         of_linked.push(round_trip(&mut linked).await?);
     }
     drop(passed);
-    Ok(Cost { bare: median(of_bare), linked: median(of_linked) })
+    Ok(RoundTripTimes { bare: median(of_bare), linked: median(of_linked) })
 }
 
 /// Points `options` directly at Postgres, bypassing the link.

@@ -6,8 +6,8 @@ use domain::action::StoreError;
 use domain::ids::Endpoint;
 
 use crate::wire::postgres::{self, encode};
-use crate::wire::redis::{self, Item};
-use crate::wire::{Cursor, Unreadable, text};
+use crate::wire::redis::{self, RespItem};
+use crate::wire::{Cursor, ParseError, text};
 
 /// A failed `EXEC` or `COMMIT` also ends its transaction, so the link rolls back. The client must not see the replies
 /// from this marker up to the next one.
@@ -17,20 +17,20 @@ const CANCELLED: &[u8] = b"SERROR\0VERROR\0C57014\0Mcanceling statement due to u
 
 /// A command that a real store may answer with an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Fallible {
+pub(super) enum FallibleCommand {
     RedisRead,
     RedisWrite,
     RedisExec {
         writes: bool,
     },
     /// A message of Postgres' simple protocol.
-    Query(Sql),
+    Query(SqlKind),
     /// A message of the extended protocol. `Parse` and `Bind` succeed, so a prepared statement exists afterwards.
-    Execute(Sql),
+    Execute(SqlKind),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Sql {
+pub(super) enum SqlKind {
     /// Reads or writes rows. `prelude` has the statements in front of it, such as `BEGIN;`, which do run.
     Rows {
         prelude: String,
@@ -42,14 +42,14 @@ pub(super) enum Sql {
     Commit,
 }
 
-impl Fallible {
+impl FallibleCommand {
     pub(super) fn can_get(&self, error: StoreError) -> bool {
         match self {
-            Fallible::RedisRead | Fallible::RedisExec { writes: false } => error == StoreError::Busy,
-            Fallible::RedisWrite | Fallible::RedisExec { writes: true } => {
+            FallibleCommand::RedisRead | FallibleCommand::RedisExec { writes: false } => error == StoreError::Busy,
+            FallibleCommand::RedisWrite | FallibleCommand::RedisExec { writes: true } => {
                 matches!(error, StoreError::Busy | StoreError::ReadOnly)
             }
-            Fallible::Query(_) | Fallible::Execute(_) => error == StoreError::Serialization,
+            FallibleCommand::Query(_) | FallibleCommand::Execute(_) => error == StoreError::Serialization,
         }
     }
 
@@ -61,14 +61,16 @@ impl Fallible {
         let sync = || encode(b'S', &[]);
         let rollback = || [execute(ROLLBACK_MARKER), sync(), query("rollback"), execute(&marker)].concat();
         match self {
-            Fallible::RedisRead | Fallible::RedisWrite => format!("{marker}\r\n").into_bytes(),
-            Fallible::RedisExec { .. } => format!("{ROLLBACK_MARKER}\r\nDISCARD\r\n{marker}\r\n").into_bytes(),
-            Fallible::Query(Sql::Rows { prelude }) => query(&format!("{prelude}\nselect {marker}")),
-            Fallible::Query(Sql::Tableless { prelude }) => query(&format!("{prelude}\nselect {CANCEL_MARKER}")),
-            Fallible::Execute(Sql::Tableless { .. }) => execute(CANCEL_MARKER),
-            Fallible::Query(Sql::Commit) => [rollback(), sync()].concat(),
-            Fallible::Execute(Sql::Rows { .. }) => execute(&marker),
-            Fallible::Execute(Sql::Commit) => rollback(),
+            FallibleCommand::RedisRead | FallibleCommand::RedisWrite => format!("{marker}\r\n").into_bytes(),
+            FallibleCommand::RedisExec { .. } => format!("{ROLLBACK_MARKER}\r\nDISCARD\r\n{marker}\r\n").into_bytes(),
+            FallibleCommand::Query(SqlKind::Rows { prelude }) => query(&format!("{prelude}\nselect {marker}")),
+            FallibleCommand::Query(SqlKind::Tableless { prelude }) => {
+                query(&format!("{prelude}\nselect {CANCEL_MARKER}"))
+            }
+            FallibleCommand::Execute(SqlKind::Tableless { .. }) => execute(CANCEL_MARKER),
+            FallibleCommand::Query(SqlKind::Commit) => [rollback(), sync()].concat(),
+            FallibleCommand::Execute(SqlKind::Rows { .. }) => execute(&marker),
+            FallibleCommand::Execute(SqlKind::Commit) => rollback(),
         }
     }
 }
@@ -84,7 +86,7 @@ pub(super) struct ReplyEditor {
     is_rolling_back: bool,
 }
 
-enum Message {
+enum ReplyKind {
     Error(String),
     /// A notification or a changed setting, which the client needs even from the middle of a rollback.
     Unasked,
@@ -106,17 +108,17 @@ impl ReplyEditor {
             let mut input = Cursor(&unread[start..]);
             let (message, end) = match self.read(&mut input) {
                 Ok(message) => (message, unread.len() - input.0.len()),
-                Err(Unreadable::Invalid) => (Message::Other, unread.len()),
-                Err(Unreadable::Incomplete) => break,
+                Err(ParseError::Invalid) => (ReplyKind::Other, unread.len()),
+                Err(ParseError::Incomplete) => break,
             };
-            let quotes = |marker: &str| matches!(&message, Message::Error(text) if text.contains(marker));
+            let quotes = |marker: &str| matches!(&message, ReplyKind::Error(text) if text.contains(marker));
             self.is_rolling_back |= quotes(ROLLBACK_MARKER);
             if let Some(error) = StoreError::ALL.into_iter().find(|error| quotes(&marker(*error))) {
                 edited.extend(self.wording(error));
                 self.is_rolling_back = false;
             } else if quotes(CANCEL_MARKER) {
                 edited.extend(encode(b'E', CANCELLED));
-            } else if !self.is_rolling_back || matches!(message, Message::Unasked) {
+            } else if !self.is_rolling_back || matches!(message, ReplyKind::Unasked) {
                 edited.extend(&unread[start..end]);
             }
             start = end;
@@ -126,16 +128,16 @@ impl ReplyEditor {
         edited
     }
 
-    fn read(&self, input: &mut Cursor) -> Result<Message, Unreadable> {
+    fn read(&self, input: &mut Cursor) -> Result<ReplyKind, ParseError> {
         Ok(match self.store {
             Endpoint::Postgres => match postgres::message(input, usize::MAX)? {
-                (b'E', body) => Message::Error(postgres::server_error(body).message),
-                (b'A' | b'S', _) => Message::Unasked,
-                _ => Message::Other,
+                (b'E', body) => ReplyKind::Error(postgres::server_error(body).message),
+                (b'A' | b'S', _) => ReplyKind::Unasked,
+                _ => ReplyKind::Other,
             },
             _ => match redis::item(input)? {
-                Item::Error(line) => Message::Error(text(line)),
-                _ => Message::Other,
+                RespItem::Error(line) => ReplyKind::Error(text(line)),
+                _ => ReplyKind::Other,
             },
         })
     }

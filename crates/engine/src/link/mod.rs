@@ -39,20 +39,20 @@ use domain::ids::Endpoint;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
-pub use checkpoint::{Checkpoint, Reply, WaitingRequest};
+pub use checkpoint::{Checkpoint, PendingReply, WaitingRequest};
 pub use decoder::Decoded;
 use decoder::RequestCounter;
 pub use decoder::redis_scripts::script_run_by;
 pub use delay::Delay;
 use rules::ReplyLoss;
-pub use rules::{Hold, Rules};
+pub use rules::{HeldDirections, LinkRules};
 pub use socket::Upstream;
 use thread::{NewLink, Upstreams};
 
 /// Reports that a link has begun to forward a request or reply. A new message begins with the first byte of a
 /// connection, and whenever the traffic changes direction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Passed {
+pub struct ForwardedMessage {
     /// The replica whose traffic the link forwards.
     pub replica: String,
     pub endpoint: Endpoint,
@@ -92,7 +92,7 @@ struct LinkId {
 /// Reports each message that a link has forwarded.
 #[derive(Clone)]
 struct Reporter {
-    sender: mpsc::UnboundedSender<Passed>,
+    sender: mpsc::UnboundedSender<ForwardedMessage>,
     /// Set on a port for adapters, whose traffic is decoded.
     adapter_requests: Option<RequestCounter>,
 }
@@ -102,7 +102,7 @@ struct Link {
     adapter_port: Option<u16>,
     adapter_requests: RequestCounter,
     port: u16,
-    rules: watch::Sender<Rules>,
+    rules: watch::Sender<LinkRules>,
     /// The number of connections on which the link may still have requests to forward.
     requesting: watch::Receiver<usize>,
 }
@@ -120,7 +120,7 @@ impl Links {
     /// to.
     pub fn start(
         upstream: impl Fn(Endpoint) -> Upstream,
-        passed: mpsc::UnboundedSender<Passed>,
+        passed: mpsc::UnboundedSender<ForwardedMessage>,
     ) -> Result<Links, LinkError> {
         let upstreams = Endpoint::of_replicas().map(|endpoint| (endpoint, upstream(endpoint))).collect();
         let upstreams = Arc::new(Mutex::new(upstreams));
@@ -167,7 +167,7 @@ impl Links {
     }
 
     fn open_link(&self, id: &LinkId) -> Result<Link, LinkError> {
-        let (sender, rules) = watch::channel(Rules::default());
+        let (sender, rules) = watch::channel(LinkRules::default());
         let (count, requesting) = watch::channel(0);
         let port = self.listen(id, rules, count, None)?;
         Ok(Link { port, adapter_port: None, adapter_requests: RequestCounter::default(), rules: sender, requesting })
@@ -176,7 +176,7 @@ impl Links {
     fn listen(
         &self,
         id: &LinkId,
-        rules: watch::Receiver<Rules>,
+        rules: watch::Receiver<LinkRules>,
         requesting: watch::Sender<usize>,
         adapter_requests: Option<RequestCounter>,
     ) -> Result<u16, LinkError> {
@@ -265,10 +265,10 @@ impl Links {
         nth: u64,
     ) -> Result<(), LinkError> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
-        let so_far = self.links.lock().get(&id).map_or(0, |link| link.adapter_requests.so_far());
+        let total = self.links.lock().get(&id).map_or(0, |link| link.adapter_requests.total());
         self.change(replica, endpoint, |rules| {
             rules.hold.set(direction, true);
-            rules.first_held = Some(so_far + nth);
+            rules.first_held = Some(total + nth);
         })
     }
 
@@ -276,7 +276,7 @@ impl Links {
     pub fn let_go(&self, replica: &str, endpoint: Endpoint, direction: Direction) -> Result<(), LinkError> {
         self.change(replica, endpoint, |rules| {
             rules.hold.set(direction, false);
-            if rules.hold == Hold::default() {
+            if rules.hold == HeldDirections::default() {
                 rules.first_held = None;
             }
         })
@@ -284,17 +284,17 @@ impl Links {
 
     /// Stops each request on the adapter ports of these replicas, until the returned value is dropped.
     pub fn checkpoint(&self, replicas: &[String]) -> Checkpoint {
-        let (entrance, checkpoint) = Checkpoint::open();
+        let (sender, checkpoint) = Checkpoint::open();
         for (_, link) in self.links.lock().iter().filter(|(id, _)| replicas.contains(&id.replica)) {
-            link.rules.send_modify(|rules| rules.checkpoint = Some(entrance.clone()));
+            link.rules.send_modify(|rules| rules.checkpoint = Some(sender.clone()));
         }
         checkpoint
     }
 
     /// Like [`Links::checkpoint`], for one link.
     pub fn checkpoint_on(&self, replica: &str, endpoint: Endpoint) -> Result<Checkpoint, LinkError> {
-        let (entrance, checkpoint) = Checkpoint::open();
-        self.change(replica, endpoint, |rules| rules.checkpoint = Some(entrance))?;
+        let (sender, checkpoint) = Checkpoint::open();
+        self.change(replica, endpoint, |rules| rules.checkpoint = Some(sender))?;
         Ok(checkpoint)
     }
 
@@ -321,7 +321,7 @@ impl Links {
     pub fn clear_faults(&self, replica: &str, endpoint: Endpoint) {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         if let Some(link) = self.links.lock().get(&id) {
-            link.rules.send_modify(|rules| *rules = Rules { resets: rules.resets + 1, ..Rules::default() });
+            link.rules.send_modify(|rules| *rules = LinkRules { resets: rules.resets + 1, ..LinkRules::default() });
         }
     }
 
@@ -331,14 +331,14 @@ impl Links {
     }
 
     /// The faults in force between `replica` and `endpoint`. `None` if there is no link between them.
-    pub fn rules(&self, replica: &str, endpoint: Endpoint) -> Option<Rules> {
+    pub fn rules(&self, replica: &str, endpoint: Endpoint) -> Option<LinkRules> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         self.links.lock().get(&id).map(|link| link.rules.borrow().clone())
     }
 
     /// Whether bytes get through in both directions, possibly with a delay.
     pub fn passes(&self, replica: &str, endpoint: Endpoint) -> bool {
-        let passes = |rules: Rules| rules.may_pass(Direction::Request) && rules.may_pass(Direction::Reply);
+        let passes = |rules: LinkRules| rules.may_pass(Direction::Request) && rules.may_pass(Direction::Reply);
         self.rules(replica, endpoint).is_some_and(passes)
     }
 
@@ -362,7 +362,7 @@ impl Links {
         self.upstreams.lock().remove(&endpoint);
     }
 
-    fn change(&self, replica: &str, endpoint: Endpoint, change: impl FnOnce(&mut Rules)) -> Result<(), LinkError> {
+    fn change(&self, replica: &str, endpoint: Endpoint, change: impl FnOnce(&mut LinkRules)) -> Result<(), LinkError> {
         let id = LinkId { replica: replica.to_owned(), endpoint };
         match self.links.lock().get(&id) {
             // This blocks only briefly, because connection tasks never await while they hold the lock on the rules.

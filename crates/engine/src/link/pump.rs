@@ -13,14 +13,14 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::{sleep, timeout};
 
-use super::checkpoint::{Checked, Failure};
+use super::checkpoint::{InjectedFailure, StoppedRequests};
 use super::decoder::{Decoded, Decoder};
 use super::error_reply::ReplyEditor;
-use super::flow::{End, Flow, Next};
-use super::rules::{Hold, Rules};
+use super::flow::{FlowBuffer, FlowStep, StreamEnd};
+use super::rules::{HeldDirections, LinkRules};
 use super::sniffer::Sniffer;
 use super::socket::{Socket, Upstream};
-use super::{LinkId, Passed, Reporter};
+use super::{ForwardedMessage, LinkId, Reporter};
 use crate::clock::now_us;
 use crate::protocol::session::SessionName;
 
@@ -64,7 +64,7 @@ impl Drop for RequestingConnection {
 }
 
 /// The connection is broken: both directions end, and the replica's side must be reset.
-struct Broken;
+struct ConnectionBroken;
 
 /// What the forwarding loop does after one round of reading and writing.
 enum AfterRound {
@@ -72,27 +72,27 @@ enum AfterRound {
     Done,
     /// Requests wait at a checkpoint, so nothing was forwarded.
     Stopped,
-    Wait(Wait),
+    Wait(WakeCondition),
 }
 
 #[derive(Default)]
-struct Wait {
+struct WakeCondition {
     readable: bool,
     writable: bool,
     until_us: Option<u64>,
 }
 
-struct Connection {
+struct ProxiedConnection {
     replica: Socket,
     upstream: Socket,
     accepted_at: u64,
     number: ConnectionNumber,
     id: LinkId,
     reporter: Reporter,
-    conversation: RefCell<Conversation>,
+    splitter: RefCell<MessageSplitter>,
     /// Decodes the traffic of a user-supplied lock's adapter. `None` on all other connections.
     decoder: Option<RefCell<Decoder>>,
-    checked: RefCell<Checked>,
+    checked: RefCell<StoppedRequests>,
     /// Set once a request has been made to fail with an error.
     editor: RefCell<Option<ReplyEditor>>,
     /// Whether the next byte from the store is known to begin a message.
@@ -104,7 +104,7 @@ struct Connection {
 }
 
 /// Detects message boundaries: a new message begins whenever the traffic changes direction.
-struct Conversation {
+struct MessageSplitter {
     last: Option<Direction>,
     sniffer: Sniffer,
 }
@@ -114,7 +114,7 @@ pub(super) async fn serve(
     number: ConnectionNumber,
     id: LinkId,
     upstream: impl Fn() -> Option<Upstream>,
-    mut rules: watch::Receiver<Rules>,
+    mut rules: watch::Receiver<LinkRules>,
     reporter: Reporter,
     requesting: RequestingConnection,
 ) {
@@ -138,18 +138,18 @@ pub(super) async fn serve(
             return replica.reset();
         }
     };
-    let conversation = RefCell::new(Conversation { last: None, sniffer: Sniffer::new(id.endpoint) });
+    let splitter = RefCell::new(MessageSplitter { last: None, sniffer: Sniffer::new(id.endpoint) });
     let replica_closed = Notify::new();
     let decoder = reporter.adapter_requests.clone().map(|counter| RefCell::new(Decoder::new(id.endpoint, counter)));
     let checked = RefCell::default();
-    let connection = Connection {
+    let connection = ProxiedConnection {
         replica,
         upstream,
         accepted_at,
         number,
         id,
         reporter,
-        conversation,
+        splitter,
         decoder,
         checked,
         editor: RefCell::default(),
@@ -165,27 +165,27 @@ pub(super) async fn serve(
     let both = async { tokio::try_join!(requests, connection.pump(Direction::Reply, rules.clone())) };
     let ended = tokio::select! {
         ended = both => ended.map(|_| ()),
-        () = connection.abandoned(rules.clone()) => Err(Broken),
+        () = connection.wait_until_abandoned(rules.clone()) => Err(ConnectionBroken),
     };
-    if let Err(Broken) = ended {
+    if let Err(ConnectionBroken) = ended {
         connection.replica.reset();
     }
 }
 
-impl Connection {
-    async fn pump(&self, direction: Direction, mut rules: watch::Receiver<Rules>) -> Result<(), Broken> {
+impl ProxiedConnection {
+    async fn pump(&self, direction: Direction, mut rules: watch::Receiver<LinkRules>) -> Result<(), ConnectionBroken> {
         let (source, target) = match direction {
             Direction::Request => (&self.replica, &self.upstream),
             Direction::Reply => (&self.upstream, &self.replica),
         };
-        let mut flow = Flow::new(self.number.on_link, direction);
+        let mut flow = FlowBuffer::new(self.number.on_link, direction);
         let mut buffer = vec![0; 16 << 10];
         let mut was_stopped = false;
         loop {
             let (step, should_watch) = {
                 let rules = rules.borrow_and_update();
                 if !rules.is_alive(self.accepted_at) {
-                    return Err(Broken);
+                    return Err(ConnectionBroken);
                 }
                 // What a checkpoint has let pass must not wait for the request behind it.
                 if !std::mem::take(&mut was_stopped) {
@@ -207,7 +207,7 @@ impl Connection {
                 AfterRound::Wait(wait) => wait,
             };
             tokio::select! {
-                changed = rules.changed() => changed.map_err(|_| Broken)?,
+                changed = rules.changed() => changed.map_err(|_| ConnectionBroken)?,
                 _ = source.readable(), if wait.readable => {}
                 _ = source.readable(), if should_watch => flow.note_waiting(now_us()),
                 _ = target.writable(), if wait.writable => {}
@@ -216,34 +216,42 @@ impl Connection {
         }
     }
 
-    async fn wait_at_checkpoint(&self, flow: &mut Flow, rules: &mut watch::Receiver<Rules>) -> Result<(), Broken> {
+    async fn wait_at_checkpoint(
+        &self,
+        flow: &mut FlowBuffer,
+        rules: &mut watch::Receiver<LinkRules>,
+    ) -> Result<(), ConnectionBroken> {
         let failures = std::mem::take(&mut self.checked.borrow_mut().failures);
         for failure in failures {
             tokio::select! {
-                done = self.obey(failure, flow) => done?,
-                _ = rules.wait_for(|rules| !rules.is_alive(self.accepted_at)) => return Err(Broken),
+                done = self.apply_checkpoint_result(failure, flow) => done?,
+                _ = rules.wait_for(|rules| !rules.is_alive(self.accepted_at)) => return Err(ConnectionBroken),
             }
         }
         Ok(())
     }
 
     /// Carries out what the checkpoint decides about one request.
-    async fn obey(&self, failure: oneshot::Receiver<Failure>, flow: &mut Flow) -> Result<(), Broken> {
+    async fn apply_checkpoint_result(
+        &self,
+        failure: oneshot::Receiver<InjectedFailure>,
+        flow: &mut FlowBuffer,
+    ) -> Result<(), ConnectionBroken> {
         let Ok(failure) = failure.await else { return Ok(()) };
-        let Failure::Error(target, error) = failure else { return Err(Broken) };
-        self.is_between_replies.subscribe().wait_for(|is_between| *is_between).await.map_err(|_| Broken)?;
+        let InjectedFailure::Error(target, error) = failure else { return Err(ConnectionBroken) };
+        self.is_between_replies.subscribe().wait_for(|is_between| *is_between).await.map_err(|_| ConnectionBroken)?;
         self.editor.borrow_mut().get_or_insert_with(|| ReplyEditor::new(self.id.endpoint));
         flow.replace(target.bytes, &target.command.substitute(error));
         Ok(())
     }
 
     /// Reads once, if the faults allow it.
-    fn read(&self, direction: Direction, source: &Socket, flow: &mut Flow, buffer: &mut [u8], rules: &Rules) {
+    fn read(&self, direction: Direction, source: &Socket, flow: &mut FlowBuffer, buffer: &mut [u8], rules: &LinkRules) {
         if flow.may_read(rules) {
             match source.try_read(buffer) {
-                Ok(0) => flow.push_end(End::Fin, now_us(), rules),
+                Ok(0) => flow.push_end(StreamEnd::Fin, now_us(), rules),
                 Ok(count) if direction == Direction::Request => {
-                    self.conversation.borrow_mut().sniffer.feed(&buffer[..count]);
+                    self.splitter.borrow_mut().sniffer.feed(&buffer[..count]);
                     flow.push(&buffer[..count], now_us(), rules);
                     self.decode(direction, &buffer[..count], now_us(), flow, rules);
                 }
@@ -255,7 +263,7 @@ impl Connection {
                     }
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => flow.note_empty(),
-                Err(_) => flow.push_end(End::Reset, now_us(), rules),
+                Err(_) => flow.push_end(StreamEnd::Reset, now_us(), rules),
             }
         }
     }
@@ -265,25 +273,27 @@ impl Connection {
         &self,
         direction: Direction,
         target: &Socket,
-        flow: &mut Flow,
-        rules: &Rules,
-    ) -> Result<AfterRound, Broken> {
+        flow: &mut FlowBuffer,
+        rules: &LinkRules,
+    ) -> Result<AfterRound, ConnectionBroken> {
         if direction == Direction::Request && !self.checked.borrow().failures.is_empty() {
             return Ok(AfterRound::Stopped);
         }
-        let ignores_hold = self.decoder.as_ref().is_some_and(|decoder| !decoder.borrow().is_caught());
-        let rules = if ignores_hold { &Rules { hold: Hold::default(), ..rules.clone() } } else { rules };
-        let mut wait = Wait::default();
+        let ignores_hold = self.decoder.as_ref().is_some_and(|decoder| !decoder.borrow().has_held_request());
+        let rules = if ignores_hold { &LinkRules { hold: HeldDirections::default(), ..rules.clone() } } else { rules };
+        let mut wait = WakeCondition::default();
         loop {
             let now_us = now_us();
             match flow.next(now_us, rules) {
-                Next::Nothing => break,
-                Next::At(due_us) => {
+                FlowStep::Nothing => break,
+                FlowStep::At(due_us) => {
                     wait.until_us = Some(due_us);
                     break;
                 }
-                Next::Bytes(_) if direction == Direction::Reply && self.loses_reply(rules) => return Err(Broken),
-                Next::Bytes(bytes) => match target.try_write(bytes) {
+                FlowStep::Bytes(_) if direction == Direction::Reply && self.loses_reply(rules) => {
+                    return Err(ConnectionBroken);
+                }
+                FlowStep::Bytes(bytes) => match target.try_write(bytes) {
                     Ok(count) => {
                         match direction {
                             Direction::Request => self.requested_us.set(now_us),
@@ -300,11 +310,11 @@ impl Connection {
                     // has already sent.
                     Err(_) => return Ok(AfterRound::Done),
                 },
-                Next::End(End::Fin) if direction == Direction::Request && self.awaits_etcd(now_us) => {
+                FlowStep::End(StreamEnd::Fin) if direction == Direction::Request && self.awaits_etcd(now_us) => {
                     wait.until_us = Some(now_us + ETCD_REPLY_POLL_US);
                     break;
                 }
-                Next::End(End::Fin) => {
+                FlowStep::End(StreamEnd::Fin) => {
                     // Ignore the error: shutting down the write side fails only if the peer is already gone.
                     target.finish().unwrap_or_default();
                     if direction == Direction::Request {
@@ -312,7 +322,7 @@ impl Connection {
                     }
                     return Ok(AfterRound::Done);
                 }
-                Next::End(End::Reset) => return Err(Broken),
+                FlowStep::End(StreamEnd::Reset) => return Err(ConnectionBroken),
             }
         }
         wait.readable = flow.may_read(rules);
@@ -323,31 +333,30 @@ impl Connection {
     fn awaits_etcd(&self, now_us: u64) -> bool {
         self.id.endpoint == Endpoint::Etcd
             && self.decoder.is_none()
-            && self.conversation.borrow().last == Some(Direction::Request)
+            && self.splitter.borrow().last == Some(Direction::Request)
             && now_us < self.requested_us.get() + ETCD_REPLY_LIMIT_US
     }
 
     /// Uses up the link's order to lose a reply, if this connection works for a schedule. On an adapter's connection,
     /// the order catches the same requests as a hold.
-    fn loses_reply(&self, rules: &Rules) -> bool {
+    fn loses_reply(&self, rules: &LinkRules) -> bool {
         let Some(loss) = rules.loss.as_ref().filter(|loss| !*loss.has_happened.borrow()) else { return false };
-        let is_caught = match &self.decoder {
-            Some(decoder) => decoder.borrow().is_caught(),
+        let has_held_request = match &self.decoder {
+            Some(decoder) => decoder.borrow().has_held_request(),
             None => {
-                let name =
-                    self.conversation.borrow().sniffer.session().and_then(|name| name.parse::<SessionName>().ok());
+                let name = self.splitter.borrow().sniffer.session().and_then(|name| name.parse::<SessionName>().ok());
                 name.is_some_and(|name| name.session.contains('/'))
             }
         };
-        is_caught && !loss.has_happened.send_replace(true)
+        has_held_request && !loss.has_happened.send_replace(true)
     }
 
     /// Completes when the link should give up the connection. After the replica closes its side, waits for
     /// `LAST_REPLY_LIMIT` plus any injected delay. If a fault is then blocking replies, the wait restarts when the
     /// fault ends.
-    async fn abandoned(&self, mut rules: watch::Receiver<Rules>) {
+    async fn wait_until_abandoned(&self, mut rules: watch::Receiver<LinkRules>) {
         self.replica_closed.notified().await;
-        let passes = |rules: &Rules| rules.may_pass(Direction::Reply);
+        let passes = |rules: &LinkRules| rules.may_pass(Direction::Reply);
         while let Ok(slowed) = rules.wait_for(passes).await.map(|rules| rules.delay.longest()) {
             sleep(LAST_REPLY_LIMIT + slowed).await;
             if passes(&rules.borrow()) {
@@ -359,21 +368,23 @@ impl Connection {
     /// Reports the start of a new message if the traffic has changed direction. Take the timestamp `at_us` before
     /// forwarding the bytes, so that it is earlier than any reaction to the message.
     fn report(&self, direction: Direction, at_us: u64, kept_us: u64) {
-        let last = self.conversation.borrow_mut().last.replace(direction);
+        let last = self.splitter.borrow_mut().last.replace(direction);
         if last != Some(direction) && self.decoder.is_none() {
             self.send_report(direction, at_us, kept_us, None);
         }
     }
 
     /// Reports the messages that `bytes` complete. As for [`Self::report`], take `at_us` before forwarding them.
-    fn decode(&self, direction: Direction, bytes: &[u8], at_us: u64, flow: &Flow, rules: &Rules) {
+    fn decode(&self, direction: Direction, bytes: &[u8], at_us: u64, flow: &FlowBuffer, rules: &LinkRules) {
         let Some(decoder) = &self.decoder else { return };
         let mut decoder = decoder.borrow_mut();
         let mut checked = self.checked.borrow_mut();
         for mut message in decoder.feed(direction, bytes, rules) {
             message.target.take_if(|target| !flow.has_all_from(target.bytes.start));
             match (direction, &rules.checkpoint) {
-                (Direction::Request, Some(entrance)) => checked.stop(entrance, &self.id, &message, decoder.is_caught()),
+                (Direction::Request, Some(sender)) => {
+                    checked.stop(sender, &self.id, &message, decoder.has_held_request())
+                }
                 (Direction::Request, None) => {}
                 (Direction::Reply, _) => checked.answer(&message),
             }
@@ -383,9 +394,9 @@ impl Connection {
 
     fn send_report(&self, direction: Direction, at_us: u64, kept_us: u64, decoded: Option<Decoded>) {
         let (LinkId { replica, endpoint }, connection) = (self.id.clone(), self.number.overall);
-        let session = self.conversation.borrow().sniffer.session().map(str::to_owned);
+        let session = self.splitter.borrow().sniffer.session().map(str::to_owned);
         // Ignore a failed send: the receiver may be gone.
-        _ = self.reporter.sender.send(Passed {
+        _ = self.reporter.sender.send(ForwardedMessage {
             replica,
             endpoint,
             session,

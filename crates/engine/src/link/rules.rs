@@ -4,15 +4,15 @@ use domain::action::Direction;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::checkpoint::Entrance;
+use super::checkpoint::CheckpointSender;
 use super::delay::Delay;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rules {
+pub struct LinkRules {
     /// Whether the network is partitioned: the link reads neither socket, so bytes and FIN wait in the kernel.
     pub cut: bool,
     /// The directions in which the link buffers bytes instead of forwarding them.
-    pub hold: Hold,
+    pub hold: HeldDirections,
     /// The number of the adapters' request at which the hold begins, as the link's `RequestCounter` counts. `None`: it
     /// begins at the first request that may write.
     #[serde(skip)]
@@ -26,7 +26,7 @@ pub struct Rules {
     pub(super) loss: Option<ReplyLoss>,
     /// Where the requests on the adapter port wait, as long as the checkpoint exists.
     #[serde(skip)]
-    pub(super) checkpoint: Option<Entrance>,
+    pub(super) checkpoint: Option<CheckpointSender>,
     /// Incremented to reset all of the link's connections. A connection closes when this counter differs from its
     /// value at accept time.
     #[serde(skip)]
@@ -37,7 +37,7 @@ pub struct Rules {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hold {
+pub struct HeldDirections {
     pub requests: bool,
     pub replies: bool,
 }
@@ -56,7 +56,7 @@ impl PartialEq for ReplyLoss {
 
 impl Eq for ReplyLoss {}
 
-impl Hold {
+impl HeldDirections {
     pub fn holds(&self, direction: Direction) -> bool {
         match direction {
             Direction::Request => self.requests,
@@ -72,7 +72,7 @@ impl Hold {
     }
 }
 
-impl Rules {
+impl LinkRules {
     /// Whether the link may read its sockets.
     pub fn may_read(&self) -> bool {
         !self.cut

@@ -5,8 +5,8 @@
 use domain::ids::Endpoint;
 
 use crate::protocol::session::SESSION_HEADER;
-use crate::wire::redis::{self, Item};
-use crate::wire::{Cursor, Unreadable, postgres, text};
+use crate::wire::redis::{self, RespItem};
+use crate::wire::{Cursor, ParseError, postgres, text};
 
 /// Maximum length of the startup message, command or request head, in bytes.
 const MAX_BYTES: usize = 16 << 10;
@@ -14,13 +14,13 @@ const MAX_BYTES: usize = 16 << 10;
 /// Parses the requests of one connection.
 #[derive(Debug)]
 pub(super) struct Sniffer {
-    state: State,
+    state: SnifferState,
     unread: Vec<u8>,
     session: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum State {
+enum SnifferState {
     Postgres,
     Redis,
     ZooKeeper,
@@ -32,16 +32,16 @@ enum State {
 }
 
 /// The session name if a message contains one, and the parser's next state.
-type Parsed = Result<(Option<String>, State), Unreadable>;
+type Parsed = Result<(Option<String>, SnifferState), ParseError>;
 
 impl Sniffer {
     pub(super) fn new(endpoint: Endpoint) -> Sniffer {
         let state = match endpoint {
-            Endpoint::Postgres => State::Postgres,
-            Endpoint::Redis(_) => State::Redis,
-            Endpoint::Bank | Endpoint::Etcd => State::Http,
-            Endpoint::ZooKeeper => State::ZooKeeper,
-            Endpoint::RedisReplica(_) | Endpoint::PostgresReplica | Endpoint::Other => State::Done,
+            Endpoint::Postgres => SnifferState::Postgres,
+            Endpoint::Redis(_) => SnifferState::Redis,
+            Endpoint::Bank | Endpoint::Etcd => SnifferState::Http,
+            Endpoint::ZooKeeper => SnifferState::ZooKeeper,
+            Endpoint::RedisReplica(_) | Endpoint::PostgresReplica | Endpoint::Other => SnifferState::Done,
         };
         Sniffer { state, unread: Vec::new(), session: None }
     }
@@ -51,19 +51,19 @@ impl Sniffer {
     }
 
     pub(super) fn feed(&mut self, bytes: &[u8]) {
-        if matches!(self.state, State::Done) {
+        if matches!(self.state, SnifferState::Done) {
             return;
         }
         self.unread.extend_from_slice(bytes);
         loop {
             let mut input = Cursor(&self.unread);
             let parsed = match self.state {
-                State::Postgres => parse_startup(&mut input),
-                State::Redis => parse_command(&mut input),
-                State::ZooKeeper => parse_connect(&mut input),
-                State::Http => parse_head(&mut input),
-                State::HttpBody(left) => skip_body(&mut input, left),
-                State::Done => return self.unread = Vec::new(),
+                SnifferState::Postgres => parse_startup(&mut input),
+                SnifferState::Redis => parse_command(&mut input),
+                SnifferState::ZooKeeper => parse_connect(&mut input),
+                SnifferState::Http => parse_head(&mut input),
+                SnifferState::HttpBody(left) => skip_body(&mut input, left),
+                SnifferState::Done => return self.unread = Vec::new(),
             };
             match parsed {
                 Ok((session, next)) => {
@@ -71,41 +71,41 @@ impl Sniffer {
                     self.session = session.or(self.session.take());
                     self.state = next;
                 }
-                Err(Unreadable::Incomplete) if self.unread.len() <= MAX_BYTES => return,
+                Err(ParseError::Incomplete) if self.unread.len() <= MAX_BYTES => return,
                 // Give up: this is another protocol, or the message is too long.
-                Err(_) => self.state = State::Done,
+                Err(_) => self.state = SnifferState::Done,
             }
         }
     }
 }
 
 fn parse_startup(input: &mut Cursor) -> Parsed {
-    let Some(mut settings) = postgres::startup(input)? else { return Ok((None, State::Postgres)) };
+    let Some(mut settings) = postgres::startup(input)? else { return Ok((None, SnifferState::Postgres)) };
     let mut session = None;
     while let (Ok(key), Ok(value)) = (settings.string(), settings.string()) {
         if key == "application_name" && !value.is_empty() {
             session = Some(value);
         }
     }
-    Ok((session, State::Done))
+    Ok((session, SnifferState::Done))
 }
 
 /// Parses ZooKeeper's connect request. The lab's client appends the session's name to it.
 fn parse_connect(input: &mut Cursor) -> Parsed {
     const NAME_AT: usize = 45;
-    Ok((input.sized()?.get(NAME_AT..).map(text), State::Done))
+    Ok((input.sized()?.get(NAME_AT..).map(text), SnifferState::Done))
 }
 
 fn parse_command(input: &mut Cursor) -> Parsed {
     let mut items = Vec::new();
     redis::value(input, |item| items.push(item))?;
     Ok(match items[..] {
-        [Item::List(3), Item::Text(first), Item::Text(second), Item::Text(name)]
+        [RespItem::List(3), RespItem::Text(first), RespItem::Text(second), RespItem::Text(name)]
             if first.eq_ignore_ascii_case(b"CLIENT") && second.eq_ignore_ascii_case(b"SETNAME") =>
         {
-            (Some(text(name)), State::Done)
+            (Some(text(name)), SnifferState::Done)
         }
-        _ => (None, State::Redis),
+        _ => (None, SnifferState::Redis),
     })
 }
 
@@ -119,18 +119,18 @@ fn parse_head(input: &mut Cursor) -> Parsed {
             .find_map(|(name, value)| name.trim().eq_ignore_ascii_case(wanted).then(|| value.trim().to_owned()))
     };
     let body = match header("content-length") {
-        Some(length) => length.parse().map_err(|_| Unreadable::Invalid)?,
+        Some(length) => length.parse().map_err(|_| ParseError::Invalid)?,
         None => 0,
     };
-    Ok((header(SESSION_HEADER), State::HttpBody(body)))
+    Ok((header(SESSION_HEADER), SnifferState::HttpBody(body)))
 }
 
 fn skip_body(input: &mut Cursor, left: usize) -> Parsed {
     let here = input.bytes(left.min(input.0.len()))?.len();
     match left - here {
-        0 => Ok((None, State::Http)),
-        _ if here == 0 => Err(Unreadable::Incomplete),
-        still => Ok((None, State::HttpBody(still))),
+        0 => Ok((None, SnifferState::Http)),
+        _ if here == 0 => Err(ParseError::Incomplete),
+        still => Ok((None, SnifferState::HttpBody(still))),
     }
 }
 

@@ -16,9 +16,9 @@ use tokio::time::sleep;
 
 use super::decoder::RequestCounter;
 use super::pump::{self, ConnectionNumber, RequestingConnection};
-use super::rules::Rules;
+use super::rules::LinkRules;
 use super::socket::Upstream;
-use super::{LinkError, LinkId, Passed, Reporter};
+use super::{ForwardedMessage, LinkError, LinkId, Reporter};
 
 /// The address of each endpoint, for new connections.
 pub(super) type Upstreams = Arc<Mutex<BTreeMap<Endpoint, Upstream>>>;
@@ -29,7 +29,7 @@ pub(super) struct NewLink {
     pub(super) listener: TcpListener,
     /// Set if the port is for adapters.
     pub(super) adapter_requests: Option<RequestCounter>,
-    pub(super) rules: watch::Receiver<Rules>,
+    pub(super) rules: watch::Receiver<LinkRules>,
     /// The number of connections on which the link may still have requests to forward.
     pub(super) requesting: watch::Sender<usize>,
 }
@@ -38,7 +38,7 @@ pub(super) struct NewLink {
 pub(super) fn start(
     mut new_links: mpsc::UnboundedReceiver<NewLink>,
     upstreams: Upstreams,
-    passed: mpsc::UnboundedSender<Passed>,
+    passed: mpsc::UnboundedSender<ForwardedMessage>,
 ) -> Result<(), LinkError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(LinkError::Start)?;
     std::thread::Builder::new()

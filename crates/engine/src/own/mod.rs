@@ -11,16 +11,16 @@ use domain::setup::StrategyName;
 use domain::strategy::own::AdapterProfile;
 use parking_lot::Mutex;
 
-use crate::adapter::check::Report;
+use crate::adapter::check::CheckReport;
 use crate::error::LabError;
 use crate::lab::Lab;
-use crate::protocol::adapter::Program;
+use crate::protocol::adapter::AdapterProgram;
 
 /// A lock whose adapter follows the protocol well enough to be measured.
 #[derive(Debug)]
 pub struct OwnLock {
     pub name: String,
-    pub program: Program,
+    pub program: AdapterProgram,
     pub profile: AdapterProfile,
     /// Whether the lock has no lease, and stays held even when its holder is killed.
     pub outlives_holder: bool,
@@ -51,13 +51,13 @@ pub enum OwnError {
 type Registry = Mutex<BTreeMap<String, Arc<OwnLock>>>;
 
 /// Runs the protocol check on an adapter, and registers its lock for all later runs of the lab.
-pub async fn load(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLock>, OwnError> {
+pub async fn load(lab: &Lab, name: &str, program: &AdapterProgram) -> Result<Arc<OwnLock>, OwnError> {
     let checked_version = version(program);
     register(lab, name, program, checked_version, probe::check(lab, program).await?, None)
 }
 
 /// Like [`load`], but also accepts a lock that its release does not free, so that a test can report that bug.
-pub async fn load_to_test(lab: &Lab, name: &str, program: &Program) -> Result<Arc<OwnLock>, OwnError> {
+pub async fn load_to_test(lab: &Lab, name: &str, program: &AdapterProgram) -> Result<Arc<OwnLock>, OwnError> {
     let checked_version = version(program);
     let mut report = probe::check(lab, program).await?;
     let never_freed = report.failure.take_if(|_| report.is_never_freed);
@@ -67,9 +67,9 @@ pub async fn load_to_test(lab: &Lab, name: &str, program: &Program) -> Result<Ar
 fn register(
     lab: &Lab,
     name: &str,
-    program: &Program,
+    program: &AdapterProgram,
     checked_version: u64,
-    report: Report,
+    report: CheckReport,
     never_freed: Option<String>,
 ) -> Result<Arc<OwnLock>, OwnError> {
     let name = name.to_owned();
@@ -89,7 +89,7 @@ fn register(
     Ok(lock)
 }
 
-pub async fn load_all(lab: &Lab, programs: &BTreeMap<String, Program>) -> Result<(), OwnError> {
+pub async fn load_all(lab: &Lab, programs: &BTreeMap<String, AdapterProgram>) -> Result<(), OwnError> {
     for (name, program) in programs {
         load(lab, name, program).await?;
     }
@@ -112,7 +112,7 @@ pub fn find(lab: &Lab, strategy: &StrategyName) -> Option<Arc<OwnLock>> {
 }
 
 /// A hash of the command line and the modification times of the files that it names. Used to detect an edited adapter.
-pub fn version(program: &Program) -> u64 {
+pub fn version(program: &AdapterProgram) -> u64 {
     let mut hasher = DefaultHasher::new();
     for word in program.args.iter().chain([&program.command]) {
         (word, program.folder.join(word).metadata().and_then(|file| file.modified()).ok()).hash(&mut hasher);

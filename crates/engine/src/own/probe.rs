@@ -8,15 +8,15 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::sync::mpsc;
 
 use super::OwnError;
-use crate::adapter::check::Report;
+use crate::adapter::check::CheckReport;
 use crate::arena::Arena;
 use crate::disk;
 use crate::error::LabError;
 use crate::lab::Lab;
 use crate::link::{Links, Upstream};
-use crate::protocol::adapter::{Addresses, Program};
+use crate::protocol::adapter::{AdapterProgram, Addresses};
 
-pub async fn check(lab: &Lab, program: &Program) -> Result<Report, OwnError> {
+pub async fn check(lab: &Lab, program: &AdapterProgram) -> Result<CheckReport, OwnError> {
     // Refuse shared stores, because an adapter could read and change the keys of other runs there.
     if !lab.has_private_stores() {
         return Err(OwnError::SharedStores);
@@ -50,7 +50,10 @@ async fn failure_of(arena: &Arena) -> Option<String> {
     disk::full(arena.folder())
 }
 
-async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn std::error::Error + Send + Sync>> {
+async fn check_in(
+    arena: &Arena,
+    program: &AdapterProgram,
+) -> Result<CheckReport, Box<dyn std::error::Error + Send + Sync>> {
     const NAME: &str = "check";
     let (sender, mut messages) = mpsc::unbounded_channel();
     // Adapters never connect to the bank, so the bank's address is only a placeholder.
@@ -73,7 +76,7 @@ async fn check_in(arena: &Arena, program: &Program) -> Result<Report, Box<dyn st
         .await?;
     let mut line = String::new();
     BufReader::new(checker.stdout).read_line(&mut line).await?;
-    let mut report: Report = serde_json::from_str(&line)?;
+    let mut report: CheckReport = serde_json::from_str(&line)?;
 
     let messages: Vec<_> = std::iter::from_fn(|| messages.try_recv().ok()).collect();
     report.explain_kept_lock(&messages);

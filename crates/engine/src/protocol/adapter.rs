@@ -11,7 +11,7 @@ use serde_json::json;
 pub const ROLE: &str = "aegis_adapter";
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Program {
+pub struct AdapterProgram {
     pub command: String,
     pub args: Vec<String>,
     /// The adapter's working directory.
@@ -23,7 +23,7 @@ pub struct Program {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Adapters {
     /// The adapter programs, by lock name.
-    pub programs: BTreeMap<String, Program>,
+    pub programs: BTreeMap<String, AdapterProgram>,
     pub addresses: Addresses,
 }
 

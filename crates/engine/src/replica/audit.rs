@@ -13,9 +13,9 @@ use domain::setup::Setup;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::context::Context;
+use super::context::ReplicaContext;
 use super::process::Error;
-use super::session::postgres::{Call, Postgres, Settings};
+use super::session::postgres::{PostgresCall, PostgresClient, PostgresSettings};
 use super::session::{self, Session};
 use crate::clock::now_us;
 
@@ -33,9 +33,9 @@ const INSERT_AGAIN: &str = "insert into audit (attempt, schedule, fire_at, repli
                             where not exists (select from audit where attempt = $1::text)";
 
 #[derive(Clone)]
-pub(super) struct Audit {
-    context: Rc<Context>,
-    session: Session<Postgres>,
+pub(super) struct AuditWriter {
+    context: Rc<ReplicaContext>,
+    session: Session<PostgresClient>,
     commands: Rc<Cell<u32>>,
     timeout: Duration,
     /// Whether a row is sent once more if its connection was lost. In lockstep, the table must not depend on whether
@@ -44,7 +44,7 @@ pub(super) struct Audit {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum CatalogError {
+pub(super) enum CatalogReadError {
     #[error(transparent)]
     Json(serde_json::Error),
     #[error("the catalog of schedules has an unexpected format")]
@@ -55,18 +55,21 @@ pub(super) enum CatalogError {
     SessionEnded,
 }
 
-impl Audit {
+impl AuditWriter {
     /// Opens the audit session. The returned receiver completes after the first successful connection.
-    pub(super) fn open(context: &Rc<Context>, setup: &Setup) -> Result<(Audit, oneshot::Receiver<()>), Error> {
+    pub(super) fn open(
+        context: &Rc<ReplicaContext>,
+        setup: &Setup,
+    ) -> Result<(AuditWriter, oneshot::Receiver<()>), Error> {
         let store_timeout = Duration::from_millis(setup.store_timeout_ms);
         let repeats_rows = setup.is_in_lockstep();
         let mut statements = vec![INSERT, READ_CATALOG];
         if repeats_rows {
             statements.push(INSERT_AGAIN);
         }
-        let client = Postgres::new(context, SESSION, &Settings::default(), statements)
+        let client = PostgresClient::new(context, SESSION, &PostgresSettings::default(), statements)
             .ok_or(Error::NoLink(Endpoint::Postgres))?;
-        let spec = session::Spec {
+        let spec = session::SessionConfig {
             endpoint: Endpoint::Postgres,
             name: SESSION.to_owned(),
             limit: store_timeout,
@@ -77,7 +80,7 @@ impl Audit {
         // Use a generous timeout, because no strategy waits for this session.
         let timeout = session::long_timeout(setup, Duration::from_secs(2));
         let commands = Rc::new(Cell::new(FIRST_COMMAND));
-        Ok((Audit { context: context.clone(), session, commands, timeout, repeats_rows }, opened))
+        Ok((AuditWriter { context: context.clone(), session, commands, timeout, repeats_rows }, opened))
     }
 
     /// Records the outcome of an attempt.
@@ -135,16 +138,16 @@ impl Audit {
     }
 
     /// Loads the schedules from Postgres. Fails if the reply is missing or malformed.
-    pub(super) async fn catalog(&self) -> Result<Vec<Schedule>, CatalogError> {
+    pub(super) async fn catalog(&self) -> Result<Vec<Schedule>, CatalogReadError> {
         let (answer, answered) = oneshot::channel();
         self.call(READ_CATALOG, Vec::new(), move |reply| drop(answer.send(reply)));
         match answered.await {
             Ok(Reply::Rows { row, .. }) => match row.first() {
-                Some(Param::Text(json)) => serde_json::from_str(json).map_err(CatalogError::Json),
-                _ => Err(CatalogError::Format),
+                Some(Param::Text(json)) => serde_json::from_str(json).map_err(CatalogReadError::Json),
+                _ => Err(CatalogReadError::Format),
             },
-            Ok(reply) => Err(CatalogError::NoRows(reply)),
-            Err(_) => Err(CatalogError::SessionEnded),
+            Ok(reply) => Err(CatalogReadError::NoRows(reply)),
+            Err(_) => Err(CatalogReadError::SessionEnded),
         }
     }
 
@@ -156,7 +159,7 @@ impl Audit {
 
     fn call(&self, text: &'static str, params: Vec<Param>, answered: impl FnOnce(Reply) + 'static) {
         let session = self.session.clone();
-        self.session.call(Call { text, params }, Instant::now() + self.timeout, move |reply| {
+        self.session.call(PostgresCall { text, params }, Instant::now() + self.timeout, move |reply| {
             if reply == Reply::Unknown {
                 session.discard();
             }

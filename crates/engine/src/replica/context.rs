@@ -23,7 +23,7 @@ use crate::protocol::control::{EXIT_REFUSED, PostgresLogin, RedisLogin, RedisUse
 use crate::protocol::session::SessionName;
 use crate::protocol::skipped_time::SkippedTime;
 
-pub(super) struct Context {
+pub(super) struct ReplicaContext {
     pub(super) name: String,
     pub(super) incarnation: u32,
     pub(super) postgres: PostgresLogin,
@@ -43,7 +43,7 @@ pub(super) struct Context {
     shift_ms: Cell<i64>,
 }
 
-impl Context {
+impl ReplicaContext {
     /// The same name, incarnation and seed produce the same random numbers.
     pub(super) fn new(
         name: String,
@@ -53,12 +53,12 @@ impl Context {
         postgres: PostgresLogin,
         redis: RedisLogin,
         events: EventWriter,
-    ) -> Context {
+    ) -> ReplicaContext {
         NAME.get_or_init(|| name.clone());
         let mut hasher = DefaultHasher::new();
         (&name, incarnation, seed).hash(&mut hasher);
         let random = RefCell::new(StdRng::seed_from_u64(hasher.finish()));
-        Context {
+        ReplicaContext {
             name,
             incarnation,
             postgres,
@@ -82,10 +82,10 @@ impl Context {
         self.events.emit(kind)
     }
 
-    /// Buffers an event and returns its timestamp. It is written at [`Context::flush_deadline`] at the latest.
+    /// Buffers an event and returns its timestamp. It is written at [`ReplicaContext::flush_deadline`] at the latest.
     ///
     /// An event that announces an action must be written before that action happens. If this task performs the action,
-    /// use [`Context::emit`] instead. If another task does, call [`Context::flush`] before yielding.
+    /// use [`ReplicaContext::emit`] instead. If another task does, call [`ReplicaContext::flush`] before yielding.
     pub(super) fn emit_buffered(&self, kind: Kind) -> u64 {
         self.events.emit_buffered(kind)
     }

@@ -14,12 +14,12 @@ use strategies::dispatch;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::audit::Audit;
-use super::context::Context;
-use super::driver::{DriverHandle, DueSlot, Message, Opening, Spec};
+use super::audit::AuditWriter;
+use super::context::ReplicaContext;
+use super::driver::{DriverHandle, DriverMessage, DriverSpec, DueSlot, OpeningSession};
 use super::event_writer::EventWriter;
 use super::session::yield_to_ready_tasks;
-use super::timers::{Due, Timers};
+use super::timers::{DueSlots, Timers};
 use crate::protocol::control::Control;
 
 /// Errors that end a replica.
@@ -51,16 +51,17 @@ pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
     else {
         return Err(Error::Hello);
     };
-    let mut context = Context::new(name, incarnation, setup.seed, ports, postgres, redis, EventWriter::stdout()?);
+    let mut context =
+        ReplicaContext::new(name, incarnation, setup.seed, ports, postgres, redis, EventWriter::stdout()?);
     context.adapters = *adapters;
     let context = Rc::new(context);
     context.set_clock_shift(setup.replica.get(&context.name).and_then(|own| own.clock_shift_ms).unwrap_or_default());
     let scripted_ms = setup.start_time.as_deref().and_then(|time| parse_time(time).ok());
     let timers = Timers::new(&setup, &context.name, wall_ms(&context, scripted_ms));
-    let (audit, opened) = Audit::open(&context, &setup)?;
+    let (audit, opened) = AuditWriter::open(&context, &setup)?;
     let (read, catalogs) = mpsc::unbounded_channel();
     let (ready, all_open) = mpsc::unbounded_channel();
-    let process = Process {
+    let process = ReplicaLoop {
         context,
         setup: Rc::from(setup),
         audit,
@@ -71,7 +72,7 @@ pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
         retired: Vec::new(),
         pending_controls: Vec::new(),
         has_catalog: false,
-        openings: vec![Opening { first: opened, limit: None }],
+        openings: vec![OpeningSession { first: opened, limit: None }],
         read,
         ready,
     };
@@ -79,14 +80,14 @@ pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
 }
 
 /// The time that the replica's timers follow.
-fn wall_ms(context: &Context, scripted_ms: Option<i64>) -> i64 {
+fn wall_ms(context: &ReplicaContext, scripted_ms: Option<i64>) -> i64 {
     scripted_ms.map_or_else(|| context.wall_us() / 1000, |ms| ms + context.clock_shift_ms())
 }
 
-struct Process {
-    context: Rc<Context>,
+struct ReplicaLoop {
+    context: Rc<ReplicaContext>,
     setup: Rc<Setup>,
-    audit: Audit,
+    audit: AuditWriter,
     timers: Timers,
     /// The simulated time that the scenario has set. `None` if timers follow the real clock.
     scripted_ms: Option<i64>,
@@ -98,12 +99,12 @@ struct Process {
     pending_controls: Vec<Control>,
     has_catalog: bool,
     /// Sessions that must be open before the replica reports that it is ready.
-    openings: Vec<Opening>,
+    openings: Vec<OpeningSession>,
     read: mpsc::UnboundedSender<Vec<Schedule>>,
     ready: mpsc::UnboundedSender<()>,
 }
 
-impl Process {
+impl ReplicaLoop {
     async fn run(
         mut self,
         mut controls: Controls,
@@ -120,7 +121,7 @@ impl Process {
                     Some(Control::Shutdown) => return self.shut_down().await,
                     Some(Control::Drain) => return self.drain().await,
                     Some(Control::Flush) => {
-                        self.send_to_all(|| Message::ReadMarks);
+                        self.send_to_all(|| DriverMessage::ReadMarks);
                         tokio::task::spawn_local(flush(self.context.clone()));
                     }
                     Some(control) if !self.has_catalog => self.pending_controls.push(control),
@@ -140,7 +141,7 @@ impl Process {
     fn handle(&mut self, control: Control) -> Result<(), Error> {
         match control {
             Control::Hello { .. } => return Err(Error::Hello),
-            Control::Fire { slot, lock } => self.fire(slot, Some(lock), Message::Due),
+            Control::Fire { slot, lock } => self.fire(slot, Some(lock), DriverMessage::Due),
             Control::Time { time_ms } => {
                 self.scripted_ms = Some(time_ms);
                 self.fire_due_slots(self.wall_ms());
@@ -156,18 +157,18 @@ impl Process {
                 self.timers.rewind(&schedules, since_ms + self.context.clock_shift_ms());
                 self.fire_due_slots(self.wall_ms());
             }
-            Control::Pass { attempt, gate } => self.send_to_all(|| Message::Pass(attempt.clone(), gate.clone())),
+            Control::Pass { attempt, gate } => self.send_to_all(|| DriverMessage::Pass(attempt.clone(), gate.clone())),
             Control::Set { setup } => self.set(*setup)?,
             Control::Rebind => self.read_catalog(),
             Control::Call { request, lock, command } => {
                 match self.catalog.first().and_then(|schedule| self.drivers.get(&schedule.name)) {
-                    Some(driver) => driver.send(Message::Call(request, lock, command)),
+                    Some(driver) => driver.send(DriverMessage::Call(request, lock, command)),
                     None => self.report_problem("`call` needs a schedule, whose name is that of the lock".to_owned()),
                 }
             }
-            Control::Cancel => self.send_to_all(|| Message::Cancel),
-            Control::EndWork => self.send_to_all(|| Message::EndWork(None)),
-            Control::EndWorkOf { attempt } => self.send_to_all(|| Message::EndWork(Some(attempt.clone()))),
+            Control::Cancel => self.send_to_all(|| DriverMessage::Cancel),
+            Control::EndWork => self.send_to_all(|| DriverMessage::EndWork(None)),
+            Control::EndWorkOf { attempt } => self.send_to_all(|| DriverMessage::EndWork(Some(attempt.clone()))),
             Control::Clock { shift_ms } => {
                 self.context.set_clock_shift(shift_ms);
                 self.context.emit_clocks();
@@ -177,7 +178,7 @@ impl Process {
             Control::Elapsed => {
                 self.context.emit_clocks();
                 self.context.elapsed.notify_waiters();
-                self.send_to_all(|| Message::Elapsed);
+                self.send_to_all(|| DriverMessage::Elapsed);
             }
             // Unreachable, because `run` handles these itself.
             Control::Shutdown | Control::Drain | Control::Flush => {}
@@ -194,16 +195,16 @@ impl Process {
         if !self.setup.cron && self.scripted_ms.is_none() {
             return;
         }
-        let Due { run, backlog, missed, unlisted } = self.timers.due(now_ms);
+        let DueSlots { run, backlog, missed, unlisted } = self.timers.due(now_ms);
         for slot in run {
-            self.fire(slot, None, Message::Due);
+            self.fire(slot, None, DriverMessage::Due);
         }
         for slot in backlog {
-            self.fire(slot, None, Message::Late);
+            self.fire(slot, None, DriverMessage::Late);
         }
         for slot in missed {
             if let Some(driver) = self.drivers.get(&slot.schedule) {
-                driver.send(Message::Missed { lock: driver.lock_of(&slot), slot });
+                driver.send(DriverMessage::Missed { lock: driver.lock_of(&slot), slot });
             }
         }
         for first in unlisted {
@@ -213,14 +214,14 @@ impl Process {
 
     /// Passes a slot to its schedule's driver. If `lock` is `None`, the lock name is derived from the slot and the
     /// strategy's `LockScope`.
-    fn fire(&self, slot: Slot, lock: Option<String>, message: fn(DueSlot) -> Message) {
+    fn fire(&self, slot: Slot, lock: Option<String>, message: fn(DueSlot) -> DriverMessage) {
         let Some(driver) = self.drivers.get(&slot.schedule) else {
             self.report_problem(format!("the catalog has no schedule {}", slot.schedule));
             return;
         };
         for (schedule, retired) in &self.retired {
             if *schedule == slot.schedule {
-                retired.send(Message::Replaced);
+                retired.send(DriverMessage::Replaced);
             }
         }
         let by_timer = lock.is_none();
@@ -234,7 +235,7 @@ impl Process {
         self.context.emit(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
     }
 
-    fn send_to_all(&self, message: impl Fn() -> Message) {
+    fn send_to_all(&self, message: impl Fn() -> DriverMessage) {
         for driver in self.drivers.values().chain(self.retired.iter().map(|(_, driver)| driver)) {
             driver.send(message());
         }
@@ -272,7 +273,7 @@ impl Process {
             if !catalog.iter().any(|new| new.has_same_timer(&old))
                 && let Some(driver) = self.drivers.get(&old.name)
             {
-                driver.send(Message::ClearBacklog);
+                driver.send(DriverMessage::ClearBacklog);
             }
         }
         let gone: Vec<String> =
@@ -303,7 +304,7 @@ impl Process {
         let (openings, ready) = (std::mem::take(&mut self.openings), self.ready.clone());
         tokio::task::spawn_local(async move {
             let began = Instant::now();
-            for Opening { first, limit } in openings {
+            for OpeningSession { first, limit } in openings {
                 // An error means that the session was closed in the meantime, so there is nothing to wait for.
                 match limit {
                     Some(limit) => drop(timeout_at(began + limit, first).await),
@@ -315,7 +316,7 @@ impl Process {
     }
 
     fn driver(&self, schedule: &str) -> Result<DriverHandle, Error> {
-        let spec = Spec {
+        let spec = DriverSpec {
             context: self.context.clone(),
             schedule: schedule.to_owned(),
             setup: self.setup.clone(),
@@ -325,7 +326,7 @@ impl Process {
     }
 
     fn retire(&mut self, schedule: String, driver: DriverHandle) {
-        driver.send(Message::Retire);
+        driver.send(DriverMessage::Retire);
         self.retired.retain(|(_, driver)| !driver.task.is_finished());
         self.retired.push((schedule, driver));
     }
@@ -359,7 +360,7 @@ impl Process {
     /// Tells every driver to release its locks, and waits up to `END_LIMIT` for the drivers to stop.
     async fn shut_down(mut self) -> Result<(), Error> {
         let ended = async {
-            self.end_drivers(|| Message::Shutdown).await;
+            self.end_drivers(|| DriverMessage::Shutdown).await;
             if self.setup.is_in_lockstep() {
                 self.audit.flush().await;
             }
@@ -372,7 +373,7 @@ impl Process {
 
     /// Lets every driver finish its attempt. There is no time limit here, because the server enforces the grace period.
     async fn drain(mut self) -> Result<(), Error> {
-        self.end_drivers(|| Message::Drain).await;
+        self.end_drivers(|| DriverMessage::Drain).await;
         if timeout(END_LIMIT, self.audit.flush()).await.is_err() {
             tracing::warn!("{}: the last outcomes may be missing from the audit table", self.context.name);
         }
@@ -380,7 +381,7 @@ impl Process {
     }
 
     /// Sends every driver its last message, and waits until all have ended.
-    async fn end_drivers(&mut self, last: impl Fn() -> Message) {
+    async fn end_drivers(&mut self, last: impl Fn() -> DriverMessage) {
         self.send_to_all(last);
         let retired = self.retired.iter_mut().map(|(_, driver)| driver);
         for driver in self.drivers.values_mut().chain(retired) {
@@ -389,7 +390,7 @@ impl Process {
     }
 }
 
-async fn flush(context: Rc<Context>) {
+async fn flush(context: Rc<ReplicaContext>) {
     // A timer that has just become due fires with the runtime's next millisecond, and may set another.
     for _ in 0..2 {
         yield_to_ready_tasks().await;
@@ -401,7 +402,7 @@ async fn flush(context: Rc<Context>) {
 
 /// Sleeps until the replica's wall clock reaches `at_ms`, but no longer than [`MAX_SLEEP`]. Never completes if `at_ms`
 /// is `None`.
-async fn due(context: &Context, at_ms: Option<i64>) {
+async fn due(context: &ReplicaContext, at_ms: Option<i64>) {
     match at_ms {
         Some(at_ms) => {
             let left_us = at_ms.saturating_mul(1000).saturating_sub(context.wall_us());

@@ -57,7 +57,7 @@ struct BoundSchedule {
 
 /// Slots whose time has come, ordered by fire time.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Due {
+pub(super) struct DueSlots {
     /// The slots to run now, including late ones.
     pub(super) run: Vec<Slot>,
     /// Late slots that run one after the other, under the misfire rules `all` and `skip`.
@@ -102,7 +102,7 @@ impl BoundSchedule {
     }
 
     /// The fire times from `oldest_ms` to `now_ms` that the misfire rule runs, in ascending order.
-    fn chosen(&self, oldest_ms: i64, now_ms: i64, fired: &BTreeSet<i64>) -> Vec<i64> {
+    fn misfires_to_run(&self, oldest_ms: i64, now_ms: i64, fired: &BTreeSet<i64>) -> Vec<i64> {
         let too_old_ms = self.grace_ms.map_or(i64::MIN, |grace_ms| now_ms - grace_ms).max(oldest_ms - 1);
         let in_grace = self.between(too_old_ms, now_ms, fired);
         match self.misfire {
@@ -171,19 +171,19 @@ impl Timers {
     }
 
     /// Returns the slots that are due. The schedule's misfire rule decides which overdue slots still run.
-    pub(super) fn due(&mut self, now_ms: i64) -> Due {
+    pub(super) fn due(&mut self, now_ms: i64) -> DueSlots {
         if now_ms < self.last_ms {
             // The clock was set back, so some slots are due again. Run only those that have not run yet.
             self.reset(now_ms);
         }
         self.last_ms = now_ms;
-        let mut due = Due::default();
+        let mut due = DueSlots::default();
         let overdue = self.bound.iter().filter(|bound| bound.next_ms.is_some_and(|ms| ms <= now_ms)).count();
         let max_listed = (MAX_LISTED / overdue.max(1)).max(MIN_LISTED);
         for bound in &mut self.bound {
             let Some(oldest_ms) = bound.next_ms.filter(|ms| *ms <= now_ms) else { continue };
             let fired = self.fired.entry(bound.schedule.clone()).or_default();
-            let chosen = bound.chosen(oldest_ms, now_ms, fired);
+            let chosen = bound.misfires_to_run(oldest_ms, now_ms, fired);
             let others = bound.between(oldest_ms - 1, now_ms, fired).filter(|ms| !chosen.contains(ms));
             let mut missed: Vec<Slot> = others.take(max_listed + 1).map(|ms| bound.slot(ms)).collect();
             due.unlisted.extend(missed.drain(max_listed.min(missed.len())..));
@@ -235,7 +235,7 @@ mod tests {
         for started in [NOW + 1, NOW + 2_345, NOW + 4_999] {
             let mut timers = bound("*/5 * * * * *", "UTC", started);
             assert_eq!(timers.next_ms(), Some(NOW + 5_000));
-            assert_eq!(timers.due(NOW + 4_999), Due::default());
+            assert_eq!(timers.due(NOW + 4_999), DueSlots::default());
             assert_eq!(timers.due(NOW + 5_012).run, vec![Slot { schedule: "s".to_owned(), fire_ms: NOW + 5_000 }]);
             assert_eq!(timers.next_ms(), Some(NOW + 10_000));
         }
@@ -279,7 +279,7 @@ mod tests {
         assert_eq!(seconds(&timers.due(NOW + 5_000).run), [5]);
         assert_eq!(seconds(&timers.due(NOW + 22_000).run), [10]);
         assert_eq!(seconds(&timers.due(NOW + 25_000).run), [25]);
-        assert_eq!(timers.due(NOW + 1_000), Due::default());
+        assert_eq!(timers.due(NOW + 1_000), DueSlots::default());
         assert_eq!(timers.next_ms(), Some(NOW + 15_000), "the slots at 5 s and 10 s have run already");
         assert_eq!(seconds(&timers.due(NOW + 15_000).run), [15]);
         assert_eq!(seconds(&timers.due(NOW + 20_000).run), [20]);

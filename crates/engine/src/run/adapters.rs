@@ -7,7 +7,7 @@ use domain::event::{Event, Kind};
 use domain::setup::Setup;
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::state::RunState;
 use crate::clock::now_us;
 
@@ -18,15 +18,15 @@ const FOREVER: Duration = Duration::from_secs(365 * 86_400);
 
 /// Checks that each user-supplied lock in the set-up is registered. If a guard needs fencing tokens, also checks that
 /// the lock provides them.
-pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
+pub(super) fn check(setup: &Setup) -> Result<(), ActionError> {
     if setup.needs_scripts() {
-        return Err(ActError::NotApplicable(domain::strategy::your_lock::ONLY_IN_HOMEWORK));
+        return Err(ActionError::NotApplicable(domain::strategy::your_lock::ONLY_IN_HOMEWORK));
     }
     for name in setup.strategy_names() {
         match (name.own(), setup.profile(name)) {
-            (Some(lock), None) => return Err(ActError::NoOwnLock(lock.to_owned())),
+            (Some(lock), None) => return Err(ActionError::NoOwnLock(lock.to_owned())),
             (_, Some(profile)) if setup.needs_epochs() && !profile.has_fence => {
-                return Err(ActError::NotApplicable(
+                return Err(ActionError::NotApplicable(
                     "this check needs fencing tokens, but the lock's adapter reports no fence",
                 ));
             }
@@ -37,14 +37,14 @@ pub(super) fn check(setup: &Setup) -> Result<(), ActError> {
 }
 
 /// Completes when the replica has waited too long for its adapter, and logs that the adapter hangs.
-pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActError {
+pub(super) async fn wait_for_hang(env: &Environment, name: &str) -> ActionError {
     let blocking = |run: &RunState| run.blocking_request(name).cloned();
     loop {
         let Some(request) = env.state_watch.until(FOREVER, blocking).await else { continue };
         let limit = ANSWER_MARGIN + Duration::from_micros(request.due_us.saturating_sub(now_us()));
         if env.state_watch.until(limit, |run| (blocking(run).as_ref() != Some(&request)).then_some(())).await.is_none()
         {
-            return ActError::GateUnreachable(log_hang(env, name, &request.op));
+            return ActionError::GateUnreachable(log_hang(env, name, &request.op));
         }
     }
 }

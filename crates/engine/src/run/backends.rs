@@ -6,7 +6,7 @@ use domain::ids::Endpoint;
 use tokio::time::timeout;
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::outsider;
 
 /// How long the backends may take to end.
@@ -30,27 +30,27 @@ select count(pg_terminate_backend(pid, 4000)) from pg_stat_activity
    and (state like 'idle in transaction%' or pid in (select pid from pg_locks where locktype = 'advisory' and granted))";
 
 /// Does to a session what its idle timeout would do.
-pub async fn terminate_idle(env: &Environment, session: &str) -> Result<i64, ActError> {
+pub async fn terminate_idle(env: &Environment, session: &str) -> Result<i64, ActionError> {
     terminate(env, TERMINATE_IDLE, session).await
 }
 
 /// Terminates a replica's Postgres backends, waits for them to exit, and returns how many there were.
-pub async fn terminate_replica(env: &Environment, name: &str) -> Result<i64, ActError> {
+pub async fn terminate_replica(env: &Environment, name: &str) -> Result<i64, ActionError> {
     terminate(env, TERMINATE_REPLICA, name).await
 }
 
 /// Terminates all Postgres backends of the run and its bank, waits for them to exit, and returns how many there were.
-pub async fn terminate_all(env: &Environment) -> Result<i64, ActError> {
+pub async fn terminate_all(env: &Environment) -> Result<i64, ActionError> {
     terminate(env, TERMINATE_ALL, "_bank").await
 }
 
-async fn terminate(env: &Environment, statement: &'static str, owner: &str) -> Result<i64, ActError> {
-    let mut connection = env.arena.connect_postgres().await.map_err(ActError::lab)?;
+async fn terminate(env: &Environment, statement: &'static str, owner: &str) -> Result<i64, ActionError> {
+    let mut connection = env.arena.connect_postgres().await.map_err(ActionError::lab)?;
     let query = sqlx::query_scalar::<_, i64>(statement).bind(owner).fetch_one(&mut connection);
     let count = match timeout(TIMEOUT, query).await {
-        Ok(count) => count.map_err(ActError::lab)?,
+        Ok(count) => count.map_err(ActionError::lab)?,
         Err(_) => {
-            return Err(ActError::Inconclusive(format!(
+            return Err(ActionError::Inconclusive(format!(
                 "the terminated Postgres backends did not exit within {TIMEOUT:?}"
             )));
         }

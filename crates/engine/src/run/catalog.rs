@@ -5,7 +5,7 @@ use domain::catalog::Schedule;
 use scenario::cron::interval::Interval;
 
 /// Sets the default schedules to fire every `every_s` seconds, with their fire times spread evenly over that period.
-pub fn with_cadence(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
+pub fn with_interval(mut catalog: Vec<Schedule>, every_s: u64) -> Vec<Schedule> {
     let defaults = domain::catalog::defaults();
     let count = defaults.len() as u64;
     // The conversion cannot overflow, because validation limits `every_s` to one hour.
@@ -45,7 +45,7 @@ mod tests {
     use scenario::cron::timetable::Timetable;
 
     fn catalog(every_s: u64) -> Vec<Schedule> {
-        with_cadence(domain::catalog::defaults(), every_s)
+        with_interval(domain::catalog::defaults(), every_s)
     }
 
     fn crons(every_s: u64) -> Vec<String> {

@@ -11,8 +11,8 @@ use scenario::Scenario;
 use strategies::{Strategy, Visitor};
 use tokio::time::timeout;
 
-use super::error::ActError;
-use crate::arena::budget::{Demand, Reservation, Room};
+use super::error::ActionError;
+use crate::arena::budget::{ConnectionDemand, ReplacementOrder, Reservation};
 use crate::error::LabError;
 use crate::lab::Lab;
 
@@ -23,34 +23,39 @@ const PER_RUN: usize = 5;
 const WAIT_LIMIT: Duration = Duration::from_secs(10);
 
 /// Refuses a set-up that would exceed `max_connections` of a private Postgres.
-pub(super) fn check_size(setup: &Setup) -> Result<(), ActError> {
+pub(super) fn check_size(setup: &Setup) -> Result<(), ActionError> {
     const MAX_TIMERS: usize = 200;
     if setup.replicas.len() * setup.catalog().len() > MAX_TIMERS {
-        return Err(ActError::TooMany {
-            what: "the run has too many timers (replicas × schedules)", most: MAX_TIMERS
+        return Err(ActionError::TooMany {
+            what: "the run has too many timers (replicas × schedules)",
+            most: MAX_TIMERS,
         });
     }
     Ok(())
 }
 
 /// Grows the reservation to the number of Postgres connections that `setup` needs.
-pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActError> {
+pub(super) async fn reserve(reservation: &Reservation, setup: &Setup) -> Result<(), ActionError> {
     check_size(setup)?;
     wait_for(reservation.grow_to(of_setup(setup))).await
 }
 
 /// Reserves the connections of a new run, which may replace the run that holds `old`.
-pub async fn reserve_new(lab: &Lab, setup: &Setup, old: Option<&Reservation>) -> Result<(Reservation, Room), ActError> {
+pub async fn reserve_new(
+    lab: &Lab,
+    setup: &Setup,
+    old: Option<&Reservation>,
+) -> Result<(Reservation, ReplacementOrder), ActionError> {
     check_size(setup)?;
     let reservation = lab.new_reservation();
-    let room = wait_for(reservation.succeed(old.unwrap_or(&lab.new_reservation()), of_setup(setup))).await?;
+    let room = wait_for(reservation.reserve_to_replace(old.unwrap_or(&lab.new_reservation()), of_setup(setup))).await?;
     Ok((reservation, room))
 }
 
-async fn wait_for<T>(reserved: impl Future<Output = Result<T, LabError>>) -> Result<T, ActError> {
+async fn wait_for<T>(reserved: impl Future<Output = Result<T, LabError>>) -> Result<T, ActionError> {
     match timeout(WAIT_LIMIT, reserved).await {
-        Ok(reserved) => reserved.map_err(|error| ActError::NoConnections(error.to_string())),
-        Err(_) => Err(ActError::NoConnections(
+        Ok(reserved) => reserved.map_err(|error| ActionError::NoConnections(error.to_string())),
+        Err(_) => Err(ActionError::NoConnections(
             "the shared Postgres has too few free connections. Try again when other runs have ended, or raise \
              max_connections of that Postgres and start the lab again"
                 .to_owned(),
@@ -60,7 +65,7 @@ async fn wait_for<T>(reserved: impl Future<Output = Result<T, LabError>>) -> Res
 
 /// Returns the most Postgres connections that a scenario needs at any step. Reserving them up front means that no step
 /// has to wait.
-pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
+pub(super) fn of_scenario(scenario: &Scenario) -> ConnectionDemand {
     let mut setup = scenario.setup.clone();
     let mut highest = of_setup(&setup);
     for step in &scenario.steps {
@@ -75,12 +80,12 @@ pub(super) fn of_scenario(scenario: &Scenario) -> Demand {
             _ => continue,
         }
         let now = of_setup(&setup);
-        highest = Demand { required: highest.required.max(now.required), peak: highest.peak.max(now.peak) };
+        highest = ConnectionDemand { required: highest.required.max(now.required), peak: highest.peak.max(now.peak) };
     }
     highest
 }
 
-fn of_setup(setup: &Setup) -> Demand {
+fn of_setup(setup: &Setup) -> ConnectionDemand {
     let of_replica = |name: &String| {
         let own = setup.of_replica(name);
         // Count no connections for an unknown strategy. The replica reports that error when it fails to start.
@@ -94,7 +99,7 @@ fn of_setup(setup: &Setup) -> Demand {
         SinkName::Bank => 1 + usize::from(setup.guard.contains(&Guard::CurrentEpoch)),
         SinkName::Ledger => 0,
     };
-    Demand { required, peak: required + per_effect * setup.replicas.len() }
+    ConnectionDemand { required, peak: required + per_effect * setup.replicas.len() }
 }
 
 /// Counts the Postgres connections that a lock strategy opens.
@@ -128,7 +133,7 @@ mod tests {
             remove = "B"
         "#;
         let scenario = Scenario::parse(text).unwrap();
-        assert_eq!(of_setup(&scenario.setup), Demand { required: 6, peak: 7 });
-        assert_eq!(of_scenario(&scenario), Demand { required: 13, peak: 15 });
+        assert_eq!(of_setup(&scenario.setup), ConnectionDemand { required: 6, peak: 7 });
+        assert_eq!(of_scenario(&scenario), ConnectionDemand { required: 13, peak: 15 });
     }
 }

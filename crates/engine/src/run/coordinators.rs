@@ -11,7 +11,7 @@ use domain::strategy::zookeeper::parse_node;
 use tokio::time::timeout;
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::outsider;
 
 const LIMIT: Duration = Duration::from_secs(20);
@@ -22,19 +22,19 @@ const RAISE_SEQUENCE: &str = "\
 select setval('lock_epochs_minted', greatest(max(epoch), (select last_value from lock_epochs_minted)))::text
   from lock_epochs having count(*) > 0";
 
-pub async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+pub async fn start_for(env: &Environment, setup: &Setup) -> Result<(), ActionError> {
     for store in setup.coordinators() {
-        ready(env, store).await?;
+        ensure_started(env, store).await?;
     }
     Ok(())
 }
 
 /// Starts the store, unless the run has started it before.
-pub async fn ready(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+pub async fn ensure_started(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     if env.state().coordinators.contains(&store) {
         return Ok(());
     }
-    env.arena.start_coordinator(store).await.map_err(ActError::arena)?;
+    env.arena.start_coordinator(store).await.map_err(ActionError::arena)?;
     env.stores.record_start(store).await;
     if let Some(upstream) = env.arena.upstream(store) {
         env.links.set_upstream(store, upstream);
@@ -45,7 +45,7 @@ pub async fn ready(env: &Environment, store: Endpoint) -> Result<(), ActError> {
 
 /// After a strategy change, raises each store's epoch counter to the highest epoch in `lock_epochs`. Each store has its
 /// own counter, so the guards would otherwise reject new holders as stale.
-pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), ActionError> {
     if !setup.needs_epochs() || env.stores.check_runs(Endpoint::Postgres).is_err() {
         return Ok(());
     }
@@ -64,7 +64,7 @@ pub async fn carry_epochs_over(env: &Environment, setup: &Setup) -> Result<(), A
 
 /// Simulates the passing of `ms` milliseconds in etcd and ZooKeeper. These stores cannot shorten a lease. So this
 /// revokes all leases if `ms` is at least as long as every replica's lease, and does nothing otherwise.
-pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
+pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActionError> {
     let setup = env.state().setup.clone();
     if setup.replicas.iter().any(|name| ms < setup.of_replica(name).lease_ms) {
         return Ok(());
@@ -76,13 +76,13 @@ pub async fn elapse(env: &Environment, ms: u64) -> Result<(), ActError> {
     Ok(())
 }
 
-pub async fn end_etcd_lease(env: &Environment, lease: &str) -> Result<(), ActError> {
+pub async fn end_etcd_lease(env: &Environment, lease: &str) -> Result<(), ActionError> {
     let revoked = async { env.arena.connect_coordinator(Endpoint::Etcd).await?.revoke(lease).await };
     perform(env, Endpoint::Etcd, &format!("end the lease {lease}"), revoked).await
 }
 
 /// Deletes the session's nodes. The replica closes the session itself before its next command.
-pub async fn end_zookeeper_session(env: &Environment, attempt: &AttemptId) -> Result<(), ActError> {
+pub async fn end_zookeeper_session(env: &Environment, attempt: &AttemptId) -> Result<(), ActionError> {
     let is_own = |node: &str| {
         let Some((_, token)) = parse_node(node) else { return false };
         env.state_watch.read(|run| run.owners.get(&Token(token.to_owned())) == Some(attempt))
@@ -91,7 +91,7 @@ pub async fn end_zookeeper_session(env: &Environment, attempt: &AttemptId) -> Re
     perform(env, Endpoint::ZooKeeper, &format!("end the session of {attempt}"), deleted).await
 }
 
-pub async fn delete_all(env: &Environment) -> Result<(), ActError> {
+pub async fn delete_all(env: &Environment) -> Result<(), ActionError> {
     let started = env.state().coordinators.clone();
     for store in started {
         let deleted = async { env.arena.connect_coordinator(store).await?.delete_all().await };
@@ -105,9 +105,9 @@ async fn perform(
     store: Endpoint,
     what: &str,
     done: impl Future<Output = io::Result<()>>,
-) -> Result<(), ActError> {
+) -> Result<(), ActionError> {
     let done = timeout(LIMIT, done).await.unwrap_or_else(|late| Err(late.into()));
-    done.map_err(|error| ActError::Inconclusive(format!("{store} could not {what}: {error}")))?;
+    done.map_err(|error| ActionError::Inconclusive(format!("{store} could not {what}: {error}")))?;
     outsider::note(env, store, what, "done");
     Ok(())
 }

@@ -50,7 +50,7 @@ impl LinkMessage {
 
 /// Says which store command or job side effect a network message carries.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Label {
+pub struct MessageLabel {
     /// The id of the store command, or `None` if the message carries a job's side effect, such as a payment.
     pub command: Option<CommandId>,
     pub name: LoggedName,
@@ -58,20 +58,20 @@ pub struct Label {
 }
 
 /// A network message and the command that it carries, or `None` if no reported command matched.
-pub type LabelledMessage = (LinkMessage, Option<Label>);
+pub type LabelledMessage = (LinkMessage, Option<MessageLabel>);
 
 struct ReportedCommand {
     at_us: u64,
-    label: Label,
+    label: MessageLabel,
 }
 
 /// Replica, endpoint and connection number.
 type ConnectionKey = (String, Endpoint, u64);
 
 #[derive(Default)]
-struct Connection {
+struct ConnectionState {
     /// The command in the latest request on this connection, if known.
-    latest: Option<Label>,
+    latest: Option<MessageLabel>,
     /// Whether the link has forwarded any part of the reply to the latest request.
     answered: bool,
 }
@@ -83,7 +83,7 @@ pub struct Correlator {
     announced: HashMap<SessionKey, Vec<ReportedCommand>>,
     /// The time of the latest event of each process.
     last_event_us: HashMap<(String, u32), u64>,
-    connections: HashMap<ConnectionKey, Connection>,
+    connections: HashMap<ConnectionKey, ConnectionState>,
     /// The pending messages of each connection, with their arrival times. Empty queues are removed, because this map is
     /// scanned for every event and a run has hundreds of connections.
     waiting: HashMap<ConnectionKey, VecDeque<(u64, LinkMessage)>>,
@@ -103,8 +103,11 @@ impl Correlator {
         };
         match kind {
             Kind::Sent { attempt, command, .. } => {
-                let label =
-                    Label { command: Some(command.command), name: command.name.clone(), attempt: attempt.clone() };
+                let label = MessageLabel {
+                    command: Some(command.command),
+                    name: command.name.clone(),
+                    attempt: attempt.clone(),
+                };
                 self.announce(key(command.to, &command.session), at_us, label);
             }
             Kind::EffectSent { attempt, slot, sink, within, .. } => {
@@ -112,7 +115,8 @@ impl Correlator {
                     SinkName::Bank => Endpoint::Bank,
                     SinkName::Ledger => Endpoint::Postgres,
                 };
-                let label = Label { command: None, name: CommandName::Effect.into(), attempt: Some(attempt.clone()) };
+                let label =
+                    MessageLabel { command: None, name: CommandName::Effect.into(), attempt: Some(attempt.clone()) };
                 let session = within.clone().unwrap_or_else(|| format!("{}/{sink}", slot.schedule));
                 self.announce(key(endpoint, &session), at_us, label);
             }
@@ -184,7 +188,7 @@ impl Correlator {
         !self.waiting.is_empty()
     }
 
-    fn announce(&mut self, key: SessionKey, at_us: u64, label: Label) {
+    fn announce(&mut self, key: SessionKey, at_us: u64, label: MessageLabel) {
         let announced = self.announced.entry(key).or_default();
         announced.push(ReportedCommand { at_us, label });
     }
@@ -198,7 +202,10 @@ fn is_announced(session: &str) -> bool {
 
 /// Removes and returns the last command that the replica reported before the link received `message`. Also drops all
 /// older reported commands: a connection carries one command at a time, so they never reached the link.
-fn take_announced(announced: &mut HashMap<SessionKey, Vec<ReportedCommand>>, message: &LinkMessage) -> Option<Label> {
+fn take_announced(
+    announced: &mut HashMap<SessionKey, Vec<ReportedCommand>>,
+    message: &LinkMessage,
+) -> Option<MessageLabel> {
     let read_us = message.read_us();
     let of_session = announced.get_mut(message.session.as_ref()?)?;
     let place = of_session.iter().rposition(|announced| announced.at_us <= read_us)?;

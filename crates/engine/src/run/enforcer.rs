@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::state::{Deadline, DeadlineTarget};
 use super::{backends, coordinators};
 use crate::clock::now_us;
@@ -45,7 +45,7 @@ impl DeadlineEnforcer {
     }
 
     /// Returns whether anything was due.
-    pub async fn enforce(&mut self, env: &Environment) -> Result<bool, ActError> {
+    pub async fn enforce(&mut self, env: &Environment) -> Result<bool, ActionError> {
         let mut due = self.open(env);
         due.retain(|(_, deadline)| deadline.repeated_us > 0 && deadline.at_us() <= now_us());
         for (what, deadline) in &due {

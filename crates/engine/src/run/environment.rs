@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 use super::aliases::Aliases;
 use super::catalog;
 use super::enforcer::DeadlineEnforcer;
-use super::error::ActError;
+use super::error::ActionError;
 use super::faults::ActiveFaults;
 use super::log::{Log, Recorder, RunId, new_run_id};
 use super::log_writers::LogWriters;
@@ -38,7 +38,7 @@ use crate::arena::Arena;
 use crate::arena::budget::Reservation;
 use crate::bank::Bank;
 use crate::link::{LinkError, Links};
-use crate::protocol::adapter::Program;
+use crate::protocol::adapter::AdapterProgram;
 use crate::protocol::control::Control;
 
 /// How long a replica may take to set its clocks.
@@ -46,7 +46,7 @@ const CLOCK_LIMIT: Duration = Duration::from_secs(5);
 
 /// Describes the run to start.
 #[derive(Clone, Debug)]
-pub struct RunPlan {
+pub struct RunSpec {
     pub id: RunId,
     pub name: String,
     /// A human-readable, one-line description of the run.
@@ -99,7 +99,7 @@ pub struct EnvironmentParts {
     pub reservation: Reservation,
     pub(super) enforcer: tokio::sync::Mutex<DeadlineEnforcer>,
     traffic: Arc<Traffic>,
-    pub(super) plan: RunPlan,
+    pub(super) plan: RunSpec,
     state: Mutex<MutableState>,
     log_writers: LogWriters,
 }
@@ -173,12 +173,12 @@ impl Deref for Environment {
 
 impl Environment {
     /// Starts the bank, the observer and the links of a running arena, and logs `began`. Starts no replica.
-    pub async fn around(
+    pub async fn in_arena(
         arena: Arc<Arena>,
-        plan: RunPlan,
+        plan: RunSpec,
         reservation: Reservation,
-        adapters: BTreeMap<String, Program>,
-    ) -> Result<Environment, ActError> {
+        adapters: BTreeMap<String, AdapterProgram>,
+    ) -> Result<Environment, ActionError> {
         let recorder = Recorder::default();
         let state_watch = Arc::new(StateWatch::new(recorder.clone()));
         let traffic = Arc::new(Traffic::new(recorder.clone()));
@@ -189,11 +189,11 @@ impl Environment {
             Box::pin(Observer::start(&arena, recorder.clone(), state_watch.clone())),
             Bank::start(arena.postgres_options(), &setup.guard, effect_sender),
         );
-        let (observer, bank) = (Arc::new(observer.map_err(ActError::lab)?), bank.map_err(ActError::lab)?);
-        let catalog = catalog::with_cadence(setup.catalog(), setup.every_s);
+        let (observer, bank) = (Arc::new(observer.map_err(ActionError::lab)?), bank.map_err(ActionError::lab)?);
+        let catalog = catalog::with_interval(setup.catalog(), setup.every_s);
         recorder.note(began(&id, &plan, &setup, &catalog));
         if let Some(time) = &setup.start_time {
-            recorder.note(Kind::TimeSet { time_ms: parse_time(time).map_err(ActError::lab)? });
+            recorder.note(Kind::TimeSet { time_ms: parse_time(time).map_err(ActionError::lab)? });
         }
         for text in arena.advice().iter().cloned() {
             recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Yours, text } });
@@ -202,7 +202,7 @@ impl Environment {
 
         let (message_sender, messages) = mpsc::unbounded_channel();
         let upstream = |endpoint| arena.upstream(endpoint).unwrap_or_else(|| bank.address().into());
-        let links = Links::start(upstream, message_sender).map_err(ActError::lab)?;
+        let links = Links::start(upstream, message_sender).map_err(ActionError::lab)?;
         let log_writers = LogWriters::spawn(messages, effects, &recorder, &traffic, &observer);
         let stores = Stores::begin(arena.clone(), links.clone(), recorder.clone(), state_watch.clone()).await;
         let stores = Arc::new(stores);
@@ -238,14 +238,14 @@ impl Environment {
     }
 
     /// Starts all replicas of a set-up and returns when they are ready.
-    pub async fn start_replicas(&self, setup: &Setup) -> Result<(), ActError> {
+    pub async fn start_replicas(&self, setup: &Setup) -> Result<(), ActionError> {
         let mut starting = JoinSet::new();
         for name in setup.replicas.clone() {
             let (env, setup) = (self.clone(), setup.clone());
             starting.spawn(async move { env.replicas.start(&name, &setup).await });
         }
         while let Some(started) = starting.join_next().await {
-            started.map_err(ActError::lab)??;
+            started.map_err(ActionError::lab)??;
         }
         Ok(())
     }
@@ -328,23 +328,23 @@ impl EnvironmentParts {
 
     /// Returns the name of the lock for `slot`, which depends on the lock strategy. Uses the strategy of `replica` if
     /// one is given, and the run's strategy otherwise.
-    pub fn lock_of(&self, slot: &Slot, replica: Option<&str>) -> Result<LockName, ActError> {
+    pub fn lock_of(&self, slot: &Slot, replica: Option<&str>) -> Result<LockName, ActionError> {
         let state = self.state();
         let name = match replica {
             Some(replica) => state.setup.of_replica(replica).strategy,
             None => state.setup.strategy.clone(),
         };
-        let (info, _) = strategy::find(&name).map_err(|error| ActError::BadValue(error.to_string()))?;
+        let (info, _) = strategy::find(&name).map_err(|error| ActionError::BadValue(error.to_string()))?;
         Ok(info.scope.lock_of(slot))
     }
 
     /// Returns the lock of the most recently fired slot. Fails if no slot has fired, or if the lock's key is unknown.
-    pub fn observed_lock(&self) -> Result<LockName, ActError> {
+    pub fn observed_lock(&self) -> Result<LockName, ActionError> {
         match self.state_watch.read(|run| (run.lock_at, run.latest_lock.clone())) {
-            (strategy::LockAt::Hidden, _) => Err(ActError::NotApplicable(
+            (strategy::LockAt::Hidden, _) => Err(ActionError::NotApplicable(
                 "this step needs the lock's Redis key, but the lock adapter's `hello` reply named no usable key",
             )),
-            (_, lock) => lock.ok_or(ActError::NothingFired),
+            (_, lock) => lock.ok_or(ActionError::NothingFired),
         }
     }
 
@@ -426,13 +426,13 @@ impl EnvironmentParts {
         &self,
         links: &action::LinkSet,
         mut act: impl FnMut(&str, Endpoint) -> Result<(), LinkError>,
-    ) -> Result<(), ActError> {
-        links.each().iter().try_for_each(|(name, endpoint)| act(name, *endpoint).map_err(ActError::lab))
+    ) -> Result<(), ActionError> {
+        links.each().iter().try_for_each(|(name, endpoint)| act(name, *endpoint).map_err(ActionError::lab))
     }
 
     /// Sends a replica its clock offsets, if any, and waits until it has applied them. Does not wait for a replica that
     /// is paused, starting or blocked. It handles control messages in order, and reads the skipped time by itself.
-    pub async fn sync_clocks(&self, name: &str) -> Result<(), ActError> {
+    pub async fn sync_clocks(&self, name: &str) -> Result<(), ActionError> {
         let (shift, elapsed_ms) = {
             let state = self.state();
             (state.clocks.get(name).copied(), state.elapsed_ms)
@@ -453,7 +453,7 @@ impl EnvironmentParts {
             (shift.is_none_or(|shift_ms| shift_ms == shown_ms) && moved_ms == elapsed_ms).then_some(())
         });
         applied.await.ok_or_else(|| {
-            ActError::Inconclusive(format!(
+            ActionError::Inconclusive(format!(
                 "replica {name} did not confirm the change of its clocks within {CLOCK_LIMIT:?}"
             ))
         })
@@ -493,7 +493,7 @@ impl EnvironmentParts {
     }
 }
 
-fn began(id: &str, plan: &RunPlan, setup: &Setup, catalog: &[Schedule]) -> Kind {
+fn began(id: &str, plan: &RunSpec, setup: &Setup, catalog: &[Schedule]) -> Kind {
     Kind::Began {
         run: id.to_owned(),
         name: plan.name.clone(),

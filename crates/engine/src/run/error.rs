@@ -9,7 +9,7 @@ use domain::situation::{Obstacle, Status};
 use crate::error::LabError;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ActError {
+pub enum ActionError {
     #[error("{action} is not supported yet")]
     NotSupported { action: &'static str },
     #[error(transparent)]
@@ -74,21 +74,21 @@ pub enum ActError {
     Lab(String),
 }
 
-impl ActError {
+impl ActionError {
     /// The answer to an Undo whose count does not fit the run's `moves`.
-    pub fn bad_undo_count(moves: usize) -> ActError {
+    pub fn bad_undo_count(moves: usize) -> ActionError {
         match moves {
-            0 => ActError::NothingToTakeBack,
-            _ => ActError::NotUndone(format!("`count` must be from 1 to {moves}, the number of moves")),
+            0 => ActionError::NothingToTakeBack,
+            _ => ActionError::NotUndone(format!("`count` must be from 1 to {moves}, the number of moves")),
         }
     }
 
     /// Who caused the error: the user, an injected fault, the lab itself, or nobody.
     pub fn whose(&self) -> Blame {
         match self {
-            ActError::Lab(_) | ActError::StoreCrashed { .. } => Blame::Lab,
-            ActError::Inconclusive(_) | ActError::GateUnreachable(_) => Blame::Fault,
-            ActError::Ended => Blame::Nobody,
+            ActionError::Lab(_) | ActionError::StoreCrashed { .. } => Blame::Lab,
+            ActionError::Inconclusive(_) | ActionError::GateUnreachable(_) => Blame::Fault,
+            ActionError::Ended => Blame::Nobody,
             _ => Blame::Yours,
         }
     }
@@ -99,24 +99,24 @@ impl ActError {
     }
 
     /// The error of a step that reached its `limit_ms`. `what` says what did not happen in time.
-    pub fn timed_out(what: String) -> ActError {
-        ActError::Inconclusive(format!("{what}. In a scenario file, a higher `limit_ms` gives the step more time"))
+    pub fn timed_out(what: String) -> ActionError {
+        ActionError::Inconclusive(format!("{what}. In a scenario file, a higher `limit_ms` gives the step more time"))
     }
 
-    pub(crate) fn not_running(replica: &str) -> ActError {
+    pub(crate) fn not_running(replica: &str) -> ActionError {
         Obstacle::Replica(replica.to_owned(), Status::Killed).into()
     }
 
     /// Wraps any error as an internal error (`ActError::Lab`).
-    pub fn lab(error: impl std::fmt::Display) -> ActError {
-        ActError::Lab(error.to_string())
+    pub fn lab(error: impl std::fmt::Display) -> ActionError {
+        ActionError::Lab(error.to_string())
     }
 
     /// Converts an error from managing the run's stores. Every variant but `NotApplicable` becomes an internal error.
-    pub fn arena(error: LabError) -> ActError {
+    pub fn arena(error: LabError) -> ActionError {
         match error {
-            LabError::NotApplicable(what) => ActError::NotApplicable(what),
-            error => ActError::lab(error),
+            LabError::NotApplicable(what) => ActionError::NotApplicable(what),
+            error => ActionError::lab(error),
         }
     }
 }

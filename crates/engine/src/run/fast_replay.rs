@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use super::actions;
 use super::environment::{Environment, FastReplay};
-use super::error::ActError;
+use super::error::ActionError;
 use super::state::RunState;
 use crate::clock::now_us;
 use crate::protocol::control::Control;
@@ -21,7 +21,7 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const JOB_LIMIT: Duration = Duration::from_secs(20);
 
 /// Takes an action without waiting for jobs, and in lockstep also without waiting for timeouts and delayed payments.
-pub(super) async fn step(env: &Environment, step: u32, action: &Action, fire_ms: i64) -> Result<(), ActError> {
+pub(super) async fn step(env: &Environment, step: u32, action: &Action, fire_ms: i64) -> Result<(), ActionError> {
     let mut env = env.clone();
     env.fast_replay = Some(FastReplay { fire_ms });
     let is_in_lockstep = env.is_in_lockstep();
@@ -35,7 +35,7 @@ pub(super) async fn step(env: &Environment, step: u32, action: &Action, fire_ms:
 }
 
 /// Ends the jobs that the action would wait for.
-async fn end_jobs(env: &Environment, action: &Action) -> Result<Infallible, ActError> {
+async fn end_jobs(env: &Environment, action: &Action) -> Result<Infallible, ActionError> {
     match action {
         Action::Step { replica, .. } => end_short_job(env, replica).await?,
         Action::StepEach { replica, .. } => {
@@ -55,7 +55,7 @@ async fn end_jobs(env: &Environment, action: &Action) -> Result<Infallible, ActE
 }
 
 /// A job takes its time if a timer could fall into it, such as the end of the lease.
-async fn end_short_job(env: &Environment, name: &str) -> Result<(), ActError> {
+async fn end_short_job(env: &Environment, name: &str) -> Result<(), ActionError> {
     let short_job = |run: &RunState| {
         let mut short = run.replicas.get(name)?.attempts.iter().filter(|(_, one)| one.long_wait_until_ms.is_none());
         short.find_map(|(id, one)| Some((id.clone(), one.works_until_us?))).filter(|_| !run.is_blocked(name))

@@ -21,7 +21,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The first line of the file. All other lines are events.
 #[derive(Debug, Serialize, Deserialize)]
-struct Header {
+struct JournalHeader {
     owner: String,
 }
 
@@ -37,7 +37,7 @@ impl Journal {
         fs::create_dir_all(folder)?;
         let path = folder.join(format!("{id}.jsonl"));
         let mut file = fs::File::create(&path)?;
-        let mut header = serde_json::to_vec(&Header { owner: owner.to_owned() })?;
+        let mut header = serde_json::to_vec(&JournalHeader { owner: owner.to_owned() })?;
         header.push(b'\n');
         file.write_all(&header)?;
         Ok(Journal { path, task: tokio::spawn(append(file, log)) })
@@ -138,7 +138,7 @@ fn set_aside(path: &Path) -> io::Result<()> {
 /// Parses a journal file up to its first damaged line, and appends an `ended` event if there is none.
 fn parse_and_end(text: &[u8], path: &Path) -> Option<InterruptedRun> {
     let mut lines = text.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"));
-    let header: Header = serde_json::from_slice(lines.next()?).ok()?;
+    let header: JournalHeader = serde_json::from_slice(lines.next()?).ok()?;
     let mut events: Vec<Arc<Event>> = Vec::new();
     for line in lines.clone() {
         match serde_json::from_slice::<Event>(line) {

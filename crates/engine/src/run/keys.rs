@@ -8,7 +8,7 @@ use redis::aio::MultiplexedConnection;
 use tokio::time::{sleep, timeout};
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::outsider;
 
 /// The TTL that is set to make a key expire immediately.
@@ -26,7 +26,7 @@ redis.call('PEXPIRE', KEYS[1], left)
 return left";
 
 /// Shortens the time to live of all keys by `ms`. A negative value extends it.
-pub async fn shift_expiries(env: &Environment, node: Endpoint, ms: i64) -> Result<(), ActError> {
+pub async fn shift_expiries(env: &Environment, node: Endpoint, ms: i64) -> Result<(), ActionError> {
     let mut connection = outsider::connect(env, node).await?;
     for key in all(env, &mut connection).await? {
         let left: Option<i64> = redis::cmd("EVAL")
@@ -36,7 +36,7 @@ pub async fn shift_expiries(env: &Environment, node: Endpoint, ms: i64) -> Resul
             .arg(ms)
             .query_async(&mut connection)
             .await
-            .map_err(ActError::lab)?;
+            .map_err(ActionError::lab)?;
         if let Some(left) = left {
             outsider::note(env, node, format!("PEXPIRE {key} {left}"), "1");
             if left == EXPIRE_NOW_MS {
@@ -48,7 +48,7 @@ pub async fn shift_expiries(env: &Environment, node: Endpoint, ms: i64) -> Resul
 }
 
 /// Waits until an expired key is gone, so that later steps do not find it.
-async fn wait_until_removed(connection: &mut MultiplexedConnection, key: &str) -> Result<(), ActError> {
+async fn wait_until_removed(connection: &mut MultiplexedConnection, key: &str) -> Result<(), ActionError> {
     let gone = async {
         while redis::cmd("EXISTS").arg(key).query_async::<i64>(connection).await? > 0 {
             sleep(Duration::from_millis(EXPIRE_NOW_MS.unsigned_abs())).await;
@@ -56,36 +56,36 @@ async fn wait_until_removed(connection: &mut MultiplexedConnection, key: &str) -
         Ok::<(), redis::RedisError>(())
     };
     match timeout(REMOVAL_LIMIT, gone).await {
-        Ok(gone) => gone.map_err(ActError::lab),
-        Err(_) => {
-            Err(ActError::Inconclusive(format!("Redis did not remove the expired key {key} within {REMOVAL_LIMIT:?}")))
-        }
+        Ok(gone) => gone.map_err(ActionError::lab),
+        Err(_) => Err(ActionError::Inconclusive(format!(
+            "Redis did not remove the expired key {key} within {REMOVAL_LIMIT:?}"
+        ))),
     }
 }
 
 /// Deletes this run's keys from a Redis node. Flushes the node, unless other runs share it.
-pub async fn delete_all(env: &Environment, node: Endpoint) -> Result<(), ActError> {
+pub async fn delete_all(env: &Environment, node: Endpoint) -> Result<(), ActionError> {
     let mut connection = outsider::connect(env, node).await?;
     if !env.arena.is_shared() {
-        redis::cmd("FLUSHALL").query_async::<()>(&mut connection).await.map_err(ActError::lab)?;
+        redis::cmd("FLUSHALL").query_async::<()>(&mut connection).await.map_err(ActionError::lab)?;
         outsider::note(env, node, "FLUSHALL", "OK");
         return Ok(());
     }
     let keys = all(env, &mut connection).await?;
     if !keys.is_empty() {
         let text = format!("DEL {}", keys.join(" "));
-        let deleted: i64 = redis::cmd("DEL").arg(keys).query_async(&mut connection).await.map_err(ActError::lab)?;
+        let deleted: i64 = redis::cmd("DEL").arg(keys).query_async(&mut connection).await.map_err(ActionError::lab)?;
         outsider::note(env, node, text, deleted.to_string());
     }
     Ok(())
 }
 
-async fn all(env: &Environment, connection: &mut MultiplexedConnection) -> Result<Vec<String>, ActError> {
+async fn all(env: &Environment, connection: &mut MultiplexedConnection) -> Result<Vec<String>, ActionError> {
     let (mut keys, mut cursor) = (Vec::new(), 0_u64);
     loop {
         let mut scan = redis::cmd("SCAN");
         scan.arg(cursor).arg("MATCH").arg(env.arena.key_pattern()).arg("COUNT").arg(1000);
-        let (next, mut found): (u64, Vec<String>) = scan.query_async(connection).await.map_err(ActError::lab)?;
+        let (next, mut found): (u64, Vec<String>) = scan.query_async(connection).await.map_err(ActionError::lab)?;
         keys.append(&mut found);
         if next == 0 {
             keys.sort();

@@ -15,8 +15,8 @@ use tokio_util::task::TaskTracker;
 use super::log::Recorder;
 use super::observer::Observer;
 use super::traffic::Traffic;
-use crate::bank::Settled;
-use crate::link::Passed;
+use crate::bank::SettledPayment;
+use crate::link::ForwardedMessage;
 
 /// How long an ending run waits for pending network messages and payments to be logged.
 const LOG_LIMIT: Duration = Duration::from_secs(2);
@@ -29,8 +29,8 @@ pub(super) struct LogWriters {
 
 impl LogWriters {
     pub(super) fn spawn(
-        messages: mpsc::UnboundedReceiver<Passed>,
-        effects: mpsc::UnboundedReceiver<Settled>,
+        messages: mpsc::UnboundedReceiver<ForwardedMessage>,
+        effects: mpsc::UnboundedReceiver<SettledPayment>,
         recorder: &Recorder,
         traffic: &Arc<Traffic>,
         observer: &Arc<Observer>,
@@ -78,7 +78,7 @@ async fn forward<T>(mut items: mpsc::UnboundedReceiver<T>, ending: CancellationT
 struct AdapterReplies(BTreeMap<(String, Endpoint), String>);
 
 impl AdapterReplies {
-    fn repeats(&mut self, reply: &Passed) -> bool {
+    fn repeats(&mut self, reply: &ForwardedMessage) -> bool {
         let Some(decoded) = &reply.decoded else { return false };
         let before = self.0.insert((reply.replica.clone(), reply.endpoint), decoded.text.clone());
         before.as_ref() == Some(&decoded.text)
@@ -87,7 +87,7 @@ impl AdapterReplies {
 
 /// Logs a message that a link has forwarded, unless it is replication traffic. After a store's reply, asks the
 /// observer to read the locks again, because the command may have changed them.
-fn record_message(traffic: &Traffic, observer: &Observer, replies: &mut AdapterReplies, passed: Passed) {
+fn record_message(traffic: &Traffic, observer: &Observer, replies: &mut AdapterReplies, passed: ForwardedMessage) {
     if passed.endpoint.primary().is_some() {
         return;
     }
@@ -99,8 +99,8 @@ fn record_message(traffic: &Traffic, observer: &Observer, replies: &mut AdapterR
     }
 }
 
-fn record_effect(recorder: &Recorder, settled: Settled) {
-    let Settled { at_us, attempt, lock, slot, epoch, answer, nth } = settled;
+fn record_effect(recorder: &Recorder, settled: SettledPayment) {
+    let SettledPayment { at_us, attempt, lock, slot, epoch, answer, nth } = settled;
     let kind = Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth };
     recorder.record(at_us, None, Source::Sink(SinkName::Bank), kind);
 }

@@ -74,4 +74,4 @@ pub mod state_watch;
 pub mod store_faults;
 pub mod traffic;
 
-pub use error::ActError;
+pub use error::ActionError;

@@ -27,9 +27,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use self::keys_read::{Expired, ReadResult, Reader};
+use self::keys_read::{ExpiredKeys, KeyReader, ReadResult};
 use self::locks_read::{CLAIMS, LOCKS, Reading, read};
-use super::error::ActError;
+use super::error::ActionError;
 use super::lab_failure;
 use super::log::Recorder;
 use super::state_watch::StateWatch;
@@ -60,7 +60,7 @@ pub struct Observer {
     requests: mpsc::UnboundedSender<ReadRequest>,
     /// The number of the latest marker that the observer has received. See [`Observer::flush_notices`].
     marks: watch::Receiver<u64>,
-    expired: Arc<Expired>,
+    expired: Arc<ExpiredKeys>,
     is_frozen: Arc<AtomicBool>,
     tasks: Mutex<Vec<JoinHandle<()>>>,
 }
@@ -93,9 +93,9 @@ impl Observer {
         let is_shared = arena.store(Endpoint::Postgres).is_none();
         let mut tasks =
             vec![tokio::spawn(listen(listener, is_shared, recorder.clone(), requests.clone(), mark_sender))];
-        let expired = Arc::new(Expired::default());
-        let nodes = Reader::new(arena.clone(), watching.clone(), expired.clone());
-        let queues = queues::Reader::new(arena.clone(), watching.clone(), recorder.clone());
+        let expired = Arc::new(ExpiredKeys::default());
+        let nodes = KeyReader::new(arena.clone(), watching.clone(), expired.clone());
+        let queues = queues::QueueReader::new(arena.clone(), watching.clone(), recorder.clone());
         let is_frozen = Arc::new(AtomicBool::new(false));
         let reading =
             read_locks(watching.clone(), nodes, queues, received, recorder.clone(), state_watch, is_frozen.clone());
@@ -141,12 +141,12 @@ impl Observer {
     }
 
     /// Reads all known locks now, and returns when the result is in the log.
-    pub async fn read_now(&self) -> Result<(), ActError> {
+    pub async fn read_now(&self) -> Result<(), ActionError> {
         let (answer, answered) = oneshot::channel();
-        self.requests.send(ReadRequest::Wait(answer)).map_err(ActError::lab)?;
+        self.requests.send(ReadRequest::Wait(answer)).map_err(ActionError::lab)?;
         match timeout(READ_LIMIT, answered).await {
             Ok(Ok(())) => Ok(()),
-            _ => Err(ActError::Inconclusive(format!(
+            _ => Err(ActionError::Inconclusive(format!(
                 "the locks could not be read from the stores within {READ_LIMIT:?}"
             ))),
         }
@@ -154,7 +154,7 @@ impl Observer {
 
     /// Waits until all row changes committed so far are in the log. Sends a numbered marker through `NOTIFY` and waits
     /// to receive it. This works because Postgres delivers notifications in commit order.
-    pub async fn flush_notices(&self) -> Result<(), ActError> {
+    pub async fn flush_notices(&self) -> Result<(), ActionError> {
         let mut marks = self.marks.clone();
         let mark = *marks.borrow() + 1;
         let returned = async {
@@ -172,8 +172,8 @@ impl Observer {
             Ok::<(), sqlx::Error>(())
         };
         match timeout(READ_LIMIT, returned).await {
-            Ok(returned) => returned.map_err(ActError::lab),
-            Err(_) => Err(ActError::Lab(format!(
+            Ok(returned) => returned.map_err(ActionError::lab),
+            Err(_) => Err(ActionError::Lab(format!(
                 "timed out after {READ_LIMIT:?} waiting for row change notifications from Postgres"
             ))),
         }
@@ -221,7 +221,7 @@ async fn listen(
     requests: mpsc::UnboundedSender<ReadRequest>,
     marks: watch::Sender<u64>,
 ) {
-    let mut rows = rows::Rows::default();
+    let mut rows = rows::RowTracker::default();
     let mut record = |payload: &str| {
         for (at_us, until_us, source, kind) in rows.events_of(payload) {
             recorder.record(at_us, until_us, source, kind);
@@ -266,8 +266,8 @@ async fn listen(
 /// Reads all known locks on request and whenever a lease expires. Logs the locks whose state has changed.
 async fn read_locks(
     pool: PgPool,
-    mut nodes: Reader,
-    mut queues: queues::Reader,
+    mut nodes: KeyReader,
+    mut queues: queues::QueueReader,
     mut requests: mpsc::UnboundedReceiver<ReadRequest>,
     recorder: Recorder,
     state_watch: Arc<StateWatch>,
@@ -349,8 +349,8 @@ async fn read_locks(
 async fn read_from(
     lock_at: LockAt,
     pool: &PgPool,
-    nodes: &mut Reader,
-    queues: &mut queues::Reader,
+    nodes: &mut KeyReader,
+    queues: &mut queues::QueueReader,
     known: &[LockName],
     stopped: &BTreeSet<Endpoint>,
     state_watch: &StateWatch,

@@ -8,35 +8,35 @@ use domain::setup::{Setup, StrategyName};
 use domain::strategy;
 use domain::strategy::pg_advisory::SHARED_SESSION;
 
-use super::environment::{Environment, RunPlan};
-use super::error::ActError;
+use super::environment::{Environment, RunSpec};
+use super::error::ActionError;
 use super::pooler::Pooler;
 use super::{coordinators, postgres_pair, redis_nodes, redis_pair};
 use crate::arena::Arena;
 use crate::arena::budget::Reservation;
 use crate::lab::Lab;
-use crate::starts::Urgency;
+use crate::starts::StartPriority;
 
 impl Environment {
     /// Starts everything that the run needs, logs the `began` event, and returns when all replicas are ready.
-    pub async fn open(lab: &Lab, mut plan: RunPlan, reservation: Reservation) -> Result<Environment, ActError> {
+    pub async fn open(lab: &Lab, mut plan: RunSpec, reservation: Reservation) -> Result<Environment, ActionError> {
         let own_locks = crate::own::all(lab);
         plan.setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
         super::adapters::check(&plan.setup)?;
-        let urgency = match RunKind::of(plan.tag.as_deref()) {
-            Some(RunKind::Matrix | RunKind::Race) => Urgency::Background,
-            Some(RunKind::Homework) if !plan.live => Urgency::Grading,
-            Some(RunKind::Lesson | RunKind::Homework | RunKind::Search) | None => Urgency::Click,
+        let priority = match RunKind::of(plan.tag.as_deref()) {
+            Some(RunKind::Matrix | RunKind::Race) => StartPriority::Background,
+            Some(RunKind::Homework) if !plan.live => StartPriority::Grading,
+            Some(RunKind::Lesson | RunKind::Homework | RunKind::Search) | None => StartPriority::Interactive,
         };
-        let _turn = lab.starts.turn(urgency).await;
+        let _turn = lab.starts.acquire(priority).await;
         let arena = lab.arena_with_nodes(&plan.setup.node, redis_nodes::used_by(&plan.setup));
-        let arena = Arc::new(Box::pin(arena).await.map_err(ActError::arena)?);
+        let arena = Arc::new(Box::pin(arena).await.map_err(ActionError::arena)?);
         check_observable(&arena, &plan.setup)?;
         let programs = own_locks.iter().map(|lock| (lock.name.clone(), lock.program.clone())).collect();
-        Box::pin(Environment::around(arena, plan, reservation, programs)).await?.started().await
+        Box::pin(Environment::in_arena(arena, plan, reservation, programs)).await?.started().await
     }
 
-    pub(super) async fn started(self) -> Result<Environment, ActError> {
+    pub(super) async fn started(self) -> Result<Environment, ActionError> {
         match Box::pin(self.start_processes(&self.plan.setup)).await {
             Ok(()) => Ok(self),
             Err(error) => {
@@ -47,27 +47,32 @@ impl Environment {
     }
 
     /// Starts the same run once more, with stores, replicas and a log of its own.
-    pub async fn open_again(&self, lab: &Lab, setup: Setup, reservation: Reservation) -> Result<Environment, ActError> {
+    pub async fn open_again(
+        &self,
+        lab: &Lab,
+        setup: Setup,
+        reservation: Reservation,
+    ) -> Result<Environment, ActionError> {
         let id = self.state().id.clone();
-        Environment::open(lab, RunPlan { id, setup, ..self.plan.clone() }, reservation).await
+        Environment::open(lab, RunSpec { id, setup, ..self.plan.clone() }, reservation).await
     }
 
-    async fn start_processes(&self, setup: &Setup) -> Result<(), ActError> {
+    async fn start_processes(&self, setup: &Setup) -> Result<(), ActionError> {
         for node in &self.plan.pairs {
-            redis_pair::ready(self, *node).await?;
+            redis_pair::ensure_started(self, *node).await?;
         }
-        ready_for(self, setup).await?;
+        start_for(self, setup).await?;
         self.start_replicas(setup).await
     }
 }
 
 /// Starts the standbys, etcd, ZooKeeper and the pooler, as far as the set-up needs them.
-pub(super) async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+pub(super) async fn start_for(env: &Environment, setup: &Setup) -> Result<(), ActionError> {
     if let Some(node) = replicated_node(setup) {
-        redis_pair::ready(env, node).await?;
+        redis_pair::ensure_started(env, node).await?;
     }
-    coordinators::ready_for(env, setup).await?;
-    postgres_pair::ready_for(env, setup).await?;
+    coordinators::start_for(env, setup).await?;
+    postgres_pair::start_for(env, setup).await?;
     let is_pooled = setup.strategy_names().any(|name| name.variant.as_deref() == Some(SHARED_SESSION));
     if is_pooled && env.state().pooler.is_none() {
         let pooler = Pooler::start(&env.arena, &env.links).await?;
@@ -85,12 +90,12 @@ fn replicated_node(setup: &Setup) -> Option<u8> {
 
 /// Refuses a Redis-based strategy if the shared Redis nodes send no keyspace notifications. Without them, the observer
 /// would miss lock changes and the verdict would be wrong.
-pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActError> {
+pub(super) fn check_observable(arena: &Arena, setup: &Setup) -> Result<(), ActionError> {
     let own = setup.replica.values().filter_map(|replica| replica.strategy.as_ref());
     let mut infos = own.chain([&setup.strategy]).filter_map(|name| strategy::info(&name.strategy));
     let uses_redis = infos.any(|info| info.uses.iter().any(|endpoint| matches!(endpoint, Endpoint::Redis(_))));
     match arena.why_unobservable() {
-        Some(why) if uses_redis => Err(ActError::BadValue(why.to_owned())),
+        Some(why) if uses_redis => Err(ActionError::BadValue(why.to_owned())),
         _ => Ok(()),
     }
 }

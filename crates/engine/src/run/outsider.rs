@@ -9,7 +9,7 @@ use redis::aio::MultiplexedConnection;
 use serde_json::Value;
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::redis_nodes;
 use crate::stores::{reader, redis_node};
 
@@ -22,37 +22,37 @@ pub fn note(env: &Environment, to: Endpoint, text: impl Into<String>, answer: im
 }
 
 /// Connects to a Redis primary or replica without a link, so injected network faults do not affect the connection.
-pub async fn connect(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActError> {
+pub async fn connect(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActionError> {
     env.stores.check_runs(to)?;
     match to {
         Endpoint::Redis(node) => {
-            redis_nodes::ready(env, node).await?;
-            env.arena.connect_redis(node).await.map_err(ActError::lab)
+            redis_nodes::ensure_started(env, node).await?;
+            env.arena.connect_redis(node).await.map_err(ActionError::lab)
         }
         _ => {
             let store = env.stores.private(to)?;
-            redis_node::connect(redis_node::unix(&store.socket())).await.map_err(ActError::lab)
+            redis_node::connect(redis_node::unix(&store.socket())).await.map_err(ActionError::lab)
         }
     }
 }
 
 /// Like [`connect`], but with read-only rights.
-pub async fn connect_reader(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActError> {
+pub async fn connect_reader(env: &Environment, to: Endpoint) -> Result<MultiplexedConnection, ActionError> {
     env.stores.check_runs(to)?;
     match to {
         Endpoint::Redis(node) => {
-            redis_nodes::ready(env, node).await?;
-            env.arena.connect_redis_reader(node).await.map_err(ActError::lab)
+            redis_nodes::ensure_started(env, node).await?;
+            env.arena.connect_redis_reader(node).await.map_err(ActionError::lab)
         }
         _ => {
             let socket = redis_node::unix(&env.stores.private(to)?.socket());
-            reader::redis(socket, reader::READER_ROLE, reader::READER_ROLE, "").await.map_err(ActError::lab)
+            reader::redis(socket, reader::READER_ROLE, reader::READER_ROLE, "").await.map_err(ActionError::lab)
         }
     }
 }
 
 /// Sends a command to a Redis node and logs it.
-pub async fn redis(env: &Environment, to: Endpoint, words: &[&str]) -> Result<Value, ActError> {
+pub async fn redis(env: &Environment, to: Endpoint, words: &[&str]) -> Result<Value, ActionError> {
     let text = words.join(" ");
     let mut connection = connect(env, to).await?;
     let answer = command(words)?.query_async(&mut connection).await;
@@ -71,15 +71,15 @@ pub async fn redis(env: &Environment, to: Endpoint, words: &[&str]) -> Result<Va
 
 /// Classifies a Redis error. A timeout or connection error makes the run inconclusive. Any other error means that the
 /// command is invalid.
-pub fn refused(command: &str, error: &redis::RedisError) -> ActError {
+pub fn refused(command: &str, error: &redis::RedisError) -> ActionError {
     let text = format!("{command:?}: {error}");
     let is_temporary = error.is_timeout() || error.is_io_error() || error.is_connection_dropped();
-    if is_temporary { ActError::Inconclusive(text) } else { ActError::BadValue(text) }
+    if is_temporary { ActionError::Inconclusive(text) } else { ActionError::BadValue(text) }
 }
 
-pub fn command(words: &[&str]) -> Result<redis::Cmd, ActError> {
+pub fn command(words: &[&str]) -> Result<redis::Cmd, ActionError> {
     let (name, arguments) =
-        words.split_first().ok_or_else(|| ActError::BadValue("the Redis command is empty".to_owned()))?;
+        words.split_first().ok_or_else(|| ActionError::BadValue("the Redis command is empty".to_owned()))?;
     let mut command = redis::cmd(name);
     for word in arguments {
         command.arg(*word);
@@ -88,14 +88,14 @@ pub fn command(words: &[&str]) -> Result<redis::Cmd, ActError> {
 }
 
 /// Splits a command into words. A word with spaces needs quotes: `'...'` or `"..."`.
-pub fn words(text: &str) -> Result<Vec<String>, ActError> {
+pub fn words(text: &str) -> Result<Vec<String>, ActionError> {
     let mut words = Vec::new();
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
         let (word, after) = match first {
             '"' | '\'' => rest[1..]
                 .split_once(first)
-                .ok_or_else(|| ActError::BadValue(format!("a quote is opened in {text:?} and never closed")))?,
+                .ok_or_else(|| ActionError::BadValue(format!("a quote is opened in {text:?} and never closed")))?,
             _ => rest.split_at(rest.find(char::is_whitespace).unwrap_or(rest.len())),
         };
         words.push(word.to_owned());

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::actions::{self, pass_time};
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::fast_replay::{self, POLL_INTERVAL};
 use super::move_list::{InexactReason, ListedMove, MoveList, RecordedState, RunPosition, StartCondition};
 use super::state::RunState;
@@ -92,7 +92,7 @@ impl Player {
         &mut self,
         env: &Environment,
         ListedMove { action, condition }: ListedMove,
-    ) -> Result<(), ActError> {
+    ) -> Result<(), ActionError> {
         let unrecorded_ms = self.unrecorded_ms(env);
         self.wait_for(env, &condition).await?;
         let current_state = self.current_state(env);
@@ -134,7 +134,7 @@ impl Player {
         env: &Environment,
         moves: &[ListedMove],
         end: &StartCondition,
-    ) -> Result<Player, ActError> {
+    ) -> Result<Player, ActionError> {
         let mut player = Player::new(env, self.move_list.from.clone(), self.step);
         for listed_move in moves {
             player.play(env, listed_move.clone()).await?;
@@ -144,7 +144,7 @@ impl Player {
         Ok(player)
     }
 
-    pub async fn wait_for(&mut self, env: &Environment, condition: &StartCondition) -> Result<(), ActError> {
+    pub async fn wait_for(&mut self, env: &Environment, condition: &StartCondition) -> Result<(), ActionError> {
         match condition {
             StartCondition::Recorded(recorded) => {
                 self.pass_time_until(env, recorded.at_ms).await?;
@@ -159,7 +159,7 @@ impl Player {
         Ok(())
     }
 
-    async fn pass_time_until(&mut self, env: &Environment, at_ms: u64) -> Result<(), ActError> {
+    async fn pass_time_until(&mut self, env: &Environment, at_ms: u64) -> Result<(), ActionError> {
         if !self.move_list.moves.is_empty() {
             pass_time::until(env, at_ms.saturating_add_signed(self.origin_ms)).await?;
         }
@@ -214,7 +214,7 @@ impl Player {
     }
 }
 
-async fn wait_for_position(env: &Environment, before: &RunPosition) -> Result<(), ActError> {
+async fn wait_for_position(env: &Environment, before: &RunPosition) -> Result<(), ActionError> {
     let until = Instant::now() + LIMIT;
     let is_reached = |run: &RunState| before.is_reached(&RunPosition::of(run)).then_some(());
     while env.state_watch.until(POLL_INTERVAL, is_reached).await.is_none() {
@@ -222,7 +222,7 @@ async fn wait_for_position(env: &Environment, before: &RunPosition) -> Result<()
         let behind: Vec<&str> = before.lagging(&now).collect();
         if Instant::now() >= until {
             let lagging = if behind.is_empty() { "the lock or the bank".to_owned() } else { behind.join(", ") };
-            return Err(ActError::Inconclusive(format!(
+            return Err(ActionError::Inconclusive(format!(
                 "when the earlier moves were made again, {lagging} ended up in another state"
             )));
         }

@@ -11,7 +11,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions};
 use tokio::time::{sleep, timeout};
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::outsider;
 use crate::arena::standby::REPLICATION;
 use crate::clock::now_us;
@@ -27,14 +27,14 @@ const HAS_CAUGHT_UP: &str = "select from pg_stat_replication where flush_lsn >= 
 const PROMOTE: &str = "select pg_promote()";
 
 /// Starts the standby if a strategy in the set-up uses synchronous replication.
-pub(crate) async fn ready_for(env: &Environment, setup: &Setup) -> Result<(), ActError> {
+pub(crate) async fn start_for(env: &Environment, setup: &Setup) -> Result<(), ActionError> {
     let waits = setup.strategy_names().any(|name| name.variant.as_deref() == Some(SYNC_STANDBY.name));
-    if waits { ready(env).await } else { Ok(()) }
+    if waits { ensure_started(env).await } else { Ok(()) }
 }
 
 /// Starts a standby unless one is running, and waits until it replicates from the primary.
-pub async fn ready(env: &Environment) -> Result<(), ActError> {
-    let standby = env.arena.standby().map_err(ActError::arena)?;
+pub async fn ensure_started(env: &Environment) -> Result<(), ActionError> {
+    let standby = env.arena.standby().map_err(ActionError::arena)?;
     if env.stores.state(STANDBY).is_some_and(|state| state != ProcessState::Gone) {
         return Ok(());
     }
@@ -43,18 +43,18 @@ pub async fn ready(env: &Environment) -> Result<(), ActError> {
         execute(env, PRIMARY, &format!("alter system set {setting}")).await?;
     }
     execute(env, PRIMARY, "select pg_reload_conf()").await?;
-    let port = env.links.add_replication(STANDBY, env.stores.private(PRIMARY)?.upstream()).map_err(ActError::lab)?;
-    standby.start(port).await.map_err(ActError::arena)?;
+    let port = env.links.add_replication(STANDBY, env.stores.private(PRIMARY)?.upstream()).map_err(ActionError::lab)?;
+    standby.start(port).await.map_err(ActionError::arena)?;
     env.stores.record_start(STANDBY).await;
     wait_for_row(env, IS_REPLICATING).await
 }
 
 /// Waits until the standby has all that was committed so far.
-pub(super) async fn wait_for_standby(env: &Environment) -> Result<(), ActError> {
+pub(super) async fn wait_for_standby(env: &Environment) -> Result<(), ActionError> {
     wait_for_row(env, HAS_CAUGHT_UP).await
 }
 
-async fn wait_for_row(env: &Environment, query: &str) -> Result<(), ActError> {
+async fn wait_for_row(env: &Environment, query: &str) -> Result<(), ActionError> {
     let follows = async {
         while env.observer.execute(query).await? == 0 {
             sleep(POLL_INTERVAL).await;
@@ -63,13 +63,13 @@ async fn wait_for_row(env: &Environment, query: &str) -> Result<(), ActError> {
     };
     timeout(LIMIT, follows)
         .await
-        .map_err(|_| ActError::Lab(format!("the Postgres standby did not start replicating within {LIMIT:?}")))?
+        .map_err(|_| ActionError::Lab(format!("the Postgres standby did not start replicating within {LIMIT:?}")))?
 }
 
 /// Kills the primary and promotes the standby. Commits that have not reached the standby are lost. The new primary gets
 /// a new standby, and faults on the replication connection are cleared.
-pub(crate) async fn fail_over(env: &Environment) -> Result<(), ActError> {
-    ready(env).await?;
+pub(crate) async fn fail_over(env: &Environment) -> Result<(), ActionError> {
+    ensure_started(env).await?;
     let (name, begun_us) = (PRIMARY.to_string(), now_us());
     let failover = Fault::Failover { node: PRIMARY };
     env.begin_fault(failover.clone(), begun_us, None);
@@ -83,8 +83,8 @@ pub(crate) async fn fail_over(env: &Environment) -> Result<(), ActError> {
     execute(env, STANDBY, "checkpoint").await?;
     env.stores.kill(STANDBY).await?;
 
-    let standby = env.arena.standby().map_err(ActError::arena)?;
-    env.bank.move_to(&standby.replace(env.stores.private(PRIMARY)?).await.map_err(ActError::lab)?);
+    let standby = env.arena.standby().map_err(ActionError::arena)?;
+    env.bank.move_to(&standby.replace(env.stores.private(PRIMARY)?).await.map_err(ActionError::lab)?);
     env.stores.start(PRIMARY).await?;
     env.end_faults(|open| match open {
         Fault::Kill { process } | Fault::Pause { process } => *process == ProcessName::Store(PRIMARY),
@@ -93,18 +93,18 @@ pub(crate) async fn fail_over(env: &Environment) -> Result<(), ActError> {
         }
         open => *open == failover,
     });
-    ready(env).await?;
+    ensure_started(env).await?;
     env.observer.wait_for_notices().await;
     super::lockstep::read_locks(env).await;
     env.stores.wait_for_sessions(PRIMARY, begun_us).await
 }
 
-async fn execute(env: &Environment, at: Endpoint, statement: &str) -> Result<(), ActError> {
+async fn execute(env: &Environment, at: Endpoint, statement: &str) -> Result<(), ActionError> {
     let options =
-        env.stores.private(at)?.superuser().ok_or_else(|| ActError::Lab(format!("{at} is not a Postgres")))?;
+        env.stores.private(at)?.superuser().ok_or_else(|| ActionError::Lab(format!("{at} is not a Postgres")))?;
     let done = async { sqlx::query(AssertSqlSafe(statement.to_owned())).execute(&mut options.connect().await?).await };
     match timeout(LIMIT, done).await {
-        Ok(done) => done.map(drop).map_err(ActError::lab),
-        Err(_) => Err(ActError::Inconclusive(format!("{at} did not answer {statement:?} within {LIMIT:?}"))),
+        Ok(done) => done.map(drop).map_err(ActionError::lab),
+        Err(_) => Err(ActionError::Inconclusive(format!("{at} did not answer {statement:?} within {LIMIT:?}"))),
     }
 }

@@ -4,9 +4,9 @@ use domain::event::Event;
 use domain::promise::Promise;
 use lock_rules::transcript::Transcript;
 use lock_rules::{judge, warning};
-use scenario::Checked;
+use scenario::ExpectationResult;
 
-pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<Checked> {
+pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<ExpectationResult> {
     if promises.is_empty() {
         return Vec::new();
     }
@@ -32,7 +32,7 @@ pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<Checked> {
             }
             _ => None,
         };
-        Checked {
+        ExpectationResult {
             what: format!("promise {}", promise.name()),
             expected: "kept".to_owned(),
             observed: match (doubt, breach) {

@@ -9,7 +9,7 @@ use domain::ids::Endpoint;
 use tokio::time::{Instant, sleep};
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::{outsider, redis_nodes};
 use crate::clock::now_us;
 
@@ -22,24 +22,24 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Starts a standby for a Redis node that has none, and waits until the primary reports the standby as connected. This
 /// can happen up to a second after the initial sync. Until then, `WAIT` gets no acknowledgement.
-pub async fn ready(env: &Environment, node: u8) -> Result<(), ActError> {
+pub async fn ensure_started(env: &Environment, node: u8) -> Result<(), ActionError> {
     if env.arena.store(Endpoint::RedisReplica(node)).is_some() {
         return Ok(());
     }
-    redis_nodes::ready(env, node).await?;
+    redis_nodes::ensure_started(env, node).await?;
     env.stores.check_runs(Endpoint::Redis(node))?;
-    env.arena.start_replica(node).await.map_err(ActError::arena)?;
+    env.arena.start_replica(node).await.map_err(ActionError::arena)?;
     env.stores.record_start(Endpoint::RedisReplica(node)).await;
     follow(env, node).await?;
     wait_for_standby(env, node).await
 }
 
 /// Waits until the node's standby has all that was written so far.
-pub(super) async fn wait_for_standby(env: &Environment, node: u8) -> Result<(), ActError> {
+pub(super) async fn wait_for_standby(env: &Environment, node: u8) -> Result<(), ActionError> {
     let deadline = Instant::now() + COPY_LIMIT;
     while !(has_copied(env, node).await? && is_acknowledged(env, node).await?) {
         if Instant::now() > deadline {
-            return Err(ActError::Lab(format!(
+            return Err(ActionError::Lab(format!(
                 "the replica of redis-{node} did not finish its initial sync within {COPY_LIMIT:?}"
             )));
         }
@@ -49,46 +49,49 @@ pub(super) async fn wait_for_standby(env: &Environment, node: u8) -> Result<(), 
 }
 
 /// Sends `REPLICAOF` to the node's Redis replica, so that it follows the current primary through a link.
-async fn follow(env: &Environment, node: u8) -> Result<(), ActError> {
-    let primary =
-        env.arena.upstream(Endpoint::Redis(node)).ok_or(ActError::NotApplicable("replicas of shared Redis nodes"))?;
-    let port = env.links.add_replication(Endpoint::RedisReplica(node), primary).map_err(ActError::lab)?;
+async fn follow(env: &Environment, node: u8) -> Result<(), ActionError> {
+    let primary = env
+        .arena
+        .upstream(Endpoint::Redis(node))
+        .ok_or(ActionError::NotApplicable("replicas of shared Redis nodes"))?;
+    let port = env.links.add_replication(Endpoint::RedisReplica(node), primary).map_err(ActionError::lab)?;
     outsider::redis(env, Endpoint::RedisReplica(node), &["REPLICAOF", "127.0.0.1", &port.to_string()]).await?;
     Ok(())
 }
 
-async fn has_copied(env: &Environment, node: u8) -> Result<bool, ActError> {
+async fn has_copied(env: &Environment, node: u8) -> Result<bool, ActionError> {
     let mut replica = outsider::connect(env, Endpoint::RedisReplica(node)).await?;
-    let info: String = redis::cmd("INFO").arg("replication").query_async(&mut replica).await.map_err(ActError::lab)?;
+    let info: String =
+        redis::cmd("INFO").arg("replication").query_async(&mut replica).await.map_err(ActionError::lab)?;
     Ok(info.lines().any(|line| line.trim() == "master_link_status:up"))
 }
 
 /// Whether the Redis primary reports that its standby has acknowledged all writes.
-async fn is_acknowledged(env: &Environment, node: u8) -> Result<bool, ActError> {
+async fn is_acknowledged(env: &Environment, node: u8) -> Result<bool, ActionError> {
     let mut primary = outsider::connect(env, Endpoint::Redis(node)).await?;
     let mut asked = redis::pipe();
     // Send `PING` first, because `WAIT` only covers writes made before this connection's previous command.
     asked.cmd("PING").ignore().cmd("WAIT").arg(1).arg(ACKNOWLEDGE_LIMIT.as_millis() as u64);
-    let (replicas,): (u64,) = asked.query_async(&mut primary).await.map_err(ActError::lab)?;
+    let (replicas,): (u64,) = asked.query_async(&mut primary).await.map_err(ActionError::lab)?;
     Ok(replicas > 0)
 }
 
 /// Promotes the Redis replica of a node to primary. Waits until every scheduler replica that can reach the new primary
 /// has reconnected.
-pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
+pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActionError> {
     let (old, new) = (Endpoint::Redis(node), Endpoint::RedisReplica(node));
     let name = old.to_string();
-    ready(env, node).await?;
+    ensure_started(env, node).await?;
 
     let begun_us = now_us();
     env.begin_fault(Fault::Failover { node: old }, begun_us, None);
     let was_cut = env.links.rules(&name, new).is_some_and(|rules| rules.cut);
     // Cut the replication connection. Writes that have not reached the Redis replica by now are lost.
-    env.links.cut(&name, new).map_err(ActError::lab)?;
+    env.links.cut(&name, new).map_err(ActionError::lab)?;
     outsider::redis(env, new, &["REPLICAOF", "NO", "ONE"]).await?;
 
     env.stores.swap(node).await;
-    let promoted = env.arena.upstream(old).ok_or(ActError::NotApplicable("replicas of shared Redis nodes"))?;
+    let promoted = env.arena.upstream(old).ok_or(ActionError::NotApplicable("replicas of shared Redis nodes"))?;
     env.links.set_upstream(old, promoted);
     env.links.reset(old);
     env.end_faults(|open| matches!(open, Fault::Kill { process } | Fault::Pause { process } if *process == ProcessName::Store(old)));
@@ -101,7 +104,7 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
         super::lockstep::read_locks(env).await;
     }
     if !was_cut {
-        env.links.heal(&name, new, true).map_err(ActError::lab)?;
+        env.links.heal(&name, new, true).map_err(ActionError::lab)?;
     }
     env.stores.wait_for_sessions(old, begun_us).await?;
     env.end_faults(|open| *open == Fault::Failover { node: old });
@@ -109,11 +112,11 @@ pub async fn fail_over(env: &Environment, node: u8) -> Result<(), ActError> {
 }
 
 /// Disconnects the clients that are connected without a link, so that they reconnect to the new primary.
-async fn disconnect(env: &Environment, endpoint: Endpoint) -> Result<(), ActError> {
+async fn disconnect(env: &Environment, endpoint: Endpoint) -> Result<(), ActionError> {
     let mut connection = outsider::connect(env, endpoint).await?;
     for kind in ["pubsub", "normal"] {
         let kill = outsider::command(&["CLIENT", "KILL", "TYPE", kind])?;
-        kill.query_async::<i64>(&mut connection).await.map_err(ActError::lab)?;
+        kill.query_async::<i64>(&mut connection).await.map_err(ActionError::lab)?;
     }
     Ok(())
 }

@@ -18,7 +18,7 @@ use tokio::net::unix::pipe;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use super::error::ActError;
+use super::error::ActionError;
 use super::log::Recorder;
 use super::state::RunState;
 use super::state_watch::StateWatch;
@@ -27,7 +27,7 @@ use super::traffic::Traffic;
 use crate::arena::Arena;
 use crate::clock;
 use crate::link::Links;
-use crate::protocol::adapter::{Adapters, Addresses, Program};
+use crate::protocol::adapter::{AdapterProgram, Adapters, Addresses};
 use crate::protocol::control::{Control, EXIT_REFUSED};
 use crate::stores::log_tail;
 use crate::warden::{Exit, Process};
@@ -52,15 +52,15 @@ pub struct Replicas {
     state_watch: Arc<StateWatch>,
     traffic: Arc<Traffic>,
     /// The program that implements each user-supplied lock, keyed by lock name.
-    programs: BTreeMap<String, Program>,
-    handles: Mutex<BTreeMap<String, Handle>>,
+    programs: BTreeMap<String, AdapterProgram>,
+    handles: Mutex<BTreeMap<String, ReplicaHandle>>,
     /// How many processes have been started under each replica name. The count survives a replica's removal, so attempt
     /// ids stay unique if the name is reused.
     incarnations: Mutex<BTreeMap<String, u32>>,
 }
 
 #[derive(Clone)]
-struct Handle {
+struct ReplicaHandle {
     incarnation: u32,
     process: Process,
     control: mpsc::UnboundedSender<Control>,
@@ -68,11 +68,11 @@ struct Handle {
     ending: Arc<AtomicBool>,
     /// Becomes true when the process is gone and all its output is in the log.
     over: watch::Receiver<bool>,
-    flushes: watch::Sender<Flushes>,
+    flushes: watch::Sender<FlushState>,
 }
 
 #[derive(Default)]
-struct Flushes {
+struct FlushState {
     /// How many `Control::Flush` the replica has yet to answer.
     open: u32,
     /// The time in its latest answer, or 0 if it has acted since, and may have set any timer.
@@ -87,7 +87,7 @@ impl Replicas {
         recorder: Recorder,
         state_watch: Arc<StateWatch>,
         traffic: Arc<Traffic>,
-        programs: BTreeMap<String, Program>,
+        programs: BTreeMap<String, AdapterProgram>,
     ) -> Replicas {
         let (handles, incarnations) = (Mutex::default(), Mutex::default());
         Replicas { arena, links, stores, recorder, state_watch, traffic, programs, handles, incarnations }
@@ -95,10 +95,10 @@ impl Replicas {
 
     /// Starts a replica and waits until it is ready. Skips the wait if a store is down or unreachable, because the
     /// replica cannot become ready then.
-    pub async fn start(&self, name: &str, setup: &Setup) -> Result<(), ActError> {
+    pub async fn start(&self, name: &str, setup: &Setup) -> Result<(), ActionError> {
         let incarnation = self.next_incarnation(name);
-        let ports = self.links.add(name).map_err(ActError::lab)?;
-        let spawned = self.arena.spawn_replica(name, incarnation).await.map_err(ActError::lab)?;
+        let ports = self.links.add(name).map_err(ActionError::lab)?;
+        let spawned = self.arena.spawn_replica(name, incarnation).await.map_err(ActionError::lab)?;
         self.note(name, &spawned.process, incarnation, ProcessState::Started);
 
         let (control, messages) = mpsc::unbounded_channel();
@@ -111,12 +111,12 @@ impl Replicas {
             redis: self.arena.redis_login(),
             adapters: Box::new(self.adapters(name)?),
         };
-        control.send(hello).map_err(ActError::lab)?;
+        control.send(hello).map_err(ActionError::lab)?;
         tokio::spawn(write_controls(spawned.stdin, messages));
         let (ended, over) = watch::channel(false);
         let ending = Arc::new(AtomicBool::new(false));
-        let flushes = watch::Sender::new(Flushes::default());
-        let listener = Listener {
+        let flushes = watch::Sender::new(FlushState::default());
+        let listener = OutputReader {
             flushes: flushes.clone(),
             name: name.to_owned(),
             incarnation,
@@ -130,18 +130,19 @@ impl Replicas {
             listener.listen(spawned.stdout).await;
             ended.send_replace(true);
         });
-        self.handles
-            .lock()
-            .insert(name.to_owned(), Handle { incarnation, process: spawned.process, control, ending, over, flushes });
+        self.handles.lock().insert(
+            name.to_owned(),
+            ReplicaHandle { incarnation, process: spawned.process, control, ending, over, flushes },
+        );
         let can_be_ready = self.state_watch.read(|run| self.stores.can_be_ready(run, name));
         if can_be_ready { self.wait_ready(name).await } else { Ok(()) }
     }
 
-    fn adapters(&self, name: &str) -> Result<Adapters, ActError> {
+    fn adapters(&self, name: &str) -> Result<Adapters, ActionError> {
         if self.programs.is_empty() {
             return Ok(Adapters::default());
         }
-        let ports = self.links.add_adapter_ports(name).map_err(ActError::lab)?;
+        let ports = self.links.add_adapter_ports(name).map_err(ActionError::lab)?;
         let addresses = Addresses { ports, database: self.arena.postgres_login().database };
         Ok(Adapters { programs: self.programs.clone(), addresses })
     }
@@ -153,7 +154,7 @@ impl Replicas {
         *incarnation
     }
 
-    async fn wait_ready(&self, name: &str) -> Result<(), ActError> {
+    async fn wait_ready(&self, name: &str) -> Result<(), ActionError> {
         let check = |run: &RunState| {
             let replica = run.replicas.get(name)?;
             (replica.is_ready() || replica.process == Some(ProcessState::Gone)).then_some(replica.is_ready())
@@ -161,19 +162,19 @@ impl Replicas {
         let limit = if self.programs.is_empty() { READY_LIMIT } else { READY_LIMIT_WITH_ADAPTERS };
         let ready = tokio::select! {
             ready = self.state_watch.until(limit, check) => ready,
-            why = self.stores.wait_for_crash() => return Err(ActError::Lab(why)),
+            why = self.stores.wait_for_crash() => return Err(ActionError::Lab(why)),
         };
         match ready {
             Some(true) => Ok(()),
             Some(false) if self.has_refused(name) => Ok(()),
-            Some(false) => Err(ActError::Lab(format!("{name} ended before it was ready"))),
-            None => Err(ActError::Lab(format!("{name} was not ready within {limit:?}"))),
+            Some(false) => Err(ActionError::Lab(format!("{name} ended before it was ready"))),
+            None => Err(ActionError::Lab(format!("{name} was not ready within {limit:?}"))),
         }
     }
 
     /// Waits until all running replicas have applied the latest set-up. Ignores replicas that cannot reach their
     /// stores.
-    pub async fn wait_all_ready(&self) -> Result<(), ActError> {
+    pub async fn wait_all_ready(&self) -> Result<(), ActionError> {
         let unready = |run: &RunState| {
             let running = run.replicas.iter().filter(|(_, replica)| replica.runs() && !replica.is_ready());
             let names = running.filter(|(name, _)| self.stores.can_be_ready(run, name));
@@ -183,7 +184,7 @@ impl Replicas {
             return Ok(());
         }
         let names = self.state_watch.read(unready).join(", ");
-        Err(ActError::Inconclusive(format!("{names} did not apply the new set-up within {READY_LIMIT:?}")))
+        Err(ActionError::Inconclusive(format!("{names} did not apply the new set-up within {READY_LIMIT:?}")))
     }
 
     /// Whether the replica exited because it rejected its set-up. If so, the replica has already logged the reason.
@@ -193,8 +194,8 @@ impl Replicas {
     }
 
     /// Sends a control message. Messages are handled in order. A paused replica handles them when it continues.
-    pub fn send_control(&self, name: &str, control: Control) -> Result<(), ActError> {
-        self.handle(name)?.control.send(control).map_err(|_| ActError::not_running(name))
+    pub fn send_control(&self, name: &str, control: Control) -> Result<(), ActionError> {
+        self.handle(name)?.control.send(control).map_err(|_| ActionError::not_running(name))
     }
 
     /// Waits until the log has what a replica makes of everything that has reached it. Does not wait for a replica that
@@ -233,24 +234,24 @@ impl Replicas {
 
     /// Pauses a replica and waits until all its threads are stopped. Returns two timestamps: when the pause was
     /// requested, and when it was confirmed.
-    pub async fn pause(&self, name: &str) -> Result<(u64, u64), ActError> {
+    pub async fn pause(&self, name: &str) -> Result<(u64, u64), ActionError> {
         let handle = self.handle(name)?;
         let asked_us = clock::now_us();
-        handle.process.stop().await.map_err(ActError::lab)?;
+        handle.process.stop().await.map_err(ActionError::lab)?;
         let seen_us = clock::now_us();
         self.record(name, &handle.process, handle.incarnation, ProcessState::Stopped, (asked_us, Some(seen_us)));
         Ok((asked_us, seen_us))
     }
 
-    pub async fn resume(&self, name: &str) -> Result<(), ActError> {
+    pub async fn resume(&self, name: &str) -> Result<(), ActionError> {
         let handle = self.handle(name)?;
         // Log the resume before sending `SIGCONT`, so that the replica's next events have later timestamps.
         self.note(name, &handle.process, handle.incarnation, ProcessState::Continued);
-        handle.process.cont().await.map_err(ActError::lab)
+        handle.process.cont().await.map_err(ActionError::lab)
     }
 
     /// Kills a replica and waits until all its output is in the log. Returns the time at which the kill was requested.
-    pub async fn kill(&self, name: &str) -> Result<u64, ActError> {
+    pub async fn kill(&self, name: &str) -> Result<u64, ActionError> {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
         let asked_us = clock::now_us();
@@ -259,13 +260,13 @@ impl Replicas {
             // close, and could release its lock.
             _ = handle.process.stop().await;
         }
-        handle.process.kill().await.map_err(ActError::lab)?;
+        handle.process.kill().await.map_err(ActionError::lab)?;
         self.wait_drained(name, handle).await?;
         Ok(asked_us)
     }
 
     /// Shuts a replica down gracefully, so that it can release its locks. Then removes the replica and its links.
-    pub async fn remove(&self, name: &str) -> Result<(), ActError> {
+    pub async fn remove(&self, name: &str) -> Result<(), ActionError> {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
         let mut over = handle.over.clone();
@@ -273,7 +274,7 @@ impl Replicas {
         let paused = self.state_watch.read(|run| run.replicas.get(name).is_some_and(|r| r.is_paused()));
         let ended = notified && !paused && timeout(SHUTDOWN_LIMIT, over.wait_for(|over| *over)).await.is_ok();
         if !ended && handle.process.exit().is_none() {
-            handle.process.kill().await.map_err(ActError::lab)?;
+            handle.process.kill().await.map_err(ActionError::lab)?;
         }
         self.wait_drained(name, handle).await?;
         self.wait_delivered(&[name.to_owned()]).await;
@@ -283,7 +284,7 @@ impl Replicas {
     }
 
     /// Tells a replica to finish its attempts and exit. Returns whether it has exited within `grace`.
-    pub async fn drain(&self, name: &str, grace: Duration) -> Result<bool, ActError> {
+    pub async fn drain(&self, name: &str, grace: Duration) -> Result<bool, ActionError> {
         let mut handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
         self.send_control(name, Control::Drain)?;
@@ -300,7 +301,7 @@ impl Replicas {
     }
 
     /// Kills a replica, if it still runs, and removes the replica and its links.
-    pub async fn discard(&self, name: &str) -> Result<(), ActError> {
+    pub async fn discard(&self, name: &str) -> Result<(), ActionError> {
         if self.handle(name)?.process.exit().is_none() {
             self.kill(name).await?;
         }
@@ -338,10 +339,10 @@ impl Replicas {
         alive.map(|(name, handle)| (name.clone(), handle.process.pid(), handle.incarnation)).collect()
     }
 
-    async fn wait_drained(&self, name: &str, mut handle: Handle) -> Result<(), ActError> {
+    async fn wait_drained(&self, name: &str, mut handle: ReplicaHandle) -> Result<(), ActionError> {
         match timeout(DRAIN_LIMIT, handle.over.wait_for(|over| *over)).await {
             Ok(Ok(_)) => Ok(()),
-            _ => Err(ActError::Lab(format!("could not read the remaining output of {name} within {DRAIN_LIMIT:?}"))),
+            _ => Err(ActionError::Lab(format!("could not read the remaining output of {name} within {DRAIN_LIMIT:?}"))),
         }
     }
 
@@ -355,7 +356,7 @@ impl Replicas {
         self.recorder.record(at.0, at.1, Source::Runner, kind);
     }
 
-    fn handle(&self, name: &str) -> Result<Handle, ActError> {
+    fn handle(&self, name: &str) -> Result<ReplicaHandle, ActionError> {
         let all = self.handles.lock();
         let known_names = || all.keys().cloned().collect();
         all.get(name).cloned().ok_or_else(|| Obstacle::NoReplica { name: name.to_owned(), known: known_names() }.into())
@@ -380,8 +381,8 @@ async fn write_controls(mut input: pipe::Sender, mut messages: mpsc::UnboundedRe
 }
 
 /// Reads the output of one replica process.
-struct Listener {
-    flushes: watch::Sender<Flushes>,
+struct OutputReader {
+    flushes: watch::Sender<FlushState>,
     name: String,
     incarnation: u32,
     /// What the process writes to its standard error. The file is removed with the run.
@@ -392,7 +393,7 @@ struct Listener {
     traffic: Arc<Traffic>,
 }
 
-impl Listener {
+impl OutputReader {
     /// Logs each event that the replica writes, and finally the replica's exit.
     async fn listen(&self, output: pipe::Receiver) {
         let gone = async {
@@ -424,7 +425,7 @@ impl Listener {
                 Ok(_) if text.strip_suffix(b"\n").is_some_and(|line| line.iter().all(u8::is_ascii_digit)) => {
                     let next_timer_ms = String::from_utf8_lossy(&text).trim().parse().ok();
                     self.flushes.send_modify(|flushes| {
-                        *flushes = Flushes { open: flushes.open.saturating_sub(1), next_timer_ms }
+                        *flushes = FlushState { open: flushes.open.saturating_sub(1), next_timer_ms }
                     });
                     continue;
                 }

@@ -16,13 +16,13 @@ use domain::judge::Verdict;
 use domain::setup::MinimumError;
 use domain::situation::Obstacle;
 use futures_util::future::BoxFuture;
-use scenario::{Checked, Scenario};
+use scenario::{ExpectationResult, Scenario};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-use super::environment::{Environment, RunPlan};
-use super::error::ActError;
+use super::environment::{Environment, RunSpec};
+use super::error::ActionError;
 use super::export::judged;
 use super::log::new_run_id;
 use super::{actions, connections};
@@ -30,7 +30,7 @@ use crate::lab::Lab;
 
 /// The outcome of a run. Only `Held` and `Failed` are test results. The others mean that the test did not complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum RunOutcome {
     /// All expectations held.
     Held,
     /// At least one expectation did not hold.
@@ -50,10 +50,10 @@ pub enum Outcome {
 #[derive(Clone, Debug)]
 pub struct Finished {
     pub scenario: Scenario,
-    pub outcome: Outcome,
+    pub outcome: RunOutcome,
     pub verdict: Verdict,
     /// Each expectation with the observed value.
-    pub checks: Vec<Checked>,
+    pub checks: Vec<ExpectationResult>,
     /// The complete log.
     pub events: Vec<Arc<Event>>,
 }
@@ -118,7 +118,7 @@ pub async fn run_paced(
     checks.extend(scenario.expect.check(&verdict, &plain));
     checks.extend(super::promises::check(&scenario.expect.promises, &plain));
     let outcome = match interrupted {
-        true => Outcome::Interrupted,
+        true => RunOutcome::Interrupted,
         false => outcome(stopped, &events, &checks),
     };
     Finished { scenario: scenario.clone(), outcome, verdict, checks, events }
@@ -130,25 +130,25 @@ pub async fn open(
     scenario: &Scenario,
     tag: Option<String>,
     cancel: &CancellationToken,
-) -> Result<Environment, Outcome> {
+) -> Result<Environment, RunOutcome> {
     if cancel.is_cancelled() {
-        return Err(Outcome::Interrupted);
+        return Err(RunOutcome::Interrupted);
     }
     if scenario.homework.is_some() {
         // Homework scenarios have their own kinds of steps, which only `homework::run_scenario` can execute.
         let text = "a homework scenario needs the homework runner; run it with `aegis run FILE`";
-        return Err(Outcome::BadScenario(text.to_owned()));
+        return Err(RunOutcome::BadScenario(text.to_owned()));
     }
     if let Some(error) = unknown_zone(scenario) {
-        return Err(Outcome::BadScenario(error));
+        return Err(RunOutcome::BadScenario(error));
     }
     if let Err(error) = check_minimum(scenario) {
-        return Err(Outcome::NotApplicable(error.with_remedy()));
+        return Err(RunOutcome::NotApplicable(error.with_remedy()));
     }
     if let Err(error) = connections::check_size(&scenario.setup) {
-        return Err(Outcome::BadScenario(error.to_string()));
+        return Err(RunOutcome::BadScenario(error.to_string()));
     }
-    let plan = RunPlan {
+    let plan = RunSpec {
         id: new_run_id(),
         name: scenario.name.clone(),
         title: scenario.title.clone(),
@@ -161,13 +161,13 @@ pub async fn open(
     let reservation = lab.new_reservation();
     match cancel.run_until_cancelled(reservation.grow_to(connections::of_scenario(scenario))).await {
         Some(Ok(())) => {}
-        Some(Err(error)) => return Err(Outcome::LabFailed(error.to_string())),
-        None => return Err(Outcome::Interrupted),
+        Some(Err(error)) => return Err(RunOutcome::LabFailed(error.to_string())),
+        None => return Err(RunOutcome::Interrupted),
     }
     Environment::open(lab, plan, reservation).await.map_err(|error| match error {
-        ActError::NotApplicable(_) => Outcome::NotApplicable(error.to_string()),
-        ActError::NoOwnLock(_) => Outcome::BadScenario(error.to_string()),
-        _ => Outcome::LabFailed(error.to_string()),
+        ActionError::NotApplicable(_) => RunOutcome::NotApplicable(error.to_string()),
+        ActionError::NoOwnLock(_) => RunOutcome::BadScenario(error.to_string()),
+        _ => RunOutcome::LabFailed(error.to_string()),
     })
 }
 
@@ -206,15 +206,15 @@ fn nodes_with_replica(scenario: &Scenario) -> BTreeSet<u8> {
 
 /// Executes all steps and waits for the run to end. Returns the error that aborted the run, if any, and the failed
 /// assertions.
-async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<Checked>) {
+async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActionError>, Vec<ExpectationResult>) {
     let mut failed_asserts = Vec::new();
     for (number, step) in (1..).zip(&scenario.steps) {
         match actions::step(env, number, &step.action).await {
             Ok(()) => {}
             // Under another strategy, a replica may not get the lock that it got in the original run. That is a valid
             // result, so continue the replay.
-            Err(ActError::GateUnreachable(_)) if scenario.timed => {}
-            Err(ActError::Differs(observed)) => failed_asserts.push(Checked {
+            Err(ActionError::GateUnreachable(_)) if scenario.timed => {}
+            Err(ActionError::Differs(observed)) => failed_asserts.push(ExpectationResult {
                 what: format!("step {number}, assert"),
                 expected: "no difference".to_owned(),
                 observed,
@@ -226,7 +226,9 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
             // A hang or crash of a user-supplied lock is a test result, not an error of the run. Continue with the next
             // step.
             Err(
-                ActError::GateUnreachable(_) | ActError::Impossible(Obstacle::Replica(..)) | ActError::Inconclusive(_),
+                ActionError::GateUnreachable(_)
+                | ActionError::Impossible(Obstacle::Replica(..))
+                | ActionError::Inconclusive(_),
             ) if env.state_watch.read(|run| run.adapters.has_failed) => {}
             Err(error) => return (Some(error), failed_asserts),
         }
@@ -238,41 +240,43 @@ async fn play(env: &Environment, scenario: &Scenario) -> (Option<ActError>, Vec<
     // A timeout here is not an error. Attempts that have not finished by then get the outcome `open`.
     tokio::select! {
         _ = env.state_watch.until(limit, |run| run.is_idle().then_some(())) => (None, failed_asserts),
-        why = env.stores.wait_for_crash() => (Some(ActError::Lab(why)), failed_asserts),
+        why = env.stores.wait_for_crash() => (Some(ActionError::Lab(why)), failed_asserts),
     }
 }
 
-fn end_reason(stopped: Option<&ActError>) -> EndReason {
+fn end_reason(stopped: Option<&ActionError>) -> EndReason {
     match stopped {
         None => EndReason::Done,
-        Some(ActError::Lab(_) | ActError::StoreCrashed { .. }) => EndReason::LabFailed,
+        Some(ActionError::Lab(_) | ActionError::StoreCrashed { .. }) => EndReason::LabFailed,
         Some(_) => EndReason::Inconclusive,
     }
 }
 
-fn outcome(stopped: Option<ActError>, events: &[Arc<Event>], checks: &[Checked]) -> Outcome {
+fn outcome(stopped: Option<ActionError>, events: &[Arc<Event>], checks: &[ExpectationResult]) -> RunOutcome {
     let failed = checks.iter().any(|check| !check.holds && !check.undecided);
     let undecided = checks.iter().find(|check| check.undecided);
     let lab = super::lab_failure::find(events.iter().map(Arc::as_ref)).map(str::to_owned);
     match (lab, stopped) {
-        (Some(text), _) => Outcome::LabFailed(text),
-        (None, Some(ActError::Lab(text))) => Outcome::LabFailed(text),
-        (None, Some(ActError::Inconclusive(text) | ActError::GateUnreachable(text))) => Outcome::Inconclusive(text),
-        (None, Some(error @ ActError::NotApplicable(_))) => Outcome::NotApplicable(error.to_string()),
-        (None, Some(error)) => Outcome::BadScenario(error.to_string()),
-        (None, None) if failed => Outcome::Failed,
+        (Some(text), _) => RunOutcome::LabFailed(text),
+        (None, Some(ActionError::Lab(text))) => RunOutcome::LabFailed(text),
+        (None, Some(ActionError::Inconclusive(text) | ActionError::GateUnreachable(text))) => {
+            RunOutcome::Inconclusive(text)
+        }
+        (None, Some(error @ ActionError::NotApplicable(_))) => RunOutcome::NotApplicable(error.to_string()),
+        (None, Some(error)) => RunOutcome::BadScenario(error.to_string()),
+        (None, None) if failed => RunOutcome::Failed,
         (None, None) => match undecided {
-            Some(check) => Outcome::Inconclusive(format!(
+            Some(check) => RunOutcome::Inconclusive(format!(
                 "the log does not show whether this expectation holds: {}",
                 check.title()
             )),
-            None => Outcome::Held,
+            None => RunOutcome::Held,
         },
     }
 }
 
 /// The result of a run that did not start.
-pub fn not_started(scenario: &Scenario, outcome: Outcome) -> Finished {
+pub fn not_started(scenario: &Scenario, outcome: RunOutcome) -> Finished {
     Finished {
         scenario: scenario.clone(),
         outcome,

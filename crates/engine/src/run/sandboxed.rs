@@ -11,21 +11,21 @@ use domain::strategy::your_lock::Scripts;
 use redis::aio::MultiplexedConnection;
 use scenario::Scenario;
 
-use super::environment::{Environment, RunPlan};
-use super::error::ActError;
+use super::environment::{Environment, RunSpec};
+use super::error::ActionError;
 use super::log::new_run_id;
 use super::runner::script_hash;
 use super::state::{AttemptState, RunState};
 use super::{actions, observer};
-use crate::arena::Sandbox;
+use crate::arena::SandboxConfig;
 use crate::lab::Lab;
-use crate::starts::Urgency;
+use crate::starts::StartPriority;
 
 /// How long a replica may take to become quiescent after a step.
 const QUIESCENCE_LIMIT: Duration = Duration::from_secs(20);
 
-pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String) -> Result<Environment, ActError> {
-    let plan = RunPlan {
+pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String) -> Result<Environment, ActionError> {
+    let plan = RunSpec {
         id: new_run_id(),
         name: scenario.name.clone(),
         title: scenario.title.clone(),
@@ -35,9 +35,12 @@ pub async fn open(lab: &Lab, scenario: &Scenario, scripts: Scripts, tag: String)
         pairs: BTreeSet::new(),
         live: false,
     };
-    let _turn = lab.starts.turn(Urgency::Grading).await;
-    let arena = lab.sandbox_arena(Sandbox { scripts, key: key(scenario) }).await.map_err(ActError::arena)?;
-    Box::pin(Environment::around(Arc::new(arena), plan, lab.new_reservation(), BTreeMap::new())).await?.started().await
+    let _turn = lab.starts.acquire(StartPriority::Grading).await;
+    let arena = lab.sandbox_arena(SandboxConfig { scripts, key: key(scenario) }).await.map_err(ActionError::arena)?;
+    Box::pin(Environment::in_arena(Arc::new(arena), plan, lab.new_reservation(), BTreeMap::new()))
+        .await?
+        .started()
+        .await
 }
 
 /// Plays a run's steps one by one, so that the caller can choose each by what has happened.
@@ -49,13 +52,13 @@ pub struct SandboxPlayer<'a> {
 }
 
 impl<'a> SandboxPlayer<'a> {
-    pub async fn new(env: &'a Environment, scenario: &Scenario) -> Result<SandboxPlayer<'a>, ActError> {
-        let redis = env.arena.connect_redis(1).await.map_err(ActError::lab)?;
+    pub async fn new(env: &'a Environment, scenario: &Scenario) -> Result<SandboxPlayer<'a>, ActionError> {
+        let redis = env.arena.connect_redis(1).await.map_err(ActionError::lab)?;
         Ok(SandboxPlayer { env, redis, key: key(scenario), steps: 0 })
     }
 
     /// When this returns, the log has each reply that the step has caused, and the lock's key.
-    pub async fn play(&mut self, action: &Action) -> Result<(), ActError> {
+    pub async fn play(&mut self, action: &Action) -> Result<(), ActionError> {
         let env = self.env;
         self.steps += 1;
         actions::step(env, self.steps, action).await?;
@@ -64,7 +67,7 @@ impl<'a> SandboxPlayer<'a> {
         }
         observer::keys::read(&mut self.redis, 1, &self.key, &env.recorder, &mut BTreeSet::new())
             .await
-            .map_err(ActError::lab)
+            .map_err(ActionError::lab)
     }
 }
 
@@ -73,7 +76,7 @@ fn key(scenario: &Scenario) -> String {
 }
 
 /// Unlike `lockstep`, this leaves a request on a held link, where it can still arrive late.
-async fn wait_until_quiescent(env: &Environment, name: &str) -> Result<(), ActError> {
+async fn wait_until_quiescent(env: &Environment, name: &str) -> Result<(), ActionError> {
     env.replicas.flush(name).await;
     let is_held = !env.reaches(name, &[Endpoint::Redis(1)]);
     let is_quiescent = |run: &RunState| {
@@ -83,5 +86,5 @@ async fn wait_until_quiescent(env: &Environment, name: &str) -> Result<(), ActEr
         if replica.commands.is_empty() { is_idle } else { is_held }.then_some(())
     };
     let reached = env.state_watch.until(QUIESCENCE_LIMIT, is_quiescent).await;
-    reached.ok_or_else(|| ActError::Inconclusive(format!("{name} was still busy {QUIESCENCE_LIMIT:?} after a step")))
+    reached.ok_or_else(|| ActionError::Inconclusive(format!("{name} was still busy {QUIESCENCE_LIMIT:?} after a step")))
 }

@@ -49,14 +49,14 @@ pub fn of_log(events: &[Arc<Event>]) -> Scenario {
         in_time.sort_by(|one, other| one.order().cmp(&other.order()));
         let skipped = steps_without_effect(events);
         let start = start_after_reset(&in_time, &skipped, &mut scenario.setup);
-        only_possible(replay::steps(&in_time[start..], &scenario.setup, &skipped), &scenario.setup)
+        without_impossible(replay::steps(&in_time[start..], &scenario.setup, &skipped), &scenario.setup)
     };
     scenario.steps = steps.into_iter().map(|action| Step { span: 0..0, action }).collect();
     scenario
 }
 
 /// Leaves out what a file must not have: a `role` for a replica that does not run, and moves that had nothing to do.
-fn only_possible(actions: Vec<Action>, setup: &Setup) -> Vec<Action> {
+fn without_impossible(actions: Vec<Action>, setup: &Setup) -> Vec<Action> {
     let mut setup = setup.clone();
     let mut situation = Situation::new(&setup);
     let mut possible = Vec::new();

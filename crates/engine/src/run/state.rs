@@ -443,7 +443,7 @@ impl RunState {
     }
 
     /// Whether the run is a live session, or repeats one move for move.
-    pub fn is_played(&self) -> bool {
+    pub fn is_interactive(&self) -> bool {
         self.is_live || self.setup.is_in_lockstep()
     }
 

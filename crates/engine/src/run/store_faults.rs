@@ -14,13 +14,13 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::error::ActError;
+use super::error::ActionError;
 use super::lab_failure;
 use super::log::Recorder;
 use super::state::RunState;
 use super::state_watch::StateWatch;
 use crate::arena::Arena;
-use crate::arena::process::Store;
+use crate::arena::process::ManagedStore;
 use crate::link::Links;
 use crate::{clock, disk};
 
@@ -122,9 +122,9 @@ impl Stores {
     }
 
     /// Fails if a store has crashed and was not started again.
-    pub fn check_none_crashed(&self) -> Result<(), ActError> {
+    pub fn check_none_crashed(&self) -> Result<(), ActionError> {
         match self.crashed.borrow().first_key_value() {
-            Some((endpoint, text)) => Err(ActError::StoreCrashed { store: *endpoint, text: text.clone() }),
+            Some((endpoint, text)) => Err(ActionError::StoreCrashed { store: *endpoint, text: text.clone() }),
             None => Ok(()),
         }
     }
@@ -137,14 +137,14 @@ impl Stores {
     }
 
     /// The store, if the lab owns its process. Fails for shared stores.
-    pub fn private(&self, endpoint: Endpoint) -> Result<&Store, ActError> {
-        self.arena.store(endpoint).ok_or(ActError::NotApplicable(
+    pub fn private(&self, endpoint: Endpoint) -> Result<&ManagedStore, ActionError> {
+        self.arena.store(endpoint).ok_or(ActionError::NotApplicable(
             "this step needs a store that the lab started itself, but the lab uses external, shared stores",
         ))
     }
 
     /// Fails if the store's process is paused or gone.
-    pub fn check_runs(&self, endpoint: Endpoint) -> Result<(), ActError> {
+    pub fn check_runs(&self, endpoint: Endpoint) -> Result<(), ActionError> {
         match self.state(endpoint) {
             Some(ProcessState::Gone) => Err(Obstacle::Store(endpoint, Status::Killed).into()),
             Some(ProcessState::Stopped) => Err(Obstacle::Store(endpoint, Status::Paused).into()),
@@ -159,66 +159,66 @@ impl Stores {
 
     /// Pauses a store and waits until all its threads are stopped. Returns two timestamps: when the pause was
     /// requested, and when it was confirmed.
-    pub async fn pause(&self, endpoint: Endpoint) -> Result<(u64, u64), ActError> {
+    pub async fn pause(&self, endpoint: Endpoint) -> Result<(u64, u64), ActionError> {
         let store = self.private(endpoint)?;
         let asked_us = clock::now_us();
-        store.stop().await.map_err(ActError::lab)?;
+        store.stop().await.map_err(ActionError::lab)?;
         let seen_us = clock::now_us();
         self.note(endpoint, ProcessState::Stopped, (asked_us, Some(seen_us)));
         Ok((asked_us, seen_us))
     }
 
-    pub async fn resume(&self, endpoint: Endpoint) -> Result<(), ActError> {
+    pub async fn resume(&self, endpoint: Endpoint) -> Result<(), ActionError> {
         let store = self.private(endpoint)?;
         // Log the resume before sending `SIGCONT`, so that the store's next events have later timestamps.
         self.note(endpoint, ProcessState::Continued, (clock::now_us(), None));
-        store.cont().await.map_err(ActError::lab)
+        store.cont().await.map_err(ActionError::lab)
     }
 
     /// Kills a store and waits until all its processes have exited. Returns two timestamps: when the kill was
     /// requested, and when it was confirmed.
-    pub async fn kill(&self, endpoint: Endpoint) -> Result<(u64, u64), ActError> {
+    pub async fn kill(&self, endpoint: Endpoint) -> Result<(u64, u64), ActionError> {
         let store = self.private(endpoint)?;
         self.expect_exit(endpoint);
         let asked_us = clock::now_us();
-        store.kill().await.map_err(ActError::lab)?;
+        store.kill().await.map_err(ActionError::lab)?;
         let gone_us = clock::now_us();
         self.note(endpoint, ProcessState::Gone, (asked_us, Some(gone_us)));
         Ok((asked_us, gone_us))
     }
 
     /// Like [`Stores::kill`], but the Redis node first saves its data, which it loads at its next start.
-    pub async fn save_and_stop(&self, node: u8) -> Result<(u64, u64), ActError> {
-        let mut connection = self.arena.connect_redis(node).await.map_err(ActError::lab)?;
+    pub async fn save_and_stop(&self, node: u8) -> Result<(u64, u64), ActionError> {
+        let mut connection = self.arena.connect_redis(node).await.map_err(ActionError::lab)?;
         self.expect_exit(Endpoint::Redis(node));
         // If the command succeeds, Redis closes the connection without a reply.
         match redis::cmd("SHUTDOWN").arg("SAVE").query_async::<()>(&mut connection).await {
-            Err(error) if error.is_timeout() || error.code().is_some() => Err(ActError::lab(error)),
+            Err(error) if error.is_timeout() || error.code().is_some() => Err(ActionError::lab(error)),
             _ => self.kill(Endpoint::Redis(node)).await,
         }
     }
 
     /// Starts a killed store and waits until it accepts connections.
-    pub async fn start(&self, endpoint: Endpoint) -> Result<(), ActError> {
+    pub async fn start(&self, endpoint: Endpoint) -> Result<(), ActionError> {
         let store = self.private(endpoint)?;
-        store.start().await.map_err(ActError::lab)?;
+        store.start().await.map_err(ActionError::lab)?;
         self.crashed.send_modify(|crashed| drop(crashed.remove(&endpoint)));
         self.record_start(endpoint).await;
         Ok(())
     }
 
     /// Restarts a store and waits until it accepts connections. Returns the time at which the restart was requested.
-    pub async fn restart(&self, endpoint: Endpoint) -> Result<u64, ActError> {
+    pub async fn restart(&self, endpoint: Endpoint) -> Result<u64, ActionError> {
         let store = self.private(endpoint)?;
         self.expect_exit(endpoint);
         let asked_us = clock::now_us();
-        store.restart().await.map_err(ActError::lab)?;
+        store.restart().await.map_err(ActionError::lab)?;
         self.record_start(endpoint).await;
         Ok(asked_us)
     }
 
     /// Waits until every running replica that can reach the store has reconnected to it after the time `since_us`.
-    pub async fn wait_for_sessions(&self, endpoint: Endpoint, since_us: u64) -> Result<(), ActError> {
+    pub async fn wait_for_sessions(&self, endpoint: Endpoint, since_us: u64) -> Result<(), ActionError> {
         // Do not wait for ZooKeeper sessions: a replica reconnects to ZooKeeper only when it has a command to send.
         // A user's application does not report its sessions.
         if endpoint == Endpoint::ZooKeeper || self.state_watch.read(RunState::has_application) {
@@ -229,13 +229,13 @@ impl Stores {
             return Ok(());
         }
         let names = self.state_watch.read(|run| self.without_sessions(run, endpoint, since_us)).join(", ");
-        Err(ActError::Inconclusive(format!("{names} did not reconnect to {endpoint} within {SESSIONS_LIMIT:?}")))
+        Err(ActionError::Inconclusive(format!("{names} did not reconnect to {endpoint} within {SESSIONS_LIMIT:?}")))
     }
 
     fn without_sessions(&self, run: &RunState, endpoint: Endpoint, since_us: u64) -> Vec<String> {
         let running = run.replicas.iter().filter(|(_, replica)| replica.runs());
         let without = running.filter(|(name, replica)| {
-            self.is_near(run, name, endpoint)
+            self.should_wait_for(run, name, endpoint)
                 && (!replica.has_sessions(endpoint, since_us) || !replica.is_ready() && self.can_be_ready(run, name))
         });
         without.map(|(name, _)| name.clone()).collect()
@@ -243,13 +243,13 @@ impl Stores {
 
     /// Can the replica reach all stores? Only then can it report that it is ready.
     pub fn can_be_ready(&self, run: &RunState, name: &str) -> bool {
-        Endpoint::of_replicas().all(|endpoint| run.store_runs(endpoint) && self.is_near(run, name, endpoint))
+        Endpoint::of_replicas().all(|endpoint| run.store_runs(endpoint) && self.should_wait_for(run, name, endpoint))
     }
 
     /// Whether a step waits for the replica to connect. A connection takes many round trips, and nobody who plays by
     /// hand should wait for those on a slow link.
-    fn is_near(&self, run: &RunState, name: &str, endpoint: Endpoint) -> bool {
-        let most_ms = if run.is_played() { 0 } else { MAX_CONNECT_DELAY_MS };
+    fn should_wait_for(&self, run: &RunState, name: &str, endpoint: Endpoint) -> bool {
+        let most_ms = if run.is_interactive() { 0 } else { MAX_CONNECT_DELAY_MS };
         self.links.passes(name, endpoint) && run.situation.link(name, endpoint).delay_ms <= most_ms
     }
 

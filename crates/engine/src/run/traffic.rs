@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use super::correlate::{Correlator, LabelledMessage, LinkMessage, MATCH_TIMEOUT_US, SessionKey};
 use super::log::Recorder;
 use crate::clock;
-use crate::link::Passed;
+use crate::link::ForwardedMessage;
 use crate::protocol::session::SessionName;
 
 pub struct Traffic {
@@ -40,7 +40,7 @@ impl Traffic {
 
     /// Logs a network message that a link has forwarded. The message is buffered until it can be matched to the
     /// replica's command that it belongs to.
-    pub fn record_passed(&self, mut passed: Passed) {
+    pub fn record_passed(&self, mut passed: ForwardedMessage) {
         if let Some(decoded) = passed.decoded.take() {
             return self.of_adapters.lock().record(&self.recorder, passed, decoded);
         }
@@ -96,7 +96,7 @@ impl Traffic {
     }
 }
 
-fn to_link_message(passed: Passed) -> LinkMessage {
+fn to_link_message(passed: ForwardedMessage) -> LinkMessage {
     let session = passed.session.as_deref().and_then(|name| name.parse::<SessionName>().ok());
     let session = session.map(|name| SessionKey {
         replica: name.replica,

@@ -10,8 +10,8 @@ use nix::sys::signal::Signal;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::io::AsyncWriteExt;
 
-use super::programs::Postgres;
-use super::{START_LIMIT, StoreError, at, environment, log_file, log_tail, private_folder, scram};
+use super::programs::PostgresPrograms;
+use super::{START_LIMIT, StoreStartError, at, environment, log_file, log_tail, private_folder, scram};
 use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
@@ -42,7 +42,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(2);
 #[derive(Clone, Debug)]
 pub struct PostgresLauncher {
     pub warden: Warden,
-    pub postgres: Postgres,
+    pub postgres: PostgresPrograms,
     /// The user that Postgres runs as. `None` keeps the server's user.
     pub user: Option<User>,
     pub limits: ResourceLimits,
@@ -77,7 +77,7 @@ impl Cluster {
     }
 
     /// Creates the cluster with `initdb` and writes its settings.
-    pub async fn init(&self, launcher: &PostgresLauncher, settings: &str, logins: &str) -> Result<(), StoreError> {
+    pub async fn init(&self, launcher: &PostgresLauncher, settings: &str, logins: &str) -> Result<(), StoreStartError> {
         let folder = self.data.parent().unwrap_or(&self.data);
         private_folder(&self.data, launcher.user.as_ref())?;
         let password = folder.join("initdb.password");
@@ -118,7 +118,7 @@ impl Cluster {
     }
 
     /// Creates the cluster as a copy of a running one, with `pg_basebackup`.
-    pub async fn copy_from(&self, primary: &Cluster, launcher: &PostgresLauncher) -> Result<(), StoreError> {
+    pub async fn copy_from(&self, primary: &Cluster, launcher: &PostgresLauncher) -> Result<(), StoreStartError> {
         const PROGRAM: &str = "pg_basebackup";
         let mut env = environment();
         env.push(("PGPASSWORD".to_owned(), primary.password.clone()));
@@ -146,7 +146,7 @@ impl Cluster {
 
     /// Makes `password` the superuser's password. This uses the single-user mode of Postgres, which asks for no login,
     /// so the cluster must not be running.
-    pub async fn set_password(&self, launcher: &PostgresLauncher) -> Result<(), StoreError> {
+    pub async fn set_password(&self, launcher: &PostgresLauncher) -> Result<(), StoreStartError> {
         const WHAT: &str = "Postgres in single-user mode";
         let data = self.data.display().to_string();
         let spawn = Spawn {
@@ -170,7 +170,7 @@ impl Cluster {
     }
 
     /// Waits until a tool that works on the cluster has ended with success.
-    async fn finished(&self, what: &str, process: &Process) -> Result<(), StoreError> {
+    async fn finished(&self, what: &str, process: &Process) -> Result<(), StoreStartError> {
         match tokio::time::timeout(INITDB_LIMIT, process.exited()).await {
             Ok(exit) if exit.success() => Ok(()),
             Ok(exit) => Err(self.died(what, exit.to_string())),
@@ -183,7 +183,7 @@ impl Cluster {
 
     /// Removes the lock files that a killed Postgres leaves behind. Call this only if no process of the cluster is
     /// running. Stale lock files can block a restart, because Postgres mistakes a zombie process for a live server.
-    pub fn remove_stale_lock_files(&self) -> Result<(), StoreError> {
+    pub fn remove_stale_lock_files(&self) -> Result<(), StoreStartError> {
         for file in [self.data.join("postmaster.pid"), self.sockets.join(format!(".s.PGSQL.{PORT}.lock"))] {
             if file.exists() {
                 at(&file, fs::remove_file(&file))?;
@@ -193,7 +193,7 @@ impl Cluster {
     }
 
     /// Starts Postgres. Returns when it accepts connections.
-    pub async fn start(&self, launcher: &PostgresLauncher) -> Result<Process, StoreError> {
+    pub async fn start(&self, launcher: &PostgresLauncher) -> Result<Process, StoreStartError> {
         let pid_file = self.data.join("postmaster.pid");
         // `-k` takes a list of folders.
         let sockets = format!("\"{}\"", self.sockets.display().to_string().replace('"', "\"\""));
@@ -234,12 +234,12 @@ impl Cluster {
         }
     }
 
-    fn died(&self, what: &str, exit: String) -> StoreError {
-        StoreError::Died { what: what.to_owned(), exit, log: log_tail(&self.log) }
+    fn died(&self, what: &str, exit: String) -> StoreStartError {
+        StoreStartError::Died { what: what.to_owned(), exit, log: log_tail(&self.log) }
     }
 
-    fn silent(&self, what: &str, limit: Duration) -> StoreError {
-        StoreError::Silent { what: what.to_owned(), limit, log: log_tail(&self.log) }
+    fn silent(&self, what: &str, limit: Duration) -> StoreStartError {
+        StoreStartError::Silent { what: what.to_owned(), limit, log: log_tail(&self.log) }
     }
 }
 
@@ -252,18 +252,18 @@ fn is_ready(pid_file: &Path, pid: u32) -> bool {
 }
 
 /// Shuts Postgres down immediately, without writing anything. Unlike a kill, this releases its shared memory.
-pub async fn quit(process: &Process) -> Result<(), StoreError> {
+pub async fn quit(process: &Process) -> Result<(), StoreStartError> {
     process.end(Signal::SIGQUIT, QUIT_LIMIT).await?;
     Ok(())
 }
 
 /// Shuts Postgres down with a checkpoint and closes its sessions.
-pub async fn shut_down(process: &Process, limit: Duration) -> Result<(), StoreError> {
+pub async fn shut_down(process: &Process, limit: Duration) -> Result<(), StoreStartError> {
     process.end(Signal::SIGINT, limit).await?;
     Ok(())
 }
 
-pub(crate) fn write_private(path: &Path, text: &str, user: Option<&User>) -> Result<(), StoreError> {
+pub(crate) fn write_private(path: &Path, text: &str, user: Option<&User>) -> Result<(), StoreStartError> {
     use std::io::Write;
     use std::os::unix::fs::{OpenOptionsExt, chown};
     let opened = fs::File::options().create(true).truncate(true).write(true).mode(0o600).open(path);

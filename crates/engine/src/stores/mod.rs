@@ -45,7 +45,7 @@ pub const START_LIMIT: Duration = Duration::from_secs(20);
 pub const MAX_SOCKET_PATH: usize = 103;
 
 #[derive(Debug, thiserror::Error)]
-pub enum StoreError {
+pub enum StoreStartError {
     #[error("{program} was not found. (In a checkout, scripts/run can fetch it without root.) {install}")]
     Missing {
         program: &'static str,
@@ -128,8 +128,8 @@ fn shell_word(path: &Path) -> String {
 }
 
 /// Adds the path to the error of a file operation.
-pub fn at<T>(path: &Path, result: io::Result<T>) -> Result<T, StoreError> {
-    result.map_err(|error| StoreError::File { path: path.to_owned(), error })
+pub fn at<T>(path: &Path, result: io::Result<T>) -> Result<T, StoreStartError> {
+    result.map_err(|error| StoreStartError::File { path: path.to_owned(), error })
 }
 
 /// Whether the last part of `path` is `prefix` and so many hexadecimal digits. The lab names its temporary folders like
@@ -140,7 +140,7 @@ pub(crate) fn has_generated_name(path: &Path, prefix: &str, digits: usize) -> bo
 }
 
 /// Creates a folder that only the store user can access.
-pub fn private_folder(path: &Path, user: Option<&User>) -> Result<(), StoreError> {
+pub fn private_folder(path: &Path, user: Option<&User>) -> Result<(), StoreStartError> {
     use std::os::unix::fs::{DirBuilderExt, chown};
     at(path, fs::DirBuilder::new().mode(0o700).create(path))?;
     if let Some(user) = user {
@@ -157,7 +157,7 @@ pub fn write_secret(path: &Path, text: &str) -> io::Result<()> {
 }
 
 /// Opens a store's log file.
-pub fn log_file(path: &Path) -> Result<fs::File, StoreError> {
+pub fn log_file(path: &Path) -> Result<fs::File, StoreStartError> {
     at(path, fs::File::options().create(true).append(true).open(path))
 }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::fetched::search_path;
-use super::{StoreError, install};
+use super::{StoreStartError, install};
 
 /// The oldest Postgres version that runs can use. Postgres 13 lacks `client_connection_check_interval`, and its
 /// `pg_terminate_backend` cannot wait for the backend to exit. This limit does not apply to existing learner data,
@@ -18,7 +18,7 @@ pub const OLDEST_POSTGRES: (u32, u32) = if cfg!(target_os = "linux") { (14, 0) }
 pub const OLDEST_REDIS: (u32, u32) = (6, 2);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Program {
+pub struct InstalledProgram {
     pub path: PathBuf,
     /// Major and minor version.
     pub version: (u32, u32),
@@ -26,48 +26,48 @@ pub struct Program {
     pub text: String,
 }
 
-impl fmt::Display for Program {
+impl fmt::Display for InstalledProgram {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({})", self.text, self.path.display())
     }
 }
 
-impl Program {
-    fn check(&self, oldest: (u32, u32), needed: String, install: fn() -> String) -> Result<(), StoreError> {
+impl InstalledProgram {
+    fn check(&self, oldest: (u32, u32), needed: String, install: fn() -> String) -> Result<(), StoreStartError> {
         if self.version >= oldest {
             return Ok(());
         }
         let (program, found) = (self.path.display().to_string(), self.text.clone());
-        Err(StoreError::TooOld { program, found, needed, install: install() })
+        Err(StoreStartError::TooOld { program, found, needed, install: install() })
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Postgres {
-    pub postgres: Program,
+pub struct PostgresPrograms {
+    pub postgres: InstalledProgram,
     pub initdb: PathBuf,
 }
 
-impl Postgres {
+impl PostgresPrograms {
     /// Finds the newest Postgres that can create a cluster.
-    pub fn find() -> Result<Postgres, StoreError> {
-        Postgres::newest(all_postgres().into_iter().filter(|one| one.initdb.is_file()).collect())
+    pub fn find() -> Result<PostgresPrograms, StoreStartError> {
+        PostgresPrograms::newest(all_postgres().into_iter().filter(|one| one.initdb.is_file()).collect())
     }
 
     /// Finds a Postgres of exactly this major version. A cluster only opens with the version that created it. Its
     /// `initdb` need not exist, because a package that is meant for upgrades may leave that out.
-    pub fn find_major(major: u32) -> Result<Postgres, StoreError> {
+    pub fn find_major(major: u32) -> Result<PostgresPrograms, StoreStartError> {
         let mut all = all_postgres();
         all.retain(|one| one.postgres.version.0 == major);
         all.into_iter()
             .next()
-            .ok_or_else(|| StoreError::MissingMajor { major, install: install::postgres_major(major) })
+            .ok_or_else(|| StoreStartError::MissingMajor { major, install: install::postgres_major(major) })
     }
 
     /// Returns the first Postgres if it is new enough. `all` must be sorted, newest first.
-    fn newest(all: Vec<Postgres>) -> Result<Postgres, StoreError> {
+    fn newest(all: Vec<PostgresPrograms>) -> Result<PostgresPrograms, StoreStartError> {
         let Some(best) = all.into_iter().next() else {
-            return Err(StoreError::Missing { program: "postgres", install: install::postgres() });
+            return Err(StoreStartError::Missing { program: "postgres", install: install::postgres() });
         };
         best.postgres.check(OLDEST_POSTGRES, format!("Postgres {}", OLDEST_POSTGRES.0), install::newer_postgres)?;
         Ok(best)
@@ -87,7 +87,7 @@ const PACKAGE_FOLDERS: [(&str, &str); 7] = [
 ];
 
 /// All Postgres installations, newest first. For equal versions, the one in `PATH` comes first.
-fn all_postgres() -> Vec<Postgres> {
+fn all_postgres() -> Vec<PostgresPrograms> {
     postgres_among(search_path().into_iter().chain(package_folders(Path::new("/"))))
 }
 
@@ -101,9 +101,9 @@ fn package_folders(root: &Path) -> impl Iterator<Item = PathBuf> {
         .map(|entry| entry.path().join("bin"))
 }
 
-fn postgres_among(folders: impl Iterator<Item = PathBuf>) -> Vec<Postgres> {
+fn postgres_among(folders: impl Iterator<Item = PathBuf>) -> Vec<PostgresPrograms> {
     let mut seen = HashSet::new();
-    let mut all: Vec<Postgres> = folders
+    let mut all: Vec<PostgresPrograms> = folders
         .map(|folder| folder.join("postgres"))
         .filter(|path| is_new(path, &mut seen))
         .filter_map(|path| postgres_in(path.parent()?))
@@ -119,22 +119,22 @@ fn is_new(path: &Path, seen: &mut HashSet<PathBuf>) -> bool {
 
 /// Finds `postgres` in a folder, and the matching `initdb`. Resolves symbolic links, because on Debian `PATH` may
 /// contain a link to only one of the two programs.
-fn postgres_in(folder: &Path) -> Option<Postgres> {
+fn postgres_in(folder: &Path) -> Option<PostgresPrograms> {
     let postgres = version_of(&folder.join("postgres"))?;
     let real = fs::canonicalize(&postgres.path).ok()?;
     let initdb = Some(real.with_file_name("initdb")).filter(|path| path.is_file()).unwrap_or(folder.join("initdb"));
-    Some(Postgres { postgres, initdb })
+    Some(PostgresPrograms { postgres, initdb })
 }
 
 /// Finds the newest Redis or Valkey.
-pub fn find_redis() -> Result<Program, StoreError> {
+pub fn find_redis() -> Result<InstalledProgram, StoreStartError> {
     let packaged = ["/usr/bin", "/usr/local/bin", "/opt/homebrew/bin", "/usr/sbin"].map(PathBuf::from);
     newest_redis(redis_among(search_path().into_iter().chain(packaged)))
 }
 
-fn redis_among(folders: impl Iterator<Item = PathBuf>) -> Vec<Program> {
+fn redis_among(folders: impl Iterator<Item = PathBuf>) -> Vec<InstalledProgram> {
     let mut seen = HashSet::new();
-    let mut all: Vec<Program> = folders
+    let mut all: Vec<InstalledProgram> = folders
         .flat_map(|folder| ["redis-server", "valkey-server"].map(|name| folder.join(name)))
         .filter(|path| is_new(path, &mut seen))
         .filter_map(|path| version_of(&path))
@@ -144,22 +144,22 @@ fn redis_among(folders: impl Iterator<Item = PathBuf>) -> Vec<Program> {
 }
 
 /// Returns the first program if it is new enough. `all` must be sorted, newest first.
-fn newest_redis(all: Vec<Program>) -> Result<Program, StoreError> {
+fn newest_redis(all: Vec<InstalledProgram>) -> Result<InstalledProgram, StoreStartError> {
     let Some(best) = all.into_iter().next() else {
-        return Err(StoreError::Missing { program: "redis-server or valkey-server", install: install::redis() });
+        return Err(StoreStartError::Missing { program: "redis-server or valkey-server", install: install::redis() });
     };
     best.check(OLDEST_REDIS, format!("Redis {}.{}", OLDEST_REDIS.0, OLDEST_REDIS.1), install::newer_redis)?;
     Ok(best)
 }
 
 /// Runs a program with `--version`. `None` if it does not exist or prints no version.
-pub(super) fn version_of(path: &Path) -> Option<Program> {
+pub(super) fn version_of(path: &Path) -> Option<InstalledProgram> {
     if !path.is_file() {
         return None;
     }
     let output = Command::new(path).arg("--version").output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    Some(Program { path: path.to_owned(), version: version_in(&text)?, text: short(&text) })
+    Some(InstalledProgram { path: path.to_owned(), version: version_in(&text)?, text: short(&text) })
 }
 
 /// Extracts the major and minor version from output such as `Redis server v=7.0.15 sha=...`.
@@ -187,8 +187,8 @@ fn short(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn program(version: (u32, u32)) -> Program {
-        Program { path: "/x/program".into(), version, text: format!("Program {}.{}", version.0, version.1) }
+    fn program(version: (u32, u32)) -> InstalledProgram {
+        InstalledProgram { path: "/x/program".into(), version, text: format!("Program {}.{}", version.0, version.1) }
     }
 
     #[test]
@@ -202,8 +202,8 @@ mod tests {
 
     #[test]
     fn errors_say_what_to_install() {
-        let old = Postgres { postgres: program((13, 13)), initdb: "/x/initdb".into() };
-        let error = Postgres::newest(vec![old]).unwrap_err().to_string();
+        let old = PostgresPrograms { postgres: program((13, 13)), initdb: "/x/initdb".into() };
+        let error = PostgresPrograms::newest(vec![old]).unwrap_err().to_string();
         assert!(
             error.contains("Program 13.13")
                 && error.contains(&format!("Postgres {}", OLDEST_POSTGRES.0))
@@ -214,7 +214,7 @@ mod tests {
         assert!(error.contains("Program 6.0") && error.contains("Redis 6.2") && error.contains("nstall"), "{error}");
         let error = newest_redis(vec![]).unwrap_err().to_string();
         assert!(error.contains("valkey-server") && error.contains("nstall"), "{error}");
-        assert!(Postgres::newest(vec![]).unwrap_err().to_string().contains("postgresql"));
+        assert!(PostgresPrograms::newest(vec![]).unwrap_err().to_string().contains("postgresql"));
     }
 
     /// Creates programs that only print their version.
@@ -244,7 +244,7 @@ mod tests {
         let all = postgres_among([linked].into_iter().chain(folders));
         let versions: Vec<_> = all.iter().map(|one| one.postgres.version).collect();
         assert_eq!(versions, [(16, 2), (14, 9), (13, 13)]);
-        assert_eq!(Postgres::newest(all).unwrap().postgres.version, (16, 2));
+        assert_eq!(PostgresPrograms::newest(all).unwrap().postgres.version, (16, 2));
 
         let redis = [("6.0", "redis-server", "Redis server v=6.0.16"), ("8", "valkey-server", "Valkey server v=8.1.1")]
             .map(|(folder, name, text)| install(&top.path().join(folder), &[(name, text)]));

@@ -5,7 +5,7 @@ use redis::aio::MultiplexedConnection;
 use redis::{IntoConnectionInfo, RedisConnectionInfo};
 use sqlx::postgres::PgConnectOptions;
 
-use super::StoreError;
+use super::StoreStartError;
 use super::redis_node::connect;
 
 /// The name of the read-only account in both Postgres and Redis.
@@ -24,7 +24,7 @@ pub async fn redis(
     user: &str,
     password: &str,
     prefix: &str,
-) -> Result<MultiplexedConnection, StoreError> {
+) -> Result<MultiplexedConnection, StoreStartError> {
     let to = to.into_connection_info()?;
     let mut owner = connect(to.clone()).await?;
     let mut rights = redis::cmd("ACL");

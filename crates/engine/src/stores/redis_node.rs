@@ -8,8 +8,8 @@ use domain::setup::NodeSetup;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client, ConnectionAddr, IntoConnectionInfo};
 
-use super::programs::Program;
-use super::{START_LIMIT, StoreError, environment, log_file, log_tail, redis_sandbox};
+use super::programs::InstalledProgram;
+use super::{START_LIMIT, StoreStartError, environment, log_file, log_tail, redis_sandbox};
 use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
@@ -24,7 +24,7 @@ const CLUSTER_PORT: (u32, u32) = (7, 0);
 #[derive(Clone, Debug)]
 pub struct RedisLauncher {
     pub warden: Warden,
-    pub redis: Program,
+    pub redis: InstalledProgram,
     /// The user that Redis runs as. `None` keeps the server's user.
     pub user: Option<User>,
     /// Whether the node runs a learner's scripts.
@@ -33,7 +33,7 @@ pub struct RedisLauncher {
 
 /// The paths and settings of a node.
 #[derive(Clone, Debug)]
-pub struct Node {
+pub struct RedisNode {
     /// The node's name, from `redis-1` to `redis-5`.
     pub name: String,
     /// The folder that contains the node's Unix socket.
@@ -42,13 +42,13 @@ pub struct Node {
     pub setup: NodeSetup,
 }
 
-impl Node {
+impl RedisNode {
     pub fn socket(&self) -> PathBuf {
         self.folder.join(format!("{}.sock", self.name))
     }
 
     /// Starts the Redis node and waits until it accepts commands.
-    pub async fn start(&self, launcher: &RedisLauncher) -> Result<Process, StoreError> {
+    pub async fn start(&self, launcher: &RedisLauncher) -> Result<Process, StoreStartError> {
         // A killed node leaves its socket behind, and Redis does not replace an existing one.
         let socket = self.socket();
         if socket.exists() {
@@ -91,18 +91,18 @@ impl Node {
             }
             if let Some(exit) = process.exit() {
                 let log = log_tail(&self.log);
-                return Err(StoreError::Died { what: self.name.clone(), exit: exit.to_string(), log });
+                return Err(StoreStartError::Died { what: self.name.clone(), exit: exit.to_string(), log });
             }
             if Instant::now() > until {
                 process.kill().await?;
                 let log = log_tail(&self.log);
-                return Err(StoreError::Silent { what: self.name.clone(), limit: START_LIMIT, log });
+                return Err(StoreStartError::Silent { what: self.name.clone(), limit: START_LIMIT, log });
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
     }
 
-    fn args(&self, version: (u32, u32)) -> Result<Vec<String>, StoreError> {
+    fn args(&self, version: (u32, u32)) -> Result<Vec<String>, StoreStartError> {
         let socket = self.socket().display().to_string();
         let folder = self.folder.display().to_string();
         let policy = self.setup.maxmemory_policy.as_deref().unwrap_or("noeviction");
@@ -157,13 +157,13 @@ fn port_below_a_free_one() -> std::io::Result<u16> {
 }
 
 /// Assigns all hash slots to the node, which makes it a single-node Redis Cluster.
-async fn take_all_slots(node: &mut MultiplexedConnection) -> Result<(), StoreError> {
+async fn take_all_slots(node: &mut MultiplexedConnection) -> Result<(), StoreStartError> {
     let slots: Vec<u16> = (0..16_384).collect();
     Ok(redis::cmd("CLUSTER").arg("ADDSLOTS").arg(slots).query_async(node).await?)
 }
 
 /// Whether the Redis Cluster node is ready. It rejects commands for a while after its hash slots are assigned.
-async fn serves_all_slots(node: &mut MultiplexedConnection) -> Result<bool, StoreError> {
+async fn serves_all_slots(node: &mut MultiplexedConnection) -> Result<bool, StoreStartError> {
     let info: String = redis::cmd("CLUSTER").arg("INFO").query_async(node).await?;
     Ok(info.contains("cluster_state:ok"))
 }
@@ -174,7 +174,7 @@ pub fn unix(socket: &std::path::Path) -> ConnectionAddr {
 }
 
 /// Connects to a Redis node and sends `PING`. Both connecting and later commands have a timeout.
-pub async fn connect(to: impl IntoConnectionInfo) -> Result<MultiplexedConnection, StoreError> {
+pub async fn connect(to: impl IntoConnectionInfo) -> Result<MultiplexedConnection, StoreStartError> {
     let config = AsyncConnectionConfig::new()
         .set_connection_timeout(Some(ANSWER_LIMIT))
         .set_response_timeout(Some(ANSWER_LIMIT));

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{MAX_SOCKET_PATH, StoreError, at, has_generated_name, private_folder};
+use super::{MAX_SOCKET_PATH, StoreStartError, at, has_generated_name, private_folder};
 use crate::warden::User;
 
 /// The length of the longest socket file name. Postgres's `.lock` file does not count, because it is not a socket.
@@ -20,11 +20,11 @@ pub struct Sockets {
 impl Sockets {
     /// Chooses a folder for sockets: `beside` if its path is short enough, and a new temporary folder otherwise.
     /// `beside` must exist and be private.
-    pub fn for_folder(beside: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
+    pub fn for_folder(beside: &Path, user: Option<&User>) -> Result<Sockets, StoreStartError> {
         Sockets::in_either(beside, &std::env::temp_dir(), user)
     }
 
-    fn in_either(beside: &Path, temporary: &Path, user: Option<&User>) -> Result<Sockets, StoreError> {
+    fn in_either(beside: &Path, temporary: &Path, user: Option<&User>) -> Result<Sockets, StoreStartError> {
         // Postgres' clients read a comma as the start of another address, and have no way to quote it.
         if fits(beside) && !beside.to_string_lossy().contains(',') {
             return Ok(Sockets { folder: beside.to_owned(), is_separate: false });
@@ -32,7 +32,7 @@ impl Sockets {
         let folder = temporary.join(format!("aegis-{:08x}", rand::random::<u32>()));
         if !fits(&folder) {
             let path = folder.join(".s.PGSQL.5432");
-            return Err(StoreError::SocketPath { length: path.as_os_str().len(), path });
+            return Err(StoreStartError::SocketPath { length: path.as_os_str().len(), path });
         }
         private_folder(&folder, user)?;
         let sockets = Sockets { folder, is_separate: true };

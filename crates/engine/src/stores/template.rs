@@ -17,7 +17,7 @@ use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgPool};
 
 use super::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
-use super::{StoreError, at, has_generated_name, private_folder, write_secret};
+use super::{StoreStartError, at, has_generated_name, private_folder, write_secret};
 use crate::bank;
 use crate::warden::User;
 
@@ -81,7 +81,7 @@ pub struct TemplateRecipe {
     /// Further inputs of the template's hash. If one changes, the template is created again.
     pub sources: Vec<Vec<u8>>,
     /// Creates the template's databases and schema. Called while the new cluster is running.
-    pub fill: for<'a> fn(&'a Cluster) -> BoxFuture<'a, Result<(), StoreError>>,
+    pub fill: for<'a> fn(&'a Cluster) -> BoxFuture<'a, Result<(), StoreStartError>>,
 }
 
 /// Returns the recipe for the template cluster that each run's Postgres is copied from.
@@ -112,7 +112,7 @@ impl Template {
         folder: &Path,
         sockets: &Path,
         launcher: &PostgresLauncher,
-    ) -> Result<Template, StoreError> {
+    ) -> Result<Template, StoreStartError> {
         let key = key(recipe, &launcher.postgres.postgres.text);
         let finished = folder.join(&key);
         let password = match fs::read_to_string(finished.join("password")) {
@@ -132,7 +132,7 @@ impl Template {
         key: &str,
         sockets: &Path,
         launcher: &PostgresLauncher,
-    ) -> Result<String, StoreError> {
+    ) -> Result<String, StoreStartError> {
         let password = format!("{:032x}", rand::random::<u128>());
         // Build the template under a temporary name and rename it at the end, so an incomplete one is never used.
         let unfinished = folder.join(format!("{key}.new"));
@@ -164,7 +164,7 @@ impl Template {
         Template { folder: folder.to_owned(), ..self.clone() }
     }
 
-    pub fn copy(&self, to: &Path, user: Option<&User>) -> Result<(), StoreError> {
+    pub fn copy(&self, to: &Path, user: Option<&User>) -> Result<(), StoreStartError> {
         at(to, copy_tree(&self.folder.join("cluster"), to, user))
     }
 
@@ -198,7 +198,7 @@ fn remove_unused(folder: &Path, kind: &str, key: &str) {
 }
 
 /// Applies the migrations over a single-connection pool, and returns that pool.
-pub(crate) async fn migrate(migrations: &Migrator, options: PgConnectOptions) -> Result<PgPool, StoreError> {
+pub(crate) async fn migrate(migrations: &Migrator, options: PgConnectOptions) -> Result<PgPool, StoreStartError> {
     let pool = PgPoolOptions::new().max_connections(1).acquire_timeout(CONNECT_LIMIT).connect_with(options).await?;
     migrations.run(&pool).await?;
     Ok(pool)
@@ -206,7 +206,7 @@ pub(crate) async fn migrate(migrations: &Migrator, options: PgConnectOptions) ->
 
 /// Creates the databases of the replicas and of the bank. Drops unneeded default databases, because each adds about 300
 /// files to copy.
-async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
+async fn fill(cluster: &Cluster) -> Result<(), StoreStartError> {
     let arena = cluster.superuser(DATABASE);
     let bank = bank::database_of(&arena);
     let mut admin = cluster.superuser("template1").connect().await?;

@@ -5,18 +5,18 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::StoreError;
+use super::StoreStartError;
 use crate::warden::User;
 
 /// The user that stores run as. `None` if the lab does not run as root.
-pub fn store_user() -> Result<Option<User>, StoreError> {
+pub fn store_user() -> Result<Option<User>, StoreStartError> {
     if !nix::unistd::geteuid().is_root() {
         return Ok(None);
     }
     let found = ["postgres", "nobody"].iter().find_map(|name| nix::unistd::User::from_name(name).ok().flatten());
     found
         .map(|user| Some(User { name: user.name, uid: user.uid.as_raw(), gid: user.gid.as_raw() }))
-        .ok_or(StoreError::NoUser)
+        .ok_or(StoreStartError::NoUser)
 }
 
 /// The user that an existing cluster must run as: the owner of its folder, unless that is root. It differs from the
@@ -31,7 +31,7 @@ pub fn owner_of(folder: &Path) -> Option<User> {
 }
 
 /// Checks that the store user can access a folder.
-pub fn check_reachable(folder: &Path, user: Option<&User>) -> Result<(), StoreError> {
+pub fn check_reachable(folder: &Path, user: Option<&User>) -> Result<(), StoreStartError> {
     let Some(user) = user else { return Ok(()) };
     let mut path_from_root: Vec<&Path> = folder.ancestors().filter(|path| path.exists()).collect();
     path_from_root.reverse();
@@ -46,7 +46,7 @@ pub fn check_reachable(folder: &Path, user: Option<&User>) -> Result<(), StoreEr
             () => 0o001,
         };
         if metadata.mode() & needed == 0 {
-            return Err(StoreError::Unreachable {
+            return Err(StoreStartError::Unreachable {
                 folder: folder.to_owned(),
                 user: user.name.clone(),
                 barrier: path.to_owned(),

@@ -17,10 +17,10 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::families::{self, Family};
+use super::families::{self, ProcessFamily};
 use super::platform::Platform;
 use super::processes;
-use super::protocol::{self, Exit, Id, Operation, Request, User, WardenMessage};
+use super::protocol::{self, Exit, Id, User, WardenMessage, WardenOperation, WardenRequest};
 
 /// How often to poll whether a process has stopped after `SIGSTOP`.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
@@ -45,14 +45,14 @@ fn run() -> io::Result<()> {
     processes::become_subreaper()?;
     let line = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let mut processes = Processes::default();
+    let mut processes = ProcessTable::default();
     let served = runtime.block_on(serve(line, &mut processes));
     processes.kill_families(|_, _| true);
     kill_everything();
     served
 }
 
-async fn serve(line: UnixStream, processes: &mut Processes) -> io::Result<()> {
+async fn serve(line: UnixStream, processes: &mut ProcessTable) -> io::Result<()> {
     let (sender, mut receiver) = protocol::open(line)?;
     let mut ended = signal(SignalKind::child())?;
     let mut check_interval = tokio::time::interval(CHECK_INTERVAL);
@@ -60,9 +60,9 @@ async fn serve(line: UnixStream, processes: &mut Processes) -> io::Result<()> {
     sender.send(&WardenMessage::Ready, &[]).await?;
     loop {
         tokio::select! {
-            message = receiver.receive::<Request>() => match message? {
+            message = receiver.receive::<WardenRequest>() => match message? {
                 Some(request) => {
-                    let spawns = matches!(request.operation, Operation::Spawn { .. });
+                    let spawns = matches!(request.operation, WardenOperation::Spawn { .. });
                     let descriptors = if spawns { Some(receiver.descriptors()?) } else { None };
                     processes.execute(request, descriptors);
                 }
@@ -100,7 +100,7 @@ struct ManagedProcess {
 
 /// Why the warden cannot do what the server asks.
 #[derive(Debug, thiserror::Error)]
-enum Refusal {
+enum RequestError {
     #[error("{program}: {error}")]
     Spawn { program: PathBuf, error: io::Error },
     #[error(transparent)]
@@ -110,31 +110,31 @@ enum Refusal {
 }
 
 /// A pending request to pause a process.
-struct Stopping {
+struct PendingPause {
     request: Id,
     process: Id,
     since: Instant,
 }
 
 #[derive(Default)]
-struct Processes {
+struct ProcessTable {
     managed: BTreeMap<Id, ManagedProcess>,
     /// Processes that lost their parent. The lab did not start them directly, so they are killed.
     orphans: BTreeSet<Pid>,
-    stopping: Vec<Stopping>,
+    stopping: Vec<PendingPause>,
     /// Pending kill requests as (request id, process id). Each gets its reply when the process has exited.
     killing: Vec<(Id, Id)>,
     outbox: Vec<WardenMessage>,
 }
 
-impl Processes {
+impl ProcessTable {
     fn is_stopping(&self) -> bool {
         !self.stopping.is_empty()
     }
 
-    fn execute(&mut self, Request { id: request, operation }: Request, descriptors: Option<[OwnedFd; 3]>) {
+    fn execute(&mut self, WardenRequest { id: request, operation }: WardenRequest, descriptors: Option<[OwnedFd; 3]>) {
         let result = match operation {
-            Operation::Spawn { program, args, env, folder, user } => {
+            WardenOperation::Spawn { program, args, env, folder, user } => {
                 let result = spawn(request, &program, &args, &env, &folder, user.as_ref(), descriptors);
                 match result {
                     Ok(pid) => {
@@ -142,17 +142,17 @@ impl Processes {
                         self.outbox.push(WardenMessage::Spawned { request, pid });
                         return;
                     }
-                    Err(error) => Err(Refusal::Spawn { program, error }),
+                    Err(error) => Err(RequestError::Spawn { program, error }),
                 }
             }
-            Operation::Stop { process } => match self.signal(process, Signal::SIGSTOP) {
+            WardenOperation::Stop { process } => match self.signal(process, Signal::SIGSTOP) {
                 Ok(()) => {
-                    self.stopping.push(Stopping { request, process, since: Instant::now() });
+                    self.stopping.push(PendingPause { request, process, since: Instant::now() });
                     return;
                 }
                 Err(why) => Err(why),
             },
-            Operation::Continue { process } => {
+            WardenOperation::Continue { process } => {
                 self.stopping.retain(|stopping| stopping.process != process);
                 // Resume the descendants first. While the parent is stopped it cannot reap them, so their pids stay
                 // valid.
@@ -165,7 +165,7 @@ impl Processes {
                 }
                 self.signal(process, Signal::SIGCONT)
             }
-            Operation::Kill { process } => {
+            WardenOperation::Kill { process } => {
                 if self.managed.contains_key(&process) {
                     self.kill_families(|id, _| id == process);
                     // Ignore the error if the process has already exited. Delay the reply even then, because its
@@ -176,8 +176,8 @@ impl Processes {
                 }
                 Ok(())
             }
-            Operation::Signal { process, signal } => {
-                Signal::try_from(signal).map_err(Refusal::Signal).and_then(|signal| self.signal(process, signal))
+            WardenOperation::Signal { process, signal } => {
+                Signal::try_from(signal).map_err(RequestError::Signal).and_then(|signal| self.signal(process, signal))
             }
         };
         self.outbox.push(match result {
@@ -187,10 +187,10 @@ impl Processes {
     }
 
     /// Sends a signal to a process that was not reaped yet.
-    fn signal(&self, process: Id, signal: Signal) -> Result<(), Refusal> {
+    fn signal(&self, process: Id, signal: Signal) -> Result<(), RequestError> {
         match self.managed.get(&process) {
-            Some(ManagedProcess { pid, exit: None }) => kill(*pid, signal).map_err(Refusal::Signal),
-            _ => Err(Refusal::Gone),
+            Some(ManagedProcess { pid, exit: None }) => kill(*pid, signal).map_err(RequestError::Signal),
+            _ => Err(RequestError::Gone),
         }
     }
 
@@ -263,7 +263,7 @@ impl Processes {
         let chosen = self.managed.iter().filter(|(id, managed)| is_chosen(**id, managed));
         let warden = std::process::id();
         let chosen: Vec<_> =
-            chosen.map(|(id, managed)| Family { warden, id: *id, root: managed.pid.as_raw() as u32 }).collect();
+            chosen.map(|(id, managed)| ProcessFamily { warden, id: *id, root: managed.pid.as_raw() as u32 }).collect();
         for pid in families::kill_all(&chosen) {
             if chosen.iter().all(|family| family.root != pid) {
                 self.outbox.push(WardenMessage::Orphaned { pid });
@@ -272,7 +272,7 @@ impl Processes {
     }
 
     /// Polls a request to pause a process. Returns the request if it is still pending.
-    fn check_stop(&mut self, stop: Stopping) -> Option<Stopping> {
+    fn check_stop(&mut self, stop: PendingPause) -> Option<PendingPause> {
         let request = stop.request;
         let Some(ManagedProcess { pid, exit: None }) = self.managed.get(&stop.process) else {
             self.outbox.push(WardenMessage::Failed {
@@ -324,7 +324,7 @@ fn spawn(
         command.uid(user.uid).gid(user.gid);
     }
     if Platform::current() == Platform::Portable {
-        families::found(&mut command, id);
+        families::make_root(&mut command, id);
     }
     Ok(command.spawn()?.id())
 }

@@ -18,11 +18,11 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::families::{self, Family};
+use super::families::{self, ProcessFamily};
 use super::limits::ResourceLimits;
 use super::platform::Platform;
 use super::processes;
-use super::protocol::{self, Exit, Id, Operation, Receiver, Request, Sender, User, WardenMessage};
+use super::protocol::{self, Exit, Id, Receiver, Sender, User, WardenMessage, WardenOperation, WardenRequest};
 
 /// How long to wait for the warden's reply. Must exceed the five seconds that pausing a process may take.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
@@ -95,7 +95,7 @@ struct Inner {
     pid: u32,
     channel: Sender,
     last_id: AtomicU64,
-    pending: Mutex<Pending>,
+    pending: Mutex<PendingReplies>,
     /// Cancelled when the warden process must be killed.
     killed: CancellationToken,
     gone: CancellationToken,
@@ -116,7 +116,7 @@ impl Drop for Inner {
 
 /// The channels of callers that await a reply from the warden or the exit of a process.
 #[derive(Default)]
-struct Pending {
+struct PendingReplies {
     answers: HashMap<Id, oneshot::Sender<Result<u32, WardenError>>>,
     exits: HashMap<Id, watch::Sender<Option<Exit>>>,
     /// The pids of killed orphans, the newest first.
@@ -165,7 +165,7 @@ impl Warden {
             pid,
             channel,
             last_id: AtomicU64::new(0),
-            pending: Mutex::new(Pending::default()),
+            pending: Mutex::new(PendingReplies::default()),
             killed: CancellationToken::new(),
             gone: CancellationToken::new(),
             record,
@@ -213,7 +213,7 @@ impl Warden {
         let (command, args) = limits.wrap(&program, args);
         let id = self.inner.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         let (sender, exit) = watch::channel(None);
-        let operation = Operation::Spawn { program: command, args, env, folder, user };
+        let operation = WardenOperation::Spawn { program: command, args, env, folder, user };
         // Register for the exit before sending the request, because the process may exit before the reply is read.
         self.inner.pending.lock().exits.insert(id, sender);
         let spawned = match io {
@@ -246,7 +246,7 @@ impl Warden {
         }
     }
 
-    async fn request(&self, operation: Operation) -> Result<u32, WardenError> {
+    async fn request(&self, operation: WardenOperation) -> Result<u32, WardenError> {
         let id = self.inner.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         self.send_request(id, operation, &[]).await
     }
@@ -254,13 +254,13 @@ impl Warden {
     async fn send_request(
         &self,
         id: Id,
-        operation: Operation,
+        operation: WardenOperation,
         descriptors: &[std::os::fd::BorrowedFd<'_>],
     ) -> Result<u32, WardenError> {
         let (sender, answer) = oneshot::channel();
         self.inner.pending.lock().answers.insert(id, sender);
         let asked = async {
-            if self.is_gone() || self.inner.channel.send(&Request { id, operation }, descriptors).await.is_err() {
+            if self.is_gone() || self.inner.channel.send(&WardenRequest { id, operation }, descriptors).await.is_err() {
                 return Err(WardenError::Gone);
             }
             answer.await.unwrap_or(Err(WardenError::Gone))
@@ -293,7 +293,7 @@ async fn handle_messages(
                 continue;
             }
             WardenMessage::Spawned { request, pid: root } => {
-                running.insert(request, Family { warden: pid, id: request, root });
+                running.insert(request, ProcessFamily { warden: pid, id: request, root });
                 (request, Ok(root))
             }
             WardenMessage::Done { request } => (request, Ok(0)),
@@ -312,7 +312,7 @@ async fn handle_messages(
         if is_spawn && !was_received {
             // The `spawn` call was cancelled, so nobody owns the new process. Kill it to avoid a leak.
             let warden = Warden { inner };
-            tokio::spawn(async move { warden.request(Operation::Kill { process: request }).await });
+            tokio::spawn(async move { warden.request(WardenOperation::Kill { process: request }).await });
         }
     }
     if let Some(inner) = inner.upgrade() {
@@ -370,17 +370,17 @@ impl Process {
 
     /// Stops the process and its descendants. Returns when all their threads are stopped.
     pub async fn stop(&self) -> Result<(), WardenError> {
-        self.warden.request(Operation::Stop { process: self.id }).await.map(|_| ())
+        self.warden.request(WardenOperation::Stop { process: self.id }).await.map(|_| ())
     }
 
     /// Continues the process and its descendants.
     pub async fn cont(&self) -> Result<(), WardenError> {
-        self.warden.request(Operation::Continue { process: self.id }).await.map(|_| ())
+        self.warden.request(WardenOperation::Continue { process: self.id }).await.map(|_| ())
     }
 
     /// Kills the process and its descendants. Returns when all are gone.
     pub async fn kill(&self) -> Result<(), WardenError> {
-        match self.warden.request(Operation::Kill { process: self.id }).await {
+        match self.warden.request(WardenOperation::Kill { process: self.id }).await {
             // The warden is gone, and the process was killed with it, so this counts as success.
             Err(WardenError::Gone) if self.exit.borrow().is_some() => Ok(()),
             other => other.map(|_| ()),
@@ -389,7 +389,7 @@ impl Process {
 
     /// Sends a signal to the process, but not to its descendants.
     pub async fn signal(&self, signal: nix::sys::signal::Signal) -> Result<(), WardenError> {
-        self.warden.request(Operation::Signal { process: self.id, signal: signal as i32 }).await.map(|_| ())
+        self.warden.request(WardenOperation::Signal { process: self.id, signal: signal as i32 }).await.map(|_| ())
     }
 
     /// Completes when the process and its descendants are gone.

@@ -24,7 +24,7 @@ const LIMIT: Duration = Duration::from_secs(3);
 
 /// A process that a warden has started, and whatever that has started in turn.
 #[derive(Clone, Copy)]
-pub(super) struct Family {
+pub(super) struct ProcessFamily {
     pub warden: u32,
     pub id: Id,
     /// The pid of the first process, which is also the id of its group.
@@ -32,7 +32,7 @@ pub(super) struct Family {
 }
 
 /// Makes the process that this warden is about to start the first of a family.
-pub(super) fn found(command: &mut Command, id: Id) {
+pub(super) fn make_root(command: &mut Command, id: Id) {
     command.process_group(0).env(VARIABLE, name(std::process::id(), id));
 }
 
@@ -41,7 +41,7 @@ fn name(warden: u32, id: Id) -> String {
 }
 
 /// Kills all members of these families, waits until they have ended, and returns their pids.
-pub(super) fn kill_all(families: &[Family]) -> BTreeSet<u32> {
+pub(super) fn kill_all(families: &[ProcessFamily]) -> BTreeSet<u32> {
     let until = Instant::now() + LIMIT;
     let mut members = BTreeSet::new();
     if families.is_empty() {
@@ -65,7 +65,7 @@ pub(super) fn kill_all(families: &[Family]) -> BTreeSet<u32> {
     members
 }
 
-fn living_members(families: &[Family]) -> BTreeSet<u32> {
+fn living_members(families: &[ProcessFamily]) -> BTreeSet<u32> {
     let all = portable::all_processes();
     let settings: Vec<_> =
         families.iter().map(|family| format!("{VARIABLE}={}", name(family.warden, family.id))).collect();

@@ -30,16 +30,16 @@ const MAX_MESSAGE_BYTES: usize = 32 * 1024;
 const BUFFER_BYTES: usize = 8 * MAX_MESSAGE_BYTES;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Request {
+pub(super) struct WardenRequest {
     /// The id of the request. For a spawn request, this id also identifies the new process.
     pub(super) id: Id,
     #[serde(rename = "what")]
-    pub(super) operation: Operation,
+    pub(super) operation: WardenOperation,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Operation {
+pub(super) enum WardenOperation {
     /// Starts a program. Its standard file descriptors are passed with the message.
     Spawn { program: PathBuf, args: Vec<String>, env: Vec<(String, String)>, folder: PathBuf, user: Option<User> },
     /// Stops a process and its descendants. The reply is sent when all their threads are stopped.

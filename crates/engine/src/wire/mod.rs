@@ -10,7 +10,7 @@ pub mod redis;
 mod tests;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unreadable {
+pub enum ParseError {
     Incomplete,
     Invalid,
 }
@@ -19,30 +19,30 @@ pub enum Unreadable {
 pub struct Cursor<'a>(pub &'a [u8]);
 
 impl<'a> Cursor<'a> {
-    pub fn bytes(&mut self, count: usize) -> Result<&'a [u8], Unreadable> {
-        self.0.split_off(..count).ok_or(Unreadable::Incomplete)
+    pub fn bytes(&mut self, count: usize) -> Result<&'a [u8], ParseError> {
+        self.0.split_off(..count).ok_or(ParseError::Incomplete)
     }
 
     /// Reads a big-endian signed integer of `size` bytes.
-    pub fn int(&mut self, size: usize) -> Result<i64, Unreadable> {
+    pub fn int(&mut self, size: usize) -> Result<i64, ParseError> {
         let bytes = self.bytes(size)?;
         Ok(bytes.iter().skip(1).fold(i64::from(bytes[0].cast_signed()), |sum, byte| sum << 8 | i64::from(*byte)))
     }
 
     /// Reads a length, and then that many bytes.
-    pub fn sized(&mut self) -> Result<&'a [u8], Unreadable> {
-        let length = usize::try_from(self.int(4)?).map_err(|_| Unreadable::Invalid)?;
+    pub fn sized(&mut self) -> Result<&'a [u8], ParseError> {
+        let length = usize::try_from(self.int(4)?).map_err(|_| ParseError::Invalid)?;
         self.bytes(length)
     }
 
     /// Reads up to the delimiter `end`, and skips it.
-    pub fn until(&mut self, end: &[u8]) -> Result<&'a [u8], Unreadable> {
-        let length = self.0.windows(end.len()).position(|window| window == end).ok_or(Unreadable::Incomplete)?;
+    pub fn until(&mut self, end: &[u8]) -> Result<&'a [u8], ParseError> {
+        let length = self.0.windows(end.len()).position(|window| window == end).ok_or(ParseError::Incomplete)?;
         Ok(&self.bytes(length + end.len())?[..length])
     }
 
     /// Reads text that ends with a NUL.
-    pub fn string(&mut self) -> Result<String, Unreadable> {
+    pub fn string(&mut self) -> Result<String, ParseError> {
         self.until(b"\0").map(text)
     }
 }

@@ -1,10 +1,10 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::redis::Item;
-use super::{Cursor, Unreadable, postgres, redis};
+use super::redis::RespItem;
+use super::{Cursor, ParseError, postgres, redis};
 
-fn items(bytes: &[u8]) -> Result<Vec<Item<'_>>, Unreadable> {
+fn items(bytes: &[u8]) -> Result<Vec<RespItem<'_>>, ParseError> {
     let mut items = Vec::new();
     redis::value(&mut Cursor(bytes), |item| items.push(item)).map(|()| items)
 }
@@ -15,9 +15,9 @@ proptest! {
     #[test]
     fn redis_value_is_incomplete_until_its_last_byte(text in "[\r\n$*1é]{0,9}", number: i64) {
         let bytes = format!("*2\r\n${}\r\n{text}\r\n%1\r\n:{number}\r\n_\r\n", text.len()).into_bytes();
-        let expected = vec![Item::List(2), Item::Text(text.as_bytes()), Item::Map(1), Item::Int(number), Item::Nil];
+        let expected = vec![RespItem::List(2), RespItem::Text(text.as_bytes()), RespItem::Map(1), RespItem::Int(number), RespItem::Nil];
         prop_assert_eq!(items(&bytes), Ok(expected));
-        prop_assert!((0..bytes.len()).all(|end| items(&bytes[..end]) == Err(Unreadable::Incomplete)));
+        prop_assert!((0..bytes.len()).all(|end| items(&bytes[..end]) == Err(ParseError::Incomplete)));
     }
 
     #[test]
@@ -26,8 +26,8 @@ proptest! {
         let bytes = postgres::encode(b'D', &body);
         let read = |end, max_bytes| postgres::values(&mut postgres::message(&mut Cursor(&bytes[..end]), max_bytes)?.1);
         prop_assert_eq!(read(bytes.len(), body.len() + 4), Ok(vec![None, Some(&value[..])]));
-        prop_assert!((0..bytes.len()).all(|end| read(end, usize::MAX) == Err(Unreadable::Incomplete)));
-        prop_assert_eq!(read(5, body.len() + 3), Err(Unreadable::Invalid));
+        prop_assert!((0..bytes.len()).all(|end| read(end, usize::MAX) == Err(ParseError::Incomplete)));
+        prop_assert_eq!(read(5, body.len() + 3), Err(ParseError::Invalid));
     }
 
     #[test]

@@ -15,7 +15,7 @@ pub(super) fn write(advance: &Advance) -> String {
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`advance`", problems)?;
-    let replica = table.need("replica", problems).and_then(|node| replicas(node, "replica", problems));
+    let replica = table.require("replica", problems).and_then(|node| replicas(node, "replica", problems));
     let until = table.get("until").map(|node| gate(node, "until", problems));
     let limit_ms = table.limit_ms(problems);
     table.done(problems);

@@ -36,7 +36,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         }
         ["redis"] => {
             let redis = table.get("redis").and_then(|node| text(node, "redis", problems));
-            let node = table.need("node", problems).and_then(|node| node_name(node, "node", problems));
+            let node = table.require("node", problems).and_then(|node| node_name(node, "node", problems));
             let is = read_is(&mut table, problems);
             redis.zip(node).zip(is).map(|((redis, node), is)| Assert::Redis { redis, node, is })
         }
@@ -55,13 +55,13 @@ fn read_lock(node: &Node, problems: &mut Problems) -> Option<Assert> {
         return word(node, "lock", super::wait::LOCK_STATES, problems).map(Assert::Lock);
     }
     let mut table = Table::of(node, "`lock`", problems)?;
-    let holder = table.need("holder", problems).and_then(|node| replica(node, "holder", problems));
+    let holder = table.require("holder", problems).and_then(|node| replica(node, "holder", problems));
     table.done(problems);
     holder.map(Assert::Holder)
 }
 
 fn read_is(table: &mut Table<'_>, problems: &mut Problems) -> Option<Value> {
-    let node = table.need("is", problems)?;
+    let node = table.require("is", problems)?;
     let value = node.to_json();
     if value.is_none() {
         problems.add(&node.span, format!("`is` cannot be {}", node.kind()), "text, a number, a boolean, a list");

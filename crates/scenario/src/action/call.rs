@@ -31,10 +31,10 @@ pub(super) fn write(call: &Call) -> String {
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`call`", problems)?;
-    let name = table.need("replica", problems).and_then(|node| replica(node, "replica", problems));
-    let mut request = table.need("op", problems).and_then(|node| word(node, "op", REQUESTS, problems))?;
+    let name = table.require("replica", problems).and_then(|node| replica(node, "replica", problems));
+    let mut request = table.require("op", problems).and_then(|node| word(node, "op", REQUESTS, problems))?;
     if let Request::Acquire { lease_ms, .. } | Request::Renew { lease_ms } = &mut request {
-        table.need("lease_ms", problems);
+        table.require("lease_ms", problems);
         *lease_ms = table.ms("lease_ms", 1, problems).unwrap_or_default();
     }
     if let Request::Acquire { wait_ms, renew, .. } = &mut request {

@@ -17,8 +17,8 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     const MAX_FAULTS: u64 = 1000;
     let mut table = Table::of(node, "`chaos`", problems)?;
     let seeds = 0..=i64::MAX as u64;
-    let seed = table.need("seed", problems).and_then(|node| number(node, "seed", seeds, problems));
-    let faults = table.need("faults", problems).and_then(|node| number(node, "faults", 1..=MAX_FAULTS, problems));
+    let seed = table.require("seed", problems).and_then(|node| number(node, "seed", seeds, problems));
+    let faults = table.require("faults", problems).and_then(|node| number(node, "faults", 1..=MAX_FAULTS, problems));
     let limit_ms = table.limit_ms(problems);
     table.done(problems);
     Some(Action::Chaos { seed: seed?, faults: faults?, limit_ms })

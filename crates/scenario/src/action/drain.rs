@@ -19,7 +19,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         return replicas(node, "drain", problems).map(Drain::of).map(Action::Drain);
     }
     let mut table = Table::of(node, "`drain`", problems)?;
-    let replica = table.need("replica", problems).and_then(|node| replicas(node, "replica", problems));
+    let replica = table.require("replica", problems).and_then(|node| replicas(node, "replica", problems));
     let grace_ms = table.ms("grace_ms", 1, problems).unwrap_or(Drain::DEFAULT_GRACE_MS);
     table.done(problems);
     Some(Action::Drain(Drain { replica: replica?, grace_ms }))

@@ -5,7 +5,7 @@ use super::prelude::*;
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`elapse`", problems)?;
-    table.need("ms", problems);
+    table.require("ms", problems);
     let ms = table.ms("ms", 1, problems);
     table.done(problems);
     Some(Action::Elapse { ms: ms? })

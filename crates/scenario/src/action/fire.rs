@@ -14,7 +14,7 @@ pub(super) fn write(fire: &Fire) -> String {
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`fire`", problems)?;
-    let schedule = table.need("schedule", problems).and_then(|node| schedule_name(node, "schedule", problems));
+    let schedule = table.require("schedule", problems).and_then(|node| schedule_name(node, "schedule", problems));
     let to = table.get("to").map(|node| replicas(node, "to", problems));
     let again = table.flag("again", problems).unwrap_or(false);
     table.done(problems);

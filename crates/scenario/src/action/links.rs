@@ -68,7 +68,7 @@ pub(super) fn write_delay(links: &Links, ms: u64, jitter_ms: u64) -> String {
 /// `delay = { replica, endpoint, ms, jitter_ms }`: delay every message on links. `ms = 0` ends the delay.
 pub(super) fn read_delay(node: &Node, problems: &mut Problems) -> Option<Action> {
     read(node, "`delay`", problems, |table, links, problems| {
-        table.need("ms", problems);
+        table.require("ms", problems);
         let ms = table.ms("ms", 0, problems);
         let jitter_ms = table.ms("jitter_ms", 0, problems).unwrap_or(0);
         Some(Action::Delay { links: links?, ms: ms?, jitter_ms })
@@ -85,7 +85,7 @@ pub(super) fn write_hold(links: &Links, what: Direction, nth: Option<u64>) -> St
 /// `hold = { replica, endpoint, what, nth }`: hold back requests or replies until `let_go`.
 pub(super) fn read_hold(node: &Node, problems: &mut Problems) -> Option<Action> {
     read(node, "`hold`", problems, |table, links, problems| {
-        let what = table.need("what", problems).and_then(|node| word(node, "what", DIRECTIONS, problems));
+        let what = table.require("what", problems).and_then(|node| word(node, "what", DIRECTIONS, problems));
         let nth = table.get("nth").and_then(|node| number(node, "nth", 1..=1000, problems));
         Some(Action::Hold { links: links?, what: what?, nth })
     })
@@ -135,7 +135,7 @@ pub(super) fn read_error_reply(node: &Node, problems: &mut Problems) -> Option<A
         let errors = StoreError::ALL.map(|error| (error.name(), error));
         let nth = table.get("nth").and_then(|node| number(node, "nth", 1..=1000, problems));
         let lasts = table.flag("lasts", problems).unwrap_or(false);
-        let error = table.need("error", problems).and_then(|node| word(node, "error", &errors, problems))?;
+        let error = table.require("error", problems).and_then(|node| word(node, "error", &errors, problems))?;
         let links = links?;
         if let Some(endpoint) = links.endpoint.iter().find(|endpoint| !StoreError::of(**endpoint).contains(&error)) {
             problems.add(

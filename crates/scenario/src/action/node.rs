@@ -45,7 +45,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     }
     if let Some(node) = table.get("clock_shift") {
         let clock_shift = node_name(node, "clock_shift", problems);
-        let ms = table.need("ms", problems).and_then(|node| number(node, "ms", SHIFTS_MS, problems));
+        let ms = table.require("ms", problems).and_then(|node| number(node, "ms", SHIFTS_MS, problems));
         found.push(clock_shift.zip(ms).map(|(clock_shift, ms)| NodeAction::ClockShift { clock_shift, ms }));
     }
     table.done(problems);

@@ -9,8 +9,8 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         return None;
     }
     let mut table = Table::of(node, "`redis`", problems)?;
-    let command = table.need("command", problems).and_then(|node| text(node, "command", problems));
-    let on = table.need("node", problems).and_then(|node| node_name(node, "node", problems));
+    let command = table.require("command", problems).and_then(|node| text(node, "command", problems));
+    let on = table.require("node", problems).and_then(|node| node_name(node, "node", problems));
     table.done(problems);
     Some(Action::Redis { command: command?, node: on? })
 }

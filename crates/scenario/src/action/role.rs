@@ -16,9 +16,9 @@ pub(super) fn write(role: &RoleStep) -> String {
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`role`", problems)?;
-    let name = table.need("replica", problems).and_then(|node| replica(node, "replica", problems));
+    let name = table.require("replica", problems).and_then(|node| replica(node, "replica", problems));
     let roles = Role::ALL.map(|role| (role.name(), role));
-    let is = table.need("is", problems).and_then(|node| word(node, "is", &roles, problems));
+    let is = table.require("is", problems).and_then(|node| word(node, "is", &roles, problems));
     let schedule = table.get("schedule").map(|node| schedule_name(node, "schedule", problems));
     let limit_ms = table.limit_ms(problems);
     table.done(problems);

@@ -26,7 +26,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
 
     let mut table = Table::of(node, "`session`", problems)?;
     let mut session = BTreeMap::new();
-    let name = table.need("replica", problems).and_then(|node| replica(node, "replica", problems));
+    let name = table.require("replica", problems).and_then(|node| replica(node, "replica", problems));
     session.insert("replica".to_owned(), name?.into());
     if table.has("do") == table.has("set") {
         problems.add(&node.span, "`session` must contain exactly one operation", "one of `do`, `set`");

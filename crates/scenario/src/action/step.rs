@@ -18,7 +18,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     }
     let milestones = Milestone::ALL.map(|milestone| (milestone.name(), milestone));
     let mut table = Table::of(node, "`step`", problems)?;
-    let names = table.need("replica", problems).and_then(|node| replicas(node, "replica", problems));
+    let names = table.require("replica", problems).and_then(|node| replicas(node, "replica", problems));
     let until = table.get("until").and_then(|node| word(node, "until", &milestones, problems));
     table.done(problems);
     Some(Action::step(&names?, until))

@@ -33,7 +33,7 @@ fn found(certain: bool, last: u64) -> Finding {
     Finding { events: vec![1, last], certain, from_us: 0, until_us: 0, text: format!("found {last}") }
 }
 
-fn only(expect: Expect, verdict: &Verdict, events: &[Event]) -> Checked {
+fn only(expect: Expect, verdict: &Verdict, events: &[Event]) -> ExpectationResult {
     let mut checked = expect.check(verdict, events);
     assert_eq!(checked.len(), 1);
     checked.remove(0)

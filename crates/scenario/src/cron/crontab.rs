@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use domain::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 
 use super::InvalidSchedule;
-use super::file_kind::{self, Line, OtherFile};
-use super::foreign::Foreign;
+use super::file_kind::{self, CrontabLine, OtherFile};
+use super::foreign::ForeignSyntax;
 use super::job_name::{self, USERS, unquoted};
 use super::timetable::Timetable;
 use super::words::{is_field, is_interval_offset, zone_after_fields};
@@ -46,7 +46,7 @@ pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut
     if let Err(error) = check_format(text) {
         return Imported { schedules: Vec::new(), skipped: vec![(1, error.to_string())], notes: Vec::new() };
     }
-    let mut reader = Reader {
+    let mut reader = CrontabReader {
         time_zone,
         existing,
         hashes,
@@ -76,7 +76,7 @@ pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut
     Imported { schedules: reader.schedules, skipped, notes }
 }
 
-struct Reader<'a> {
+struct CrontabReader<'a> {
     time_zone: &'a str,
     existing: &'a [Schedule],
     hashes: &'a mut Hashes,
@@ -88,14 +88,14 @@ struct Reader<'a> {
     notes: Vec<String>,
 }
 
-impl Reader<'_> {
+impl CrontabReader<'_> {
     fn line(&mut self, line: &str) -> Result<(), String> {
-        match Line::of(line) {
-            Line::Blank => Ok(()),
-            Line::Variable { name, value } => self.variable(name, unquoted(value)),
+        match CrontabLine::of(line) {
+            CrontabLine::Blank => Ok(()),
+            CrontabLine::Variable { name, value } => self.variable(name, unquoted(value)),
             // The error for a mistyped word such as `@dayly` quotes only that word.
-            Line::Other if !line.starts_with('@') => Err(NO_JOB.to_owned()),
-            Line::Job | Line::Other => self.job(&line.split_whitespace().collect::<Vec<_>>()),
+            CrontabLine::Other if !line.starts_with('@') => Err(NO_JOB.to_owned()),
+            CrontabLine::Job | CrontabLine::Other => self.job(&line.split_whitespace().collect::<Vec<_>>()),
         }
     }
 
@@ -105,7 +105,7 @@ impl Reader<'_> {
         }
         self.variables.insert(name.to_owned(), value.to_owned());
         match name {
-            "OnCalendar" => Err(InvalidSchedule::Foreign(Foreign::Systemd).to_string()),
+            "OnCalendar" => Err(InvalidSchedule::Foreign(ForeignSyntax::Systemd).to_string()),
             "TZ" => Err("TZ only affects the commands; use CRON_TZ to set the time zone of the fire times".to_owned()),
             "RANDOM_DELAY" => Err("RANDOM_DELAY is not supported, so the schedules fire without a delay".to_owned()),
             _ if name != "CRON_TZ" && name.eq_ignore_ascii_case("CRON_TZ") => {
@@ -133,8 +133,8 @@ impl Reader<'_> {
             // A space after a comma, as in `1, 2`, splits one field into two. Pass the extra word to the cron parser
             // too, so that it can report this mistake.
             [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
-            [_, _, _, _, _, _, ..] if Foreign::of(&words[..6].join(" ")) == Some(Foreign::Aws) => {
-                return Err(InvalidSchedule::Foreign(Foreign::Aws).to_string());
+            [_, _, _, _, _, _, ..] if ForeignSyntax::of(&words[..6].join(" ")) == Some(ForeignSyntax::Aws) => {
+                return Err(InvalidSchedule::Foreign(ForeignSyntax::Aws).to_string());
             }
             [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
                 return Err(

@@ -2,7 +2,7 @@
 //! kind of file, and quotes none of it.
 
 use super::InvalidSchedule;
-use super::foreign::{Foreign, is_kubernetes};
+use super::foreign::{ForeignSyntax, is_kubernetes};
 use super::words::{is_field, nickname};
 
 const ADD: &str = "into the form for a new schedule, or into `aegis schedule add FILE NAME --cron '...'`";
@@ -10,7 +10,7 @@ const ADD: &str = "into the form for a new schedule, or into `aegis schedule add
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OtherFile {
     #[error("{}", InvalidSchedule::Foreign(*.0))]
-    Foreign(Foreign),
+    Foreign(ForeignSyntax),
     #[error("this file is a catalog, not a crontab; choose the output of `crontab -l`")]
     Catalog,
     #[error("this is a GitHub Actions workflow, not a crontab; copy the value of each `cron:` {ADD}")]
@@ -30,21 +30,21 @@ pub enum OtherFile {
 
 /// What a line of a crontab is meant to be, whether or not it is valid.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Line<'a> {
+pub(super) enum CrontabLine<'a> {
     Blank,
     Variable { name: &'a str, value: &'a str },
     Job,
     Other,
 }
 
-impl Line<'_> {
-    pub(super) fn of(line: &str) -> Line<'_> {
+impl CrontabLine<'_> {
+    pub(super) fn of(line: &str) -> CrontabLine<'_> {
         let is_name = |name: &str| name.trim().chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         match line.split_once('=') {
-            _ if line.is_empty() || line.starts_with('#') => Line::Blank,
-            Some((name, value)) if is_name(name) => Line::Variable { name: name.trim(), value: value.trim() },
-            _ if is_job(line) => Line::Job,
-            _ => Line::Other,
+            _ if line.is_empty() || line.starts_with('#') => CrontabLine::Blank,
+            Some((name, value)) if is_name(name) => CrontabLine::Variable { name: name.trim(), value: value.trim() },
+            _ if is_job(line) => CrontabLine::Job,
+            _ => CrontabLine::Other,
         }
     }
 }
@@ -73,12 +73,13 @@ fn is_job(line: &str) -> bool {
 /// `None` if the text is a crontab. Another file may have a few lines that look like jobs, as in a comment.
 pub(super) fn of(text: &str) -> Option<OtherFile> {
     if is_kubernetes(text) {
-        return Some(OtherFile::Foreign(Foreign::Kubernetes));
+        return Some(OtherFile::Foreign(ForeignSyntax::Kubernetes));
     }
     let all = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
-    let (jobs, rest): (Vec<&str>, Vec<&str>) =
-        all.filter(|line| Line::of(line) != Line::Blank).partition(|line| Line::of(line) == Line::Job);
-    let others = rest.iter().filter(|line| Line::of(line) == Line::Other).count();
+    let (jobs, rest): (Vec<&str>, Vec<&str>) = all
+        .filter(|line| CrontabLine::of(line) != CrontabLine::Blank)
+        .partition(|line| CrontabLine::of(line) == CrontabLine::Job);
+    let others = rest.iter().filter(|line| CrontabLine::of(line) == CrontabLine::Other).count();
     if !jobs.is_empty() {
         return by_lines(&rest).filter(|_| others > 2 * jobs.len());
     }
@@ -102,7 +103,7 @@ fn by_lines(lines: &[&str]) -> Option<OtherFile> {
     Some(if lines.iter().any(|line| line.eq_ignore_ascii_case("[[schedule]]")) {
         OtherFile::Catalog
     } else if begins(&["OnCalendar", "[Timer]"]) {
-        OtherFile::Foreign(Foreign::Systemd)
+        OtherFile::Foreign(ForeignSyntax::Systemd)
     } else if begins(&["@Scheduled", "import org.springframework"]) {
         OtherFile::SpringCode
     } else if begins(&["spring.", "spring:"]) {
@@ -122,7 +123,7 @@ fn by_lines(lines: &[&str]) -> Option<OtherFile> {
     } else if mostly_have_key(':') && lines.iter().any(|line| line.contains(": ")) {
         OtherFile::Named("a YAML file")
     } else if mostly_have_key('=')
-        && lines.iter().any(|line| Line::of(line) == Line::Other && line.contains(['=', '[']))
+        && lines.iter().any(|line| CrontabLine::of(line) == CrontabLine::Other && line.contains(['=', '[']))
     {
         OtherFile::Named("a file of settings")
     } else {

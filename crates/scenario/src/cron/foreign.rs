@@ -1,7 +1,7 @@
 //! Recognises the schedules of AWS, Jenkins, Kubernetes and systemd, so that a refusal can name them.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Foreign {
+pub enum ForeignSyntax {
     Aws,
     Jenkins,
     Kubernetes,
@@ -11,43 +11,43 @@ pub enum Foreign {
 const SYSTEMD_WORDS: [&str; 9] =
     ["minutely", "hourly", "daily", "weekly", "monthly", "quarterly", "semiannually", "yearly", "annually"];
 
-impl Foreign {
-    pub(super) fn of(text: &str) -> Option<Foreign> {
+impl ForeignSyntax {
+    pub(super) fn of(text: &str) -> Option<ForeignSyntax> {
         let text = text.to_ascii_lowercase();
         let words: Vec<&str> = text.split_whitespace().collect();
         if is_aws(&words) {
-            Some(Foreign::Aws)
+            Some(ForeignSyntax::Aws)
         } else if is_jenkins(&words) {
-            Some(Foreign::Jenkins)
+            Some(ForeignSyntax::Jenkins)
         } else {
-            is_systemd(&words).then_some(Foreign::Systemd)
+            is_systemd(&words).then_some(ForeignSyntax::Systemd)
         }
     }
 
     pub(super) fn form(self) -> &'static str {
         match self {
-            Foreign::Aws => "the form of AWS EventBridge",
-            Foreign::Jenkins => "the form of Jenkins",
-            Foreign::Kubernetes => "a Kubernetes manifest",
-            Foreign::Systemd => "the form of a systemd timer",
+            ForeignSyntax::Aws => "the form of AWS EventBridge",
+            ForeignSyntax::Jenkins => "the form of Jenkins",
+            ForeignSyntax::Kubernetes => "a Kubernetes manifest",
+            ForeignSyntax::Systemd => "the form of a systemd timer",
         }
     }
 
     pub(super) fn remedy(self) -> &'static str {
         match self {
-            Foreign::Aws => {
+            ForeignSyntax::Aws => {
                 "put `0` for the second in front of its six fields and set the dialect to `quartz`, or write a rate as \
                  an interval such as `@every 5m`"
             }
-            Foreign::Jenkins => {
+            ForeignSyntax::Jenkins => {
                 "`H` stands for a number that Jenkins derives from the job's name, so write that number"
             }
-            Foreign::Kubernetes => {
+            ForeignSyntax::Kubernetes => {
                 "copy a CronJob's `schedule` and `timeZone` into the form for a new schedule, or into `aegis schedule \
                  add FILE NAME --cron '...' --time-zone ZONE`. When the clocks change, Kubernetes can skip or repeat a \
                  job that Aegis fires once"
             }
-            Foreign::Systemd => "write its times as a cron expression: minute, hour, day, month and weekday",
+            ForeignSyntax::Systemd => "write its times as a cron expression: minute, hour, day, month and weekday",
         }
     }
 }

@@ -55,7 +55,7 @@ pub(super) fn of(command: &[&str], variables: &BTreeMap<String, String>) -> Stri
 /// The name that earlier releases gave a job, if it is now named after the argument of its script.
 pub(super) fn former(command: &[&str], variables: &BTreeMap<String, String>) -> Option<String> {
     let mut files = command.iter().map(|word| file_name(word, variables));
-    files.find(|file| tells_nothing(file) && !is_passed_over(file)).map(name_after)
+    files.find(|file| is_generic_name(file) && !is_ignored_word(file)).map(name_after)
 }
 
 fn name_after(program: &str) -> String {
@@ -125,7 +125,7 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
             wrapper = file;
         } else if has(WITH_LOCK_COMMAND, wrapper) && word == "lock" {
             expects_operand = true;
-        } else if is_passed_over(file) {
+        } else if is_ignored_word(file) {
             wrapper = file;
             expects_operand = has(WITH_OPERAND, file);
         } else if wrapper == "java"
@@ -139,7 +139,7 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
             return words.find_map(requested_page).or(Some(file));
         } else if file.starts_with(|c: char| c.is_ascii_alphabetic()) && !is_lock_file(file) {
             let is_program = |word: &&str| word.contains('/') && !word.contains(['=', ':']) && !is_lock_file(word);
-            let task = task(words.clone()).filter(|_| tells_nothing(file));
+            let task = task(words.clone()).filter(|_| is_generic_name(file));
             let wrapped =
                 words.filter(is_program).map(|word| file_name(word, variables)).find(|file| !is_wrapper(file));
             return wrapped.filter(|_| is_own_wrapper(file)).or(task).or(Some(file));
@@ -152,7 +152,7 @@ fn program<'a>(command: &'a str, variables: &'a BTreeMap<String, String>) -> Opt
 fn task<'a>(mut arguments: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     // A value in quotes may go on in the next word.
     let is_setting = |word: &str| word.contains('=') && !word.contains(['"', '\'']);
-    let argument = unquoted(arguments.find(|word| !is_setting(word) && !is_passed_over(word))?);
+    let argument = unquoted(arguments.find(|word| !is_setting(word) && !is_ignored_word(word))?);
     let file = argument.rsplit('/').next()?;
     let is_name = file.starts_with(|c: char| c.is_ascii_lowercase()) && !argument.contains("://");
     (is_name && has_plain_words(file) && !is_lock_file(argument)).then_some(file)
@@ -205,12 +205,12 @@ fn is_own_wrapper(file: &str) -> bool {
 }
 
 /// Whether a script's name says only how it runs a job, as `run-task.sh` and `cron_php` do.
-fn tells_nothing(file: &str) -> bool {
+fn is_generic_name(file: &str) -> bool {
     let stem = file.split('.').next().unwrap_or(file);
-    stem.split(['-', '_']).all(|word| has(GENERAL_WORDS, word) || is_passed_over(word))
+    stem.split(['-', '_']).all(|word| has(GENERAL_WORDS, word) || is_ignored_word(word))
 }
 
-fn is_passed_over(word: &str) -> bool {
+fn is_ignored_word(word: &str) -> bool {
     is_wrapper(word) || has(FILLERS, word)
 }
 

@@ -8,9 +8,9 @@ use domain::catalog::{Dialect, Schedule};
 
 use super::error::MAX_BYTES;
 use super::expression::Expression;
-use super::foreign::{Foreign, is_kubernetes};
+use super::foreign::{ForeignSyntax, is_kubernetes};
 use super::interval::Interval;
-use super::java::{Pattern, quartz, spring};
+use super::java::{TimePattern, quartz, spring};
 use super::words::{check_typing, zone_after_fields};
 use super::zone::{self, Occurrence, Zone};
 use super::{InvalidCatalog, InvalidSchedule};
@@ -22,14 +22,14 @@ const MAX_CANDIDATES: usize = 20_000;
 const LONGEST_GAP_MS: i64 = 1 << 41;
 
 pub struct Timetable {
-    rule: Rule,
+    rule: FiringRule,
     clock_change: ClockChange,
     pub(super) zone: Zone,
 }
 
-enum Rule {
+enum FiringRule {
     Cron(Box<Expression>),
-    Java(Pattern),
+    Java(TimePattern),
     Interval(Interval),
 }
 
@@ -44,8 +44,8 @@ enum ClockChange {
     FiresSecondTime,
 }
 
-impl Rule {
-    fn parse(text: &str, dialect: Dialect) -> Result<Rule, InvalidSchedule> {
+impl FiringRule {
+    fn parse(text: &str, dialect: Dialect) -> Result<FiringRule, InvalidSchedule> {
         let words: Vec<&str> = text.split_whitespace().collect();
         if let Some(zone) = zone_after_fields(&words) {
             return Err(InvalidSchedule::HasZone(zone.to_owned()));
@@ -54,23 +54,22 @@ impl Rule {
         let lower_case = words.join(" ").to_lowercase();
         match dialect {
             _ if lower_case.starts_with("@every") => {
-                lower_case.parse().map(Rule::Interval).map_err(InvalidSchedule::Interval)
+                lower_case.parse().map(FiringRule::Interval).map_err(InvalidSchedule::Interval)
             }
-            Dialect::Default | Dialect::Cron => Ok(Rule::Cron(Box::new(Expression::parse(text)?))),
-            Dialect::Spring => spring::parse(&words.join(" ")).map(Rule::Java),
-            Dialect::Quartz => quartz::parse(&lower_case).map(Rule::Java),
+            Dialect::Default | Dialect::Cron => Ok(FiringRule::Cron(Box::new(Expression::parse(text)?))),
+            Dialect::Spring => spring::parse(&words.join(" ")).map(FiringRule::Java),
+            Dialect::Quartz => quartz::parse(&lower_case).map(FiringRule::Java),
         }
     }
 
     /// Adds to an error which scheduler the expression may come from.
     fn explain(error: InvalidSchedule, text: &str, dialect: Dialect) -> InvalidSchedule {
-        if let Some(foreign) = Foreign::of(text) {
+        if let Some(foreign) = ForeignSyntax::of(text) {
             return InvalidSchedule::Foreign(foreign);
         }
         // Whoever has chosen a dialect knows the scheduler. Another dialect would accept a mistake with another meaning.
         let mut others = Dialect::JAVA.into_iter().filter(|_| dialect == Dialect::Default);
-        let accepts =
-            |other: &Dialect| matches!(Rule::parse(text, *other), Ok(Rule::Java(read)) if read.ignored.is_none());
+        let accepts = |other: &Dialect| matches!(FiringRule::parse(text, *other), Ok(FiringRule::Java(read)) if read.ignored.is_none());
         match others.find(accepts) {
             Some(dialect) => InvalidSchedule::OtherDialect { error: Box::new(error), dialect },
             None => error,
@@ -90,15 +89,15 @@ impl Timetable {
 
     pub fn in_dialect(cron: &str, time_zone: &str, dialect: Dialect) -> Result<Timetable, InvalidSchedule> {
         if is_kubernetes(cron) {
-            return Err(InvalidSchedule::Foreign(Foreign::Kubernetes));
+            return Err(InvalidSchedule::Foreign(ForeignSyntax::Kubernetes));
         }
         if cron.len() > MAX_BYTES {
             return Err(InvalidSchedule::TooLong);
         }
         let (prefix, text) = zone::split_prefix(cron)?;
-        let rule = Rule::parse(text, dialect).map_err(|error| Rule::explain(error, text, dialect))?;
+        let rule = FiringRule::parse(text, dialect).map_err(|error| FiringRule::explain(error, text, dialect))?;
         let clock_change = match &rule {
-            Rule::Cron(expression) if expression.has_fixed_time => ClockChange::FiresOnce,
+            FiringRule::Cron(expression) if expression.has_fixed_time => ClockChange::FiresOnce,
             _ if dialect == Dialect::Quartz => ClockChange::FiresSecondTime,
             _ => ClockChange::FollowsClock,
         };
@@ -120,15 +119,15 @@ impl Timetable {
 
     /// The part of the expression that its scheduler accepts, but does not read.
     pub(super) fn ignored(&self) -> Option<&str> {
-        if let Rule::Java(pattern) = &self.rule { pattern.ignored.as_deref() } else { None }
+        if let FiringRule::Java(pattern) = &self.rule { pattern.ignored.as_deref() } else { None }
     }
 
     /// The first fire time after `ms`. `None` if the schedule never fires again.
     pub fn after(&self, ms: i64) -> Option<i64> {
         match &self.rule {
-            Rule::Interval(interval) => Some(interval.after(ms)),
-            Rule::Cron(expression) => self.first_match(ms, |local| expression.after(local)),
-            Rule::Java(pattern) => self.first_match(ms, |local| pattern.after(local)),
+            FiringRule::Interval(interval) => Some(interval.after(ms)),
+            FiringRule::Cron(expression) => self.first_match(ms, |local| expression.after(local)),
+            FiringRule::Java(pattern) => self.first_match(ms, |local| pattern.after(local)),
         }
     }
 
@@ -157,7 +156,7 @@ impl Timetable {
 
     /// The last fire time at or before `ms`.
     pub fn at_or_before(&self, ms: i64) -> Option<i64> {
-        if let Rule::Interval(interval) = &self.rule {
+        if let FiringRule::Interval(interval) = &self.rule {
             return Some(interval.at_or_before(ms));
         }
         let fires_since = |since_ms: &i64| self.after(*since_ms).is_some_and(|fire_ms| fire_ms <= ms);

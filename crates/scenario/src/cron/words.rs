@@ -62,7 +62,8 @@ pub(super) fn zone_after_fields<'a>(words: &[&'a str]) -> Option<&'a str> {
         _ => 5,
     };
     let mut rest = words.iter().skip(fields).map(|word| word.trim_matches(['(', ')', '[', ']', '"', '\'']));
-    rest.find(|word| zone::is_meant(word) || !(is_field(word) || *word == "in")).filter(|word| zone::is_meant(word))
+    rest.find(|word| zone::looks_like_zone(word) || !(is_field(word) || *word == "in"))
+        .filter(|word| zone::looks_like_zone(word))
 }
 
 /// Whether the word after `@every 45s` is meant as its offset, such as `+15s`, and not as that of a zone.

@@ -140,7 +140,7 @@ pub(super) fn is_variable(word: &str) -> bool {
 }
 
 /// Whether a word is meant as a time zone, even a misspelt one, rather than as a command or a user.
-pub(super) fn is_meant(word: &str) -> bool {
+pub(super) fn looks_like_zone(word: &str) -> bool {
     let lower_case = word.to_ascii_lowercase();
     let is_capitalised = word.starts_with(|c: char| c.is_ascii_uppercase());
     let mut names = TZ_VARIANTS.iter().map(|zone| zone.name());
@@ -187,7 +187,7 @@ fn suggestion(wanted: &str) -> Option<&'static str> {
     let matches: Vec<&str> = places()
         .filter(|name| {
             let name = name.to_ascii_lowercase();
-            name.rsplit('/').next() == Some(wanted) || is_one_slip_apart(name.as_bytes(), wanted.as_bytes())
+            name.rsplit('/').next() == Some(wanted) || is_one_typo_apart(name.as_bytes(), wanted.as_bytes())
         })
         .collect();
     // Some cities have several names, such as Asia/Istanbul and Europe/Istanbul.
@@ -197,7 +197,7 @@ fn suggestion(wanted: &str) -> Option<&'static str> {
 }
 
 /// Whether one letter was added, left out or changed, or two neighbours were swapped.
-fn is_one_slip_apart(a: &[u8], b: &[u8]) -> bool {
+fn is_one_typo_apart(a: &[u8], b: &[u8]) -> bool {
     let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();
     match (&a[same..], &b[same..]) {
         ([a1, a2, a @ ..], [b1, b2, b @ ..]) if (a1, a2, a) == (b2, b1, b) => true,

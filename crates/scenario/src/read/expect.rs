@@ -124,9 +124,9 @@ fn event(node: &Node, problems: &mut Problems) -> Option<ExpectEvent> {
 /// Parses `at_once = { ms, by, count }`, which limits how many events of `kind` fall into one time window.
 fn at_once(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<AtOnce> {
     let mut table = Table::of(node, "`at_once`", problems)?;
-    let ms = table.need("ms", problems).and_then(|node| number(node, "ms", 1..=DAY_MS, problems));
+    let ms = table.require("ms", problems).and_then(|node| number(node, "ms", 1..=DAY_MS, problems));
     let by = table.get("by").map(|node| field(node, kind, problems));
-    let count = table.need("count", problems).and_then(|node| bound(node, "count", problems));
+    let count = table.require("count", problems).and_then(|node| bound(node, "count", problems));
     table.done(problems);
     Some(AtOnce { ms: ms?, by: by.map_or(Some(None), |by| by.map(Some))?, count: count? })
 }
@@ -150,7 +150,7 @@ fn field(node: &Node, kind: Option<&str>, problems: &mut Problems) -> Option<Str
 
 /// Reads an event pattern: `kind`, `replica`, and fields of events of that kind.
 pub(crate) fn pattern(table: &mut Table<'_>, problems: &mut Problems) -> Option<EventPattern> {
-    let kind_node = table.need("kind", problems);
+    let kind_node = table.require("kind", problems);
     let of = table.get("replica").map(|node| replica(node, "replica", problems));
     let kind_node = kind_node?;
     let kind = text(kind_node, "kind", problems)?.to_ascii_lowercase();

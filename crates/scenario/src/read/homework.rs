@@ -11,7 +11,7 @@ use crate::Homework;
 
 pub(super) fn homework(node: &Node, problems: &mut Problems) -> Option<Homework> {
     let mut table = Table::of(node, "[homework]", problems)?;
-    let name = table.need("exercise", problems).and_then(|node| {
+    let name = table.require("exercise", problems).and_then(|node| {
         let name = text(node, "exercise", problems)?;
         if !Homework::EXERCISES.contains(&name.as_str()) {
             problems.add(&node.span, format!("`exercise` is {name:?}"), list(Homework::EXERCISES));
@@ -19,8 +19,8 @@ pub(super) fn homework(node: &Node, problems: &mut Problems) -> Option<Homework>
         }
         Some(name)
     });
-    let schedule = table.need("schedule", problems).and_then(|node| text(node, "schedule", problems));
-    let answer = table.need("answer", problems).and_then(|node| text(node, "answer", problems));
+    let schedule = table.require("schedule", problems).and_then(|node| text(node, "schedule", problems));
+    let answer = table.require("answer", problems).and_then(|node| text(node, "answer", problems));
     table.done(problems);
     Some(Homework { exercise: name?, schedule: schedule?, answer: answer? })
 }

@@ -90,8 +90,8 @@ pub fn read_json(json: &serde_json::Value) -> Result<Action, Problem> {
 
 fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let mut table = Table::of(root, "a scenario", problems)?;
-    let name = table.need("name", problems).and_then(|node| name(node, problems));
-    let title = table.need("title", problems).and_then(|node| values::text(node, "title", problems));
+    let name = table.require("name", problems).and_then(|node| name(node, problems));
+    let title = table.require("title", problems).and_then(|node| values::text(node, "title", problems));
     let timed = table.flag("timed", problems).unwrap_or(false);
     let setup_node = table.get("setup");
     let mut setup = setup_node.map_or_else(Setup::default, |node| setup::setup(node, problems));

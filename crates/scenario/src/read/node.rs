@@ -10,7 +10,7 @@ use super::hints::{hint, list};
 use super::problems::Problems;
 use super::{syntax, typed};
 use crate::cron::InvalidSchedule;
-use crate::cron::foreign::{Foreign, is_kubernetes};
+use crate::cron::foreign::{ForeignSyntax, is_kubernetes};
 
 /// A value with its position in the text, in bytes.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ impl Node {
         let text = typed::normalize(text);
         let (table, errors) = DeTable::parse_recoverable(&text);
         if !errors.is_empty() && is_kubernetes(&text) {
-            problems.add(&(0..0), InvalidSchedule::Foreign(Foreign::Kubernetes).to_string(), "");
+            problems.add(&(0..0), InvalidSchedule::Foreign(ForeignSyntax::Kubernetes).to_string(), "");
         } else {
             syntax::explain(&text, errors.iter().map(|error| error.span().unwrap_or(0..0)).collect(), problems);
         }
@@ -216,7 +216,7 @@ impl<'n> Table<'n> {
     }
 
     /// Looks up a required key. Reports an error if the key is missing.
-    pub fn need(&mut self, key: &'static str, problems: &mut Problems) -> Option<&'n Node> {
+    pub fn require(&mut self, key: &'static str, problems: &mut Problems) -> Option<&'n Node> {
         let found = self.get(key);
         if found.is_none() {
             problems.add(&self.span, format!("{} needs `{key}`", self.name), "");

@@ -40,7 +40,7 @@ pub(super) fn schedules(node: &Node, problems: &mut Problems) -> Vec<Schedule> {
     let mut schedules = Vec::new();
     for item in items.iter().take(MAX_SCHEDULES + 1) {
         let Some(mut table) = Table::of(item, "`schedule`", problems) else { continue };
-        let name = table.need("name", problems).and_then(|node| schedule_name(node, "name", problems));
+        let name = table.require("name", problems).and_then(|node| schedule_name(node, "name", problems));
         let settings = schedule_settings(&mut table, Some(Dialect::Default), problems);
         // Only the import of a crontab uses this key.
         if let Some(node) = table.get(HASH_KEY) {

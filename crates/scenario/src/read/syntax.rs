@@ -17,7 +17,7 @@ pub(super) fn explain(text: &str, mut errors: Vec<Range<usize>>, problems: &mut 
         return;
     }
     errors.sort_by_key(|span| span.start);
-    let file = File::of(text);
+    let file = TokenizedFile::of(text);
     let mut next_line = 0;
     for span in errors {
         // Report only the first error of each line. Later ones are usually caused by it.
@@ -28,7 +28,8 @@ pub(super) fn explain(text: &str, mut errors: Vec<Range<usize>>, problems: &mut 
         next_line = file.line_at(at).end + 1;
         let place = file.place_of(at);
         let mistake = file.mistake(&place, at);
-        let span = if let Mistake::OpenBracket(bracket) = mistake { bracket.start..bracket.start + 1 } else { span };
+        let span =
+            if let SyntaxMistake::OpenBracket(bracket) = mistake { bracket.start..bracket.start + 1 } else { span };
         let (what, allowed) = mistake.words();
         problems.add(&span, format!("not TOML: {what}"), allowed);
         // The parser takes the rest of the file for the content of a bracket that is never closed.
@@ -39,12 +40,12 @@ pub(super) fn explain(text: &str, mut errors: Vec<Range<usize>>, problems: &mut 
 }
 
 #[derive(Clone, Copy)]
-enum Mistake<'t> {
+enum SyntaxMistake<'t> {
     ControlCharacter(char),
     CarriageReturn,
     OpenQuote(&'static str),
     Backslash,
-    OpenBracket(Token<'t>),
+    OpenBracket(TomlToken<'t>),
     ForeignComment,
     Json,
     Colon,
@@ -60,7 +61,7 @@ enum Mistake<'t> {
     Unquoted(&'t str),
 }
 
-impl Mistake<'_> {
+impl SyntaxMistake<'_> {
     /// What is wrong, and what to write instead.
     fn words(self) -> (String, String) {
         let plain = |what: &str, allowed: &str| (what.to_owned(), allowed.to_owned());
@@ -70,59 +71,69 @@ impl Mistake<'_> {
             false => format!("text in quotes: `{}`", crate::toml_text::quoted(text.trim_matches(['"', '\'']))),
         };
         match self {
-            Mistake::ControlCharacter(c) => (
+            SyntaxMistake::ControlCharacter(c) => (
                 format!("there is an invisible control character here (U+{:04X})", u32::from(c)),
                 "the same line without it".to_owned(),
             ),
-            Mistake::CarriageReturn => {
+            SyntaxMistake::CarriageReturn => {
                 plain("this line ends with a carriage return alone", "a file that is saved with LF or CRLF line ends")
             }
-            Mistake::OpenQuote(quote) => ("this text has no closing quote".to_owned(), format!("`{quote}` at its end")),
-            Mistake::Backslash => plain(
+            SyntaxMistake::OpenQuote(quote) => {
+                ("this text has no closing quote".to_owned(), format!("`{quote}` at its end"))
+            }
+            SyntaxMistake::Backslash => plain(
                 "in double quotes, a backslash starts an escape such as `\\n`, and this one is not valid",
                 "`\\\\` for each backslash, or single quotes, as in `'C:\\jobs'`",
             ),
-            Mistake::OpenBracket(bracket) => {
+            SyntaxMistake::OpenBracket(bracket) => {
                 let closing = if bracket.kind == Kind::LeftCurlyBracket { '}' } else { ']' };
                 (format!("this `{}` is never closed", bracket.text), format!("a `{closing}` for it"))
             }
-            Mistake::ForeignComment => plain("this is a comment of another language", "`#` before a comment"),
-            Mistake::Json => plain("a line cannot begin with `{`, as it does in JSON", "one `key = value` per line"),
-            Mistake::Colon => plain("a key cannot be followed by `:`", "`=` between a key and its value"),
-            Mistake::Twice(key) => (
+            SyntaxMistake::ForeignComment => plain("this is a comment of another language", "`#` before a comment"),
+            SyntaxMistake::Json => {
+                plain("a line cannot begin with `{`, as it does in JSON", "one `key = value` per line")
+            }
+            SyntaxMistake::Colon => plain("a key cannot be followed by `:`", "`=` between a key and its value"),
+            SyntaxMistake::Twice(key) => (
                 format!("`{}` is already defined", shown(key)),
                 "each key once in its table, and each `[table]` once in the file".to_owned(),
             ),
-            Mistake::Header => plain("this is not a valid table header", "`[name]` or `[[name]]`, alone on its line"),
-            Mistake::NoPair => plain(
+            SyntaxMistake::Header => {
+                plain("this is not a valid table header", "`[name]` or `[[name]]`, alone on its line")
+            }
+            SyntaxMistake::NoPair => plain(
                 "a key and its value are expected here",
                 "`key = value`, with a key of letters, digits, `-` and `_`",
             ),
-            Mistake::NoValue => plain("a value is missing here", "a value after each `=`, and between two commas"),
-            Mistake::SecondEquals => plain("there is a second `=` here", "one `=` between a key and its value"),
-            Mistake::NoComma => plain("a comma is missing between two entries", "`[1, 2]`, `{ a = 1, b = 2 }`"),
-            Mistake::LineEnd(c) => (format!("a line cannot end with `{c}`"), "the same line without it".to_owned()),
-            Mistake::AfterValue => plain(
+            SyntaxMistake::NoValue => {
+                plain("a value is missing here", "a value after each `=`, and between two commas")
+            }
+            SyntaxMistake::SecondEquals => plain("there is a second `=` here", "one `=` between a key and its value"),
+            SyntaxMistake::NoComma => plain("a comma is missing between two entries", "`[1, 2]`, `{ a = 1, b = 2 }`"),
+            SyntaxMistake::LineEnd(c) => {
+                (format!("a line cannot end with `{c}`"), "the same line without it".to_owned())
+            }
+            SyntaxMistake::AfterValue => plain(
                 "the line goes on after its value",
                 "one `key = value` per line, `#` before a comment, single quotes around text that contains `\"`",
             ),
-            Mistake::Number(text) => (
+            SyntaxMistake::Number(text) => (
                 format!("`{}` is not a valid number or date", shown(text)),
                 format!("a number without unit, separators or leading zeros, such as `3000`; or {}", in_quotes(text)),
             ),
-            Mistake::Unquoted(text) => (format!("`{}` needs quotes", shown(text)), in_quotes(text)),
+            SyntaxMistake::Unquoted(text) => (format!("`{}` needs quotes", shown(text)), in_quotes(text)),
         }
     }
 }
 
 #[derive(Clone, Copy)]
-struct Token<'t> {
+struct TomlToken<'t> {
     kind: Kind,
     start: usize,
     text: &'t str,
 }
 
-impl Token<'_> {
+impl TomlToken<'_> {
     fn end(&self) -> usize {
         self.start + self.text.len()
     }
@@ -153,36 +164,36 @@ impl Token<'_> {
 
 /// The part of a statement that is being read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Part {
+enum StatementPart {
     Header,
     Key,
     Value,
 }
 
 /// The state of the syntax at one position. The numbers are indexes of tokens.
-struct Place {
+struct ParserState {
     /// The token at the position.
     token: usize,
-    part: Part,
+    part: StatementPart,
     /// The first token of the part.
     first: usize,
     /// The open brackets, the innermost last.
     brackets: Vec<usize>,
 }
 
-struct File<'t> {
+struct TokenizedFile<'t> {
     text: &'t str,
     /// All tokens but spaces. The last one is `Eof`.
-    tokens: Vec<Token<'t>>,
+    tokens: Vec<TomlToken<'t>>,
 }
 
-impl<'t> File<'t> {
-    fn of(text: &'t str) -> File<'t> {
+impl<'t> TokenizedFile<'t> {
+    fn of(text: &'t str) -> TokenizedFile<'t> {
         let tokens = Source::new(text).lex().filter(|token| token.kind() != Kind::Whitespace).map(|token| {
             let span = token.span();
-            Token { kind: token.kind(), start: span.start(), text: &text[span.start()..span.end()] }
+            TomlToken { kind: token.kind(), start: span.start(), text: &text[span.start()..span.end()] }
         });
-        File { text, tokens: tokens.collect() }
+        TokenizedFile { text, tokens: tokens.collect() }
     }
 
     fn line_at(&self, at: usize) -> Range<usize> {
@@ -190,37 +201,39 @@ impl<'t> File<'t> {
         start..self.text[at..].find('\n').map_or(self.text.len(), |length| at + length)
     }
 
-    fn place_of(&self, at: usize) -> Place {
+    fn place_of(&self, at: usize) -> ParserState {
         let token = self.tokens.partition_point(|token| token.end() <= at).min(self.tokens.len() - 1);
-        let mut place = Place { token, part: Part::Key, first: 0, brackets: Vec::new() };
+        let mut place = ParserState { token, part: StatementPart::Key, first: 0, brackets: Vec::new() };
         for (index, token) in self.tokens[..token].iter().enumerate() {
             let innermost = place.brackets.last().map(|bracket| self.tokens[*bracket].kind);
             let begins = |part| (part, index + 1);
             (place.part, place.first) = match (token.kind, place.part, innermost) {
-                (Kind::Newline, _, None) | (Kind::Comma, _, Some(Kind::LeftCurlyBracket)) => begins(Part::Key),
+                (Kind::Newline, _, None) | (Kind::Comma, _, Some(Kind::LeftCurlyBracket)) => begins(StatementPart::Key),
                 (Kind::Newline | Kind::Comment, part, Some(_)) if place.first == index => begins(part),
-                (Kind::LeftSquareBracket, Part::Key, None) if place.first == index => (Part::Header, index),
-                (Kind::LeftCurlyBracket, Part::Value, _) => begins(Part::Key),
-                (Kind::Equals, Part::Key, _)
-                | (Kind::LeftSquareBracket, Part::Value, _)
-                | (Kind::Comma, Part::Value, Some(_)) => begins(Part::Value),
+                (Kind::LeftSquareBracket, StatementPart::Key, None) if place.first == index => {
+                    (StatementPart::Header, index)
+                }
+                (Kind::LeftCurlyBracket, StatementPart::Value, _) => begins(StatementPart::Key),
+                (Kind::Equals, StatementPart::Key, _)
+                | (Kind::LeftSquareBracket, StatementPart::Value, _)
+                | (Kind::Comma, StatementPart::Value, Some(_)) => begins(StatementPart::Value),
                 (_, part, _) => (part, place.first),
             };
             if token.opens() {
                 place.brackets.push(index);
             } else if token.closes()
                 && let Some(bracket) = place.brackets.pop()
-                && place.part != Part::Header
+                && place.part != StatementPart::Header
             {
-                (place.part, place.first) = (Part::Value, bracket);
+                (place.part, place.first) = (StatementPart::Value, bracket);
             }
         }
         place
     }
 
     /// The innermost bracket around `place` that the rest of the file does not close.
-    fn unclosed(&self, place: &Place) -> Option<Token<'t>> {
-        let mut open: Vec<Token> = place.brackets.iter().map(|bracket| self.tokens[*bracket]).collect();
+    fn unclosed(&self, place: &ParserState) -> Option<TomlToken<'t>> {
+        let mut open: Vec<TomlToken> = place.brackets.iter().map(|bracket| self.tokens[*bracket]).collect();
         let mut depth = 0_usize;
         for token in &self.tokens[place.token..] {
             let innermost = open.last()?;
@@ -238,87 +251,88 @@ impl<'t> File<'t> {
         open.pop()
     }
 
-    fn mistake(&self, place: &Place, at: usize) -> Mistake<'t> {
+    fn mistake(&self, place: &ParserState, at: usize) -> SyntaxMistake<'t> {
         if let Some(mistake) = self.in_characters(at).or_else(|| self.in_string(place, at)) {
             return mistake;
         }
         let line = self.text[self.line_at(at)].trim_start();
         if ["//", "/*", ";", "--"].iter().any(|start| line.starts_with(start)) {
-            return Mistake::ForeignComment;
+            return SyntaxMistake::ForeignComment;
         }
         if let Some(bracket) = self.unclosed(place) {
-            return Mistake::OpenBracket(bracket);
+            return SyntaxMistake::OpenBracket(bracket);
         }
         match place.part {
-            Part::Value => self.in_value(place),
-            _ if self.is_valid_key(place) => Mistake::Twice(self.tokens[place.token].text),
-            Part::Header => Mistake::Header,
-            Part::Key if place.brackets.is_empty() && line.starts_with('{') => Mistake::Json,
-            Part::Key if self.rest_of_part(place).iter().take(2).any(|token| token.text.contains(':')) => {
-                Mistake::Colon
+            StatementPart::Value => self.in_value(place),
+            _ if self.is_valid_key(place) => SyntaxMistake::Twice(self.tokens[place.token].text),
+            StatementPart::Header => SyntaxMistake::Header,
+            StatementPart::Key if place.brackets.is_empty() && line.starts_with('{') => SyntaxMistake::Json,
+            StatementPart::Key if self.rest_of_part(place).iter().take(2).any(|token| token.text.contains(':')) => {
+                SyntaxMistake::Colon
             }
-            Part::Key => Mistake::NoPair,
+            StatementPart::Key => SyntaxMistake::NoPair,
         }
     }
 
-    fn in_characters(&self, at: usize) -> Option<Mistake<'t>> {
+    fn in_characters(&self, at: usize) -> Option<SyntaxMistake<'t>> {
         let (before, after) = self.text.split_at(at);
         if before.ends_with('\r') && !after.starts_with('\n') {
-            return Some(Mistake::CarriageReturn);
+            return Some(SyntaxMistake::CarriageReturn);
         }
         let is_forbidden = |c: &char| c.is_ascii_control() && !matches!(c, '\t' | '\r' | '\n');
-        self.text[self.line_at(at)].chars().find(is_forbidden).map(Mistake::ControlCharacter)
+        self.text[self.line_at(at)].chars().find(is_forbidden).map(SyntaxMistake::ControlCharacter)
     }
 
-    fn in_string(&self, place: &Place, at: usize) -> Option<Mistake<'t>> {
+    fn in_string(&self, place: &ParserState, at: usize) -> Option<SyntaxMistake<'t>> {
         // A string without a closing quote ends with its line, and the error may be just behind it.
         let near = &self.tokens[place.token.saturating_sub(1)..=place.token];
         near.iter().filter(|token| (token.start + 1..=token.end()).contains(&at)).find_map(|token| {
             let quote = token.quote()?;
             match token.text[quote.len()..].strip_suffix(quote) {
-                None => Some(Mistake::OpenQuote(quote)),
-                Some(inside) => (quote.starts_with('"') && inside.contains('\\')).then_some(Mistake::Backslash),
+                None => Some(SyntaxMistake::OpenQuote(quote)),
+                Some(inside) => (quote.starts_with('"') && inside.contains('\\')).then_some(SyntaxMistake::Backslash),
             }
         })
     }
 
     /// Whether the error is at a well-formed key. The parser can then only object that the key is taken.
-    fn is_valid_key(&self, place: &Place) -> bool {
+    fn is_valid_key(&self, place: &ParserState) -> bool {
         let token = self.tokens[place.token];
         let is_bare = token.kind == Kind::Atom && crate::toml_text::key(token.text) == token.text;
         let follows_dot_or_bracket = self.tokens[place.first.min(place.token)..place.token]
             .last()
             .is_none_or(|before| matches!(before.kind, Kind::Dot | Kind::LeftSquareBracket));
-        let end = if place.part == Part::Header { Kind::RightSquareBracket } else { Kind::Equals };
+        let end = if place.part == StatementPart::Header { Kind::RightSquareBracket } else { Kind::Equals };
         let is_ended = self.tokens.get(place.token + 1).is_some_and(|next| next.kind == Kind::Dot || next.kind == end);
         (is_bare || token.quote().is_some()) && follows_dot_or_bracket && is_ended
     }
 
     /// The tokens from the start of the part to the end of its line. Within brackets, they end with their entry.
-    fn rest_of_part(&self, place: &Place) -> &[Token<'t>] {
-        let ends_entry = |token: &Token| !place.brackets.is_empty() && (token.kind == Kind::Comma || token.closes());
+    fn rest_of_part(&self, place: &ParserState) -> &[TomlToken<'t>] {
+        let ends_entry =
+            |token: &TomlToken| !place.brackets.is_empty() && (token.kind == Kind::Comma || token.closes());
         let rest = &self.tokens[place.first..];
         &rest[..rest.iter().position(|token| token.ends_line() || ends_entry(token)).unwrap_or(rest.len())]
     }
 
-    fn in_value(&self, place: &Place) -> Mistake<'t> {
+    fn in_value(&self, place: &ParserState) -> SyntaxMistake<'t> {
         let tokens = self.rest_of_part(place);
-        let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else { return Mistake::NoValue };
+        let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else { return SyntaxMistake::NoValue };
         let value = &self.text[first.start..last.end()];
         let is_nested = !place.brackets.is_empty();
         let is_complete = first.quote().is_some() || first.opens();
         match value.chars().last() {
-            _ if first.kind == Kind::Equals => Mistake::SecondEquals,
-            _ if tokens[1..].iter().any(|token| token.text.starts_with("//")) => Mistake::ForeignComment,
-            Some(end @ (',' | ';')) if !is_nested => Mistake::LineEnd(end),
+            _ if first.kind == Kind::Equals => SyntaxMistake::SecondEquals,
+            _ if tokens[1..].iter().any(|token| token.text.starts_with("//")) => SyntaxMistake::ForeignComment,
+            Some(end @ (',' | ';')) if !is_nested => SyntaxMistake::LineEnd(end),
             _ if is_nested && (is_complete || value.contains('=') || place.token > place.first + tokens.len()) => {
-                Mistake::NoComma
+                SyntaxMistake::NoComma
             }
-            _ if is_complete => Mistake::AfterValue,
+            _ if is_complete => SyntaxMistake::AfterValue,
             _ if value.trim_start_matches(['+', '-']).starts_with(|c: char| c.is_ascii_digit()) => {
-                Mistake::Number(value)
+                SyntaxMistake::Number(value)
             }
-            _ => Mistake::Unquoted(value),
+            _ => SyntaxMistake::Unquoted(value),
         }
     }
 }

@@ -223,7 +223,7 @@ fn endpoints(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<End
 /// Parses the keys `replica` and `endpoint`, which select network links. For a link between a store and its standby,
 /// `replica` must be absent.
 pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<LinkSet> {
-    let endpoint = table.need("endpoint", problems).and_then(|node| endpoints(node, "endpoint", problems));
+    let endpoint = table.require("endpoint", problems).and_then(|node| endpoints(node, "endpoint", problems));
     let of_pair = |endpoint: &Endpoint| endpoint.primary().is_some();
     if let Some(all) = endpoint.as_ref().filter(|all| all.iter().all(of_pair)) {
         if let Some(node) = table.get("replica") {
@@ -232,7 +232,7 @@ pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<Li
         }
         return Some(LinkSet { replica: Vec::new(), endpoint: all.clone() });
     }
-    let replica = table.need("replica", problems).and_then(|node| replicas(node, "replica", problems));
+    let replica = table.require("replica", problems).and_then(|node| replicas(node, "replica", problems));
     Some(LinkSet { replica: replica?, endpoint: endpoint? })
 }
 

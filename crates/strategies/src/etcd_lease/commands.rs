@@ -4,8 +4,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Token};
 use domain::strategy::etcd_lease::*;
 
-use crate::contract::{Language, Reply, Wire};
-use crate::recipe::{Action, Request, found, int, nothing, text};
+use crate::contract::{Language, Reply, WireCommand};
+use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
 use crate::wait_queue::WaitQueue;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -38,10 +38,10 @@ fn first_key(line: &WaitQueue) -> Reply {
     found([int(line.last_number)].into_iter().chain(first).collect())
 }
 
-impl Action for EtcdAction {
+impl RecipeAction for EtcdAction {
     type Store = WaitQueue;
 
-    fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
+    fn wire(&self, RecipeRequest { lock, token, .. }: &RecipeRequest) -> WireCommand {
         let id = text(lease_id(token));
         let (name, text, params) = match *self {
             Self::Grant { seconds } => (CommandName::Begin, GRANT, vec![id, int(seconds)]),
@@ -53,10 +53,10 @@ impl Action for EtcdAction {
             Self::Rollback => (CommandName::Rollback, REVOKE, vec![id]),
             Self::DeleteAll => (CommandName::Release, DELETE_ALL, vec![text(lock)]),
         };
-        Wire { name, language: Language::Etcd, text, params }
+        WireCommand { name, language: Language::Etcd, text, params }
     }
 
-    fn apply(&self, Request { token, .. }: &Request, line: &mut WaitQueue, now: At) -> Reply {
+    fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, line: &mut WaitQueue, now: At) -> Reply {
         line.drop_expired(now);
         match *self {
             Self::Grant { seconds } if !line.has_lease(token) => line.grant(token, seconds * 1000, now),

@@ -8,7 +8,9 @@ use domain::strategy::etcd_lease::*;
 
 use crate::contract::{Param, SessionSpec};
 use crate::etcd_lease::EtcdAction;
-use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::recipe::{
+    AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session, took_effect, values,
+};
 
 pub type EtcdLease = RecipeMachine<EtcdRecipe>;
 
@@ -29,8 +31,8 @@ impl EtcdRecipe {
         if self.variant == Some(OWN_KEY_UNCHECKED) { EtcdAction::LookUnchecked } else { EtcdAction::Look }
     }
 
-    fn granted(&self, since: At) -> Next<EtcdAction> {
-        Next::Granted { since, epoch: u64::try_from(self.revision).ok(), slot: None }
+    fn granted(&self, since: At) -> NextStep<EtcdAction> {
+        NextStep::Granted { since, epoch: u64::try_from(self.revision).ok(), slot: None }
     }
 }
 
@@ -60,32 +62,34 @@ impl Recipe for EtcdRecipe {
         if now >= self.renewed.plus(self.lease_ms / 3) { EtcdAction::Renew } else { self.look() }
     }
 
-    fn next(&mut self, action: &EtcdAction, answer: &AcquireResult) -> Next<EtcdAction> {
-        let Some(has_worked) = took_effect(answer.reply) else { return Next::after_error(answer.reply) };
+    fn next(&mut self, action: &EtcdAction, answer: &AcquireResult) -> NextStep<EtcdAction> {
+        let Some(has_worked) = took_effect(answer.reply) else { return NextStep::after_error(answer.reply) };
         match (action, values(answer.reply)) {
             (EtcdAction::Grant { .. }, _) if has_worked || self.variant == Some(HOST_LEASE) => {
                 self.renewed = answer.sent;
-                Next::Send(EtcdAction::Acquire)
+                NextStep::Send(EtcdAction::Acquire)
             }
             (EtcdAction::Renew, _) if has_worked || self.variant == Some(OWN_KEY_UNCHECKED) => {
                 self.renewed = answer.sent;
-                if self.is_first { self.granted(answer.sent) } else { Next::Send(self.look()) }
+                if self.is_first { self.granted(answer.sent) } else { NextStep::Send(self.look()) }
             }
             (EtcdAction::Acquire, [Param::Int(own), _, Param::Int(first)]) => {
                 self.revision = *own;
-                if own == first { self.granted(self.renewed) } else { Next::Busy(Why::Busy) }
+                if own == first { self.granted(self.renewed) } else { NextStep::Busy(Why::Busy) }
             }
             // Either the key exists already, or the lease has expired. Read the keys to find out which.
-            (EtcdAction::Acquire, _) => Next::Send(EtcdAction::Look),
+            (EtcdAction::Acquire, _) => NextStep::Send(EtcdAction::Look),
             // This attempt's key is now the oldest. Renew the lease first, so that the work starts with a full lease.
             (EtcdAction::Look, [_, Param::Text(first), Param::Int(revision)]) if *first == answer.request.token.0 => {
                 (self.is_first, self.revision) = (true, *revision);
-                Next::Send(EtcdAction::Renew)
+                NextStep::Send(EtcdAction::Renew)
             }
-            (EtcdAction::Look, _) if has_worked => Next::Busy(Why::Busy),
-            (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => Next::Busy(Why::Busy),
+            (EtcdAction::Look, _) if has_worked => NextStep::Busy(Why::Busy),
+            (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => {
+                NextStep::Busy(Why::Busy)
+            }
             (EtcdAction::LookUnchecked, _) => self.granted(answer.sent),
-            _ => Next::Failed(Why::LeaseExpired),
+            _ => NextStep::Failed(Why::LeaseExpired),
         }
     }
 
@@ -97,9 +101,9 @@ impl Recipe for EtcdRecipe {
         EtcdAction::Renew
     }
 
-    fn release(&self, ending: Ending) -> Option<EtcdAction> {
+    fn release(&self, ending: AttemptProgress) -> Option<EtcdAction> {
         Some(match ending {
-            Ending::NotGranted => EtcdAction::Rollback,
+            AttemptProgress::NotGranted => EtcdAction::Rollback,
             _ if self.variant == Some(UNLOCK_BY_NAME) => EtcdAction::DeleteAll,
             _ => EtcdAction::Release,
         })

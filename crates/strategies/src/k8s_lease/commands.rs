@@ -6,8 +6,8 @@ use domain::strategy::k8s_lease::{LOOK, WRITE};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::contract::{Language, Reply, Wire};
-use crate::recipe::{Action, Request, found, int, text};
+use crate::contract::{Language, Reply, WireCommand};
+use crate::recipe::{RecipeAction, RecipeRequest, found, int, text};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -37,7 +37,7 @@ impl LeaseObject {
         self.metadata["annotations"]["attempt"].as_str()
     }
 
-    fn json(request: &Request, spec: &LeaseSpec) -> String {
+    fn json(request: &RecipeRequest, spec: &LeaseSpec) -> String {
         let metadata = json!({ "name": request.lock, "annotations": { "attempt": request.attempt } });
         json!({ "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": spec })
             .to_string()
@@ -82,20 +82,20 @@ pub struct StoredLease {
     pub holder: String,
 }
 
-impl Action for LeaseObjectAction {
+impl RecipeAction for LeaseObjectAction {
     type Store = StoredLease;
 
-    fn wire(&self, request: &Request) -> Wire {
+    fn wire(&self, request: &RecipeRequest) -> WireCommand {
         let (name, text, params) = match self {
             Self::Look => (CommandName::Look, LOOK, vec![text(&request.lock)]),
             Self::Write { name, revision, spec } => {
                 (*name, WRITE, vec![text(&request.lock), int(*revision), text(LeaseObject::json(request, spec))])
             }
         };
-        Wire { name, language: Language::Etcd, text, params }
+        WireCommand { name, language: Language::Etcd, text, params }
     }
 
-    fn apply(&self, request: &Request, stored: &mut StoredLease, _: At) -> Reply {
+    fn apply(&self, request: &RecipeRequest, stored: &mut StoredLease, _: At) -> Reply {
         if let Self::Write { revision, spec, .. } = self
             && *revision == stored.revision
         {

@@ -10,7 +10,9 @@ use domain::strategy::k8s_lease::*;
 use super::commands::timestamp;
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::k8s_lease::{LeaseObject, LeaseObjectAction, LeaseSpec};
-use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, Renewal, lock_session, took_effect, values};
+use crate::recipe::{
+    AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, RenewalResult, lock_session, took_effect, values,
+};
 
 pub type K8sLease = RecipeMachine<ElectionRecipe>;
 
@@ -113,12 +115,14 @@ impl Recipe for ElectionRecipe {
         LeaseObjectAction::Look
     }
 
-    fn next(&mut self, action: &LeaseObjectAction, answer: &AcquireResult) -> Next<LeaseObjectAction> {
+    fn next(&mut self, action: &LeaseObjectAction, answer: &AcquireResult) -> NextStep<LeaseObjectAction> {
         match self.observe(action, answer.reply, answer.now) {
-            Some(true) => Next::Granted { since: answer.sent, epoch: Some(self.seen.0), slot: None },
-            Some(false) if self.may_write(answer.now) => Next::Send(self.write(CommandName::Acquire, &self.identity)),
-            Some(false) => Next::Busy(Why::NotLeader),
-            None => Next::after_error(answer.reply),
+            Some(true) => NextStep::Granted { since: answer.sent, epoch: Some(self.seen.0), slot: None },
+            Some(false) if self.may_write(answer.now) => {
+                NextStep::Send(self.write(CommandName::Acquire, &self.identity))
+            }
+            Some(false) => NextStep::Busy(Why::NotLeader),
+            None => NextStep::after_error(answer.reply),
         }
     }
 
@@ -130,17 +134,17 @@ impl Recipe for ElectionRecipe {
         self.write(CommandName::Renew, &self.identity)
     }
 
-    fn read_renewal(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> Renewal {
+    fn read_renewal(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> RenewalResult {
         match self.observe(action, reply, now) {
-            _ if !self.is_leader() => Renewal::Lost,
-            Some(true) => Renewal::Renewed,
+            _ if !self.is_leader() => RenewalResult::Lost,
+            Some(true) => RenewalResult::Renewed,
             // This replica is still the leader, so retry. Any write conflict must come from the replica's own earlier
             // renewal, which timed out but was applied.
-            Some(false) | None => Renewal::TryAgain,
+            Some(false) | None => RenewalResult::TryAgain,
         }
     }
 
-    fn release(&self, _: Ending) -> Option<LeaseObjectAction> {
+    fn release(&self, _: AttemptProgress) -> Option<LeaseObjectAction> {
         None
     }
 

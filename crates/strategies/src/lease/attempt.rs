@@ -2,7 +2,7 @@
 
 use domain::ids::{At, CommandId, Endpoint};
 
-use super::definition::{AcquireReply, ChangeReply, LockRequest};
+use super::definition::{AcquireReply, ChangeReply, LeaseRequest};
 use super::quorum_call::QuorumCall;
 use crate::critical_section::{AttemptEnd, CriticalSection};
 
@@ -72,7 +72,7 @@ pub(super) enum Phase {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct LeaseAttempt {
-    pub request: LockRequest,
+    pub request: LeaseRequest,
     pub jitter: u16,
     /// The number of retries of the current operation (acquire, renew or release).
     pub tries: u16,

@@ -13,7 +13,7 @@ use crate::epochs::EpochStatement;
 
 /// The lock that an attempt asks for, and the token that proves its ownership.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct LockRequest {
+pub struct LeaseRequest {
     pub attempt: AttemptId,
     pub lock: LockName,
     pub token: Token,
@@ -72,17 +72,17 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn token(&self, fresh: Token) -> Token {
         fresh
     }
-    fn acquire(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> Self::Op;
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, at: Endpoint) -> Self::Op;
     /// Returns an optional command to send after `acquire`, on the same connection. The lock is held only if it
     /// succeeds.
-    fn confirm(&self, _request: &LockRequest, _lease_ms: u64) -> Option<Self::Op> {
+    fn confirm(&self, _request: &LeaseRequest, _lease_ms: u64) -> Option<Self::Op> {
         None
     }
     /// Extend the lease to `lease_ms` from now.
-    fn renew(&self, request: &LockRequest, lease_ms: u64, now: At, at: Endpoint) -> Self::Op;
-    fn release(&self, request: &LockRequest, at: Endpoint) -> Self::Op;
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, now: At, at: Endpoint) -> Self::Op;
+    fn release(&self, request: &LeaseRequest, at: Endpoint) -> Self::Op;
     /// Takes the place of the release while `lock_at_least_ms` lasts: lets the lease expire `rest_ms` from now.
-    fn release_after(&self, request: &LockRequest, rest_ms: u64, at: Endpoint) -> Self::Op;
+    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, at: Endpoint) -> Self::Op;
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply;
     fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
         self.read_acquire_reply(reply)

@@ -10,10 +10,10 @@ use domain::setup::Setup;
 use domain::strategy::{EpochSource, StrategyInfo};
 
 use super::attempt::{AfterRelease, LeaseAttempt, PendingCall, Phase, ReceivedGrant};
-use super::definition::{AcquireReply, ChangeReply, LeaseSettings, LeaseStrategy, LockRequest, read_change_reply};
+use super::definition::{AcquireReply, ChangeReply, LeaseRequest, LeaseSettings, LeaseStrategy, read_change_reply};
 use super::quorum_call::QuorumCall;
 use crate::contract::{Input, Output, Reply, Session, SessionSpec, Strategy};
-use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
+use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock, end_after_answer};
 use crate::epochs::{EpochStatement, minted_epoch, published_epoch};
 
 /// The Postgres connection that generates and stores epochs (fencing tokens).
@@ -72,7 +72,7 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
         match (self.attempt.take(), input) {
             (None, Input::Due { attempt, lock, token, jitter, .. }) => {
                 let mut attempt = LeaseAttempt {
-                    request: LockRequest { attempt, lock, token: self.lease.token(token) },
+                    request: LeaseRequest { attempt, lock, token: self.lease.token(token) },
                     jitter,
                     tries: 0,
                     overtaken: 0,
@@ -375,7 +375,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         let ReceivedGrant { sent, epoch, nodes } = grant;
         attempt.keep_until = (self.settings.at_least_ms > 0).then(|| sent.plus(self.settings.at_least_ms));
         let token = Some(attempt.request.token.clone());
-        let grant = Grant { token, epoch, not_after: self.deadline(sent), nodes };
+        let grant = HeldLock { token, epoch, not_after: self.deadline(sent), nodes };
         let section = CriticalSection::enter(attempt.request.attempt.clone(), grant, self.settings.stubborn, out);
         let renewal = if self.settings.renew { PendingCall::Scheduled(self.renew_at(sent)) } else { PendingCall::Idle };
         attempt.phase = Phase::Inside { section, renewal };
@@ -409,7 +409,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         stores: &[usize],
         is_retry: bool,
         out: &mut Outputs<L::Op>,
-        command: impl Fn(&L, &LockRequest, Endpoint) -> L::Op,
+        command: impl Fn(&L, &LeaseRequest, Endpoint) -> L::Op,
     ) -> Vec<(CommandId, usize)> {
         let mut calls = Vec::new();
         for &store in stores {

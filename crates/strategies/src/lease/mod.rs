@@ -13,5 +13,5 @@ mod quorum_call;
 mod release;
 #[cfg(test)]
 mod tests;
-pub use definition::{AcquireReply, Defects, LeaseSettings, LeaseStrategy, LockRequest};
+pub use definition::{AcquireReply, Defects, LeaseRequest, LeaseSettings, LeaseStrategy};
 pub use machine::LeaseMachine;

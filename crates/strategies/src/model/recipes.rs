@@ -9,12 +9,12 @@ use crate::etcd_lease::EtcdAction;
 use crate::k8s_lease::LeaseObjectAction;
 use crate::pg_advisory::AdvisoryAction;
 use crate::pg_skip_locked::JobAction;
-use crate::recipe::{Action, RecipeCommand};
+use crate::recipe::{RecipeAction, RecipeCommand};
 use crate::redis_queue::QueueAction;
 use crate::zookeeper::ZnodeAction;
 
 #[diagnostic::on_unimplemented(note = "implement `ModelAction` for this type in strategies/src/model/recipes.rs")]
-pub trait ModelAction: Action {
+pub trait ModelAction: RecipeAction {
     const LOCK_SESSION: Option<Session> = None;
     /// The command that commits the lock's transaction, if there is one.
     const COMMIT: Option<&'static Self> = None;

@@ -19,7 +19,7 @@ use domain::setup::{Handler, Setup};
 use domain::strategy::{LockAt, pg_row_lock};
 
 use super::command::{LockChange, ModelCommand};
-use super::world::{CLOSE, GUARDS, LOCK, Message, MessageId, NAMES, Position, World};
+use super::world::{AttemptStage, CLOSE, GUARDS, LOCK, MessageId, ModelMessage, NAMES, World};
 use crate::contract::{EffectAnswer, Input, Op, Output, Param, Reply, Strategy, WorkEnd};
 
 /// Limits the states that a model check explores. Time advances in fixed steps called moments.
@@ -92,7 +92,7 @@ pub enum NodeFault {
 }
 
 /// Decides which steps are possible in a [`World`], and performs them.
-pub struct Rules<'a, S> {
+pub struct ModelRules<'a, S> {
     /// The initial state machine of each replica.
     pub strategies: &'a [S; 2],
     /// The run's settings. The rules read only those for the lease, the handler and retries.
@@ -100,7 +100,7 @@ pub struct Rules<'a, S> {
     pub bounds: &'a Bounds,
 }
 
-impl<S> Rules<'_, S>
+impl<S> ModelRules<'_, S>
 where
     S: Strategy<Op: ModelCommand>,
 {
@@ -156,21 +156,21 @@ where
             Output::Send { command, to, session, op, timeout_ms, retry, .. } => {
                 replica.unanswered.push((command, now, now.plus(timeout_ms)));
                 let id = MessageId { replica: r, direction: Direction::Request, command: Some(command) };
-                world.in_flight.insert(id, Message::Command { op, to, session, sent: now, retry });
+                world.in_flight.insert(id, ModelMessage::Command { op, to, session, sent: now, retry });
             }
             // Commands that were already sent may still arrive, but their replies are lost with the connection.
             Output::Discard { session: closed } => {
                 world.in_flight.retain(|id, message| {
-                    let lost = matches!(message, Message::Reply { session, .. } if *session == closed);
+                    let lost = matches!(message, ModelMessage::Reply { session, .. } if *session == closed);
                     id.replica != r || !lost
                 });
                 if S::Op::LOCK_SESSION == Some(closed) {
                     let id = MessageId { replica: r, direction: Direction::Request, command: Some(CLOSE) };
-                    world.in_flight.insert(id, Message::Close { session: closed });
+                    world.in_flight.insert(id, ModelMessage::Close { session: closed });
                 }
             }
             Output::Enter { epoch, not_after, .. } => {
-                replica.position = Position::AtEnter { not_after };
+                replica.position = AttemptStage::AtEnter { not_after };
                 world.observed.awaits_lock_of_dead = None;
                 world.observed.latest = Some(r);
                 world.observed.granted[r] = true;
@@ -179,14 +179,14 @@ where
             Output::Extended { .. } => {}
             Output::Takes { slot, .. } => replica.taken = Some(slot),
             Output::Stop { .. }
-                if replica.position == Position::Working && self.setup.handler == Handler::Cooperative =>
+                if replica.position == AttemptStage::Working && self.setup.handler == Handler::Cooperative =>
             {
-                replica.position = Position::Nowhere;
+                replica.position = AttemptStage::Nowhere;
                 self.feed(world, r, Input::WorkEnded { attempt, how: WorkEnd::Stopped });
             }
             Output::Stop { .. } => {}
             Output::Effect { epoch, not_after, within, .. } if not_after.is_none_or(|until| now < until) => {
-                replica.position = Position::AtEffect { epoch, within };
+                replica.position = AttemptStage::AtEffect { epoch, within };
             }
             Output::Effect { .. } => self.feed(world, r, Input::EffectRefused { attempt }),
             Output::Leave { .. } => {
@@ -209,7 +209,7 @@ where
         let has_votes = world.observed.votes_for(r, world.now) >= self.quorum();
         world.observed.entered_without_lock |= !S::Op::holds(&world.store, NAMES[r], world.now).unwrap_or(has_votes);
         world.replicas[r].inside = true;
-        world.replicas[r].position = Position::Working;
+        world.replicas[r].position = AttemptStage::Working;
         self.feed(world, r, Input::Entered { attempt: self.attempt(r) });
     }
 
@@ -262,28 +262,28 @@ where
         }
     }
 
-    pub fn arrive(&self, world: &mut World<S>, id: MessageId, message: Message<S::Op>) {
+    pub fn arrive(&self, world: &mut World<S>, id: MessageId, message: ModelMessage<S::Op>) {
         let r = id.replica;
         match message {
-            Message::Command { op, .. } if !op.can_arrive(&world.store, world.now) => {}
-            Message::Command { op, to, session, sent, .. } => {
+            ModelMessage::Command { op, .. } if !op.can_arrive(&world.store, world.now) => {}
+            ModelMessage::Command { op, to, session, sent, .. } => {
                 let reply = self.execute(world, r, to, &op);
                 if world.replicas[r].unanswered.iter().any(|(command, ..)| Some(*command) == id.command) {
                     let back = MessageId { direction: Direction::Reply, ..id };
-                    world.in_flight.insert(back, Message::Reply { reply, from: to, session, sent });
+                    world.in_flight.insert(back, ModelMessage::Reply { reply, from: to, session, sent });
                 }
             }
-            Message::Effect { epoch } => self.settle(world, id, epoch),
+            ModelMessage::Effect { epoch } => self.settle(world, id, epoch),
             // Commands that were sent earlier on this connection are lost with it.
-            Message::Close { session: closed } => {
+            ModelMessage::Close { session: closed } => {
                 world.in_flight.retain(|id, message| {
-                    let lost = matches!(message, Message::Command { session, .. } if *session == closed);
+                    let lost = matches!(message, ModelMessage::Command { session, .. } if *session == closed);
                     id.replica != r || !lost
                 });
                 S::Op::close_connection(&mut world.store, NAMES[r]);
                 world.observed.votes.retain(|(of, _), _| *of != r);
             }
-            Message::Reply { reply, sent, .. } => {
+            ModelMessage::Reply { reply, sent, .. } => {
                 let Some(command) = id.command else { return };
                 world.replicas[r].unanswered.retain(|(unanswered, ..)| *unanswered != command);
                 self.feed(world, r, Input::Reply { command, sent, reply });

@@ -9,11 +9,13 @@ use domain::action::Direction;
 use domain::ids::{At, Endpoint, Slot, Token};
 
 use super::command::ModelCommand;
-use super::rules::{NodeFault, Rules};
-use super::world::{CLOSE, LOCK, Message, MessageId, ModelStep, NAMES, Observations, Position, Replica, World};
+use super::rules::{ModelRules, NodeFault};
+use super::world::{
+    AttemptStage, CLOSE, LOCK, MessageId, ModelMessage, ModelReplica, ModelStep, NAMES, Observations, World,
+};
 use crate::contract::{EffectAnswer, Input, Reply, Strategy, WorkEnd};
 
-impl<S> Rules<'_, S>
+impl<S> ModelRules<'_, S>
 where
     S: Strategy<Op: ModelCommand>,
 {
@@ -24,8 +26,8 @@ where
         match replica.position {
             _ if !replica.alive => None,
             _ if replica.strategy.next_timer().is_some_and(|at| at <= world.now) => Some(ModelStep::Timer(r)),
-            Position::AtEnter { .. } => Some(ModelStep::Enter(r)),
-            Position::AtEffect { .. } => Some(ModelStep::SendEffect(r)),
+            AttemptStage::AtEnter { .. } => Some(ModelStep::Enter(r)),
+            AttemptStage::AtEffect { .. } => Some(ModelStep::SendEffect(r)),
             _ if replica.unanswered.iter().any(|(.., until)| *until <= world.now) => Some(ModelStep::TimedOut(r)),
             _ => None,
         }
@@ -34,7 +36,7 @@ where
     /// Whether both attempts have ended and no effect is in flight, so that nothing relevant can follow.
     fn is_finished(&self, world: &World<S>) -> bool {
         world.replicas.iter().all(|replica| !replica.alive || replica.outcome.is_some())
-            && !world.in_flight.values().any(|message| matches!(message, Message::Effect { .. }))
+            && !world.in_flight.values().any(|message| matches!(message, ModelMessage::Effect { .. }))
     }
 
     fn fault(&self, world: &mut World<S>) -> Option<()> {
@@ -56,9 +58,9 @@ where
     fn fail_over(&self, world: &mut World<S>, node: Endpoint) -> Option<()> {
         world.faults += 1;
         let standby = world.standby.replace(Default::default())?;
-        let lost = |message: &Message<S::Op>| match message {
-            Message::Command { to: at, .. } | Message::Reply { from: at, .. } => *at == node,
-            Message::Effect { .. } | Message::Close { .. } => false,
+        let lost = |message: &ModelMessage<S::Op>| match message {
+            ModelMessage::Command { to: at, .. } | ModelMessage::Reply { from: at, .. } => *at == node,
+            ModelMessage::Effect { .. } | ModelMessage::Close { .. } => false,
         };
         world.in_flight.retain(|_, message| !lost(message));
         S::Op::promote(&mut world.store, standby, node).then_some(())
@@ -71,12 +73,12 @@ where
     }
 
     pub fn first_world(&self) -> World<S> {
-        let replica = |strategy: &S| Replica {
+        let replica = |strategy: &S| ModelReplica {
             strategy: strategy.clone(),
             alive: true,
             fired: false,
             inside: false,
-            position: Position::Nowhere,
+            position: AttemptStage::Nowhere,
             taken: None,
             unanswered: Vec::new(),
             effect_open: false,
@@ -106,16 +108,16 @@ where
         {
             return steps.push(step);
         }
-        let is_away = |message: &Message<S::Op>| matches!((message, world.away), (Message::Command { to, .. }, Some((node, _))) if *to == node);
+        let is_away = |message: &ModelMessage<S::Op>| matches!((message, world.away), (ModelMessage::Command { to, .. }, Some((node, _))) if *to == node);
         steps.extend(
             world.in_flight.iter().filter(|(_, message)| !is_away(message)).map(|(at, _)| ModelStep::Arrive(*at)),
         );
         let alive = || world.replicas.iter().enumerate().filter(|(_, replica)| replica.alive);
         for (r, replica) in alive() {
             match replica.position {
-                Position::AtEnter { .. } => steps.push(ModelStep::Enter(r)),
-                Position::Working => steps.push(ModelStep::Finish(r)),
-                Position::Nowhere | Position::AtEffect { .. } => {}
+                AttemptStage::AtEnter { .. } => steps.push(ModelStep::Enter(r)),
+                AttemptStage::Working => steps.push(ModelStep::Finish(r)),
+                AttemptStage::Nowhere | AttemptStage::AtEffect { .. } => {}
             }
             if replica.strategy.next_timer().is_some_and(|at| at <= world.now) {
                 steps.push(ModelStep::Timer(r));
@@ -146,7 +148,7 @@ where
             }
         }
         for (r, replica) in alive() {
-            if matches!(replica.position, Position::AtEffect { .. }) {
+            if matches!(replica.position, AttemptStage::AtEffect { .. }) {
                 steps.push(ModelStep::SendEffect(r));
             }
             if replica.unanswered.iter().any(|(.., until)| *until <= world.now) {
@@ -174,24 +176,24 @@ where
             }
             ModelStep::Timer(r) => self.feed(world, r, Input::Timer),
             ModelStep::Enter(r) => {
-                let Position::AtEnter { not_after } = world.replicas[r].position.clone() else { return None };
+                let AttemptStage::AtEnter { not_after } = world.replicas[r].position.clone() else { return None };
                 if not_after.is_none_or(|until| world.now < until) {
                     self.enter(world, r);
                 } else {
-                    world.replicas[r].position = Position::Nowhere;
+                    world.replicas[r].position = AttemptStage::Nowhere;
                     self.feed(world, r, Input::EnterRefused { attempt: self.attempt(r) });
                 }
             }
             ModelStep::Finish(r) => {
-                world.replicas[r].position = Position::Nowhere;
+                world.replicas[r].position = AttemptStage::Nowhere;
                 self.feed(world, r, Input::WorkEnded { attempt: self.attempt(r), how: WorkEnd::Done });
             }
             ModelStep::SendEffect(r) => {
-                let Position::AtEffect { epoch, .. } = world.replicas[r].position.clone() else { return None };
-                world.replicas[r].position = Position::Nowhere;
+                let AttemptStage::AtEffect { epoch, .. } = world.replicas[r].position.clone() else { return None };
+                world.replicas[r].position = AttemptStage::Nowhere;
                 world.replicas[r].effect_open = true;
                 let id = MessageId { replica: r, direction: Direction::Request, command: None };
-                world.in_flight.insert(id, Message::Effect { epoch });
+                world.in_flight.insert(id, ModelMessage::Effect { epoch });
                 self.feed(world, r, Input::EffectSent { attempt: self.attempt(r) });
             }
             ModelStep::Arrive(id) => {
@@ -214,7 +216,7 @@ where
                 world.deaths += 1;
                 let replica = &mut world.replicas[r];
                 (replica.alive, replica.inside, replica.effect_open) = (false, false, false);
-                replica.position = Position::Nowhere;
+                replica.position = AttemptStage::Nowhere;
                 replica.unanswered.clear();
                 world.drop_replies(r);
                 let other = &world.replicas[1 - r];
@@ -222,7 +224,7 @@ where
                 world.observed.awaits_lock_of_dead = waits.then_some((1 - r, world.now));
                 if let Some(session) = S::Op::LOCK_SESSION.filter(|_| self.bounds.closes) {
                     let id = MessageId { replica: r, direction: Direction::Request, command: Some(CLOSE) };
-                    world.in_flight.insert(id, Message::Close { session });
+                    world.in_flight.insert(id, ModelMessage::Close { session });
                 }
             }
         }

@@ -22,10 +22,10 @@ pub struct World<S: Strategy> {
     pub store: <S::Op as Op>::Store,
     /// The data replicated to the Redis standby. Only failover checks have a standby.
     pub standby: Option<<S::Op as Op>::Store>,
-    pub replicas: Vec<Replica<S>>,
-    pub in_flight: BTreeMap<MessageId, Message<S::Op>>,
+    pub replicas: Vec<ModelReplica<S>>,
+    pub in_flight: BTreeMap<MessageId, ModelMessage<S::Op>>,
     /// One simulated sink of the job's writes for each entry of [`GUARDS`]. Every write is sent to all of them.
-    pub sinks: [Sink; GUARDS.len()],
+    pub sinks: [ModelSink; GUARDS.len()],
     pub observed: Observations,
     pub deaths: u8,
     pub faults: u8,
@@ -35,14 +35,14 @@ pub struct World<S: Strategy> {
 
 /// A replica in the model: the state machine of its lock strategy, and the progress of its attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Replica<S> {
+pub struct ModelReplica<S> {
     pub strategy: S,
     pub alive: bool,
     /// Whether the slot has fired on this replica.
     pub fired: bool,
     /// Whether the replica is in its critical section.
     pub inside: bool,
-    pub position: Position,
+    pub position: AttemptStage,
     /// The slot that a job queue handed to the replica, if it differs from the one that was due.
     pub taken: Option<Slot>,
     /// The id, send time and deadline of each pending command.
@@ -57,7 +57,7 @@ pub struct Replica<S> {
 /// An attempt's progress in the model: about to enter the critical section, working, about to send its effect, or none
 /// of these.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Position {
+pub enum AttemptStage {
     Nowhere,
     AtEnter { not_after: Option<At> },
     Working,
@@ -73,11 +73,11 @@ pub struct MessageId {
     pub command: Option<CommandId>,
 }
 
-/// The command id in the [`MessageId`] of a [`Message::Close`]. It cannot clash, because real command ids start at 1.
+/// The command id in the [`MessageId`] of a [`ModelMessage::Close`]. It cannot clash, because real command ids start at 1.
 pub const CLOSE: CommandId = CommandId(0);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Message<O> {
+pub enum ModelMessage<O> {
     Command {
         op: O,
         to: Endpoint,
@@ -107,7 +107,7 @@ pub const GUARDS: [Option<Guard>; 4] = [None, Some(Guard::MaxSeen), Some(Guard::
 
 /// A modelled sink of the job's writes (effects). Counts the writes that it accepted for the model's only slot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Sink {
+pub struct ModelSink {
     pub effects: u32,
     pub highest_epoch: Option<u64>,
     /// The number of effects that were accepted although a newer grant existed. Grants are ordered by epoch, or by time
@@ -176,7 +176,7 @@ impl<S: Strategy> World<S> {
         self.replicas.iter().filter(|replica| replica.alive && replica.inside).count()
     }
 
-    pub fn sink(&self, guard: Option<Guard>) -> &Sink {
+    pub fn sink(&self, guard: Option<Guard>) -> &ModelSink {
         let place = GUARDS.iter().position(|other| *other == guard);
         &self.sinks[place.unwrap_or_default()]
     }

@@ -7,8 +7,8 @@ use domain::setup::Setup;
 use domain::strategy::StrategyInfo;
 use domain::strategy::none::INFO;
 
-use crate::contract::{Input, Op, Output, Reply, SessionSpec, Strategy, Wire};
-use crate::critical_section::{CriticalSection, Grant, end_after_answer};
+use crate::contract::{Input, Op, Output, Reply, SessionSpec, Strategy, WireCommand};
+use crate::critical_section::{CriticalSection, HeldLock, end_after_answer};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NoLock {
@@ -21,7 +21,7 @@ pub enum NoCommand {}
 
 impl Op for NoCommand {
     type Store = ();
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         match *self {}
     }
     fn apply(&self, _: &mut (), _: At) -> Reply {
@@ -48,7 +48,7 @@ impl Strategy for NoLock {
         let mut out = Vec::new();
         match (self.attempt.take(), input) {
             (None, Input::Due { attempt, .. }) => {
-                let no_grant = Grant { token: None, epoch: None, not_after: None, nodes: Vec::new() };
+                let no_grant = HeldLock { token: None, epoch: None, not_after: None, nodes: Vec::new() };
                 let section = CriticalSection::enter(attempt.clone(), no_grant, false, &mut out);
                 self.attempt = Some((attempt, section));
             }

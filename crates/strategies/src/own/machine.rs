@@ -9,41 +9,41 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::own::protocol::{self, AdapterReply};
 use domain::strategy::own::{INFO, SESSION};
 
-use crate::contract::{Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Wire};
-use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
+use crate::contract::{Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, WireCommand};
+use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock, end_after_answer};
 use crate::epochs::{EpochStatement, EpochTables};
 
 const ADAPTER: Session = Session(SESSION);
 const EPOCHS: Session = Session("epochs");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Request {
+pub enum OwnCommand {
     Acquire { lock: LockName, lease_ms: u64, wait_ms: u64, renew: bool },
     Renew { lock: LockName, lease_ms: u64 },
     Release { lock: LockName },
     Publish(EpochStatement),
 }
 
-impl Op for Request {
+impl Op for OwnCommand {
     type Store = EpochTables;
 
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         let int = |ms: &u64| Param::Int(ms.cast_signed());
         let (name, text, lock, mut params) = match self {
-            Request::Acquire { lock, lease_ms, wait_ms, renew } => {
+            OwnCommand::Acquire { lock, lease_ms, wait_ms, renew } => {
                 (CommandName::Acquire, protocol::ACQUIRE, lock, vec![int(lease_ms), int(wait_ms), Param::Bool(*renew)])
             }
-            Request::Renew { lock, lease_ms } => (CommandName::Renew, protocol::RENEW, lock, vec![int(lease_ms)]),
-            Request::Release { lock } => (CommandName::Release, protocol::RELEASE, lock, Vec::new()),
-            Request::Publish(statement) => return statement.wire(),
+            OwnCommand::Renew { lock, lease_ms } => (CommandName::Renew, protocol::RENEW, lock, vec![int(lease_ms)]),
+            OwnCommand::Release { lock } => (CommandName::Release, protocol::RELEASE, lock, Vec::new()),
+            OwnCommand::Publish(statement) => return statement.wire(),
         };
         params.insert(0, Param::Text(lock.clone()));
-        Wire { name, language: Language::Adapter, text, params }
+        WireCommand { name, language: Language::Adapter, text, params }
     }
 
     fn apply(&self, tables: &mut EpochTables, _: At) -> Reply {
         match self {
-            Request::Publish(statement) => statement.apply(tables),
+            OwnCommand::Publish(statement) => statement.apply(tables),
             // The model cannot simulate a user's adapter, so the reply is unknown.
             _ => Reply::Unknown,
         }
@@ -51,7 +51,7 @@ impl Op for Request {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct OwnLock {
+pub struct OwnLockMachine {
     stores: &'static [Endpoint],
     lease_ms: u64,
     wait_ms: u64,
@@ -68,7 +68,7 @@ struct OwnAttempt {
     id: AttemptId,
     lock: LockName,
     phase: Phase,
-    grant: Grant,
+    grant: HeldLock,
     /// The name of the request in flight, such as `acquire`.
     pending: Option<CommandName>,
     /// The duration of the granted lease, which can differ from the requested duration.
@@ -87,17 +87,17 @@ enum Phase {
     Settling,
 }
 
-type Outputs = Vec<Output<Request>>;
+type Outputs = Vec<Output<OwnCommand>>;
 
-impl Strategy for OwnLock {
-    type Op = Request;
+impl Strategy for OwnLockMachine {
+    type Op = OwnCommand;
 
     fn info() -> &'static StrategyInfo {
         &INFO
     }
 
     fn new(setup: &Setup, _: Option<&'static str>, _: &str) -> Self {
-        OwnLock {
+        OwnLockMachine {
             stores: setup.profile(&setup.strategy).cloned().unwrap_or_default().info().uses,
             lease_ms: setup.lease_ms,
             wait_ms: setup.acquire_timeout_ms,
@@ -152,11 +152,11 @@ impl Strategy for OwnLock {
     }
 }
 
-impl OwnLock {
+impl OwnLockMachine {
     fn begin(&mut self, id: AttemptId, lock: LockName, token: Token, out: &mut Outputs) -> OwnAttempt {
-        let OwnLock { lease_ms, wait_ms, renew, .. } = *self;
-        let grant = Grant { token: Some(token), epoch: None, not_after: None, nodes: self.stores.to_vec() };
-        let request = Request::Acquire { lock: lock.clone(), lease_ms, wait_ms, renew };
+        let OwnLockMachine { lease_ms, wait_ms, renew, .. } = *self;
+        let grant = HeldLock { token: Some(token), epoch: None, not_after: None, nodes: self.stores.to_vec() };
+        let request = OwnCommand::Acquire { lock: lock.clone(), lease_ms, wait_ms, renew };
         let mut attempt =
             OwnAttempt { id, lock, phase: Phase::Acquiring, grant, pending: None, lease_ms, renew_at: None, end: None };
         self.send(&mut attempt, request, out);
@@ -200,10 +200,10 @@ impl OwnLock {
         match (&attempt.phase, attempt.end) {
             (Phase::Inside(section), _) if section.needs_grant() && attempt.renew_at.is_some_and(|at| at <= now) => {
                 attempt.renew_at = None;
-                self.send(&mut attempt, Request::Renew { lock, lease_ms: self.lease_ms }, out);
+                self.send(&mut attempt, OwnCommand::Renew { lock, lease_ms: self.lease_ms }, out);
             }
             (Phase::Releasing, _) if attempt.pending.is_none() => {
-                self.send(&mut attempt, Request::Release { lock }, out)
+                self.send(&mut attempt, OwnCommand::Release { lock }, out)
             }
             (Phase::Settling, Some((outcome, why))) => {
                 out.push(Output::Finish { attempt: attempt.id, outcome, why });
@@ -233,7 +233,7 @@ impl OwnLock {
             Some(epoch) => {
                 attempt.phase = Phase::Publishing;
                 let statement = EpochStatement::Publish { lock: attempt.lock.clone(), epoch };
-                self.send(attempt, Request::Publish(statement), out);
+                self.send(attempt, OwnCommand::Publish(statement), out);
             }
             None => self.enter(attempt, out),
         }
@@ -258,12 +258,12 @@ impl OwnLock {
         };
     }
 
-    fn send(&mut self, attempt: &mut OwnAttempt, op: Request, out: &mut Outputs) {
+    fn send(&mut self, attempt: &mut OwnAttempt, op: OwnCommand, out: &mut Outputs) {
         // Requests to the adapter never time out. Their `timeout_ms` is only logged, to show how long the lock library
         // may wait.
         let (to, session, timeout_ms) = match op {
-            Request::Publish(_) => (Endpoint::Postgres, EPOCHS, self.store_timeout_ms),
-            Request::Acquire { wait_ms, .. } => (self.stores[0], ADAPTER, wait_ms),
+            OwnCommand::Publish(_) => (Endpoint::Postgres, EPOCHS, self.store_timeout_ms),
+            OwnCommand::Acquire { wait_ms, .. } => (self.stores[0], ADAPTER, wait_ms),
             _ => (self.stores[0], ADAPTER, 0),
         };
         self.last_command.0 += 1;

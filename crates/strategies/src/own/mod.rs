@@ -3,4 +3,4 @@
 mod machine;
 #[cfg(test)]
 mod tests;
-pub use machine::OwnLock;
+pub use machine::OwnLockMachine;

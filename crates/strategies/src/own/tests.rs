@@ -7,7 +7,7 @@ use domain::strategy::own::protocol::{self, AdapterReply};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::OwnLock;
+use super::OwnLockMachine;
 use crate::{EffectAnswer, Input, Op, Output, Param, Reply, Session, Strategy as _, WorkEnd};
 
 #[test]
@@ -45,7 +45,7 @@ proptest! {
     #[test]
     fn machine_asks_one_request_at_a_time_and_releases_each_grant_once(choices in prop::collection::vec(0..1000_usize, 30), guarded: bool) {
         let guard = if guarded { vec![Guard::MaxSeen] } else { Vec::new() };
-        let mut machine = OwnLock::new(&Setup { renew: true, guard, ..Setup::default() }, None, "A");
+        let mut machine = OwnLockMachine::new(&Setup { renew: true, guard, ..Setup::default() }, None, "A");
         let attempt = || "A.1.1".parse::<AttemptId>().unwrap();
         let slot = "s@1".parse().unwrap();
         let mut pending = vec![Input::Due { attempt: attempt(), slot, lock: "s".into(), token: Token("t".into()), jitter: 0 }];

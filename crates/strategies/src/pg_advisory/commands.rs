@@ -4,8 +4,8 @@ use domain::event::CommandName;
 use domain::ids::At;
 use domain::strategy::pg_advisory::CONFIRM;
 
-use crate::contract::{Language, Reply, Session, Wire};
-use crate::recipe::{Action, LOCK, Request, found, int, nothing, text};
+use crate::contract::{Language, Reply, Session, WireCommand};
+use crate::recipe::{LOCK, RecipeAction, RecipeRequest, found, int, nothing, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum AdvisoryAction {
@@ -71,20 +71,20 @@ impl AdvisoryLock {
     }
 }
 
-impl Action for AdvisoryAction {
+impl RecipeAction for AdvisoryAction {
     type Store = AdvisoryLock;
 
-    fn wire(&self, request: &Request) -> Wire {
+    fn wire(&self, request: &RecipeRequest) -> WireCommand {
         let (name, text, params) = match *self {
             Self::Acquire { sql, idle_ms } => (CommandName::Acquire, sql, vec![text(&request.lock), text(idle_ms)]),
             Self::Confirm { .. } => (CommandName::Confirm, CONFIRM, Vec::new()),
             Self::Release { sql, .. } => (CommandName::Release, sql, vec![text(&request.lock)]),
             Self::Pooled(ref action) => return action.wire(request),
         };
-        Wire { name, language: Language::Sql, text, params }
+        WireCommand { name, language: Language::Sql, text, params }
     }
 
-    fn apply(&self, request: &Request, lock: &mut AdvisoryLock, now: At) -> Reply {
+    fn apply(&self, request: &RecipeRequest, lock: &mut AdvisoryLock, now: At) -> Reply {
         let replica = &request.attempt.replica;
         match (self, lock.holder(now).map(|holder| holder == replica)) {
             (Self::Pooled(action), _) => lock.apply_in_shared_session(action, now),

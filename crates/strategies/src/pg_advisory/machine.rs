@@ -9,7 +9,7 @@ use domain::strategy::pg_row_lock::idle_limit_ms;
 
 use crate::contract::{Session, SessionSpec};
 use crate::pg_advisory::AdvisoryAction;
-use crate::recipe::{AcquireResult, Ending, LOCK, Next, Recipe, RecipeMachine, lock_session, took_effect};
+use crate::recipe::{AcquireResult, AttemptProgress, LOCK, NextStep, Recipe, RecipeMachine, lock_session, took_effect};
 
 pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
 
@@ -56,11 +56,11 @@ impl Recipe for AdvisoryRecipe {
         self.start()
     }
 
-    fn next(&mut self, _: &AdvisoryAction, answer: &AcquireResult) -> Next<AdvisoryAction> {
+    fn next(&mut self, _: &AdvisoryAction, answer: &AcquireResult) -> NextStep<AdvisoryAction> {
         match took_effect(answer.reply) {
-            Some(true) => Next::Granted { since: answer.sent, epoch: None, slot: None },
-            Some(false) => Next::Busy(Why::Busy),
-            None => Next::after_error(answer.reply),
+            Some(true) => NextStep::Granted { since: answer.sent, epoch: None, slot: None },
+            Some(false) => NextStep::Busy(Why::Busy),
+            None => NextStep::after_error(answer.reply),
         }
     }
 
@@ -72,10 +72,10 @@ impl Recipe for AdvisoryRecipe {
         self.routed(AdvisoryAction::Confirm { idle_ms: self.idle_ms })
     }
 
-    fn release(&self, ending: Ending) -> Option<AdvisoryAction> {
+    fn release(&self, ending: AttemptProgress) -> Option<AdvisoryAction> {
         let session = if self.variant == Some(POOLED) { POOL } else { LOCK };
         let sql = INFO.text_of(self.variant, CommandName::Release);
-        (ending != Ending::NotGranted).then(|| self.routed(AdvisoryAction::Release { sql, session }))
+        (ending != AttemptProgress::NotGranted).then(|| self.routed(AdvisoryAction::Release { sql, session }))
     }
 
     fn keeps_connection(&self) -> bool {

@@ -17,7 +17,7 @@ use super::statements::{
     ClaimAction, ClaimStatement, Claimer, CompletionCheck, FinalState, ObservedClaim, SlotState, number,
 };
 use crate::contract::{EffectAnswer, Input, Output, Param, Reply, Session, SessionSpec, Strategy};
-use crate::critical_section::{AttemptEnd, CriticalSection, Grant};
+use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock};
 use crate::lease::LeaseSettings;
 
 pub(super) const SESSION: Session = Session("lock");
@@ -381,7 +381,7 @@ impl PgClaim {
         if now >= deadline {
             return self.release_unused_claim(attempt, (Outcome::Skipped, Why::ClaimedTooLate), out);
         }
-        let grant = Grant {
+        let grant = HeldLock {
             token: Some(attempt.token.clone()),
             epoch: Some(attempt.version),
             not_after: Some(deadline),

@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::{At, AttemptId, LockName, Token};
 use domain::strategy::pg_claim::sql;
 
-use crate::contract::{Language, Op, Param, Reply, Wire};
+use crate::contract::{Language, Op, Param, Reply, WireCommand};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ClaimStatement {
@@ -201,7 +201,7 @@ fn claimer_params(by: &Claimer) -> [Param; 3] {
 impl Op for ClaimStatement {
     type Store = ClaimTables;
 
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         let mut params = vec![text(&self.slot)];
         let (name, sql) = match &self.action {
             ClaimAction::Look => (CommandName::Look, sql::LOOK),
@@ -233,7 +233,7 @@ impl Op for ClaimStatement {
                 (CommandName::Release, sql::RELEASE)
             }
         };
-        Wire { name, language: Language::Sql, text: sql, params }
+        WireCommand { name, language: Language::Sql, text: sql, params }
     }
 
     fn apply(&self, store: &mut ClaimTables, now: At) -> Reply {

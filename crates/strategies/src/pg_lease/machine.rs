@@ -12,7 +12,7 @@ use domain::strategy::pg_lease::{
 
 use super::statements::{LeaseAction, LeaseStatement};
 use crate::contract::{Param, Reply, Session};
-use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
+use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseRequest, LeaseStrategy};
 
 pub type PgLease = LeaseMachine<PgLeaseCommands>;
 
@@ -63,21 +63,21 @@ impl LeaseStrategy for PgLeaseCommands {
         self.host_token.clone().unwrap_or(fresh)
     }
 
-    fn acquire(&self, request: &LockRequest, lease_ms: u64, _: Endpoint) -> LeaseStatement {
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, _: Endpoint) -> LeaseStatement {
         let owner = request.attempt.clone();
         let re_entrant = self.host_token.is_some();
         self.statement(request, self.acquire_text(), LeaseAction::Acquire { owner, lease_ms, re_entrant })
     }
 
-    fn renew(&self, request: &LockRequest, lease_ms: u64, _: At, _: Endpoint) -> LeaseStatement {
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, _: At, _: Endpoint) -> LeaseStatement {
         self.statement(request, self.renew_text(), LeaseAction::Renew { lease_ms })
     }
 
-    fn release(&self, request: &LockRequest, _: Endpoint) -> LeaseStatement {
+    fn release(&self, request: &LeaseRequest, _: Endpoint) -> LeaseStatement {
         self.statement(request, self.release_text(), LeaseAction::Release)
     }
 
-    fn release_after(&self, request: &LockRequest, rest_ms: u64, _: Endpoint) -> LeaseStatement {
+    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, _: Endpoint) -> LeaseStatement {
         self.statement(request, self.renew_text(), LeaseAction::ReleaseAfter { rest_ms })
     }
 
@@ -136,7 +136,7 @@ impl PgLeaseCommands {
         }
     }
 
-    fn statement(&self, request: &LockRequest, text: &'static str, action: LeaseAction) -> LeaseStatement {
+    fn statement(&self, request: &LeaseRequest, text: &'static str, action: LeaseAction) -> LeaseStatement {
         let skips_owner_check = self.skips_owner_check && !matches!(action, LeaseAction::Acquire { .. });
         let token = (!skips_owner_check).then(|| request.token.clone());
         LeaseStatement { action, text, lock: request.lock.clone(), token, replica_clock: self.replica_clock }

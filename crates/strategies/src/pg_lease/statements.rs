@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use domain::event::CommandName;
 use domain::ids::{At, AttemptId, LockName, Token};
 
-use crate::contract::{Language, Op, Param, Reply, Wire};
+use crate::contract::{Language, Op, Param, Reply, WireCommand};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LeaseStatement {
@@ -60,7 +60,7 @@ pub struct LeaseRow {
 impl Op for LeaseStatement {
     type Store = LeaseTables;
 
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         let text = |text: &str| Param::Text(text.to_owned());
         let ms = |ms: u64| Param::Int(i64::try_from(ms).unwrap_or(i64::MAX));
         let mut params = vec![text(&self.lock)];
@@ -81,7 +81,7 @@ impl Op for LeaseStatement {
             }
         };
         params.extend(self.replica_clock.map(|_| Param::WallClock));
-        Wire { name, language: Language::Sql, text: self.text, params }
+        WireCommand { name, language: Language::Sql, text: self.text, params }
     }
 
     fn apply(&self, store: &mut LeaseTables, store_now: At) -> Reply {

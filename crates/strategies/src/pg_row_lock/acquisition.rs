@@ -17,7 +17,7 @@ use crate::epochs::{EpochStatement, minted_epoch};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-pub(super) enum Acquisition {
+pub(super) enum AcquireStep {
     /// Waiting until this time to retry the acquisition.
     Waiting(At),
     Minting(CommandId),
@@ -37,21 +37,21 @@ pub(super) enum Acquisition {
     },
 }
 
-impl Acquisition {
+impl AcquireStep {
     pub fn state(&self) -> &'static str {
         self.into()
     }
 
     fn command(&self) -> Option<CommandId> {
         match self {
-            Acquisition::Waiting(_) => None,
-            Acquisition::Minting(command)
-            | Acquisition::Ensuring(command)
-            | Acquisition::Beginning(command)
-            | Acquisition::Acquiring(command)
-            | Acquisition::Confirming(command)
-            | Acquisition::Publishing(command)
-            | Acquisition::RollingBack { command, .. } => Some(*command),
+            AcquireStep::Waiting(_) => None,
+            AcquireStep::Minting(command)
+            | AcquireStep::Ensuring(command)
+            | AcquireStep::Beginning(command)
+            | AcquireStep::Acquiring(command)
+            | AcquireStep::Confirming(command)
+            | AcquireStep::Publishing(command)
+            | AcquireStep::RollingBack { command, .. } => Some(*command),
         }
     }
 }
@@ -74,13 +74,13 @@ impl PgRowLock {
     /// Starts acquiring the lock. First generates an epoch and creates the lock's row, if those steps are still needed.
     pub(super) fn begin_acquisition(&mut self, attempt: &mut RowLockAttempt, has_epoch: bool, out: &mut Outputs) {
         let next = if self.needs_epochs && !has_epoch {
-            Acquisition::Minting(self.send(attempt, RowLockAction::Epoch(EpochStatement::Mint), out))
+            AcquireStep::Minting(self.send(attempt, RowLockAction::Epoch(EpochStatement::Mint), out))
         } else if !self.row_exists {
-            Acquisition::Ensuring(self.send(attempt, RowLockAction::Ensure, out))
+            AcquireStep::Ensuring(self.send(attempt, RowLockAction::Ensure, out))
         } else {
             attempt.has_lost_session = false;
             let begin = RowLockAction::Begin { repeatable: self.is(REPEATABLE_READ), bound_ms: self.bound_ms() };
-            Acquisition::Beginning(self.send(attempt, begin, out))
+            AcquireStep::Beginning(self.send(attempt, begin, out))
         };
         attempt.phase = Phase::Acquiring(next);
     }
@@ -95,11 +95,11 @@ impl PgRowLock {
     ) -> Option<AttemptEnd> {
         let Phase::Acquiring(step) = &attempt.phase else { return None };
         match (step, input) {
-            (Acquisition::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => return Some(CANCELLED),
-            (Acquisition::Waiting(until), Input::Timer) if now >= *until => {
+            (AcquireStep::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => return Some(CANCELLED),
+            (AcquireStep::Waiting(until), Input::Timer) if now >= *until => {
                 self.begin_acquisition(attempt, false, out);
             }
-            (Acquisition::Acquiring(_), Input::Cancel { .. } | Input::Shutdown) => {
+            (AcquireStep::Acquiring(_), Input::Cancel { .. } | Input::Shutdown) => {
                 // The statement may be waiting in Postgres. Only closing the connection ends that wait.
                 out.push(Output::Discard { session: SESSION });
                 attempt.is_cancelled = true;
@@ -124,15 +124,15 @@ impl PgRowLock {
         let Phase::Acquiring(step) = attempt.phase.clone() else { return None };
         if *reply == Reply::Unknown {
             let session = match step {
-                Acquisition::Minting(_) | Acquisition::Publishing(_) => EPOCHS,
+                AcquireStep::Minting(_) | AcquireStep::Publishing(_) => EPOCHS,
                 _ => SESSION,
             };
             discard(session, attempt, out);
         }
         let cancelled = attempt.is_cancelled.then_some(CANCELLED);
         match step {
-            Acquisition::Waiting(_) => None,
-            Acquisition::Minting(_) => match minted_epoch(reply) {
+            AcquireStep::Waiting(_) => None,
+            AcquireStep::Minting(_) => match minted_epoch(reply) {
                 Some(epoch) if cancelled.is_none() => {
                     attempt.epoch = Some(epoch);
                     self.begin_acquisition(attempt, true, out);
@@ -140,7 +140,7 @@ impl PgRowLock {
                 }
                 _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, Why::NoEpoch))),
             },
-            Acquisition::Ensuring(_) => {
+            AcquireStep::Ensuring(_) => {
                 // `Busy` is not a failure here: it means that another replica has just created the row. At isolation
                 // levels above READ COMMITTED, Postgres reports this as a serialization error (40001).
                 let failure = failure(reply).filter(|_| *reply != Reply::Busy);
@@ -151,30 +151,30 @@ impl PgRowLock {
                 }
                 end
             }
-            Acquisition::Beginning(_) => match (failure(reply), cancelled) {
+            AcquireStep::Beginning(_) => match (failure(reply), cancelled) {
                 (Some(end), cancelled) => cancelled.or(Some(end)),
                 (None, Some(end)) => self.roll_back(attempt, Some(end), Why::Unstated, out),
                 (None, None) => {
                     let command = self.send(attempt, RowLockAction::Acquire { waits: self.waits() }, out);
-                    attempt.phase = Phase::Acquiring(Acquisition::Acquiring(command));
+                    attempt.phase = Phase::Acquiring(AcquireStep::Acquiring(command));
                     None
                 }
             },
             // No rollback is needed, because cancelling the attempt closed the connection.
-            Acquisition::Acquiring(_) if attempt.is_cancelled => Some(CANCELLED),
-            Acquisition::Acquiring(_) if attempt.has_lost_session && *reply != Reply::Unknown => Some(NOT_HELD),
-            Acquisition::Acquiring(_) => self.on_lock_answered(attempt, now, sent, reply, out),
-            Acquisition::Confirming(_) | Acquisition::Publishing(_) if attempt.has_lost_session => {
+            AcquireStep::Acquiring(_) if attempt.is_cancelled => Some(CANCELLED),
+            AcquireStep::Acquiring(_) if attempt.has_lost_session && *reply != Reply::Unknown => Some(NOT_HELD),
+            AcquireStep::Acquiring(_) => self.on_lock_answered(attempt, now, sent, reply, out),
+            AcquireStep::Confirming(_) | AcquireStep::Publishing(_) if attempt.has_lost_session => {
                 cancelled.or(Some(NOT_HELD))
             }
-            Acquisition::Confirming(_) => match cancelled.or(failure(reply)) {
+            AcquireStep::Confirming(_) => match cancelled.or(failure(reply)) {
                 Some(end) => self.roll_back(attempt, Some(end), Why::Unstated, out),
                 None => {
                     attempt.last_statement = sent;
                     self.publish_or_enter(attempt, now, out)
                 }
             },
-            Acquisition::Publishing(_) => match (reply, cancelled) {
+            AcquireStep::Publishing(_) => match (reply, cancelled) {
                 (_, Some(end)) => self.roll_back(attempt, Some(end), Why::Unstated, out),
                 (Reply::Rows { affected: 0, .. }, None) => self.roll_back(attempt, None, Why::RowOvertaken, out),
                 (Reply::Rows { .. }, None) => self.enter(attempt, now, out),
@@ -182,7 +182,7 @@ impl PgRowLock {
                     self.roll_back(attempt, Some((Outcome::Skipped, Why::RowEpochNotPublished)), Why::Unstated, out)
                 }
             },
-            Acquisition::RollingBack { end, why, .. } => {
+            AcquireStep::RollingBack { end, why, .. } => {
                 cancelled.or(end).or_else(|| self.retry_later(attempt, now, why))
             }
         }
@@ -208,7 +208,7 @@ impl PgRowLock {
                     return self.publish_or_enter(attempt, now, out);
                 }
                 let command = self.send(attempt, RowLockAction::Confirm, out);
-                attempt.phase = Phase::Acquiring(Acquisition::Confirming(command));
+                attempt.phase = Phase::Acquiring(AcquireStep::Confirming(command));
                 None
             }
             Reply::Busy if self.stops_on_errors() => {
@@ -229,7 +229,7 @@ impl PgRowLock {
         let Some(epoch) = attempt.epoch else { return self.enter(attempt, now, out) };
         let publish = EpochStatement::Publish { lock: attempt.lock.clone(), epoch };
         let command = self.send(attempt, RowLockAction::Epoch(publish), out);
-        attempt.phase = Phase::Acquiring(Acquisition::Publishing(command));
+        attempt.phase = Phase::Acquiring(AcquireStep::Publishing(command));
         None
     }
 
@@ -243,7 +243,7 @@ impl PgRowLock {
         out: &mut Outputs,
     ) -> Option<AttemptEnd> {
         let command = self.send(attempt, RowLockAction::Rollback, out);
-        attempt.phase = Phase::Acquiring(Acquisition::RollingBack { command, end, why });
+        attempt.phase = Phase::Acquiring(AcquireStep::RollingBack { command, end, why });
         None
     }
 
@@ -253,7 +253,7 @@ impl PgRowLock {
             return Some((Outcome::Skipped, why));
         }
         attempt.tries = attempt.tries.wrapping_add(1);
-        attempt.phase = Phase::Acquiring(Acquisition::Waiting(until));
+        attempt.phase = Phase::Acquiring(AcquireStep::Waiting(until));
         None
     }
 }

@@ -14,10 +14,10 @@ use domain::strategy::pg_row_lock::sql::{
 };
 use domain::strategy::pg_row_lock::{INFO, NO_BOUND, NO_ROW, REPEATABLE_READ, UNHANDLED_ERROR};
 
-use super::acquisition::Acquisition;
+use super::acquisition::AcquireStep;
 use super::statements::{RowLockAction, RowLockStatement};
 use crate::contract::{EffectAnswer, Input, Output, Reply, Session, SessionSpec, Strategy};
-use crate::critical_section::{AttemptEnd, CriticalSection, Grant, end_after_answer};
+use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock, end_after_answer};
 use crate::epochs::EpochStatement;
 use crate::lease::LeaseSettings;
 
@@ -44,7 +44,7 @@ pub struct PgRowLock {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Phase {
-    Acquiring(Acquisition),
+    Acquiring(AcquireStep),
     Inside(CriticalSection),
     /// The transaction is being committed or rolled back.
     Releasing {
@@ -143,7 +143,7 @@ impl Strategy for PgRowLock {
                     is_cancelled: false,
                     has_lost_session: false,
                     answer: None,
-                    phase: Phase::Acquiring(Acquisition::Waiting(now)),
+                    phase: Phase::Acquiring(AcquireStep::Waiting(now)),
                 };
                 self.begin_acquisition(&mut attempt, false, &mut out);
                 self.attempt = Some(attempt);
@@ -176,7 +176,7 @@ impl Strategy for PgRowLock {
 
     fn next_timer(&self) -> Option<At> {
         match &self.attempt.as_ref()?.phase {
-            Phase::Acquiring(Acquisition::Waiting(until)) => Some(*until),
+            Phase::Acquiring(AcquireStep::Waiting(until)) => Some(*until),
             Phase::Inside(section) => section.next_timer(),
             Phase::Acquiring(_) | Phase::Releasing { .. } | Phase::Settling { .. } => None,
         }
@@ -293,7 +293,7 @@ impl PgRowLock {
         if deadline.is_some_and(|deadline| now >= deadline) {
             return self.roll_back(attempt, Some((Outcome::Skipped, Why::GrantedTooLate)), Why::Unstated, out);
         }
-        let grant = Grant {
+        let grant = HeldLock {
             token: Some(attempt.token.clone()),
             epoch: attempt.epoch,
             not_after: deadline,

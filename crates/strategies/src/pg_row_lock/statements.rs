@@ -7,7 +7,7 @@ use domain::event::CommandName;
 use domain::ids::{At, LockName};
 use domain::strategy::pg_row_lock::sql;
 
-use crate::contract::{Language, Op, Param, Reply, Wire};
+use crate::contract::{Language, Op, Param, Reply, WireCommand};
 use crate::epochs::{EpochStatement, EpochTables};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -81,7 +81,7 @@ fn aborted() -> Reply {
 impl Op for RowLockStatement {
     type Store = RowLockTables;
 
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         let name = || vec![Param::Text(self.lock.clone())];
         let (command, text, params) = match &self.action {
             RowLockAction::Ensure => (CommandName::Ensure, sql::ENSURE, name()),
@@ -97,7 +97,7 @@ impl Op for RowLockStatement {
             RowLockAction::Rollback => (CommandName::Rollback, sql::ROLLBACK, Vec::new()),
             RowLockAction::Epoch(statement) => return statement.wire(),
         };
-        Wire { name: command, language: Language::Sql, text, params }
+        WireCommand { name: command, language: Language::Sql, text, params }
     }
 
     fn apply(&self, store: &mut RowLockTables, now: At) -> Reply {

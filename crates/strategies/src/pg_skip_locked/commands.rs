@@ -6,8 +6,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Slot};
 use domain::strategy::pg_skip_locked::*;
 
-use crate::contract::{Language, Param, Reply, Wire};
-use crate::recipe::{Action, Request, found, int, nothing, text};
+use crate::contract::{Language, Param, Reply, WireCommand};
+use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum JobAction {
@@ -33,11 +33,11 @@ pub struct JobTable {
     /// For each slot, whether it is done.
     rows: BTreeMap<Slot, bool>,
     /// The open transaction of each replica.
-    pub open: BTreeMap<String, Transaction>,
+    pub open: BTreeMap<String, JobTransaction>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Transaction {
+pub struct JobTransaction {
     locked: Option<Slot>,
     idle_ms: u64,
     pub ends: At,
@@ -63,10 +63,10 @@ impl JobTable {
     }
 }
 
-impl Action for JobAction {
+impl RecipeAction for JobAction {
     type Store = JobTable;
 
-    fn wire(&self, Request { slot, .. }: &Request) -> Wire {
+    fn wire(&self, RecipeRequest { slot, .. }: &RecipeRequest) -> WireCommand {
         let (name, text, params) = match self {
             Self::Ensure => {
                 (CommandName::Ensure, ENSURE, vec![text(slot), text(&slot.schedule), Param::Int(slot.fire_ms)])
@@ -80,10 +80,10 @@ impl Action for JobAction {
             Self::Undo => (CommandName::Release, ROLLBACK, Vec::new()),
             Self::Rollback => (CommandName::Rollback, ROLLBACK, Vec::new()),
         };
-        Wire { name, language: Language::Sql, text, params }
+        WireCommand { name, language: Language::Sql, text, params }
     }
 
-    fn apply(&self, request: &Request, table: &mut JobTable, now: At) -> Reply {
+    fn apply(&self, request: &RecipeRequest, table: &mut JobTable, now: At) -> Reply {
         let replica = &request.attempt.replica;
         table.open.retain(|_, open| open.ends > now);
         match table.open.get_mut(replica) {
@@ -99,7 +99,7 @@ impl Action for JobAction {
                 found(Vec::new())
             }
             &Self::Begin { idle_ms } => {
-                table.open.insert(replica.clone(), Transaction { locked: None, idle_ms, ends: now.plus(idle_ms) });
+                table.open.insert(replica.clone(), JobTransaction { locked: None, idle_ms, ends: now.plus(idle_ms) });
                 nothing()
             }
             Self::Look => table.due().next().map_or_else(nothing, |slot| found(vec![text(slot)])),

@@ -9,7 +9,7 @@ use domain::strategy::pg_skip_locked::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::pg_skip_locked::JobAction;
-use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, values};
+use crate::recipe::{AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session, values};
 
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
 
@@ -69,25 +69,25 @@ impl Recipe for JobRecipe {
         JobAction::Begin { idle_ms: self.idle_ms }
     }
 
-    fn next(&mut self, action: &JobAction, answer: &AcquireResult) -> Next<JobAction> {
+    fn next(&mut self, action: &JobAction, answer: &AcquireResult) -> NextStep<JobAction> {
         // A `Busy` reply to the insert is not a failure: another replica has just inserted the same row.
         if !matches!(answer.reply, Reply::Rows { .. } | Reply::Busy) {
-            return Next::after_error(answer.reply);
+            return NextStep::after_error(answer.reply);
         }
         self.is_in_transaction = !matches!(action, JobAction::Ensure | JobAction::Rollback);
         let slot = match values(answer.reply) {
             [Param::Text(slot)] => slot.parse().ok(),
             _ => None,
         };
-        Next::Send(match (action, slot) {
+        NextStep::Send(match (action, slot) {
             (JobAction::Ensure, _) => JobAction::Begin { idle_ms: self.idle_ms },
             (JobAction::Begin { .. }, _) if self.variant == Some(READS_BEFORE_LOCK) => JobAction::Look,
             (JobAction::Begin { .. }, _) => {
                 JobAction::Acquire { sql: INFO.text_of(self.variant, CommandName::Acquire) }
             }
-            (JobAction::Rollback, _) => return Next::Busy(Why::NoDueSlot),
+            (JobAction::Rollback, _) => return NextStep::Busy(Why::NoDueSlot),
             (JobAction::Look, Some(slot)) => JobAction::AcquireChosen(slot),
-            (_, slot @ Some(_)) => return Next::Granted { since: answer.sent, epoch: None, slot },
+            (_, slot @ Some(_)) => return NextStep::Granted { since: answer.sent, epoch: None, slot },
             (_, None) => JobAction::Rollback,
         })
     }
@@ -100,11 +100,11 @@ impl Recipe for JobRecipe {
         JobAction::Confirm
     }
 
-    fn release(&self, ending: Ending) -> Option<JobAction> {
+    fn release(&self, ending: AttemptProgress) -> Option<JobAction> {
         match ending {
-            Ending::NotGranted => self.is_in_transaction.then_some(JobAction::Rollback),
-            Ending::Unfinished => Some(JobAction::Undo),
-            Ending::Done => Some(JobAction::Commit),
+            AttemptProgress::NotGranted => self.is_in_transaction.then_some(JobAction::Rollback),
+            AttemptProgress::Unfinished => Some(JobAction::Undo),
+            AttemptProgress::Done => Some(JobAction::Commit),
         }
     }
 }

@@ -9,9 +9,9 @@ use domain::ids::At;
 use domain::machine::Outcome;
 
 use super::machine::{Command, Outputs, Phase, RecipeAttempt};
-use super::{AcquireResult, Next, Recipe, RecipeCommand, RecipeMachine, took_effect};
+use super::{AcquireResult, NextStep, Recipe, RecipeCommand, RecipeMachine, took_effect};
 use crate::contract::{Output, Reply};
-use crate::critical_section::{CriticalSection, GRANT_LOST, Grant, SESSION_LOST};
+use crate::critical_section::{CriticalSection, GRANT_LOST, HeldLock, SESSION_LOST};
 use crate::epochs::{EpochStatement, minted_epoch};
 
 impl<R: Recipe> RecipeMachine<R> {
@@ -34,7 +34,7 @@ impl<R: Recipe> RecipeMachine<R> {
             .recipe
             .next(action, &AcquireResult { request: &attempt.request, reply, sent, now, remaining_wait_ms })
         {
-            Next::Granted { since, epoch, slot } => {
+            NextStep::Granted { since, epoch, slot } => {
                 (attempt.held_since, attempt.tries) = (Some(since), 0);
                 attempt.epoch = epoch.filter(|_| self.settings.epochs);
                 if let Some(slot) = slot.filter(|slot| *slot != attempt.request.slot) {
@@ -49,12 +49,12 @@ impl<R: Recipe> RecipeMachine<R> {
                 }
             }
             _ if attempt.is_cancelled => self.skip(attempt, now, Why::Cancelled, out),
-            Next::Send(action) => self.send(attempt, action, out),
-            Next::Busy(why) => match self.retry_at(attempt, now, false) {
+            NextStep::Send(action) => self.send(attempt, action, out),
+            NextStep::Busy(why) => match self.retry_at(attempt, now, false) {
                 again if again <= attempt.give_up_at => self.timer = Some(again),
                 _ => self.skip(attempt, now, why, out),
             },
-            Next::Failed(why) => self.skip(attempt, now, why, out),
+            NextStep::Failed(why) => self.skip(attempt, now, why, out),
         }
     }
 
@@ -103,7 +103,7 @@ impl<R: Recipe> RecipeMachine<R> {
     }
 
     fn enter(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
-        let grant = Grant {
+        let grant = HeldLock {
             token: Some(attempt.request.token.clone()),
             epoch: attempt.epoch,
             not_after: attempt.held_since.map(|since| self.deadline(since)),

@@ -9,28 +9,28 @@ use domain::ids::{At, AttemptId, Endpoint, LockName, Slot, Token};
 use domain::setup::Setup;
 use domain::strategy::StrategyInfo;
 
-use crate::contract::{Op, Param, Reply, Session, SessionSpec, Wire};
+use crate::contract::{Op, Param, Reply, Session, SessionSpec, WireCommand};
 use crate::epochs::{EpochStatement, EpochTables};
 
 pub const LOCK: Session = Session("lock");
 
 /// Identifies an attempt, and the slot and lock that it asks for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Request {
+pub struct RecipeRequest {
     pub attempt: AttemptId,
     pub slot: Slot,
     pub lock: LockName,
     pub token: Token,
 }
 
-/// One command of a recipe. The lock, slot and token in the command come from the [`Request`].
-pub trait Action: Clone + Eq + Hash + Debug + Send + 'static {
+/// One command of a recipe. The lock, slot and token in the command come from the [`RecipeRequest`].
+pub trait RecipeAction: Clone + Eq + Hash + Debug + Send + 'static {
     /// The simulated state of the store, for the lock of one scheduled job. See [`Op::Store`].
     type Store: Clone + Eq + Hash + Debug + Default;
 
-    fn wire(&self, request: &Request) -> Wire;
+    fn wire(&self, request: &RecipeRequest) -> WireCommand;
 
-    fn apply(&self, request: &Request, store: &mut Self::Store, now: At) -> Reply;
+    fn apply(&self, request: &RecipeRequest, store: &mut Self::Store, now: At) -> Reply;
 
     /// How long the command may block in the store, in addition to the usual timeout.
     fn blocks_ms(&self) -> u64 {
@@ -49,7 +49,7 @@ pub trait Action: Clone + Eq + Hash + Debug + Send + 'static {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum RecipeCommand<A> {
-    Lock(Request, A),
+    Lock(RecipeRequest, A),
     Epoch(EpochStatement),
 }
 
@@ -59,10 +59,10 @@ pub struct RecipeModel<T> {
     pub epochs: EpochTables,
 }
 
-impl<A: Action> Op for RecipeCommand<A> {
+impl<A: RecipeAction> Op for RecipeCommand<A> {
     type Store = RecipeModel<A::Store>;
 
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> WireCommand {
         match self {
             RecipeCommand::Lock(request, action) => action.wire(request),
             RecipeCommand::Epoch(statement) => statement.wire(),
@@ -83,7 +83,7 @@ impl<A: Action> Op for RecipeCommand<A> {
 
 /// The store's reply to a command that was sent to acquire the lock.
 pub struct AcquireResult<'a> {
-    pub request: &'a Request,
+    pub request: &'a RecipeRequest,
     pub reply: &'a Reply,
     pub sent: At,
     pub now: At,
@@ -92,7 +92,7 @@ pub struct AcquireResult<'a> {
 }
 
 /// What the state machine does next while it acquires the lock.
-pub enum Next<A> {
+pub enum NextStep<A> {
     Send(A),
     Granted {
         /// The start of the lease: when the replica sent the command that started or last renewed it.
@@ -108,15 +108,15 @@ pub enum Next<A> {
     Failed(Why),
 }
 
-impl<A> Next<A> {
+impl<A> NextStep<A> {
     /// The next step after an error, or after any other reply that the recipe does not expect.
-    pub fn after_error(reply: &Reply) -> Next<A> {
+    pub fn after_error(reply: &Reply) -> NextStep<A> {
         match reply {
-            Reply::Busy => Next::Busy(Why::Busy),
-            Reply::NotSent => Next::Failed(Why::NotSent),
-            Reply::Unknown => Next::Failed(Why::NoAnswer),
+            Reply::Busy => NextStep::Busy(Why::Busy),
+            Reply::NotSent => NextStep::Failed(Why::NotSent),
+            Reply::Unknown => NextStep::Failed(Why::NoAnswer),
             Reply::Rows { .. } | Reply::Redis(_) | Reply::Adapter { .. } | Reply::Refused { .. } => {
-                Next::Failed(Why::Refused)
+                NextStep::Failed(Why::Refused)
             }
         }
     }
@@ -124,7 +124,7 @@ impl<A> Next<A> {
 
 /// How far an attempt got, which decides how the recipe releases the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub enum AttemptProgress {
     NotGranted,
     /// The attempt held the lock, but has no confirmation that its effect was accepted.
     Unfinished,
@@ -133,7 +133,7 @@ pub enum Ending {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Renewal {
+pub enum RenewalResult {
     Renewed,
     Lost,
     TryAgain,
@@ -142,7 +142,7 @@ pub enum Renewal {
 /// The strategy-specific commands that the shared state machine runs. If [`StrategyInfo`] declares no lease, the lock is
 /// released when the connection `LOCK` closes.
 pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
-    type Action: Action;
+    type Action: RecipeAction;
     const INFO: &'static StrategyInfo;
     /// Whether the release commits a transaction. If so, an effect written on the lock's connection counts only after
     /// that commit.
@@ -160,10 +160,10 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     /// The first command of an attempt.
     fn start(&mut self) -> Self::Action;
 
-    /// The first command of a retry after [`Next::Busy`].
+    /// The first command of a retry after [`NextStep::Busy`].
     fn retry(&mut self, now: At, remaining_wait_ms: u64) -> Self::Action;
 
-    fn next(&mut self, action: &Self::Action, answer: &AcquireResult) -> Next<Self::Action>;
+    fn next(&mut self, action: &Self::Action, answer: &AcquireResult) -> NextStep<Self::Action>;
 
     /// How long a grant or a renewal is valid.
     fn valid_ms(&self) -> u64;
@@ -172,16 +172,16 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     fn renew(&self) -> Self::Action;
 
     /// Reads the reply to [`Recipe::renew`] or [`Recipe::between_slots`].
-    fn read_renewal(&mut self, _action: &Self::Action, reply: &Reply, _now: At) -> Renewal {
+    fn read_renewal(&mut self, _action: &Self::Action, reply: &Reply, _now: At) -> RenewalResult {
         match took_effect(reply) {
-            Some(true) => Renewal::Renewed,
-            Some(false) => Renewal::Lost,
-            None => Renewal::TryAgain,
+            Some(true) => RenewalResult::Renewed,
+            Some(false) => RenewalResult::Lost,
+            None => RenewalResult::TryAgain,
         }
     }
 
     /// The command that releases the lock, or leaves the waiting queue. `None` if no command is needed.
-    fn release(&self, ending: Ending) -> Option<Self::Action>;
+    fn release(&self, ending: AttemptProgress) -> Option<Self::Action>;
 
     /// The command to send between attempts, once every third of the lease duration.
     fn between_slots(&self) -> Option<Self::Action> {

@@ -7,7 +7,7 @@ use domain::ids::At;
 use domain::machine::Outcome;
 
 use super::machine::{Outputs, Phase, RecipeAttempt};
-use super::{Ending, LOCK, Recipe, RecipeCommand, RecipeMachine, Renewal, took_effect};
+use super::{AttemptProgress, LOCK, Recipe, RecipeCommand, RecipeMachine, RenewalResult, took_effect};
 use crate::contract::{EffectAnswer, Input, Output, Reply};
 use crate::critical_section::end_after_answer;
 
@@ -72,15 +72,15 @@ impl<R: Recipe> RecipeMachine<R> {
     ) {
         let Phase::Inside(section) = &mut attempt.phase else { return };
         match self.recipe.read_renewal(action, reply, now) {
-            Renewal::Renewed => {
+            RenewalResult::Renewed => {
                 if section.needs_grant() {
                     section.extend(self.deadline(sent), out);
                 }
                 (attempt.held_since, attempt.tries) = (Some(sent), 0);
                 self.timer = Some(self.renew_at(sent));
             }
-            Renewal::Lost => section.grant_lost(out),
-            Renewal::TryAgain => self.timer = Some(self.retry_at(attempt, now, true)),
+            RenewalResult::Lost => section.grant_lost(out),
+            RenewalResult::TryAgain => self.timer = Some(self.retry_at(attempt, now, true)),
         }
     }
 
@@ -104,9 +104,9 @@ impl<R: Recipe> RecipeMachine<R> {
         let ending = match attempt.answer {
             // A rejection by the guard `unique-slot` means that the slot is already done. A queue must not retry such a
             // slot.
-            Some(EffectAnswer::Accepted | EffectAnswer::Rejected(Guard::UniqueSlot)) => Ending::Done,
-            _ if attempt.held_since.is_some() => Ending::Unfinished,
-            _ => Ending::NotGranted,
+            Some(EffectAnswer::Accepted | EffectAnswer::Rejected(Guard::UniqueSlot)) => AttemptProgress::Done,
+            _ if attempt.held_since.is_some() => AttemptProgress::Unfinished,
+            _ => AttemptProgress::NotGranted,
         };
         match self.recipe.release(ending) {
             Some(action) => {

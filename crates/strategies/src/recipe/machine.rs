@@ -7,7 +7,7 @@ use domain::machine::Outcome;
 use domain::setup::Setup;
 use domain::strategy::{StrategyInfo, epochs};
 
-use super::{Action, LOCK, Recipe, RecipeCommand, Request, lock_session};
+use super::{LOCK, Recipe, RecipeAction, RecipeCommand, RecipeRequest, lock_session};
 use crate::contract::{EffectAnswer, Input, Op, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection};
 use crate::epochs::EpochStatement;
@@ -31,12 +31,12 @@ pub struct RecipeMachine<R: Recipe> {
     pub(super) timer: Option<At>,
     attempt: Option<RecipeAttempt>,
     /// The latest attempt's lock request. Commands sent between attempts, such as a leader's renewals, reuse it.
-    previous: Option<Request>,
+    previous: Option<RecipeRequest>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct RecipeAttempt {
-    pub request: Request,
+    pub request: RecipeRequest,
     pub jitter: u16,
     /// The number of retries of the current operation: acquire, renew or release.
     pub tries: u16,
@@ -168,7 +168,7 @@ impl<R: Recipe> RecipeMachine<R> {
         match input {
             Input::Due { attempt, slot, lock, token, jitter } => {
                 let mut attempt = RecipeAttempt {
-                    request: Request { attempt, slot, lock, token: self.recipe.token(token) },
+                    request: RecipeRequest { attempt, slot, lock, token: self.recipe.token(token) },
                     jitter,
                     tries: 0,
                     give_up_at: now.plus(self.settings.acquire_timeout_ms),

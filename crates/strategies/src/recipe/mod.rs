@@ -10,6 +10,9 @@ mod hold;
 mod machine;
 #[cfg(test)]
 mod tests;
-pub use definition::{AcquireResult, Action, Ending, Next, Recipe, RecipeCommand, RecipeModel, Renewal, Request};
+pub use definition::{
+    AcquireResult, AttemptProgress, NextStep, Recipe, RecipeAction, RecipeCommand, RecipeModel, RecipeRequest,
+    RenewalResult,
+};
 pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_effect, values};
 pub use machine::RecipeMachine;

@@ -6,8 +6,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Slot, Token};
 use domain::strategy::redis_queue::*;
 
-use crate::contract::{Language, Param, Reply, Wire};
-use crate::recipe::{Action, Request, int, text};
+use crate::contract::{Language, Param, Reply, WireCommand};
+use crate::recipe::{RecipeAction, RecipeRequest, int, text};
 
 /// The age at which the script `REAP_BY_AGE` treats a worker as dead. The script tests `age > 1` in whole seconds.
 const REAPED_AFTER_MS: u64 = 2000;
@@ -65,10 +65,10 @@ impl QueueModel {
     }
 }
 
-impl Action for QueueAction {
+impl RecipeAction for QueueAction {
     type Store = QueueModel;
 
-    fn wire(&self, Request { slot, token, .. }: &Request) -> Wire {
+    fn wire(&self, RecipeRequest { slot, token, .. }: &RecipeRequest) -> WireCommand {
         use Language::{Lua, Redis};
         let key = |part: &str| Param::Key(key(&slot.schedule, part));
         let (queue, workers, unique) = (key("queue"), key("workers"), key(&format!("unique:{}", slot.fire_ms)));
@@ -101,10 +101,10 @@ impl Action for QueueAction {
             Self::Release => (CommandName::Release, Lua, RELEASE, vec![workers, alive, working, queue, token]),
             Self::Rollback => (CommandName::Rollback, Lua, RELEASE, vec![workers, alive, working, queue, token]),
         };
-        Wire { name, language, text, params }
+        WireCommand { name, language, text, params }
     }
 
-    fn apply(&self, Request { slot, token, .. }: &Request, model: &mut QueueModel, now: At) -> Reply {
+    fn apply(&self, RecipeRequest { slot, token, .. }: &RecipeRequest, model: &mut QueueModel, now: At) -> Reply {
         Reply::Redis(match *self {
             Self::Ensure { .. } if !model.unique.insert(slot.clone()) => int(0),
             Self::Ensure { replaces } => {

@@ -7,7 +7,7 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::redis_queue::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
-use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session};
+use crate::recipe::{AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session};
 use crate::redis_queue::QueueAction;
 
 pub type RedisQueue = RecipeMachine<QueueRecipe>;
@@ -65,21 +65,21 @@ impl Recipe for QueueRecipe {
         QueueAction::Begin { lease_ms: self.lease_ms }
     }
 
-    fn next(&mut self, action: &QueueAction, answer: &AcquireResult) -> Next<QueueAction> {
+    fn next(&mut self, action: &QueueAction, answer: &AcquireResult) -> NextStep<QueueAction> {
         self.is_in_doubt = *answer.reply == Reply::Unknown;
-        let Reply::Redis(value) = answer.reply else { return Next::after_error(answer.reply) };
+        let Reply::Redis(value) = answer.reply else { return NextStep::after_error(answer.reply) };
         match (action, value) {
-            (QueueAction::Ensure { .. }, _) => Next::Send(QueueAction::Begin { lease_ms: self.lease_ms }),
+            (QueueAction::Ensure { .. }, _) => NextStep::Send(QueueAction::Begin { lease_ms: self.lease_ms }),
             (QueueAction::Begin { .. }, _) => {
                 self.alive_since = answer.sent;
-                Next::Send(QueueAction::Reap { by_age: self.variant == Some(REAPS_LIVE) })
+                NextStep::Send(QueueAction::Reap { by_age: self.variant == Some(REAPS_LIVE) })
             }
-            (QueueAction::Reap { .. }, _) => Next::Send(self.acquire(answer.remaining_wait_ms)),
+            (QueueAction::Reap { .. }, _) => NextStep::Send(self.acquire(answer.remaining_wait_ms)),
             (_, Param::Text(slot)) => match slot.parse() {
-                Ok(slot) => Next::Granted { since: self.alive_since, epoch: None, slot: Some(slot) },
-                Err(_) => Next::Failed(Why::InvalidEntry),
+                Ok(slot) => NextStep::Granted { since: self.alive_since, epoch: None, slot: Some(slot) },
+                Err(_) => NextStep::Failed(Why::InvalidEntry),
             },
-            _ => Next::Busy(Why::QueueEmpty),
+            _ => NextStep::Busy(Why::QueueEmpty),
         }
     }
 
@@ -91,11 +91,11 @@ impl Recipe for QueueRecipe {
         QueueAction::Renew { lease_ms: self.lease_ms }
     }
 
-    fn release(&self, ending: Ending) -> Option<QueueAction> {
+    fn release(&self, ending: AttemptProgress) -> Option<QueueAction> {
         match ending {
-            Ending::NotGranted => (!self.is_in_doubt).then_some(QueueAction::Rollback),
-            Ending::Unfinished => Some(QueueAction::Release),
-            Ending::Done => Some(QueueAction::Complete { unlocks: self.variant == Some(UNLOCKS_AT_END) }),
+            AttemptProgress::NotGranted => (!self.is_in_doubt).then_some(QueueAction::Rollback),
+            AttemptProgress::Unfinished => Some(QueueAction::Release),
+            AttemptProgress::Done => Some(QueueAction::Complete { unlocks: self.variant == Some(UNLOCKS_AT_END) }),
         }
     }
 

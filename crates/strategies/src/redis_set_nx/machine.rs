@@ -9,7 +9,7 @@ use domain::strategy::{StrategyInfo, redis_keys};
 
 use crate::contract::{Param, Reply, Session};
 use crate::epochs::EpochStatement;
-use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseStrategy, LockRequest};
+use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseRequest, LeaseStrategy};
 use crate::redis_keys::{KeyAction, KeyLockCommand, read_acquire_reply};
 
 pub type RedisSetNx = LeaseMachine<SetNxCommands>;
@@ -27,7 +27,7 @@ impl SetNxCommands {
         self.variant == Some(variant)
     }
 
-    fn command(&self, action: KeyAction, request: &LockRequest, at: Endpoint) -> KeyLockCommand {
+    fn command(&self, action: KeyAction, request: &LeaseRequest, at: Endpoint) -> KeyLockCommand {
         let mut command = action.command(request, at);
         command.by_hash = self.is(NO_EVAL);
         KeyLockCommand::Key(command)
@@ -58,7 +58,7 @@ impl LeaseStrategy for SetNxCommands {
         if self.is(HOST_TOKEN) { self.host.clone() } else { fresh }
     }
 
-    fn acquire(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
         let action = match self.variant {
             Some(LOOK_THEN_TAKE) => KeyAction::Look,
             Some(SETNX_EXPIRE) => KeyAction::SetWithoutExpiry,
@@ -69,7 +69,7 @@ impl LeaseStrategy for SetNxCommands {
         self.command(action, request, at)
     }
 
-    fn confirm(&self, request: &LockRequest, lease_ms: u64) -> Option<KeyLockCommand> {
+    fn confirm(&self, request: &LeaseRequest, lease_ms: u64) -> Option<KeyLockCommand> {
         let action = match self.variant {
             Some(LOOK_THEN_TAKE) => KeyAction::Overwrite { lease_ms },
             Some(SETNX_EXPIRE) => KeyAction::Expire { lease_ms },
@@ -79,11 +79,11 @@ impl LeaseStrategy for SetNxCommands {
         Some(self.command(action, request, Self::STORES[0].0))
     }
 
-    fn renew(&self, request: &LockRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
         self.command(KeyAction::ExtendOwn { lease_ms }, request, at)
     }
 
-    fn release(&self, request: &LockRequest, at: Endpoint) -> KeyLockCommand {
+    fn release(&self, request: &LeaseRequest, at: Endpoint) -> KeyLockCommand {
         let action = match self.variant {
             Some(PLAIN_DEL) => KeyAction::Delete,
             Some(TWO_KEYS) => KeyAction::DeleteOwnAndSignal,
@@ -92,7 +92,7 @@ impl LeaseStrategy for SetNxCommands {
         self.command(action, request, at)
     }
 
-    fn release_after(&self, request: &LockRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
         let action =
             if self.is(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
         self.command(action, request, at)

@@ -8,7 +8,7 @@ use domain::strategy::{StrategyInfo, redis_keys};
 
 use crate::contract::{Reply, Session};
 use crate::epochs::EpochStatement;
-use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseSettings, LeaseStrategy, LockRequest};
+use crate::lease::{AcquireReply, Defects, LeaseMachine, LeaseRequest, LeaseSettings, LeaseStrategy};
 use crate::redis_keys::{KeyAction, KeyLockCommand, read_acquire_reply};
 
 pub type Redlock = LeaseMachine<RedlockCommands>;
@@ -59,20 +59,20 @@ impl LeaseStrategy for RedlockCommands {
         true
     }
 
-    fn acquire(&self, request: &LockRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
         KeyLockCommand::Key(KeyAction::Set { lease_ms }.command(request, at))
     }
 
-    fn renew(&self, request: &LockRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
         KeyLockCommand::Key(KeyAction::ExtendOwn { lease_ms }.command(request, at))
     }
 
-    fn release(&self, request: &LockRequest, at: Endpoint) -> KeyLockCommand {
+    fn release(&self, request: &LeaseRequest, at: Endpoint) -> KeyLockCommand {
         let action = if self.is(PLAIN_DEL) { KeyAction::Delete } else { KeyAction::DeleteOwn };
         KeyLockCommand::Key(action.command(request, at))
     }
 
-    fn release_after(&self, request: &LockRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
         let action =
             if self.is(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
         KeyLockCommand::Key(action.command(request, at))

@@ -20,7 +20,7 @@ mod state;
 mod tests;
 
 pub use {
-    scope::{Scope, SearchError},
+    scope::{SearchError, SearchScope},
     script::Counterexample,
     shortest::{SearchResult, search},
 };

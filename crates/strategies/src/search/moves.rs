@@ -5,12 +5,12 @@ use domain::ids::Gate;
 use domain::machine::Outcome;
 use domain::strategy::LockScope;
 
-use super::scope::{MAX_FAULTS, Scope};
+use super::scope::{MAX_FAULTS, SearchScope};
 use super::script::{Activity, Move};
-use super::state::State;
+use super::state::SearchState;
 use crate::contract::Strategy;
 use crate::model::command::ModelCommand;
-use crate::model::rules::Rules;
+use crate::model::rules::ModelRules;
 use crate::model::world::{ModelStep, NAMES};
 
 /// An upper bound on the number of gates that one attempt passes.
@@ -19,15 +19,15 @@ const MAX_GATES: usize = 32;
 /// leader's last write, and another to see that it has expired.
 const LAST_RETRIES: usize = 2;
 
-pub(super) struct Moves<'a, S> {
-    pub rules: Rules<'a, S>,
-    pub scope: &'a Scope,
+pub(super) struct MoveGenerator<'a, S> {
+    pub rules: ModelRules<'a, S>,
+    pub scope: &'a SearchScope,
 }
 
-impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
+impl<S: Strategy<Op: ModelCommand>> MoveGenerator<'_, S> {
     /// Lists every move that is possible in `state`, with the resulting state. If two paths are equally short, the
     /// search prefers the move that is listed first.
-    pub fn after(&self, state: &State<S>) -> Vec<(Move, State<S>)> {
+    pub fn after(&self, state: &SearchState<S>) -> Vec<(Move, SearchState<S>)> {
         // Always let replica A move first. The replicas are identical, so starting with B would find nothing new.
         if !state.world.replicas[0].fired {
             return self.runs(state, 0);
@@ -48,7 +48,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
     }
 
     /// Lists the moves that advance only replica `r`: one move for each gate that it can reach, farthest first.
-    fn runs(&self, before: &State<S>, r: usize) -> Vec<(Move, State<S>)> {
+    fn runs(&self, before: &SearchState<S>, r: usize) -> Vec<(Move, SearchState<S>)> {
         let replica = &before.world.replicas[r];
         let is_again = replica.plans_retry && before.retrier.is_none() && !before.is_marked_done;
         if !replica.alive || (replica.outcome.is_some() && !is_again) {
@@ -98,7 +98,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
 
     /// The move that ends between replica `r`'s payment and its mark. After a pause its lease may be over, and then it
     /// would not wait at the gate `leave`.
-    fn stop_before_mark(&self, paid: &State<S>, r: usize) -> Option<(Move, State<S>)> {
+    fn stop_before_mark(&self, paid: &SearchState<S>, r: usize) -> Option<(Move, SearchState<S>)> {
         let is_possible = self.scope.setup.retry && !paid.has_paused && paid.faults() < MAX_FAULTS;
         let mut state = is_possible.then(|| paid.clone())?;
         state.is_marked_done = false;
@@ -107,21 +107,21 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
         Some((Move::Run { replica: r, activities, until: Gate::Leave, outcome: None }, state))
     }
 
-    fn crash(&self, before: &State<S>, r: usize) -> Option<(Move, State<S>)> {
+    fn crash(&self, before: &SearchState<S>, r: usize) -> Option<(Move, SearchState<S>)> {
         let mut state = (before.world.deaths == 0 && is_active(before, r)).then(|| before.clone())?;
         state.crash(&self.rules, r)?;
         state.before_mark = None;
         Some((Move::Crash(r), state))
     }
 
-    fn pause(&self, before: &State<S>) -> Option<(Move, State<S>)> {
+    fn pause(&self, before: &SearchState<S>) -> Option<(Move, SearchState<S>)> {
         let mut state = (self.scope.has_lock() && !before.has_paused).then(|| before.clone())?;
         (state.has_paused, state.paused) = (true, [0, 1].map(|r| is_active(before, r)));
         state.pass_time(&self.rules, before.world.now.plus(self.scope.pause_ms()));
         Some((Move::Pause(state.paused), state))
     }
 
-    fn restart(&self, before: &State<S>) -> Option<(Move, State<S>)> {
+    fn restart(&self, before: &SearchState<S>) -> Option<(Move, SearchState<S>)> {
         // Do not restart Redis while a replica is paused: that replica could not reconnect before its next command.
         let is_possible = self.scope.has_one_redis() && before.world.faults == 0 && before.paused == [false; 2];
         let mut state = is_possible.then(|| before.clone())?;
@@ -131,7 +131,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
 
     /// Checks `state` for `harm`, such as a double payment. If it is found, returns the extra moves (often none) that a
     /// scenario needs to demonstrate it.
-    pub fn proof(&self, state: &State<S>, harm: Harm) -> Option<Vec<Move>> {
+    pub fn proof(&self, state: &SearchState<S>, harm: Harm) -> Option<Vec<Move>> {
         match harm {
             Harm::Double => (state.payments > 1).then(Vec::new),
             Harm::TwoHolders => (state.payments > 1 && state.had_two_holders).then(Vec::new),
@@ -141,7 +141,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
 
     /// Checks for a lost payment. Some strategies make up for an unpaid slot later, so for those it first runs the next
     /// slot and checks that there is still no payment.
-    fn proof_of_loss(&self, state: &State<S>) -> Option<Vec<Move>> {
+    fn proof_of_loss(&self, state: &SearchState<S>) -> Option<Vec<Move>> {
         let replicas = &state.world.replicas;
         if state.payments > 0 || replicas.iter().any(|replica| replica.alive && replica.outcome.is_none()) {
             return None;
@@ -162,7 +162,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
     }
 
     /// Lets the replicas that plan a retry make it, after every grant has expired. Returns `None` if one of them pays.
-    fn last_retries(&self, before: &State<S>) -> Option<(Vec<Move>, State<S>)> {
+    fn last_retries(&self, before: &SearchState<S>) -> Option<(Vec<Move>, SearchState<S>)> {
         let mut state = before.clone();
         let mut moves = Vec::new();
         for r in [0, 1].repeat(LAST_RETRIES) {
@@ -180,7 +180,7 @@ impl<S: Strategy<Op: ModelCommand>> Moves<'_, S> {
 }
 
 /// Whether replica `r` is running an attempt, or is a leader that holds the lock between attempts.
-fn is_active<S: Strategy>(state: &State<S>, r: usize) -> bool {
+fn is_active<S: Strategy>(state: &SearchState<S>, r: usize) -> bool {
     let replica = &state.world.replicas[r];
     let leads = |outcome| outcome != Outcome::Skipped && replica.strategy.next_timer().is_some();
     replica.alive && replica.fired && replica.outcome.is_none_or(leads)

@@ -28,15 +28,15 @@ pub enum SearchError {
 }
 
 #[derive(Clone, Debug)]
-pub struct Scope {
+pub struct SearchScope {
     pub(super) setup: Setup,
     pub(super) info: &'static StrategyInfo,
     pub(super) variant: Option<&'static Variant>,
     is_shortened: bool,
 }
 
-impl Scope {
-    pub fn of(wanted: &Setup) -> Result<Scope, SearchError> {
+impl SearchScope {
+    pub fn of(wanted: &Setup) -> Result<SearchScope, SearchError> {
         let (info, variant) = strategy::find(&wanted.strategy)?;
         if wanted.strategy.own().is_some() {
             return Err(SearchError::NoModel);
@@ -70,7 +70,7 @@ impl Scope {
             ..Setup::default()
         };
         let times = |setup: &Setup| (setup.lease_ms, setup.work_ms, setup.acquire_timeout_ms);
-        Ok(Scope { is_shortened: times(&setup) != times(wanted), setup, info, variant })
+        Ok(SearchScope { is_shortened: times(&setup) != times(wanted), setup, info, variant })
     }
 
     pub(super) fn has_lock(&self) -> bool {

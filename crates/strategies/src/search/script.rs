@@ -8,7 +8,7 @@ use domain::ids::{Endpoint, Gate};
 use domain::machine::Outcome;
 use scenario::{Expect, Scenario, Step};
 
-use super::Scope;
+use super::SearchScope;
 use crate::model::world::{LOCK, NAMES};
 
 /// The time limit of an `advance` step: enough for a replica to wait for the lock and then do the longest work.
@@ -60,7 +60,7 @@ pub struct Counterexample {
 }
 
 impl Counterexample {
-    pub(super) fn new(scope: &Scope, harm: Harm, moves: &[Move]) -> Counterexample {
+    pub(super) fn new(scope: &SearchScope, harm: Harm, moves: &[Move]) -> Counterexample {
         let actions = moves.iter().enumerate().flat_map(|(index, one)| one.actions(scope, index == 0));
         let scenario = Scenario {
             name: format!("search-{}", harm.name()),
@@ -76,7 +76,7 @@ impl Counterexample {
 }
 
 impl Move {
-    fn actions(&self, scope: &Scope, is_first: bool) -> Vec<Action> {
+    fn actions(&self, scope: &SearchScope, is_first: bool) -> Vec<Action> {
         let name = |r: usize| vec![NAMES[r].to_owned()];
         let fire = |r, again| Action::Fire(Fire { schedule: LOCK.to_owned(), to: Some(name(r)), again });
         let advance =
@@ -110,7 +110,7 @@ impl Move {
         }
     }
 
-    fn sentence(&self, scope: &Scope) -> String {
+    fn sentence(&self, scope: &SearchScope) -> String {
         // The search scales durations down, so a number of seconds would contradict the lease that the user has set.
         let limit = if scope.info.has_lease { "the lease" } else { "Postgres lets a lock's session stay idle" };
         match self {

@@ -5,14 +5,14 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use domain::harm::Harm;
 
-use super::moves::Moves;
-use super::scope::{MAX_MOVES, Scope, SearchError};
+use super::moves::MoveGenerator;
+use super::scope::{MAX_MOVES, SearchError, SearchScope};
 use super::script::{Counterexample, Move};
-use super::state::State;
+use super::state::SearchState;
 use crate::contract::Strategy;
 use crate::model::ModelVisitor;
 use crate::model::command::ModelCommand;
-use crate::model::rules::{Bounds, NodeFault, Rules};
+use crate::model::rules::{Bounds, ModelRules, NodeFault};
 use crate::model::world::{NAMES, Observations};
 use crate::registry::dispatch_model;
 
@@ -29,12 +29,12 @@ pub struct SearchResult {
 
 /// Finds the shortest counterexample for `harm`. Calls `must_stop` regularly with the number of states visited, so that
 /// the caller can limit time and memory.
-pub fn search(scope: &Scope, harm: Harm, must_stop: &dyn Fn(usize) -> bool) -> Result<SearchResult, SearchError> {
+pub fn search(scope: &SearchScope, harm: Harm, must_stop: &dyn Fn(usize) -> bool) -> Result<SearchResult, SearchError> {
     dispatch_model(scope.info.name, Search { scope, harm, must_stop }).ok_or(SearchError::NoModel)
 }
 
 struct Search<'a> {
-    scope: &'a Scope,
+    scope: &'a SearchScope,
     harm: Harm,
     must_stop: &'a dyn Fn(usize) -> bool,
 }
@@ -46,10 +46,13 @@ impl ModelVisitor for Search<'_> {
         let Search { scope, harm, must_stop } = self;
         let strategies = NAMES.map(|host| S::new(&scope.setup, scope.variant.map(|variant| variant.name), host));
         let bounds = Bounds { closes: true, ..Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }) };
-        let moves = Moves { rules: Rules { strategies: &strategies, setup: &scope.setup, bounds: &bounds }, scope };
+        let moves = MoveGenerator {
+            rules: ModelRules { strategies: &strategies, setup: &scope.setup, bounds: &bounds },
+            scope,
+        };
         // To save memory, keep full states only for the current depth, and only hashes of earlier states.
         let (mut seen, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
-        let mut level = vec![(Vec::<Move>::new(), State::new(&moves.rules))];
+        let mut level = vec![(Vec::<Move>::new(), SearchState::new(&moves.rules))];
         for safe_moves in 0..MAX_MOVES {
             let mut shortest: Option<(usize, Vec<Move>)> = None;
             for (path, before) in std::mem::take(&mut level) {

@@ -12,8 +12,8 @@ use super::scope::{MAX_WAIT_MS, grant_ms};
 use super::script::Activity;
 use crate::contract::{EffectAnswer, Input, Op, Reply, Strategy};
 use crate::model::command::ModelCommand;
-use crate::model::rules::Rules;
-use crate::model::world::{LOCK, Message, MessageId, ModelStep, NAMES, Position, World};
+use crate::model::rules::ModelRules;
+use crate::model::world::{AttemptStage, LOCK, MessageId, ModelMessage, ModelStep, NAMES, World};
 
 /// The iteration limit of the simulation loops. Without it, a replica that keeps retrying could hang the search.
 const MAX_STEPS: usize = 10_000;
@@ -24,7 +24,7 @@ fn slot(number: i64) -> Slot {
 }
 
 #[derive(Clone, Hash)]
-pub(super) struct State<S: Strategy> {
+pub(super) struct SearchState<S: Strategy> {
     pub world: World<S>,
     pub paused: [bool; 2],
     pub has_paused: bool,
@@ -46,9 +46,9 @@ pub(super) struct State<S: Strategy> {
     pub activities: Vec<Activity>,
 }
 
-impl<S: Strategy<Op: ModelCommand>> State<S> {
-    pub fn new(rules: &Rules<S>) -> Self {
-        State {
+impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
+    pub fn new(rules: &ModelRules<S>) -> Self {
+        SearchState {
             world: rules.first_world(),
             paused: [false; 2],
             has_paused: false,
@@ -69,7 +69,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 
     /// Tells replica `r` that the current slot is due, which starts an attempt.
-    pub fn fire(&mut self, rules: &Rules<S>, r: usize) {
+    pub fn fire(&mut self, rules: &ModelRules<S>, r: usize) {
         let replica = &mut self.world.replicas[r];
         let token = Token(format!("token {}{} of {}", self.slot, if replica.fired { "b" } else { "a" }, NAMES[r]));
         (replica.fired, replica.outcome) = (true, None);
@@ -80,12 +80,12 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         self.deliver_ungated(rules);
     }
 
-    pub fn resume(&mut self, rules: &Rules<S>, r: usize) {
+    pub fn resume(&mut self, rules: &ModelRules<S>, r: usize) {
         self.paused[r] = false;
         self.pass_time(rules, self.world.now);
     }
 
-    pub fn crash(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
+    pub fn crash(&mut self, rules: &ModelRules<S>, r: usize) -> Option<()> {
         // Drop the commands that are held at a gate: the replica crashes before it sends them.
         self.world.in_flight.retain(|id, _| id.replica != r);
         rules.take_step(&mut self.world, ModelStep::Die(r))?;
@@ -94,18 +94,18 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 
     /// The gate at which replica `r` is stopped, if any.
-    pub fn gate(&self, rules: &Rules<S>, r: usize) -> Option<Gate> {
+    pub fn gate(&self, rules: &ModelRules<S>, r: usize) -> Option<Gate> {
         let replica = &self.world.replicas[r];
         match replica.position {
             _ if replica.outcome.is_some() => Some(Gate::Done),
-            Position::AtEnter { .. } => Some(Gate::Enter),
-            Position::AtEffect { .. } => Some(Gate::Effect),
+            AttemptStage::AtEnter { .. } => Some(Gate::Enter),
+            AttemptStage::AtEffect { .. } => Some(Gate::Effect),
             _ => closed_gate(rules, &self.world.in_flight[self.commands_at_gate(r).first()?]),
         }
     }
 
     /// Advances the clock until replica `r` stops at a gate. Returns `None` if it never does.
-    pub fn reach_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<Gate> {
+    pub fn reach_gate(&mut self, rules: &ModelRules<S>, r: usize) -> Option<Gate> {
         let limit = self.world.now.plus(2 * MAX_WAIT_MS);
         for _ in 0..MAX_STEPS {
             if let Some(gate) = self.gate(rules, r) {
@@ -121,13 +121,13 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
 
     /// Resumes replica `r` from its gate. Returns `None` if its next statement would block on the other replica's
     /// open transaction.
-    pub fn pass_gate(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
+    pub fn pass_gate(&mut self, rules: &ModelRules<S>, r: usize) -> Option<()> {
         // A guarded payment holds database locks until its transaction ends, so it blocks the other replica's payment.
         let is_ledger_locked = self.uncommitted[1 - r].is_some() && !rules.setup.guard.is_empty();
         match self.world.replicas[r].position {
-            Position::AtEnter { .. } => self.work(rules, r)?,
-            Position::AtEffect { .. } if is_ledger_locked => return None,
-            Position::AtEffect { epoch, within } => self.pay(rules, r, epoch, within.is_some()),
+            AttemptStage::AtEnter { .. } => self.work(rules, r)?,
+            AttemptStage::AtEffect { .. } if is_ledger_locked => return None,
+            AttemptStage::AtEffect { epoch, within } => self.pay(rules, r, epoch, within.is_some()),
             _ if is_ledger_locked && self.gate(rules, r) == Some(Gate::Send(Some(CommandName::Publish))) => {
                 return None;
             }
@@ -137,8 +137,8 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         Some(())
     }
 
-    fn work(&mut self, rules: &Rules<S>, r: usize) -> Option<()> {
-        let is_working = |state: &Self| state.world.replicas[r].position == Position::Working;
+    fn work(&mut self, rules: &ModelRules<S>, r: usize) -> Option<()> {
+        let is_working = |state: &Self| state.world.replicas[r].position == AttemptStage::Working;
         rules.take_step(&mut self.world, ModelStep::Enter(r))?;
         self.had_two_holders |= self.world.inside() == 2 && self.payments == 0;
         let end = self.world.now.plus(rules.setup.work_ms);
@@ -159,7 +159,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
 
     /// Delivers replica `r`'s payment to the simulated sink. Unlike the sinks in `crate::model`, this one
     /// applies the configured guards, reports rejections to the replica, and supports transactions.
-    fn pay(&mut self, rules: &Rules<S>, r: usize, epoch: Option<u64>, is_in_session: bool) {
+    fn pay(&mut self, rules: &ModelRules<S>, r: usize, epoch: Option<u64>, is_in_session: bool) {
         let own = self.world.replicas[r].taken.clone().unwrap_or_else(|| slot(self.slot));
         let current_epoch = S::Op::epoch(&self.world.store, &S::info().scope.lock_of(&own));
         let seen = SinkState { highest_epoch: self.highest_epoch, current_epoch, effects_of_slot: self.payments };
@@ -178,7 +178,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         };
         self.is_marked_done |= answer.is_ignored_repeat();
         self.activities.push(activity);
-        self.world.replicas[r].position = Position::Nowhere;
+        self.world.replicas[r].position = AttemptStage::Nowhere;
         rules.feed(&mut self.world, r, Input::EffectSent { attempt: rules.attempt(r) });
         rules.feed(&mut self.world, r, Input::EffectAnswered { attempt: rules.attempt(r), answer });
     }
@@ -194,14 +194,14 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 
     /// When replica `r`'s next timer is due. `None` if there is none, or if the replica is dead, paused or blocked.
-    fn timer(&self, rules: &Rules<S>, r: usize) -> Option<At> {
+    fn timer(&self, rules: &ModelRules<S>, r: usize) -> Option<At> {
         let replica = &self.world.replicas[r];
-        let is_blocked = rules.setup.handler.blocks() && replica.position == Position::Working;
+        let is_blocked = rules.setup.handler.blocks() && replica.position == AttemptStage::Working;
         replica.strategy.next_timer().filter(|_| replica.alive && !self.paused[r] && !is_blocked)
     }
 
     /// Moves the clock to `end`, and fires the timers on the way.
-    pub fn pass_time(&mut self, rules: &Rules<S>, end: At) {
+    pub fn pass_time(&mut self, rules: &ModelRules<S>, end: At) {
         for _ in 0..MAX_STEPS {
             let timers = (0..NAMES.len()).filter_map(|r| Some((self.timer(rules, r)?, r)));
             let Some((at, r)) = timers.min().filter(|(at, _)| *at <= end) else { break };
@@ -217,7 +217,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         self.set_clock(rules, end);
     }
 
-    fn set_clock(&mut self, rules: &Rules<S>, at: At) {
+    fn set_clock(&mut self, rules: &ModelRules<S>, at: At) {
         let (now, had_session) = (at.max(self.world.now), [0, 1].map(|r| self.has_session(r)));
         rules.set_clock(&mut self.world, now);
         for (r, had_session) in had_session.into_iter().enumerate() {
@@ -233,7 +233,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         self.world.in_flight.keys().copied().filter(|id| id.replica == r).collect()
     }
 
-    fn deliver_ungated(&mut self, rules: &Rules<S>) {
+    fn deliver_ungated(&mut self, rules: &ModelRules<S>) {
         for _ in 0..MAX_STEPS {
             let next = self.world.in_flight.iter().find(|(_, message)| closed_gate(rules, message).is_none());
             let Some((&id, _)) = next else { break };
@@ -242,9 +242,9 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
         self.uncommitted = [0, 1].map(|r| self.uncommitted[r].filter(|_| self.has_session(r)));
     }
 
-    fn deliver(&mut self, rules: &Rules<S>, id: MessageId) {
+    fn deliver(&mut self, rules: &ModelRules<S>, id: MessageId) {
         let Some(mut message) = self.world.in_flight.remove(&id) else { return };
-        if let Message::Command { op, sent, .. } = &mut message {
+        if let ModelMessage::Command { op, sent, .. } = &mut message {
             if !op.can_arrive(&self.world.store, self.world.now) {
                 return self.fail(rules, id, Reply::Unknown);
             }
@@ -261,7 +261,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 
     /// Fails a command with `reply`, without delivering the command to its store.
-    fn fail(&mut self, rules: &Rules<S>, id: MessageId, reply: Reply) {
+    fn fail(&mut self, rules: &ModelRules<S>, id: MessageId, reply: Reply) {
         self.world.in_flight.remove(&id);
         if let Some(command) = id.command {
             let input = Input::Reply { command, sent: self.world.now, reply };
@@ -270,7 +270,7 @@ impl<S: Strategy<Op: ModelCommand>> State<S> {
     }
 }
 
-fn closed_gate<S: Strategy>(rules: &Rules<S>, message: &Message<S::Op>) -> Option<Gate> {
-    let Message::Command { op, retry, .. } = message else { return None };
+fn closed_gate<S: Strategy>(rules: &ModelRules<S>, message: &ModelMessage<S::Op>) -> Option<Gate> {
+    let ModelMessage::Command { op, retry, .. } = message else { return None };
     Some(Gate::Send(Some(op.wire().name.to_owned()))).filter(|gate| rules.setup.gated.closed_at(gate, *retry))
 }

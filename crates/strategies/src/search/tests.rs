@@ -12,7 +12,7 @@ fn setup(strategy: &str, guard: &[Guard], sink: SinkName) -> Setup {
 }
 
 fn counterexample(setup: &Setup, harm: Harm) -> Option<Counterexample> {
-    search(&Scope::of(setup).unwrap(), harm, &|_| false).unwrap().counterexample
+    search(&SearchScope::of(setup).unwrap(), harm, &|_| false).unwrap().counterexample
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn strategy_variant_guard_and_sink_decide_which_harm_is_possible() {
 #[test]
 fn work_longer_than_the_lease_is_lost_without_a_fault_unless_the_lease_is_renewed() {
     let long = Setup { lease_ms: 20_000, work_ms: 60_000, ..setup("pg-lease", &[], Bank) };
-    assert!(Scope::of(&long).unwrap().describe().concat().contains("lease 3000 ms, work 6000 ms"));
+    assert!(SearchScope::of(&long).unwrap().describe().concat().contains("lease 3000 ms, work 6000 ms"));
     assert!(counterexample(&long, Harm::Lost).unwrap().moves.iter().all(|text| text.contains("stops working")));
     assert!(
         counterexample(&Setup { renew: true, ..long }, Harm::Lost).unwrap().moves.contains(&"A crashes.".to_owned())
@@ -86,7 +86,7 @@ fn a_kept_lock_is_paid_twice_only_by_a_replica_that_comes_after_the_minimum() {
         assert_eq!(found.moves.len(), 3, "{strategy}: {:#?}", found.moves);
         assert_eq!(found.scenario.setup.lock_at_least_ms, 1000);
     }
-    assert!(matches!(Scope::of(&keeping("pg-advisory")), Err(SearchError::Minimum(_))));
+    assert!(matches!(SearchScope::of(&keeping("pg-advisory")), Err(SearchError::Minimum(_))));
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn every_strategy_and_variant_has_a_counterexample_that_is_a_valid_scenario() {
 
 #[test]
 fn a_stopped_search_claims_only_the_depth_that_it_finished() {
-    let scope = Scope::of(&setup("pg-lease", &[], Bank)).unwrap();
+    let scope = SearchScope::of(&setup("pg-lease", &[], Bank)).unwrap();
     let summary = search(&scope, Harm::TwoHolders, &|states| states > 0).unwrap().summary();
     assert!(summary.contains("up to 1 moves; longer sequences were not checked"), "{summary}");
 }

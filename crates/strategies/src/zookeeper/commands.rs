@@ -4,8 +4,8 @@ use domain::event::CommandName;
 use domain::ids::{At, Token};
 use domain::strategy::zookeeper::*;
 
-use crate::contract::{Language, Param, Reply, Wire};
-use crate::recipe::{Action, Request, found, int, nothing, text};
+use crate::contract::{Language, Param, Reply, WireCommand};
+use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
 use crate::wait_queue::WaitQueue;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -37,10 +37,10 @@ fn name_of((number, token): (&u64, &Token)) -> Param {
     text(format!("{token}-{:010}", number - 1))
 }
 
-impl Action for ZnodeAction {
+impl RecipeAction for ZnodeAction {
     type Store = WaitQueue;
 
-    fn wire(&self, Request { lock, token, .. }: &Request) -> Wire {
+    fn wire(&self, RecipeRequest { lock, token, .. }: &RecipeRequest) -> WireCommand {
         let (name, text, params) = match self {
             Self::Connect { timeout_ms } => (CommandName::Begin, CONNECT, vec![int(*timeout_ms)]),
             Self::Ensure => (CommandName::Ensure, ENSURE, vec![text(lock)]),
@@ -52,10 +52,10 @@ impl Action for ZnodeAction {
             Self::Release => (CommandName::Release, CLOSE, Vec::new()),
             Self::Rollback => (CommandName::Rollback, CLOSE, Vec::new()),
         };
-        Wire { name, language: Language::ZooKeeper, text, params }
+        WireCommand { name, language: Language::ZooKeeper, text, params }
     }
 
-    fn apply(&self, Request { token, .. }: &Request, line: &mut WaitQueue, now: At) -> Reply {
+    fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, line: &mut WaitQueue, now: At) -> Reply {
         line.drop_expired(now);
         match self {
             Self::Connect { timeout_ms } => {

@@ -7,7 +7,9 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::zookeeper::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
-use crate::recipe::{AcquireResult, Ending, Next, Recipe, RecipeMachine, lock_session, took_effect, values};
+use crate::recipe::{
+    AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session, took_effect, values,
+};
 use crate::zookeeper::ZnodeAction;
 
 pub type ZooKeeper = RecipeMachine<NodeRecipe>;
@@ -31,18 +33,18 @@ pub struct NodeRecipe {
 }
 
 impl NodeRecipe {
-    fn find_place(&mut self, answer: &AcquireResult) -> Next<ZnodeAction> {
+    fn find_place(&mut self, answer: &AcquireResult) -> NextStep<ZnodeAction> {
         let names =
             values(answer.reply).iter().filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None });
         if !names.clone().any(|name| *name == self.node) && self.variant != Some(OLD_NODE) {
-            return Next::Failed(Why::SessionExpired);
+            return NextStep::Failed(Why::SessionExpired);
         }
         match names.filter(|name| parse_node(name) < parse_node(&self.node)).max_by_key(|name| parse_node(name)) {
             Some(before) => {
                 self.before.clone_from(before);
-                Next::Busy(Why::Busy)
+                NextStep::Busy(Why::Busy)
             }
-            None => Next::Granted { since: answer.sent, epoch: Some(self.zxid), slot: None },
+            None => NextStep::Granted { since: answer.sent, epoch: Some(self.zxid), slot: None },
         }
     }
 }
@@ -74,8 +76,8 @@ impl Recipe for NodeRecipe {
         }
     }
 
-    fn next(&mut self, action: &ZnodeAction, answer: &AcquireResult) -> Next<ZnodeAction> {
-        Next::Send(match (action, took_effect(answer.reply), values(answer.reply)) {
+    fn next(&mut self, action: &ZnodeAction, answer: &AcquireResult) -> NextStep<ZnodeAction> {
+        NextStep::Send(match (action, took_effect(answer.reply), values(answer.reply)) {
             (ZnodeAction::Connect { .. }, Some(true), [Param::Int(granted_ms)]) => {
                 self.session_ms = self.lease_ms.min(granted_ms.unsigned_abs());
                 if self.node.is_empty() { ZnodeAction::Ensure } else { ZnodeAction::Look }
@@ -96,12 +98,12 @@ impl Recipe for NodeRecipe {
             (ZnodeAction::Look, ..) if self.variant == Some(OLD_NODE) => {
                 ZnodeAction::Connect { timeout_ms: self.lease_ms }
             }
-            (ZnodeAction::Wait { .. }, Some(true), _) => return Next::Busy(Why::Busy),
+            (ZnodeAction::Wait { .. }, Some(true), _) => return NextStep::Busy(Why::Busy),
             // The watched node is gone, or the connection was lost. The session may still exist, so list the nodes
             // again.
             (ZnodeAction::Wait { .. } | ZnodeAction::WaitForAny { .. }, ..) => ZnodeAction::Look,
-            (_, Some(false), _) => return Next::Failed(Why::SessionExpired),
-            _ => return Next::after_error(answer.reply),
+            (_, Some(false), _) => return NextStep::Failed(Why::SessionExpired),
+            _ => return NextStep::after_error(answer.reply),
         })
     }
 
@@ -113,7 +115,7 @@ impl Recipe for NodeRecipe {
         ZnodeAction::Renew { node: self.node.clone() }
     }
 
-    fn release(&self, ending: Ending) -> Option<ZnodeAction> {
-        Some(if ending == Ending::NotGranted { ZnodeAction::Rollback } else { ZnodeAction::Release })
+    fn release(&self, ending: AttemptProgress) -> Option<ZnodeAction> {
+        Some(if ending == AttemptProgress::NotGranted { ZnodeAction::Rollback } else { ZnodeAction::Release })
     }
 }

@@ -16,19 +16,19 @@ use strategies::{Input, Op, Output, Strategy};
 
 /// The point at which a replica stops and waits.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Stop {
+pub enum StopPoint {
     Nowhere,
     Working,
     Effect,
 }
 
-struct Replica {
+struct CaseReplica {
     strategy: PgLease,
     stubborn: bool,
     n: u32,
     attempt: Option<(AttemptId, Slot)>,
     outputs: VecDeque<Output<LeaseStatement>>,
-    stop: Stop,
+    stop: StopPoint,
     at_work: bool,
     paused: bool,
     cut: bool,
@@ -37,15 +37,15 @@ struct Replica {
 }
 
 #[derive(Default)]
-pub struct Lab {
+pub struct ModelLab {
     now: u64,
     store: LeaseTables,
-    replicas: BTreeMap<String, Replica>,
+    replicas: BTreeMap<String, CaseReplica>,
     events: Vec<Event>,
     next_us: u64,
 }
 
-impl Lab {
+impl ModelLab {
     pub fn add(&mut self, name: &str, setup: &Setup) {
         self.add_with(name, setup, |strategy| strategy);
     }
@@ -54,13 +54,13 @@ impl Lab {
         let own = setup.of_replica(name);
         let (_, variant) = find(&own.strategy).unwrap();
         let strategy = change(PgLease::new(&own, variant.map(|variant| variant.name), &setup.host_of(name)));
-        let replica = Replica {
+        let replica = CaseReplica {
             strategy,
             stubborn: own.handler.is_stubborn(),
             n: 0,
             attempt: None,
             outputs: VecDeque::new(),
-            stop: Stop::Nowhere,
+            stop: StopPoint::Nowhere,
             at_work: false,
             paused: false,
             cut: false,
@@ -70,7 +70,7 @@ impl Lab {
     }
 
     /// Tells replica `name` that slot number `slot` is due, and runs the replica until it reaches `stop`.
-    pub fn fire(&mut self, name: &str, slot: i64, stop: Stop) {
+    pub fn fire(&mut self, name: &str, slot: i64, stop: StopPoint) {
         let slot = Slot { schedule: "s".to_owned(), fire_ms: slot };
         let replica = self.of(name);
         replica.n += 1;
@@ -89,7 +89,7 @@ impl Lab {
     /// Lets a replica finish its attempt.
     pub fn finish(&mut self, name: &str) {
         let replica = self.of(name);
-        replica.stop = Stop::Nowhere;
+        replica.stop = StopPoint::Nowhere;
         match replica.attempt.clone() {
             Some((attempt, _)) if replica.at_work => {
                 replica.at_work = false;
@@ -137,7 +137,7 @@ impl Lab {
         judge.verdict()
     }
 
-    fn of(&mut self, name: &str) -> &mut Replica {
+    fn of(&mut self, name: &str) -> &mut CaseReplica {
         self.replicas.get_mut(name).unwrap()
     }
 
@@ -152,7 +152,7 @@ impl Lab {
     fn perform(&mut self, name: &str) {
         while let Some(output) = self.of(name).outputs.pop_front() {
             if let Output::Effect { attempt, epoch, not_after, within } = &output
-                && self.of(name).stop == Stop::Effect
+                && self.of(name).stop == StopPoint::Effect
                 && !over(*not_after, self.now)
             {
                 // Hold the effect back and remove its deadline, because a real replica does not check the deadline
@@ -191,7 +191,7 @@ impl Lab {
                 self.record(name, Kind::Entered { attempt: attempt.clone(), lock, epoch });
                 self.of(name).at_work = true;
                 self.feed(name, Input::Entered { attempt });
-                if self.of(name).stop != Stop::Working {
+                if self.of(name).stop != StopPoint::Working {
                     self.work_ends(name, WorkEnd::Done);
                 }
             }

@@ -7,7 +7,7 @@ mod lab;
 use domain::judge::Verdict;
 use domain::machine::Outcome;
 use domain::setup::{Handler, ReplicaSetup, Setup};
-use lab::{Lab, Stop, setup};
+use lab::{ModelLab, StopPoint, setup};
 
 /// Returns the counts of overlaps, stale effects and releases by a non-owner, and the maximum effects per slot.
 fn figures(verdict: &Verdict) -> [usize; 4] {
@@ -23,8 +23,8 @@ fn figures(verdict: &Verdict) -> [usize; 4] {
     ]
 }
 
-fn lab_with_replicas(setup: &Setup) -> Lab {
-    let mut lab = Lab::default();
+fn lab_with_replicas(setup: &Setup) -> ModelLab {
+    let mut lab = ModelLab::default();
     for name in &setup.replicas {
         lab.add(name, setup);
     }
@@ -32,12 +32,12 @@ fn lab_with_replicas(setup: &Setup) -> Lab {
 }
 
 /// Replica A works for longer than its lease while replica B waits for the lock.
-fn work_past_lease(setup: Setup) -> Lab {
+fn work_past_lease(setup: Setup) -> ModelLab {
     let mut lab = lab_with_replicas(&setup);
     lab.elapse(1000);
-    lab.fire("A", 1, Stop::Working);
+    lab.fire("A", 1, StopPoint::Working);
     lab.elapse(500);
-    lab.fire("B", 2, Stop::Working);
+    lab.fire("B", 2, StopPoint::Working);
     lab.elapse(3000);
     lab
 }
@@ -74,12 +74,12 @@ fn c01_a_cooperative_handler_stops_and_a_renewed_lease_lasts() {
 fn c02_a_clock_that_is_ahead_overlaps_only_with_the_replicas_clock() {
     for (strategy, overlaps) in [("pg-lease", 0), ("pg-lease/replica-clock", 1)] {
         let setup = setup(strategy);
-        let mut lab = Lab::default();
+        let mut lab = ModelLab::default();
         lab.add("A", &setup);
         lab.add_with("B", &setup, |b| b.with_clock_ahead(4000));
         lab.elapse(1000);
-        lab.fire("A", 1, Stop::Working);
-        lab.fire("B", 1, Stop::Working);
+        lab.fire("A", 1, StopPoint::Working);
+        lab.fire("B", 1, StopPoint::Working);
         lab.elapse(10);
         assert_eq!(lab.end().overlaps.len(), overlaps, "{strategy}");
     }
@@ -88,9 +88,9 @@ fn c02_a_clock_that_is_ahead_overlaps_only_with_the_replicas_clock() {
 #[test]
 fn c04_a_lock_does_not_prevent_a_second_effect_of_a_slot() {
     let mut lab = lab_with_replicas(&setup("pg-lease"));
-    lab.fire("A", 1, Stop::Nowhere);
+    lab.fire("A", 1, StopPoint::Nowhere);
     lab.elapse(300);
-    lab.fire("B", 1, Stop::Nowhere);
+    lab.fire("B", 1, StopPoint::Nowhere);
     assert_eq!(figures(&lab.end()), [0, 0, 0, 2]);
 }
 
@@ -101,7 +101,7 @@ fn c09_c10_a_late_release_frees_a_foreign_lock_only_without_the_owner_check() {
         let mut lab = work_past_lease(stubborn(strategy));
         lab.finish("A");
         lab.elapse(10);
-        lab.fire("C", 3, Stop::Working);
+        lab.fire("C", 3, StopPoint::Working);
         lab.elapse(10);
         lab.finish("B");
         let verdict = lab.end();
@@ -116,8 +116,8 @@ fn c11_two_processes_with_one_host_name_overlap_only_with_the_host_token() {
         let host = ReplicaSetup { host: Some("worker".to_owned()), ..ReplicaSetup::default() };
         let replica = [("A".to_owned(), host.clone()), ("B".to_owned(), host)].into();
         let mut lab = lab_with_replicas(&Setup { replica, renew: true, ..setup(strategy) });
-        lab.fire("A", 1, Stop::Working);
-        lab.fire("B", 1, Stop::Working);
+        lab.fire("A", 1, StopPoint::Working);
+        lab.fire("B", 1, StopPoint::Working);
         lab.elapse(5000);
         let verdict = lab.end();
         assert_eq!(verdict.overlaps.len(), overlaps, "{strategy}");
@@ -131,8 +131,8 @@ fn c12_a_timeout_is_not_a_grant() {
     for (strategy, overlaps) in [("pg-lease", 0), ("pg-lease/timeout-as-granted", 1)] {
         let mut lab = lab_with_replicas(&setup(strategy));
         lab.cut("A", true);
-        lab.fire("A", 1, Stop::Working);
-        lab.fire("B", 1, Stop::Working);
+        lab.fire("A", 1, StopPoint::Working);
+        lab.fire("B", 1, StopPoint::Working);
         lab.elapse(500);
         lab.finish("B");
         lab.elapse(6000);
@@ -149,9 +149,9 @@ fn c12_a_timeout_is_not_a_grant() {
 fn c17_a_holder_that_cannot_reach_the_store_stops() {
     for (strategy, overlaps, outcome) in [("pg-lease", 0, Outcome::Lost), ("pg-lease/leads-on", 1, Outcome::Open)] {
         let mut lab = lab_with_replicas(&Setup { renew: true, acquire_timeout_ms: 20_000, ..setup(strategy) });
-        lab.fire("A", 1, Stop::Working);
+        lab.fire("A", 1, StopPoint::Working);
         lab.elapse(1500);
-        lab.fire("B", 2, Stop::Working);
+        lab.fire("B", 2, StopPoint::Working);
         lab.cut("A", true);
         lab.elapse(10_000);
         let verdict = lab.end();
@@ -164,9 +164,9 @@ fn c17_a_holder_that_cannot_reach_the_store_stops() {
 #[test]
 fn a_pause_after_the_last_check_overlaps_under_any_lease() {
     let mut lab = lab_with_replicas(&Setup { acquire_timeout_ms: 20_000, ..setup("pg-lease") });
-    lab.fire("A", 1, Stop::Effect);
+    lab.fire("A", 1, StopPoint::Effect);
     lab.pause("A", true);
-    lab.fire("B", 1, Stop::Nowhere);
+    lab.fire("B", 1, StopPoint::Nowhere);
     lab.elapse(4000);
     lab.pause("A", false);
     lab.finish("A");

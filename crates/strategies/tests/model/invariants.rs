@@ -4,13 +4,13 @@ use domain::guard::Guard;
 use strategies::Strategy;
 use strategies::model::world::World;
 
-use crate::lab::Lab;
+use crate::lab::ModelCheck;
 
 /// Generates one function per invariant: its name, its description in reports, and the condition on each state.
 macro_rules! invariants {
     ($($name:ident $description:literal |$world:ident| $holds:expr;)*) => {$(
         pub fn $name<S: Strategy>() -> crate::lab::Invariant<S> {
-            fn holds<S: Strategy>(_: &Lab<S>, $world: &World<S>) -> bool {
+            fn holds<S: Strategy>(_: &ModelCheck<S>, $world: &World<S>) -> bool {
                 $holds
             }
             ($description, holds)

@@ -3,18 +3,18 @@
 use domain::setup::Setup;
 use stateright::{Model, Property};
 use strategies::Strategy;
-use strategies::model::rules::Rules;
+use strategies::model::rules::ModelRules;
 pub use strategies::model::rules::{Bounds, NodeFault};
 use strategies::model::world::{ModelStep, World};
 
 use crate::report::Checkable;
 
 /// An invariant's description, paired with the predicate that must hold in every state.
-pub type Invariant<S> = (&'static str, fn(&Lab<S>, &World<S>) -> bool);
+pub type Invariant<S> = (&'static str, fn(&ModelCheck<S>, &World<S>) -> bool);
 
 /// The input of one model check: strategies, bounds and invariants.
 #[derive(Clone)]
-pub struct Lab<S: Strategy> {
+pub struct ModelCheck<S: Strategy> {
     /// The initial state machine of each replica.
     pub strategies: [S; 2],
     /// The run's configuration. The model reads only its lease and job handler settings.
@@ -23,13 +23,13 @@ pub struct Lab<S: Strategy> {
     pub invariants: Vec<Invariant<S>>,
 }
 
-impl<S: Strategy> Lab<S> {
-    pub fn rules(&self) -> Rules<'_, S> {
-        Rules { strategies: &self.strategies, setup: &self.setup, bounds: &self.bounds }
+impl<S: Strategy> ModelCheck<S> {
+    pub fn rules(&self) -> ModelRules<'_, S> {
+        ModelRules { strategies: &self.strategies, setup: &self.setup, bounds: &self.bounds }
     }
 }
 
-impl<S: Checkable> Model for Lab<S> {
+impl<S: Checkable> Model for ModelCheck<S> {
     type State = World<S>;
     type Action = ModelStep;
 

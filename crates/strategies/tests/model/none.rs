@@ -5,7 +5,7 @@ use strategies::Strategy;
 use strategies::none::NoLock;
 
 use crate::invariants::{no_effect_without_epochs, one_effect, one_effect_under_unique_slot, sections_never_overlap};
-use crate::lab::{Bounds, Lab};
+use crate::lab::{Bounds, ModelCheck};
 use crate::report::check;
 
 #[test]
@@ -14,6 +14,6 @@ fn none_overlaps_without_pauses_and_only_unique_slot_helps() {
     let strategy = NoLock::new(&setup, None, "A");
     let strategies = [strategy.clone(), strategy];
     let invariants = vec![one_effect_under_unique_slot(), no_effect_without_epochs()];
-    let lab = Lab { strategies, setup, bounds: Bounds { last_moment: 1, ..Bounds::no_pauses() }, invariants };
+    let lab = ModelCheck { strategies, setup, bounds: Bounds { last_moment: 1, ..Bounds::no_pauses() }, invariants };
     check("none", lab, &[sections_never_overlap, one_effect]);
 }

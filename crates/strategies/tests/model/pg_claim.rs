@@ -9,14 +9,14 @@ use strategies::Strategy;
 use strategies::pg_claim::PgClaim;
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Invariant, Lab};
+use crate::lab::{Bounds, Invariant, ModelCheck};
 use crate::report::check;
 
-fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<PgClaim>>) -> Lab<PgClaim> {
+fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<PgClaim>>) -> ModelCheck<PgClaim> {
     let strategy = "pg-claim".into();
     let setup = Setup { strategy, lease_ms: 2, margin_ms: 1, store_timeout_ms: 1, ..Setup::default() };
     let strategies = ["A", "B"].map(|host| PgClaim::new(&setup, variant, host));
-    Lab { strategies, setup, bounds: Bounds { last_moment: 3, ..bounds }, invariants }
+    ModelCheck { strategies, setup, bounds: Bounds { last_moment: 3, ..bounds }, invariants }
 }
 
 pub fn slot_ends_once() -> Invariant<PgClaim> {

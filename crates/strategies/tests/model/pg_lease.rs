@@ -9,7 +9,7 @@ use strategies::Strategy;
 use strategies::pg_lease::PgLease;
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Invariant, Lab};
+use crate::lab::{Bounds, Invariant, ModelCheck};
 use crate::report::check;
 
 const LEASE: u64 = 3;
@@ -19,15 +19,15 @@ fn setup() -> Setup {
 }
 
 /// Returns a model with pauses, crashes and lost messages.
-fn lab(setup: Setup, variant: Option<&'static str>, invariants: Vec<Invariant<PgLease>>) -> Lab<PgLease> {
+fn lab(setup: Setup, variant: Option<&'static str>, invariants: Vec<Invariant<PgLease>>) -> ModelCheck<PgLease> {
     let hosts = if variant == Some("host-token") { ["host", "host"] } else { ["A", "B"] };
     let strategies = hosts.map(|host| PgLease::new(&setup, variant, host));
-    Lab { strategies, setup, bounds: Bounds::paused(3), invariants }
+    ModelCheck { strategies, setup, bounds: Bounds::paused(3), invariants }
 }
 
 /// Returns a model without pauses. Messages may still be lost, and one replica may crash.
-fn no_pauses(setup: Setup, variant: Option<&'static str>, invariants: Vec<Invariant<PgLease>>) -> Lab<PgLease> {
-    Lab { bounds: Bounds::no_pauses(), ..lab(setup, variant, invariants) }
+fn no_pauses(setup: Setup, variant: Option<&'static str>, invariants: Vec<Invariant<PgLease>>) -> ModelCheck<PgLease> {
+    ModelCheck { bounds: Bounds::no_pauses(), ..lab(setup, variant, invariants) }
 }
 
 /// The `max-seen` guard accepts a stale effect that arrives before the newer one, while `current-epoch` rejects all

@@ -9,10 +9,10 @@ use strategies::Strategy;
 use strategies::pg_row_lock::PgRowLock;
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Invariant, Lab};
+use crate::lab::{Bounds, Invariant, ModelCheck};
 use crate::report::check;
 
-fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<PgRowLock>>) -> Lab<PgRowLock> {
+fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<PgRowLock>>) -> ModelCheck<PgRowLock> {
     lab_of(Handler::Cooperative, bounds, variant, invariants)
 }
 
@@ -21,11 +21,11 @@ fn lab_of(
     bounds: Bounds,
     variant: Option<&'static str>,
     invariants: Vec<Invariant<PgRowLock>>,
-) -> Lab<PgRowLock> {
+) -> ModelCheck<PgRowLock> {
     let strategy = "pg-row-lock".into();
     let setup = Setup { strategy, lease_ms: 1, margin_ms: 1, store_timeout_ms: 1, handler, ..Setup::default() };
     let strategies = ["A", "B"].map(|host| PgRowLock::new(&setup, variant, host));
-    Lab { strategies, setup, bounds: Bounds { last_moment: 3, ..bounds }, invariants }
+    ModelCheck { strategies, setup, bounds: Bounds { last_moment: 3, ..bounds }, invariants }
 }
 
 /// Postgres closes a paused holder's connection after the idle-transaction timeout, which releases the lock.

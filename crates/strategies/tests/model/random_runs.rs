@@ -20,7 +20,7 @@ use strategies::redlock::Redlock;
 use strategies::{Input, Param, Reply};
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Invariant, Lab};
+use crate::lab::{Bounds, Invariant, ModelCheck};
 use crate::pg_claim::slot_ends_once;
 use crate::report::Checkable;
 
@@ -75,7 +75,7 @@ fn random_runs_hold<S: Checkable>(setup: Setup, moment_ms: u64, own_invariants: 
         let strategies = ["A", "B"].map(|host| S::new(&setup, None, host));
         let bounds = Bounds { last_moment: 12, moment_ms, no_pauses: variation.no_pauses, ..Bounds::no_pauses() };
         let invariants = [&invariants_for(variation)[..], own_invariants].concat();
-        let world = random_run(&Lab { strategies, setup, bounds, invariants }, &choices)?;
+        let world = random_run(&ModelCheck { strategies, setup, bounds, invariants }, &choices)?;
         entered.set(entered.get() + u32::from(world.observed.latest.is_some()));
         Ok(())
     };
@@ -84,7 +84,7 @@ fn random_runs_hold<S: Checkable>(setup: Setup, moment_ms: u64, own_invariants: 
     assert!(entered.get() > RUNS / 2, "only {} runs reached a grant", entered.get());
 }
 
-fn random_run<S: Checkable>(lab: &Lab<S>, choices: &[u16]) -> Result<World<S>, TestCaseError> {
+fn random_run<S: Checkable>(lab: &ModelCheck<S>, choices: &[u16]) -> Result<World<S>, TestCaseError> {
     let mut world = lab.init_states().remove(0);
     for choice in choices {
         let mut steps = Vec::new();

@@ -13,7 +13,7 @@ use strategies::redis_queue::RedisQueue;
 use strategies::zookeeper::ZooKeeper;
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Invariant, Lab};
+use crate::lab::{Bounds, Invariant, ModelCheck};
 use crate::report::{Checkable, check};
 
 const STEP_MS: u64 = 1000;
@@ -30,10 +30,10 @@ fn lab<S: Checkable>(
     variant: Option<&'static str>,
     bounds: Bounds,
     invariants: Vec<Invariant<S>>,
-) -> Lab<S> {
+) -> ModelCheck<S> {
     let patient = Setup { acquire_timeout_ms: 2 * STEP_MS, ..setup.clone() };
     let strategies = [&setup, &patient].map(|setup| S::new(setup, variant, "host"));
-    Lab { strategies, setup, bounds: Bounds { moment_ms: STEP_MS, last_moment: 2, ..bounds }, invariants }
+    ModelCheck { strategies, setup, bounds: Bounds { moment_ms: STEP_MS, last_moment: 2, ..bounds }, invariants }
 }
 
 /// Checks that critical sections overlap only after a pause, and that the `current-epoch` guard then rejects the stale

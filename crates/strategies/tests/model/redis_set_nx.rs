@@ -10,7 +10,7 @@ use strategies::Strategy;
 use strategies::redis_set_nx::RedisSetNx;
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Invariant, Lab, NodeFault};
+use crate::lab::{Bounds, Invariant, ModelCheck, NodeFault};
 use crate::report::check;
 
 const LEASE: u64 = 3;
@@ -21,7 +21,11 @@ fn setup() -> Setup {
     Setup { strategy, lease_ms: LEASE, margin_ms: MARGIN, store_timeout_ms: 1, ..Setup::default() }
 }
 
-fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<RedisSetNx>>) -> Lab<RedisSetNx> {
+fn lab(
+    bounds: Bounds,
+    variant: Option<&'static str>,
+    invariants: Vec<Invariant<RedisSetNx>>,
+) -> ModelCheck<RedisSetNx> {
     lab_of(setup(), bounds, variant, invariants)
 }
 
@@ -30,14 +34,14 @@ fn lab_of(
     bounds: Bounds,
     variant: Option<&'static str>,
     invariants: Vec<Invariant<RedisSetNx>>,
-) -> Lab<RedisSetNx> {
+) -> ModelCheck<RedisSetNx> {
     let hosts = if variant == Some("host-token") { ["host", "host"] } else { ["A", "B"] };
     let strategies = hosts.map(|host| RedisSetNx::new(&setup, variant, host));
-    Lab { strategies, setup, bounds, invariants }
+    ModelCheck { strategies, setup, bounds, invariants }
 }
 
 /// A model in which the lock holder may pause until after its lease expires.
-pub fn paused() -> Lab<RedisSetNx> {
+pub fn paused() -> ModelCheck<RedisSetNx> {
     lab(
         Bounds::paused(4),
         None,
@@ -46,7 +50,7 @@ pub fn paused() -> Lab<RedisSetNx> {
 }
 
 /// A model in which the Redis node loses its data and is back online at once. Replicas never pause.
-pub fn memory_loss() -> Lab<RedisSetNx> {
+pub fn memory_loss() -> ModelCheck<RedisSetNx> {
     lab(Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }), None, vec![only_own_lock_changes()])
 }
 

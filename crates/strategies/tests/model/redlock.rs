@@ -12,7 +12,7 @@ use strategies::Strategy;
 use strategies::redlock::Redlock;
 
 use crate::invariants::*;
-use crate::lab::{Bounds, Invariant, Lab, NodeFault};
+use crate::lab::{Bounds, Invariant, ModelCheck, NodeFault};
 use crate::report::check;
 
 const LEASE: u64 = 6;
@@ -32,7 +32,7 @@ fn faulty(fault: NodeFault) -> Bounds {
     bare_quorum(Bounds::faulty(fault))
 }
 
-fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<Redlock>>) -> Lab<Redlock> {
+fn lab(bounds: Bounds, variant: Option<&'static str>, invariants: Vec<Invariant<Redlock>>) -> ModelCheck<Redlock> {
     lab_of(setup(), bounds, variant, invariants)
 }
 
@@ -41,14 +41,14 @@ fn lab_of(
     bounds: Bounds,
     variant: Option<&'static str>,
     invariants: Vec<Invariant<Redlock>>,
-) -> Lab<Redlock> {
+) -> ModelCheck<Redlock> {
     let strategies = ["A", "B"].map(|host| Redlock::new(&setup, variant, host));
-    Lab { strategies, setup, bounds, invariants }
+    ModelCheck { strategies, setup, bounds, invariants }
 }
 
 /// A model in which the one node that both replicas reach loses its data and is back online at once. Replicas never
 /// pause.
-pub fn memory_loss() -> Lab<Redlock> {
+pub fn memory_loss() -> ModelCheck<Redlock> {
     lab(faulty(NodeFault::LosesKeys { node: 3, away_ms: 0 }), None, vec![only_own_lock_changes()])
 }
 

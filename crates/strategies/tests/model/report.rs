@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 use domain::setup::Setup;
 use stateright::{Checker, Model, Path};
 use strategies::model::command::ModelCommand;
-use strategies::model::world::{GUARDS, Message, MessageId, ModelStep, NAMES, World};
+use strategies::model::world::{GUARDS, MessageId, ModelMessage, ModelStep, NAMES, World};
 use strategies::{Op, Strategy};
 
-use crate::lab::{Invariant, Lab};
+use crate::lab::{Invariant, ModelCheck};
 use crate::scenario::{NotScriptable, ScenarioHeader, scenario_for};
 
 /// A strategy that the model can run.
@@ -17,11 +17,11 @@ impl<S: Strategy<Op: Sync + ModelCommand<Store: Send + Sync>> + Sync> Checkable 
 
 /// Checks that `lab.invariants` hold in all reachable states, and that each invariant in `violated` has a
 /// counterexample.
-pub fn check<S: Checkable>(name: &str, lab: Lab<S>, violated: &[fn() -> Invariant<S>]) {
+pub fn check<S: Checkable>(name: &str, lab: ModelCheck<S>, violated: &[fn() -> Invariant<S>]) {
     let right = lab.invariants.clone();
     let wrong = violated.iter().map(|invariant| invariant());
     if !right.is_empty() {
-        let checker = Lab { invariants: right.clone(), ..lab.clone() }.checker().threads(2).spawn_bfs().join();
+        let checker = ModelCheck { invariants: right.clone(), ..lab.clone() }.checker().threads(2).spawn_bfs().join();
         println!("{name}: {} states, {} of them different", checker.state_count(), checker.unique_state_count());
         for (invariant, _) in right {
             match checker.discovery(invariant) {
@@ -39,15 +39,18 @@ pub fn check<S: Checkable>(name: &str, lab: Lab<S>, violated: &[fn() -> Invarian
 }
 
 /// Finds a shortest counterexample. The search uses one invariant and one thread, so the result is deterministic.
-pub fn find_counterexample<S: Checkable>(lab: &Lab<S>, invariant: Invariant<S>) -> Option<Path<World<S>, ModelStep>> {
-    let checker = Lab { invariants: vec![invariant], ..lab.clone() }.checker().spawn_bfs().join();
+pub fn find_counterexample<S: Checkable>(
+    lab: &ModelCheck<S>,
+    invariant: Invariant<S>,
+) -> Option<Path<World<S>, ModelStep>> {
+    let checker = ModelCheck { invariants: vec![invariant], ..lab.clone() }.checker().spawn_bfs().join();
     println!("  {} states until a counterexample", checker.state_count());
     checker.discovery(invariant.0)
 }
 
 /// Renders a counterexample as a scenario file, or explains why that is impossible. Returns an empty string unless
 /// `PRINT_SCENARIOS` is set.
-fn as_scenario<S: Checkable>(lab: &Lab<S>, path: &Path<World<S>, ModelStep>) -> String {
+fn as_scenario<S: Checkable>(lab: &ModelCheck<S>, path: &Path<World<S>, ModelStep>) -> String {
     if std::env::var_os("PRINT_SCENARIOS").is_none() {
         return String::new();
     }
@@ -95,13 +98,13 @@ fn report<S: Checkable>(path: &Path<World<S>, ModelStep>) -> String {
 
 fn describe<S: Checkable>(step: &ModelStep, before: &World<S>) -> String {
     let message = |id: &MessageId| match before.in_flight.get(id) {
-        Some(Message::Command { op, .. }) => format!("{}'s {}", NAMES[id.replica], op.wire().name),
-        Some(Message::Reply { reply, .. }) => format!("the answer {reply:?} to {}", NAMES[id.replica]),
-        Some(Message::Effect { epoch: Some(epoch) }) => {
+        Some(ModelMessage::Command { op, .. }) => format!("{}'s {}", NAMES[id.replica], op.wire().name),
+        Some(ModelMessage::Reply { reply, .. }) => format!("the answer {reply:?} to {}", NAMES[id.replica]),
+        Some(ModelMessage::Effect { epoch: Some(epoch) }) => {
             format!("{}'s effect with epoch {epoch}", NAMES[id.replica])
         }
-        Some(Message::Effect { epoch: None }) => format!("{}'s effect", NAMES[id.replica]),
-        Some(Message::Close { .. }) => format!("the end of {}'s connection", NAMES[id.replica]),
+        Some(ModelMessage::Effect { epoch: None }) => format!("{}'s effect", NAMES[id.replica]),
+        Some(ModelMessage::Close { .. }) => format!("the end of {}'s connection", NAMES[id.replica]),
         None => "nothing".to_owned(),
     };
     match step {

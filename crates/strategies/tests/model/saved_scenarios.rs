@@ -11,7 +11,7 @@ use domain::setup::Setup;
 use scenario::Scenario;
 
 use crate::invariants::{no_stale_effect_during_overlap, sections_never_overlap};
-use crate::lab::{Invariant, Lab};
+use crate::lab::{Invariant, ModelCheck};
 use crate::report::{Checkable, find_counterexample};
 use crate::scenario::{ScenarioHeader, scenario_for};
 use crate::{redis_set_nx, redlock};
@@ -22,7 +22,7 @@ fn setup(strategy: &str) -> Setup {
     Setup { strategy, lease_ms: 6000, store_timeout_ms: 1000, node_timeout_ms: 300, ..Setup::default() }
 }
 
-fn matches_saved_scenario<S: Checkable>(lab: Lab<S>, invariant: fn() -> Invariant<S>, header: ScenarioHeader) {
+fn matches_saved_scenario<S: Checkable>(lab: ModelCheck<S>, invariant: fn() -> Invariant<S>, header: ScenarioHeader) {
     let path = find_counterexample(&lab, invariant()).expect("the invariant should have a counterexample");
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../scenarios/{}.toml", header.name));
     let scenario = scenario_for(&lab, &path, header).unwrap();

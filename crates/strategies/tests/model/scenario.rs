@@ -15,9 +15,9 @@ use domain::setup::Setup;
 use scenario::{Bound, Expect, Scenario, Step as ScriptStep};
 use stateright::{Model, Path};
 use strategies::Op;
-use strategies::model::world::{LOCK, Message, ModelStep, NAMES, Position, World};
+use strategies::model::world::{AttemptStage, LOCK, ModelMessage, ModelStep, NAMES, World};
 
-use crate::lab::{Lab, NodeFault};
+use crate::lab::{ModelCheck, NodeFault};
 use crate::report::Checkable;
 
 /// The timeout of each scenario step. For a step that waits for a lease to expire, the lease duration is added.
@@ -36,13 +36,13 @@ pub struct ScenarioHeader {
 }
 
 pub fn scenario_for<S: Checkable>(
-    lab: &Lab<S>,
+    lab: &ModelCheck<S>,
     path: &Path<World<S>, ModelStep>,
     header: ScenarioHeader,
 ) -> Result<Scenario, NotScriptable> {
     let ScenarioHeader { name, title, setup } = header;
     let mut world = lab.init_states().remove(0);
-    let mut script = Script {
+    let mut script = ScenarioBuilder {
         lab,
         setup,
         actions: Vec::new(),
@@ -89,18 +89,18 @@ fn expected<S: Checkable>(world: &World<S>, setup: &Setup) -> Expect {
     }
 }
 
-impl<S: Checkable> Lab<S> {
+impl<S: Checkable> ModelCheck<S> {
     /// Returns the step that replica `r` takes next if no further fault occurs.
     fn next_undisturbed_step(&self, world: &World<S>, r: usize) -> Option<ModelStep> {
         let arrives = world.in_flight.keys().find(|id| id.replica == r).map(|id| ModelStep::Arrive(*id));
-        let works = (world.replicas[r].position == Position::Working).then_some(ModelStep::Finish(r));
+        let works = (world.replicas[r].position == AttemptStage::Working).then_some(ModelStep::Finish(r));
         arrives.or_else(|| self.rules().own_step(world, r)).or(works)
     }
 }
 
 /// Builds a scenario's actions from the steps of a counterexample.
-struct Script<'l, S: Checkable> {
-    lab: &'l Lab<S>,
+struct ScenarioBuilder<'l, S: Checkable> {
+    lab: &'l ModelCheck<S>,
     setup: Setup,
     actions: Vec<Action>,
     /// The gate at which the script has left each replica.
@@ -111,7 +111,7 @@ struct Script<'l, S: Checkable> {
     paused: BTreeSet<usize>,
 }
 
-impl<S: Checkable> Script<'_, S> {
+impl<S: Checkable> ScenarioBuilder<'_, S> {
     /// Take a step in the model, and add the matching actions to the script.
     fn add(&mut self, before: World<S>, step: ModelStep) -> Result<World<S>, NotScriptable> {
         let not_scriptable = |what: &str| NotScriptable(format!("at {:?}, {step:?}: {what}", before.now));
@@ -131,7 +131,7 @@ impl<S: Checkable> Script<'_, S> {
             ModelStep::Time => self.pass_time(&before, &after),
             ModelStep::Fault => self.fault().ok_or_else(|| not_scriptable("no script can cause this fault"))?,
             ModelStep::Die(r) => self.actions.push(Action::Kill(vec![NAMES[*r].to_owned()])),
-            ModelStep::Finish(r) if !matches!(after.replicas[*r].position, Position::AtEffect { .. }) => {
+            ModelStep::Finish(r) if !matches!(after.replicas[*r].position, AttemptStage::AtEffect { .. }) => {
                 return Err(not_scriptable("no script can end the work at this moment"));
             }
             ModelStep::Timer(r) if before.replicas[*r].strategy.state() != "releasing" => {
@@ -174,7 +174,7 @@ impl<S: Checkable> Script<'_, S> {
             return;
         }
         for (r, replica) in before.replicas.iter().enumerate() {
-            let believes = replica.inside || matches!(replica.position, Position::AtEnter { .. });
+            let believes = replica.inside || matches!(replica.position, AttemptStage::AtEnter { .. });
             if replica.alive && believes && self.paused.insert(r) {
                 self.actions.push(Action::Pause(vec![NAMES[r].to_owned()]));
             }
@@ -225,13 +225,13 @@ fn current_gate<S: Checkable>(world: &World<S>, r: usize) -> Option<Gate> {
     match replica.position {
         _ if !replica.alive || !replica.fired => None,
         _ if replica.outcome.is_some() => Some(Gate::Done),
-        Position::AtEnter { .. } => Some(Gate::Enter),
-        Position::Working | Position::AtEffect { .. } => Some(Gate::Effect),
-        Position::Nowhere => {
+        AttemptStage::AtEnter { .. } => Some(Gate::Enter),
+        AttemptStage::Working | AttemptStage::AtEffect { .. } => Some(Gate::Effect),
+        AttemptStage::Nowhere => {
             let asks = world.in_flight.iter().filter(|(id, _)| id.replica == r).filter_map(|(id, message)| {
                 let awaited = replica.unanswered.iter().any(|(command, ..)| Some(*command) == id.command);
                 match message {
-                    Message::Command { op, .. } if awaited => Some(op.wire().name),
+                    ModelMessage::Command { op, .. } if awaited => Some(op.wire().name),
                     _ => None,
                 }
             });

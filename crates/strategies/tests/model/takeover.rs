@@ -12,7 +12,7 @@ use strategies::pg_row_lock::PgRowLock;
 use strategies::redis_set_nx::RedisSetNx;
 use strategies::redlock::Redlock;
 
-use crate::lab::{Bounds, Invariant, Lab};
+use crate::lab::{Bounds, Invariant, ModelCheck};
 use crate::report::{Checkable, check};
 
 /// How long a replica waits for a busy lock. This is longer than any model check here, so no replica gives up.
@@ -21,7 +21,7 @@ const ACQUIRE_TIMEOUT_MS: u64 = 1000;
 /// Invariant: the waiting replica gets a dead replica's lock within `takeover_ms`. A strategy with one lock per slot
 /// may instead mark the slot as `doubtful`, but the waiting replica must learn this within the same time.
 fn waiter_is_granted_in_time<S: Checkable>() -> Invariant<S> {
-    fn holds<S: Checkable>(lab: &Lab<S>, world: &World<S>) -> bool {
+    fn holds<S: Checkable>(lab: &ModelCheck<S>, world: &World<S>) -> bool {
         let Some((waiter, since)) = world.observed.awaits_lock_of_dead else { return true };
         match world.replicas[waiter].outcome {
             Some(_) => S::info().lock_at == LockAt::SlotRow,
@@ -42,11 +42,11 @@ fn setup(strategy: &str, lease_ms: u64) -> Setup {
     }
 }
 
-fn lab<S: Checkable>(setup: &Setup, bounds: Bounds) -> Lab<S> {
+fn lab<S: Checkable>(setup: &Setup, bounds: Bounds) -> ModelCheck<S> {
     let variant =
         setup.strategy.variant.as_deref().and_then(|name| S::info().variant(name)).map(|variant| variant.name);
     let strategies = ["A", "B"].map(|host| S::new(setup, variant, host));
-    Lab { strategies, setup: setup.clone(), bounds, invariants: Vec::new() }
+    ModelCheck { strategies, setup: setup.clone(), bounds, invariants: Vec::new() }
 }
 
 /// Checks that `bounds.takeover_ms` is the worst-case takeover time: this limit holds, and a shorter one does not.
@@ -55,7 +55,7 @@ fn takeover_takes<S: Checkable>(setup: &Setup, bounds: &Bounds) {
     let of = setup.strategy.to_string();
     check(
         &format!("{of}, a takeover"),
-        Lab { invariants: vec![waiter_is_granted_in_time()], ..lab::<S>(setup, bounds.clone()) },
+        ModelCheck { invariants: vec![waiter_is_granted_in_time()], ..lab::<S>(setup, bounds.clone()) },
         &[],
     );
     check(&format!("{of}, with a shorter limit"), lab::<S>(setup, less), &[waiter_is_granted_in_time]);

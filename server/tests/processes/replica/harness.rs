@@ -10,7 +10,7 @@ use domain::machine::Outcome;
 use domain::setup::Setup;
 use engine::arena::replica::ReplicaProcess;
 use engine::bank::Bank;
-use engine::link::{Links, Passed, Upstream};
+use engine::link::{ForwardedMessage, Links, Upstream};
 use engine::protocol::control::Control;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
@@ -28,7 +28,7 @@ pub struct Harness {
     pub arena: common::OwnArena,
     pub links: Links,
     /// Receives a report for each message that a link forwards.
-    pub passed: mpsc::UnboundedReceiver<Passed>,
+    pub passed: mpsc::UnboundedReceiver<ForwardedMessage>,
     bank: Bank,
 }
 

@@ -35,14 +35,14 @@ async fn settled_slots(harness: &mut Harness, count: i64) -> Vec<i64> {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum End {
+enum Disconnect {
     /// The client closes its connection normally, as when its process exits.
     Closed,
     /// The connection is reset, as when the client exits with an unread reply.
     Reset,
 }
 
-async fn settles_requests_of_clients_that_are_gone(end: End, requests: i64) {
+async fn settles_requests_of_clients_that_are_gone(end: Disconnect, requests: i64) {
     let mut harness = Harness::open(&[]).await;
     let links = Links::start(|_| harness.bank.address().into(), mpsc::unbounded_channel().0).unwrap();
     let port = links.add("A").unwrap()[&Endpoint::Bank];
@@ -52,7 +52,7 @@ async fn settles_requests_of_clients_that_are_gone(end: End, requests: i64) {
         let slots = client * requests..(client + 1) * requests;
         let text: String = slots.map(|slot| request(&effect("A", "x", slot, None))).collect();
         stream.write_all(text.as_bytes()).await.unwrap();
-        if let End::Reset = end {
+        if let Disconnect::Reset = end {
             stream.set_zero_linger().unwrap();
         }
     }
@@ -64,17 +64,17 @@ async fn settles_requests_of_clients_that_are_gone(end: End, requests: i64) {
 
 #[tokio::test]
 async fn a_request_that_arrives_with_the_end_of_its_connection_is_settled() {
-    settles_requests_of_clients_that_are_gone(End::Closed, 1).await;
+    settles_requests_of_clients_that_are_gone(Disconnect::Closed, 1).await;
 }
 
 #[tokio::test]
 async fn all_requests_on_a_closed_connection_are_settled() {
-    settles_requests_of_clients_that_are_gone(End::Closed, 3).await;
+    settles_requests_of_clients_that_are_gone(Disconnect::Closed, 3).await;
 }
 
 #[tokio::test]
 async fn requests_that_arrive_before_a_reset_are_settled() {
-    settles_requests_of_clients_that_are_gone(End::Reset, 2).await;
+    settles_requests_of_clients_that_are_gone(Disconnect::Reset, 2).await;
 }
 
 /// The test does not yield between sending the requests and closing the bank, so the requests are still unread when the

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use domain::guard::Guard;
 use domain::ids::{AttemptId, Slot, Token};
-use engine::bank::{Bank, Settled, database_of};
+use engine::bank::{Bank, SettledPayment, database_of};
 use engine::protocol::bank::{BankReply, SETTLEMENTS_PATH, Settlement};
 use sqlx::{AssertSqlSafe, ConnectOptions, PgConnection};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -19,7 +19,7 @@ pub const LIMIT: Duration = Duration::from_secs(30);
 
 pub struct Harness {
     pub bank: Bank,
-    pub settled: mpsc::UnboundedReceiver<Settled>,
+    pub settled: mpsc::UnboundedReceiver<SettledPayment>,
     pub arena: OwnArena,
 }
 
@@ -41,7 +41,7 @@ impl Harness {
     }
 
     /// The next settlement that the bank reports.
-    pub async fn next_settled(&mut self) -> Settled {
+    pub async fn next_settled(&mut self) -> SettledPayment {
         timeout(LIMIT, self.settled.recv())
             .await
             .expect("the bank should report a settlement")

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use crate::common::OwnArena;
 use crate::stores::link::harness::{A, LIMIT, send};
-use crate::stores::link::redis::Redis;
+use crate::stores::link::redis::TestRedis;
 
 /// Makes Postgres itself fail the statement that inserts 13, and the commit after an insert of 14.
 const SCHEMA: &str = "
@@ -22,18 +22,18 @@ const SCHEMA: &str = "
     create constraint trigger at_commit after insert on t initially deferred
         for each row when (new.n = 14) execute function pg_temp.fail()";
 
-struct Client {
+struct TestClient {
     links: Links,
     store: Endpoint,
     stream: BufReader<TcpStream>,
 }
 
-impl Client {
-    async fn connect(store: Endpoint, upstream: Upstream) -> Client {
+impl TestClient {
+    async fn connect(store: Endpoint, upstream: Upstream) -> TestClient {
         let links = Links::start(|_| upstream.clone(), mpsc::unbounded_channel().0).unwrap();
         links.add(A).unwrap();
         let port = links.add_adapter_ports(A).unwrap()[&store];
-        Client { links, store, stream: BufReader::new(TcpStream::connect(("127.0.0.1", port)).await.unwrap()) }
+        TestClient { links, store, stream: BufReader::new(TcpStream::connect(("127.0.0.1", port)).await.unwrap()) }
     }
 
     /// Fails the next request that contains `word` and can get `error`.
@@ -99,8 +99,8 @@ fn extended(sql: &str) -> Vec<u8> {
 #[tokio::test]
 async fn redis_answers_as_a_standby_would() {
     let folder = tempfile::tempdir().unwrap();
-    let _redis = Redis::start(folder.path()).await;
-    let mut client = Client::connect(Endpoint::Redis(1), Upstream::Unix(folder.path().join("redis"))).await;
+    let _redis = TestRedis::start(folder.path()).await;
+    let mut client = TestClient::connect(Endpoint::Redis(1), Upstream::Unix(folder.path().join("redis"))).await;
     let silent_primary = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let demote = format!("REPLICAOF 127.0.0.1 {}", silent_primary.local_addr().unwrap().port());
     let reads = ["HLEN a", "EVAL return(redis.call('hlen','a')) 0", "SET a 1"];
@@ -124,7 +124,7 @@ async fn redis_answers_as_a_standby_would() {
 async fn postgres_answers_as_after_a_real_serialization_failure() {
     let arena = OwnArena::open().await;
     let login = arena.postgres_login();
-    let mut client = Client::connect(Endpoint::Postgres, arena.upstream(Endpoint::Postgres).unwrap()).await;
+    let mut client = TestClient::connect(Endpoint::Postgres, arena.upstream(Endpoint::Postgres).unwrap()).await;
     client.postgres(&[encode_startup(&[("user", &login.user), ("database", &login.database)])]).await;
     client.postgres(&[simple(SCHEMA)]).await;
     for (script, victim, unlucky) in [

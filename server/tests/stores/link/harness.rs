@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use domain::ids::Endpoint;
-use engine::link::{Links, Passed, Upstream};
+use engine::link::{ForwardedMessage, Links, Upstream};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::unix::OwnedWriteHalf;
@@ -91,7 +91,7 @@ impl ServerConnection {
 /// The links of replica A, which all forward to one mock server.
 pub struct Harness {
     pub links: Links,
-    pub passed: mpsc::UnboundedReceiver<Passed>,
+    pub passed: mpsc::UnboundedReceiver<ForwardedMessage>,
     pub ports: std::collections::BTreeMap<Endpoint, u16>,
     connections: mpsc::UnboundedReceiver<ServerConnection>,
     _folder: TempDir,
@@ -161,7 +161,7 @@ impl Harness {
     }
 
     /// Waits until a link reports the next forwarded message.
-    pub async fn next_passed(&mut self) -> Passed {
+    pub async fn next_passed(&mut self) -> ForwardedMessage {
         timeout(LIMIT, self.passed.recv()).await.expect("a message should pass in time").expect("the links should run")
     }
 }

@@ -14,10 +14,10 @@ use tokio::time::{sleep, timeout};
 use crate::stores::link::harness::{A, LIMIT, SILENCE};
 
 /// A Redis for this test, killed when dropped.
-pub(super) struct Redis(Child);
+pub(super) struct TestRedis(Child);
 
-impl Redis {
-    pub(super) async fn start(folder: &Path) -> Redis {
+impl TestRedis {
+    pub(super) async fn start(folder: &Path) -> TestRedis {
         let socket = folder.join("redis");
         let child = Command::new(engine::stores::programs::find_redis().unwrap().path)
             .args(["--port", "0", "--save", "", "--unixsocket"])
@@ -32,11 +32,11 @@ impl Redis {
             assert!(begun.elapsed() < LIMIT, "redis-server does not answer");
             sleep(Duration::from_millis(5)).await;
         }
-        Redis(child)
+        TestRedis(child)
     }
 }
 
-impl Drop for Redis {
+impl Drop for TestRedis {
     fn drop(&mut self) {
         self.0.kill().unwrap_or_default();
         self.0.wait().ok();
@@ -46,7 +46,7 @@ impl Drop for Redis {
 #[tokio::test]
 async fn a_held_reply_belongs_to_the_next_command_of_the_session() {
     let folder = tempfile::tempdir().unwrap();
-    let _redis = Redis::start(folder.path()).await;
+    let _redis = TestRedis::start(folder.path()).await;
     let (sender, mut passed) = mpsc::unbounded_channel();
     let links = Links::start(|_| Upstream::Unix(folder.path().join("redis")), sender).unwrap();
     let node = Endpoint::Redis(3);

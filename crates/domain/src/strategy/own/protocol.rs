@@ -34,15 +34,15 @@ pub fn request(template: &str, params: &[Param]) -> String {
 
 /// An adapter's report that its library has lost a lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LossReport {
+pub struct Loss {
     /// `None`: every lock of the process.
     pub lock: Option<String>,
 }
 
-impl LossReport {
-    pub fn parse(line: &str) -> Option<LossReport> {
+impl Loss {
+    pub fn parse(line: &str) -> Option<Loss> {
         let value: Value = serde_json::from_str(line).ok()?;
-        (value["lost"] == true).then(|| LossReport { lock: value["lock"].as_str().map(str::to_owned) })
+        (value["lost"] == true).then(|| Loss { lock: value["lock"].as_str().map(str::to_owned) })
     }
 
     /// How the log records the report.

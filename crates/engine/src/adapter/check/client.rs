@@ -6,9 +6,9 @@ use domain::event::Param;
 use domain::strategy::own::protocol::{self, AdapterReply, expected};
 use tokio::time::timeout;
 
-use super::mistake::Mistake;
-use crate::adapter::{Adapter, Failure, Message};
-use crate::protocol::adapter::{Addresses, Program};
+use super::mistake::CheckFailure;
+use crate::adapter::{Adapter, AdapterFailure, AdapterMessage};
+use crate::protocol::adapter::{AdapterProgram, Addresses};
 use crate::text::shortened;
 
 pub(super) const LOCK: &str = "settle-invoices";
@@ -17,7 +17,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 /// The extra time that an adapter gets to start up, in milliseconds.
 const START_MS: u64 = 10_000;
 
-pub(super) struct Client {
+pub(super) struct CheckClient {
     pub(super) adapter: Adapter,
     replica: char,
     /// The name of the lock that the requests are for.
@@ -30,10 +30,14 @@ pub(super) struct Client {
     pub(super) hangs: bool,
 }
 
-impl Client {
-    pub(super) async fn start(replica: char, program: &Program, addresses: &Addresses) -> Result<Client, Mistake> {
-        let adapter = Adapter::start(program).map_err(Mistake::Start)?;
-        let mut client = Client {
+impl CheckClient {
+    pub(super) async fn start(
+        replica: char,
+        program: &AdapterProgram,
+        addresses: &Addresses,
+    ) -> Result<CheckClient, CheckFailure> {
+        let adapter = Adapter::start(program).map_err(CheckFailure::Start)?;
+        let mut client = CheckClient {
             adapter,
             replica,
             lock: LOCK,
@@ -50,34 +54,34 @@ impl Client {
     }
 
     /// Directs the following requests to the lock with this name.
-    pub(super) fn on(&mut self, lock: &'static str) -> &mut Client {
+    pub(super) fn on(&mut self, lock: &'static str) -> &mut CheckClient {
         self.lock = lock;
         self
     }
 
-    pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<AdapterReply, Mistake> {
+    pub(super) async fn acquire(&mut self, lease_ms: u64, wait_ms: u64) -> Result<AdapterReply, CheckFailure> {
         self.ask_for_lock(lease_ms, wait_ms, Param::Bool(false)).await
     }
 
     /// Tries once to acquire the lock, for a job that wants its lease renewed.
-    pub(super) async fn acquire_with_renewal(&mut self, lease_ms: u64) -> Result<AdapterReply, Mistake> {
+    pub(super) async fn acquire_with_renewal(&mut self, lease_ms: u64) -> Result<AdapterReply, CheckFailure> {
         self.ask_for_lock(lease_ms, 0, Param::Bool(true)).await
     }
 
-    async fn ask_for_lock(&mut self, lease_ms: u64, wait_ms: u64, renew: Param) -> Result<AdapterReply, Mistake> {
+    async fn ask_for_lock(&mut self, lease_ms: u64, wait_ms: u64, renew: Param) -> Result<AdapterReply, CheckFailure> {
         let params = [self.lock(), int(lease_ms), int(wait_ms), renew];
         self.ask("acquire", protocol::request(protocol::ACQUIRE, &params), wait_ms).await
     }
 
-    pub(super) async fn renew(&mut self, lease_ms: u64) -> Result<AdapterReply, Mistake> {
+    pub(super) async fn renew(&mut self, lease_ms: u64) -> Result<AdapterReply, CheckFailure> {
         self.ask("renew", protocol::request(protocol::RENEW, &[self.lock(), int(lease_ms)]), 0).await
     }
 
-    pub(super) async fn release(&mut self) -> Result<AdapterReply, Mistake> {
+    pub(super) async fn release(&mut self) -> Result<AdapterReply, CheckFailure> {
         self.ask("release", protocol::request(protocol::RELEASE, &[self.lock()]), 0).await
     }
 
-    async fn ask(&mut self, op: &'static str, request: String, wait_ms: u64) -> Result<AdapterReply, Mistake> {
+    async fn ask(&mut self, op: &'static str, request: String, wait_ms: u64) -> Result<AdapterReply, CheckFailure> {
         self.adapter.send(op, &request).await;
         (self.sent, self.received, self.output) = (request, "no answer".to_owned(), Vec::new());
         let limit = ANSWER_LIMIT + Duration::from_millis(wait_ms);
@@ -85,7 +89,7 @@ impl Client {
         self.hangs = answer.is_err();
         let text = match answer {
             Ok(Ok(answer)) => return Ok(answer),
-            Ok(Err(Failure::WrongAnswer { line, expected, .. })) => {
+            Ok(Err(AdapterFailure::WrongAnswer { line, expected, .. })) => {
                 self.received = line;
                 let text = match self.received.contains(protocol::expected(op).0) {
                     true => {
@@ -109,23 +113,23 @@ impl Client {
         Err(self.mistake(&text, expected(op).1))
     }
 
-    async fn answer(&mut self) -> Result<AdapterReply, Failure> {
+    async fn answer(&mut self) -> Result<AdapterReply, AdapterFailure> {
         loop {
             match self.adapter.receive().await? {
-                Message::Answer { line, answer } => {
+                AdapterMessage::Answer { line, answer } => {
                     self.received = line;
                     return Ok(answer);
                 }
-                Message::Output(line) => self.output.push(line),
-                Message::Lost(_) => {}
+                AdapterMessage::Output(line) => self.output.push(line),
+                AdapterMessage::Lost(_) => {}
             }
         }
     }
 
-    pub(super) fn mistake(&self, text: &str, expected: &str) -> Mistake {
+    pub(super) fn mistake(&self, text: &str, expected: &str) -> CheckFailure {
         let mut output = self.output.clone();
         output.dedup();
-        Mistake::Answer {
+        CheckFailure::Answer {
             text: text.to_owned(),
             replica: self.replica,
             sent: self.sent.clone(),

@@ -8,11 +8,11 @@ use domain::ids::Endpoint;
 use domain::lock_request::{LockReader, Operation};
 use serde::{Deserialize, Serialize};
 
-use super::client::Client;
-use super::mistake::Mistake;
-use super::{LONG_MS, Report, SHORT_MS};
+use super::client::CheckClient;
+use super::mistake::CheckFailure;
+use super::{CheckReport, LONG_MS, SHORT_MS};
 use crate::clock::now_us;
-use crate::link::Passed;
+use crate::link::ForwardedMessage;
 use crate::text::shortened;
 
 pub(super) const LATE: &str =
@@ -25,13 +25,13 @@ const MAX_QUOTED: usize = 4;
 
 /// What the check has seen of a lock that stayed held after its release.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Kept {
+pub(super) struct UnreleasedLock {
     pub release_us: Range<u64>,
     pub is_freed_before_expiry: bool,
 }
 
 /// Lets B try until shortly before A's lease ends at `expiry_us`.
-pub(super) async fn is_freed_before(b: &mut Client, expiry_us: u64) -> Result<bool, Mistake> {
+pub(super) async fn is_freed_before(b: &mut CheckClient, expiry_us: u64) -> Result<bool, CheckFailure> {
     while now_us() + 2000 * SHORT_MS < expiry_us {
         let answer = b.acquire(LONG_MS, SHORT_MS).await?;
         if answer.success != Some(false) {
@@ -41,9 +41,9 @@ pub(super) async fn is_freed_before(b: &mut Client, expiry_us: u64) -> Result<bo
     Ok(false)
 }
 
-impl Report {
+impl CheckReport {
     /// Adds the release's requests to the failure. Only the process with the links knows this `traffic`.
-    pub(crate) fn explain_kept_lock(&mut self, traffic: &[Passed]) {
+    pub(crate) fn explain_kept_lock(&mut self, traffic: &[ForwardedMessage]) {
         let (Some(kept), Some(failure)) = (&self.kept, &mut self.failure) else { return };
         let during = || traffic.iter().filter(|message| kept.release_us.contains(&message.at_us));
         let mut locks = LockReader::default();

@@ -2,12 +2,12 @@
 
 use domain::ids::Endpoint;
 
-use crate::adapter::Failure;
+use crate::adapter::AdapterFailure;
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Mistake {
+pub(super) enum CheckFailure {
     #[error("The adapter {0}.")]
-    Start(Failure),
+    Start(AdapterFailure),
     #[error("{0} is not running.")]
     NoStore(Endpoint),
     /// A request got a wrong answer, or none.
@@ -18,10 +18,10 @@ pub(super) enum Mistake {
     Answer { text: String, replica: char, sent: String, received: String, expected: String, output: Vec<String> },
 }
 
-impl Mistake {
+impl CheckFailure {
     /// Adds what further tries have shown about a wrong answer.
-    pub(super) fn followed_by(mut self, sentence: &str) -> Mistake {
-        if let Mistake::Answer { text, .. } = &mut self {
+    pub(super) fn followed_by(mut self, sentence: &str) -> CheckFailure {
+        if let CheckFailure::Answer { text, .. } = &mut self {
             *text = format!("{text} {sentence}");
         }
         self

@@ -17,12 +17,12 @@ use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use self::client::{Client, LOCK};
-use self::handover::Kept;
-use self::mistake::Mistake;
+use self::client::{CheckClient, LOCK};
+use self::handover::UnreleasedLock;
+use self::mistake::CheckFailure;
 use crate::clock::now_us;
 use crate::output;
-use crate::protocol::adapter::{Addresses, Program};
+use crate::protocol::adapter::{AdapterProgram, Addresses};
 use crate::text::shortened;
 use crate::warden::processes;
 
@@ -36,7 +36,7 @@ const GRANTED: &str = r#"{"granted":true}"#;
 const REFUSED: &str = r#"{"granted":false}"#;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Report {
+pub struct CheckReport {
     pub profile: AdapterProfile,
     /// Whether the lock has no lease, and stays held even when its holder is killed.
     pub outlives_holder: bool,
@@ -47,17 +47,17 @@ pub struct Report {
     pub failure: Option<String>,
     /// Whether that error is a release which does not free the lock, and no minimum hold explains it.
     pub is_never_freed: bool,
-    kept: Option<Kept>,
+    kept: Option<UnreleasedLock>,
 }
 
-/// Runs the check and prints the [`Report`]. Reads one JSON line from standard input, with the adapter's command line
+/// Runs the check and prints the [`CheckReport`]. Reads one JSON line from standard input, with the adapter's command line
 /// and two sets of store addresses: one for the adapter, and one for the check itself.
 pub fn main() -> ExitCode {
     let run = || -> std::io::Result<String> {
         let mut line = String::new();
         std::io::stdin().read_line(&mut line)?;
         let (program, addresses, for_reading) = serde_json::from_str(&line)?;
-        let mut report = Report::default();
+        let mut report = CheckReport::default();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let checked = runtime.block_on(report.check(&program, &addresses, &for_reading));
         report.failure = checked.err().map(|mistake| mistake.to_string());
@@ -66,7 +66,7 @@ pub fn main() -> ExitCode {
     run().map(output::line).map_err(output::error).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 
-impl Report {
+impl CheckReport {
     /// The lock's store, if that is etcd or ZooKeeper.
     pub fn coordinator(&self) -> Option<Endpoint> {
         self.profile.info().uses.iter().copied().find(|store| store.is_coordinator())
@@ -74,16 +74,16 @@ impl Report {
 
     async fn check(
         &mut self,
-        program: &Program,
+        program: &AdapterProgram,
         addresses: &Addresses,
         for_reading: &Addresses,
-    ) -> Result<(), Mistake> {
-        let mut a = Client::start('A', program, addresses).await?;
+    ) -> Result<(), CheckFailure> {
+        let mut a = CheckClient::start('A', program, addresses).await?;
         self.profile = profile(&a)?;
         if let Some(store) = self.coordinator().filter(|store| !for_reading.ports.contains_key(store)) {
-            return Err(Mistake::NoStore(store));
+            return Err(CheckFailure::NoStore(store));
         }
-        let mut b = Client::start('B', program, addresses).await?;
+        let mut b = CheckClient::start('B', program, addresses).await?;
         self.passed.push(format!("hello: {}", self.profile.title));
 
         let asked_us = now_us();
@@ -99,7 +99,7 @@ impl Report {
         self.profile.has_deadline = first.valid_until_ms.is_some();
         self.profile.has_fence = first.fence.is_some();
         let first_token = self.stored_token(for_reading).await;
-        let restart = async || Client::start('B', program, addresses).await;
+        let restart = async || CheckClient::start('B', program, addresses).await;
         if let Some(two_holders) = self.check_busy(&mut b, restart).await? {
             // The later steps would fail too, and each would name a cause that it cannot know.
             self.problems.push(format!("{two_holders}\nThe check left out the steps that need a single holder."));
@@ -131,7 +131,7 @@ impl Report {
                 if second.success == Some(false) {
                     let expiry_us = asked_us + 1000 * first.lease_ms.unwrap_or(LONG_MS).min(LONG_MS);
                     let is_freed_before_expiry = handover::is_freed_before(&mut b, expiry_us).await?;
-                    self.kept = Some(Kept { release_us, is_freed_before_expiry });
+                    self.kept = Some(UnreleasedLock { release_us, is_freed_before_expiry });
                 }
                 return Err(mistake);
             }
@@ -146,7 +146,7 @@ impl Report {
         }
         self.ignore_key_if_unchanged(first_token, for_reading).await;
         b.release().await?;
-        let restart = async || Client::start('A', program, addresses).await;
+        let restart = async || CheckClient::start('A', program, addresses).await;
         if second.never_expires {
             self.check_session(&mut a, &mut b, restart).await?;
         } else {
@@ -165,11 +165,11 @@ impl Report {
         Ok(())
     }
 
-    fn expect(&mut self, holds: bool, passed: &str, mistake: Mistake) {
+    fn expect(&mut self, holds: bool, passed: &str, mistake: CheckFailure) {
         if holds { self.passed.push(passed.to_owned()) } else { self.note(mistake) }
     }
 
-    fn note(&mut self, mistake: Mistake) {
+    fn note(&mut self, mistake: CheckFailure) {
         self.problems.push(mistake.to_string());
     }
 
@@ -205,9 +205,9 @@ impl Report {
     /// Lets B ask for the lock that A holds. Returns B's grant, if it gets one.
     async fn check_busy(
         &mut self,
-        b: &mut Client,
-        restart: impl AsyncFn() -> Result<Client, Mistake>,
-    ) -> Result<Option<Mistake>, Mistake> {
+        b: &mut CheckClient,
+        restart: impl AsyncFn() -> Result<CheckClient, CheckFailure>,
+    ) -> Result<Option<CheckFailure>, CheckFailure> {
         let granted = b.acquire(LONG_MS, 0).await?.success;
         if granted == Some(true) {
             return Ok(Some(b.mistake("The lock had two holders: replica B got it while replica A held it.", REFUSED)));
@@ -242,10 +242,10 @@ impl Report {
     /// protocol, and the matrix shows the cost.
     async fn check_session(
         &mut self,
-        a: &mut Client,
-        b: &mut Client,
-        restart: impl AsyncFn() -> Result<Client, Mistake>,
-    ) -> Result<(), Mistake> {
+        a: &mut CheckClient,
+        b: &mut CheckClient,
+        restart: impl AsyncFn() -> Result<CheckClient, CheckFailure>,
+    ) -> Result<(), CheckFailure> {
         if a.acquire(SHORT_MS, 0).await?.success != Some(true) {
             self.note(a.mistake(NOT_FREE, GRANTED));
             return Ok(());
@@ -265,10 +265,10 @@ impl Report {
     /// its holder dies, so this kills A: once before the first renewal, and once after it.
     async fn check_self_renewed_expiry(
         &mut self,
-        a: &mut Client,
-        b: &mut Client,
-        restart: impl AsyncFn() -> Result<Client, Mistake>,
-    ) -> Result<(), Mistake> {
+        a: &mut CheckClient,
+        b: &mut CheckClient,
+        restart: impl AsyncFn() -> Result<CheckClient, CheckFailure>,
+    ) -> Result<(), CheckFailure> {
         for (held_for_leases, op, passed) in [
             (0, "acquire", "a killed holder's lease expires"),
             (1, "the library's renewal", "a lease that the library has renewed expires too"),
@@ -294,7 +294,7 @@ impl Report {
         Ok(())
     }
 
-    async fn check_expiry(&mut self, a: &mut Client, b: &mut Client) -> Result<(), Mistake> {
+    async fn check_expiry(&mut self, a: &mut CheckClient, b: &mut CheckClient) -> Result<(), CheckFailure> {
         let short = a.acquire(SHORT_MS, 0).await?;
         if short.success != Some(true) {
             return Err(a.mistake(NOT_FREE, GRANTED));
@@ -332,7 +332,7 @@ impl Report {
     }
 
     /// Checks that B gets the lock when the short lease has ended that A's request `op` asked for.
-    async fn takes_over(&mut self, b: &mut Client, op: &str, passed: &str) -> Result<bool, Mistake> {
+    async fn takes_over(&mut self, b: &mut CheckClient, op: &str, passed: &str) -> Result<bool, CheckFailure> {
         let mut has_expired = b.acquire(LONG_MS, 4 * SHORT_MS).await?.success == Some(true);
         // Some libraries compare the age of the holder's row with the lease of the one who asks.
         if !has_expired && b.acquire(SHORT_MS, 0).await?.success == Some(true) {
@@ -353,7 +353,12 @@ impl Report {
     }
 
     /// Renews A's lock several times, and checks that B cannot acquire it while the renewed lease is valid.
-    async fn check_renewal(&mut self, a: &mut Client, b: &mut Client, lease: Duration) -> Result<(), Mistake> {
+    async fn check_renewal(
+        &mut self,
+        a: &mut CheckClient,
+        b: &mut CheckClient,
+        lease: Duration,
+    ) -> Result<(), CheckFailure> {
         for _ in 0..4 {
             let asked = Instant::now();
             if a.renew(SHORT_MS).await?.success != Some(true) {
@@ -374,7 +379,7 @@ impl Report {
         Ok(())
     }
 
-    async fn check_exit(&mut self, a: Client, b: Client) {
+    async fn check_exit(&mut self, a: CheckClient, b: CheckClient) {
         let (signal, _) = tokio::join!(a.adapter.close(), b.adapter.close());
         let ignores = if signal == Some(Signal::SIGKILL) { ", and it ignores SIGTERM" } else { "" };
         let mistake = format!(
@@ -397,7 +402,7 @@ impl Report {
 }
 
 /// Reports an unknown field in the answer to `acquire`. A misspelt field would otherwise be silently ignored.
-fn unknown_field(client: &Client) -> Option<Mistake> {
+fn unknown_field(client: &CheckClient) -> Option<CheckFailure> {
     const FIELDS: [&str; 7] = ["granted", "valid_until_ms", "fence", "lease_ms", "renews", "reason", "error"];
     let grant: serde_json::Map<_, _> = serde_json::from_str(&client.received).ok()?;
     let name = shortened(grant.keys().find(|name| !FIELDS.contains(&name.as_str()))?, 80);
@@ -408,7 +413,7 @@ fn unknown_field(client: &Client) -> Option<Mistake> {
 }
 
 /// Builds the lock's [`AdapterProfile`] from the adapter's answer to the `hello` request.
-fn profile(client: &Client) -> Result<AdapterProfile, Mistake> {
+fn profile(client: &CheckClient) -> Result<AdapterProfile, CheckFailure> {
     let hello: Value = serde_json::from_str(&client.received).unwrap_or_default();
     let uses: Vec<Endpoint> = serde_json::from_value(hello["uses"].clone()).unwrap_or_default();
     let nodes: Vec<u8> = (1..=Endpoint::REDIS_NODES).filter(|node| uses.contains(&Endpoint::Redis(*node))).collect();

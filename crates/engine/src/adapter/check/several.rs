@@ -3,8 +3,8 @@
 //! A race in the library can spoil any of these calls. So the second lock is blamed only if the calls work with one
 //! name, and fail with two names every time.
 
-use super::client::Client;
-use super::mistake::Mistake;
+use super::client::CheckClient;
+use super::mistake::CheckFailure;
 use super::{GRANTED, LONG_MS, REFUSED};
 
 /// No other part of the check uses these names, so it cannot have left them held.
@@ -15,7 +15,7 @@ const REMEDY: &str =
     "Keep one token or lock object for each name, or remove \"several_locks\" from the answer to hello.";
 
 /// Returns the first wrong answer. Fails if an adapter breaks the protocol itself.
-pub(super) async fn check(a: &mut Client, b: &mut Client) -> Result<Option<Mistake>, Mistake> {
+pub(super) async fn check(a: &mut CheckClient, b: &mut CheckClient) -> Result<Option<CheckFailure>, CheckFailure> {
     for _ in PAIRS {
         if let Some(mistake) = hand_over(a, b, &[SINGLE]).await? {
             return Ok(Some(mistake));
@@ -31,7 +31,11 @@ pub(super) async fn check(a: &mut Client, b: &mut Client) -> Result<Option<Mista
 }
 
 /// A takes all the locks, and passes them on to B one by one.
-async fn hand_over(a: &mut Client, b: &mut Client, locks: &[&'static str]) -> Result<Option<Mistake>, Mistake> {
+async fn hand_over(
+    a: &mut CheckClient,
+    b: &mut CheckClient,
+    locks: &[&'static str],
+) -> Result<Option<CheckFailure>, CheckFailure> {
     for lock in locks {
         if a.on(lock).acquire(LONG_MS, 0).await?.success != Some(true) {
             return Ok(Some(a.mistake("Replica A did not get a free lock.", GRANTED)));

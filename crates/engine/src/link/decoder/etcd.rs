@@ -3,7 +3,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use super::{Cursor, MAX_MESSAGE, Protocol, Request, Unreadable, one_line};
+use super::{Cursor, MAX_MESSAGE, ParseError, ParsedRequest, Protocol, one_line};
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// The most open streams that the decoder follows.
@@ -26,13 +26,13 @@ const PRIORITY: u8 = 0x20;
 const READS: [&str; 7] = ["Range", "Watch", "LeaseGrant", "LeaseTimeToLive", "MemberList", "Status", "Authenticate"];
 
 #[derive(Default)]
-pub(super) struct Etcd {
+pub(super) struct EtcdDecoder {
     has_preface: bool,
-    client: Side,
-    server: Side,
-    streams: HashMap<u32, Stream>,
+    client: HeaderState,
+    server: HeaderState,
+    streams: HashMap<u32, GrpcStream>,
     /// Messages that are complete, but not yet handed out. One frame may contain several.
-    requests: VecDeque<Request>,
+    requests: VecDeque<ParsedRequest>,
     /// Each with the number of its request. The streams of a connection overtake each other.
     replies: VecDeque<(u64, String)>,
     request_count: u64,
@@ -40,14 +40,14 @@ pub(super) struct Etcd {
 }
 
 /// One direction of the connection, which has its own table of header fields.
-struct Side {
+struct HeaderState {
     table: loona_hpack::Decoder<'static>,
     /// The fragments of the header block that is being read.
     block: Vec<u8>,
 }
 
 #[derive(Default)]
-struct Stream {
+struct GrpcStream {
     method: String,
     request_bytes: Vec<u8>,
     reply_bytes: Vec<u8>,
@@ -55,72 +55,73 @@ struct Stream {
     unanswered: VecDeque<u64>,
 }
 
-enum Frame<'a> {
+enum Http2Frame<'a> {
     Data(&'a [u8]),
     Headers(Vec<(Vec<u8>, Vec<u8>)>),
     Reset,
     Other,
 }
 
-impl Protocol for Etcd {
-    fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
+impl Protocol for EtcdDecoder {
+    fn request(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
         if let Some(request) = self.requests.pop_front() {
             return Ok(Some(request));
         }
         if !self.has_preface {
             if !PREFACE.starts_with(&input.0[..input.0.len().min(PREFACE.len())]) {
-                return Err(Unreadable::Invalid);
+                return Err(ParseError::Invalid);
             }
             input.bytes(PREFACE.len())?;
             self.has_preface = true;
             return Ok(None);
         }
         match self.client.read(input)? {
-            (_, Frame::Headers(_)) if self.streams.len() >= MAX_STREAMS => return Err(Unreadable::Invalid),
-            (id, Frame::Headers(fields)) => {
+            (_, Http2Frame::Headers(_)) if self.streams.len() >= MAX_STREAMS => return Err(ParseError::Invalid),
+            (id, Http2Frame::Headers(fields)) => {
                 let path = header(&fields, ":path").unwrap_or_default();
                 let method = path.rsplit('/').next().unwrap_or_default().to_owned();
-                self.streams.entry(id).or_insert(Stream { method, ..Stream::default() });
+                self.streams.entry(id).or_insert(GrpcStream { method, ..GrpcStream::default() });
             }
-            (id, Frame::Data(bytes)) => {
+            (id, Http2Frame::Data(bytes)) => {
                 let Some(stream) = self.streams.get_mut(&id) else { return Ok(None) };
                 for message in messages(&mut stream.request_bytes, bytes)? {
                     if stream.unanswered.len() >= MAX_UNANSWERED {
-                        return Err(Unreadable::Invalid);
+                        return Err(ParseError::Invalid);
                     }
                     self.request_count += 1;
                     stream.unanswered.push_back(self.request_count);
                     let key = crate::wire::printable(key(&stream.method, &message).unwrap_or_default());
                     let text = one_line(&format!("{} {key}", stream.method));
-                    self.requests.push_back(Request { text, may_write: !READS.contains(&stream.method.as_str()) });
+                    self.requests
+                        .push_back(ParsedRequest { text, may_write: !READS.contains(&stream.method.as_str()) });
                 }
             }
-            (id, Frame::Reset) => self.close(id, "cancelled"),
-            (_, Frame::Other) => {}
+            (id, Http2Frame::Reset) => self.close(id, "cancelled"),
+            (_, Http2Frame::Other) => {}
         }
         Ok(None)
     }
 
-    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
+    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError> {
         if let Some((nth, reply)) = self.replies.pop_front() {
             self.answered = Some(nth);
             return Ok(Some(reply));
         }
         match self.server.read(input)? {
-            (id, Frame::Headers(fields)) => {
+            (id, Http2Frame::Headers(fields)) => {
                 if let Some(status) = header(&fields, "grpc-status") {
                     self.close(id, &format!("error {status} {}", header(&fields, "grpc-message").unwrap_or_default()));
                 }
             }
-            (id, Frame::Data(bytes)) => {
+            (id, Http2Frame::Data(bytes)) => {
                 let Some(stream) = self.streams.get_mut(&id) else { return Ok(None) };
                 for message in messages(&mut stream.reply_bytes, bytes)? {
                     let Some(nth) = stream.unanswered.pop_front() else { break };
                     self.replies.push_back((nth, result(&stream.method, &message)));
                 }
             }
-            (id, Frame::Reset) => self.close(id, "reset"),
-            (_, Frame::Other) => {}
+            (id, Http2Frame::Reset) => self.close(id, "reset"),
+            (_, Http2Frame::Other) => {}
         }
         Ok(None)
     }
@@ -130,7 +131,7 @@ impl Protocol for Etcd {
     }
 }
 
-impl Etcd {
+impl EtcdDecoder {
     /// Ends a stream, and gives `reply` to each of its unanswered requests.
     fn close(&mut self, id: u32, reply: &str) {
         let Some(stream) = self.streams.remove(&id) else { return };
@@ -138,42 +139,42 @@ impl Etcd {
     }
 }
 
-impl Default for Side {
-    fn default() -> Side {
+impl Default for HeaderState {
+    fn default() -> HeaderState {
         let mut table = loona_hpack::Decoder::new();
         table.set_max_allowed_table_size(MAX_HEADER_TABLE);
-        Side { table, block: Vec::new() }
+        HeaderState { table, block: Vec::new() }
     }
 }
 
-impl Side {
+impl HeaderState {
     /// Reads one frame, and returns it with the id of its stream.
-    fn read<'a>(&mut self, input: &mut Cursor<'a>) -> Result<(u32, Frame<'a>), Unreadable> {
+    fn read<'a>(&mut self, input: &mut Cursor<'a>) -> Result<(u32, Http2Frame<'a>), ParseError> {
         let head = input.bytes(9)?;
         let length = u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize;
         let (kind, flags) = (head[3], head[4]);
         let id = u32::from_be_bytes([head[5] & 0x7f, head[6], head[7], head[8]]);
         let mut body = input.bytes(length)?;
         if matches!(kind, DATA | HEADERS) && flags & PADDED != 0 {
-            let (padding, rest) = body.split_first().ok_or(Unreadable::Invalid)?;
-            body = &rest[..rest.len().checked_sub(usize::from(*padding)).ok_or(Unreadable::Invalid)?];
+            let (padding, rest) = body.split_first().ok_or(ParseError::Invalid)?;
+            body = &rest[..rest.len().checked_sub(usize::from(*padding)).ok_or(ParseError::Invalid)?];
         }
         if kind == HEADERS && flags & PRIORITY != 0 {
-            body = body.get(5..).ok_or(Unreadable::Invalid)?;
+            body = body.get(5..).ok_or(ParseError::Invalid)?;
         }
         let frame = match kind {
-            DATA => Frame::Data(body),
-            RST_STREAM => Frame::Reset,
-            HEADERS | CONTINUATION if self.block.len() + body.len() > MAX_MESSAGE => return Err(Unreadable::Invalid),
+            DATA => Http2Frame::Data(body),
+            RST_STREAM => Http2Frame::Reset,
+            HEADERS | CONTINUATION if self.block.len() + body.len() > MAX_MESSAGE => return Err(ParseError::Invalid),
             HEADERS | CONTINUATION if flags & END_HEADERS == 0 => {
                 self.block.extend(body);
-                Frame::Other
+                Http2Frame::Other
             }
             HEADERS | CONTINUATION => {
                 let block = [&std::mem::take(&mut self.block), body].concat();
-                Frame::Headers(self.table.decode(&block).map_err(|_| Unreadable::Invalid)?)
+                Http2Frame::Headers(self.table.decode(&block).map_err(|_| ParseError::Invalid)?)
             }
-            _ => Frame::Other,
+            _ => Http2Frame::Other,
         };
         Ok((id, frame))
     }
@@ -184,7 +185,7 @@ fn header(fields: &[(Vec<u8>, Vec<u8>)], name: &str) -> Option<String> {
 }
 
 /// Adds `bytes` to a stream's buffer, and takes the complete gRPC messages out of it.
-fn messages(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<Vec<Vec<u8>>, Unreadable> {
+fn messages(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<Vec<Vec<u8>>, ParseError> {
     buffer.extend(bytes);
     let mut messages = Vec::new();
     let mut rest = &buffer[..];
@@ -193,8 +194,8 @@ fn messages(buffer: &mut Vec<u8>, bytes: &[u8]) -> Result<Vec<Vec<u8>>, Unreadab
         // The first byte says whether the message is compressed.
         match input.bytes(1).and_then(|_| input.sized()) {
             Ok(message) => messages.push(message.to_vec()),
-            Err(Unreadable::Incomplete) if rest.len() <= MAX_MESSAGE => break,
-            Err(_) => return Err(Unreadable::Invalid),
+            Err(ParseError::Incomplete) if rest.len() <= MAX_MESSAGE => break,
+            Err(_) => return Err(ParseError::Invalid),
         }
         rest = input.0;
     }
@@ -217,7 +218,7 @@ fn key<'a>(method: &str, message: &'a [u8]) -> Option<&'a [u8]> {
 /// The bytes that these field numbers lead to, from the outermost message inwards.
 fn nested<'a>(mut message: &'a [u8], path: &[u64]) -> Option<&'a [u8]> {
     for number in path {
-        let Field::Bytes(inner) = field(message, *number)? else { return None };
+        let ProtobufField::Bytes(inner) = field(message, *number)? else { return None };
         message = inner;
     }
     Some(message)
@@ -226,7 +227,7 @@ fn nested<'a>(mut message: &'a [u8], path: &[u64]) -> Option<&'a [u8]> {
 /// Says what a reply means for a lock.
 fn result(method: &str, message: &[u8]) -> String {
     let number = |number| match field(message, number) {
-        Some(Field::Integer(value)) => value,
+        Some(ProtobufField::Integer(value)) => value,
         _ => 0,
     };
     match method {
@@ -239,19 +240,19 @@ fn result(method: &str, message: &[u8]) -> String {
 }
 
 /// A field of a protobuf message. Etcd's messages have no fields of a fixed size.
-enum Field<'a> {
+enum ProtobufField<'a> {
     Integer(u64),
     Bytes(&'a [u8]),
 }
 
-fn field(message: &[u8], number: u64) -> Option<Field<'_>> {
+fn field(message: &[u8], number: u64) -> Option<ProtobufField<'_>> {
     let mut input = Cursor(message);
     loop {
         let tag = varint(&mut input)?;
         let value = varint(&mut input)?;
         let field = match tag & 7 {
-            0 => Field::Integer(value),
-            2 => Field::Bytes(input.bytes(usize::try_from(value).ok()?).ok()?),
+            0 => ProtobufField::Integer(value),
+            2 => ProtobufField::Bytes(input.bytes(usize::try_from(value).ok()?).ok()?),
             _ => return None,
         };
         if tag >> 3 == number {

@@ -20,10 +20,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use domain::action::Direction;
 use domain::ids::Endpoint;
 
-use super::error_reply::Fallible;
-use super::rules::{Hold, Rules};
+use super::error_reply::FallibleCommand;
+use super::rules::{HeldDirections, LinkRules};
 use crate::text::shortened;
-use crate::wire::{Cursor, Unreadable};
+use crate::wire::{Cursor, ParseError};
 
 /// The decoder stops decoding a connection if it has to buffer more than this many bytes.
 const MAX_MESSAGE: usize = 256 << 10;
@@ -40,13 +40,13 @@ pub struct Decoded {
     pub text: String,
     /// Whether a `hold` fault starts to block the connection at this request, by holding back the request or its reply.
     pub is_held: bool,
-    pub(super) target: Option<Target>,
+    pub(super) target: Option<FallibleSpan>,
 }
 
 /// The first command of a request that can be made to fail, and where it is among all that the client has sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Target {
-    pub command: Fallible,
+pub(super) struct FallibleSpan {
+    pub command: FallibleCommand,
     pub bytes: Range<usize>,
 }
 
@@ -60,7 +60,7 @@ impl Decoded {
 pub(super) struct RequestCounter(Arc<AtomicU64>);
 
 impl RequestCounter {
-    pub(super) fn so_far(&self) -> u64 {
+    pub(super) fn total(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
 
@@ -71,7 +71,7 @@ impl RequestCounter {
 }
 
 #[derive(Clone, Default)]
-struct Request {
+struct ParsedRequest {
     text: String,
     may_write: bool,
 }
@@ -79,8 +79,8 @@ struct Request {
 /// A store's wire protocol. Each method reads one protocol message, and returns `None` if the request or reply
 /// continues in further messages.
 trait Protocol {
-    fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable>;
-    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable>;
+    fn request(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError>;
+    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError>;
 
     /// The number of the request that the latest reply belongs to, if the store may answer out of order.
     fn answered(&self) -> Option<u64> {
@@ -93,7 +93,7 @@ trait Protocol {
     }
 
     /// The command that the client's latest message has completed, with its length in bytes.
-    fn take_fallible(&mut self) -> Option<(Fallible, usize)> {
+    fn take_fallible(&mut self) -> Option<(FallibleCommand, usize)> {
         None
     }
 
@@ -105,9 +105,9 @@ trait Protocol {
 
 /// How many bytes of a long message are still to be skipped.
 #[derive(Default)]
-struct Surplus(usize);
+struct BytesToSkip(usize);
 
-impl Surplus {
+impl BytesToSkip {
     /// Returns whether `input` had any of them.
     fn skip(&mut self, input: &mut Cursor) -> bool {
         let count = self.0.min(input.0.len());
@@ -125,29 +125,29 @@ pub(super) struct Decoder {
     requests: u64,
     replies: u64,
     /// The sequence number of the latest request that a `hold` fault catches.
-    last_caught: u64,
+    last_held: u64,
     on_link: RequestCounter,
     /// How many bytes the client has sent.
     sent: usize,
     /// Of the request that is being read.
-    target: Option<Target>,
+    target: Option<FallibleSpan>,
 }
 
 impl Decoder {
     pub(super) fn new(endpoint: Endpoint, on_link: RequestCounter) -> Decoder {
         let protocol: Option<Box<dyn Protocol>> = match endpoint {
-            Endpoint::Postgres => Some(Box::<postgres::Postgres>::default()),
-            Endpoint::Etcd => Some(Box::<etcd::Etcd>::default()),
-            Endpoint::ZooKeeper => Some(Box::<zookeeper::ZooKeeper>::default()),
+            Endpoint::Postgres => Some(Box::<postgres::PostgresDecoder>::default()),
+            Endpoint::Etcd => Some(Box::<etcd::EtcdDecoder>::default()),
+            Endpoint::ZooKeeper => Some(Box::<zookeeper::ZooKeeperDecoder>::default()),
             Endpoint::Other => None,
-            _ => Some(Box::<redis::Redis>::default()),
+            _ => Some(Box::<redis::RedisDecoder>::default()),
         };
         Decoder {
             protocol,
             unread: Default::default(),
             requests: 0,
             replies: 0,
-            last_caught: 0,
+            last_held: 0,
             on_link,
             sent: 0,
             target: None,
@@ -156,8 +156,8 @@ impl Decoder {
 
     /// Whether a request that a `hold` fault catches is still unanswered. The fault blocks this connection only while
     /// that is true.
-    pub(super) fn is_caught(&self) -> bool {
-        self.last_caught > self.replies
+    pub(super) fn has_held_request(&self) -> bool {
+        self.last_held > self.replies
     }
 
     pub(super) fn is_between_replies(&self) -> bool {
@@ -165,7 +165,7 @@ impl Decoder {
     }
 
     /// Buffers `bytes` and returns the messages that are now complete.
-    pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], rules: &Rules) -> Vec<Decoded> {
+    pub(super) fn feed(&mut self, direction: Direction, bytes: &[u8], rules: &LinkRules) -> Vec<Decoded> {
         if direction == Direction::Request {
             self.sent += bytes.len();
         }
@@ -179,7 +179,7 @@ impl Decoder {
                     let request = protocol.request(&mut input);
                     if let Some((command, length)) = protocol.take_fallible() {
                         let end = self.sent - input.0.len();
-                        self.target.get_or_insert(Target { command, bytes: end - length..end });
+                        self.target.get_or_insert(FallibleSpan { command, bytes: end - length..end });
                     }
                     request.map(|request| Some(self.count_request(request?, rules)))
                 }
@@ -187,7 +187,7 @@ impl Decoder {
             };
             match message {
                 Ok(message) => messages.extend(message),
-                Err(Unreadable::Incomplete) if rest.len() <= MAX_MESSAGE => {
+                Err(ParseError::Incomplete) if rest.len() <= MAX_MESSAGE => {
                     self.unread[side] = rest.to_vec();
                     return messages;
                 }
@@ -198,19 +198,19 @@ impl Decoder {
         let text = format!("({} bytes that the lab cannot read)", bytes.len());
         messages.extend(match direction {
             Direction::Request if self.requests > self.replies => None,
-            Direction::Request => Some(self.count_request(Request { text, may_write: true }, rules)),
+            Direction::Request => Some(self.count_request(ParsedRequest { text, may_write: true }, rules)),
             Direction::Reply => self.count_reply(&text),
         });
         messages
     }
 
-    fn count_request(&mut self, request: Request, rules: &Rules) -> Decoded {
+    fn count_request(&mut self, request: ParsedRequest, rules: &LinkRules) -> Decoded {
         let number = self.on_link.count();
-        let is_caught = rules.first_held.map_or(request.may_write, |first| number >= first);
-        let is_held = rules.hold != Hold::default() && is_caught && !self.is_caught();
+        let has_held_request = rules.first_held.map_or(request.may_write, |first| number >= first);
+        let is_held = rules.hold != HeldDirections::default() && has_held_request && !self.has_held_request();
         self.requests += 1;
-        if is_caught {
-            self.last_caught = self.requests;
+        if has_held_request {
+            self.last_held = self.requests;
         }
         Decoded {
             nth: self.requests,

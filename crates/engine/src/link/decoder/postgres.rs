@@ -7,8 +7,8 @@ use std::cell::RefCell;
 use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 
-use super::{Cursor, HEAD_BYTES, Protocol, REQUEST_CHARS, Request, Surplus, Unreadable};
-use crate::link::error_reply::{Fallible, Sql};
+use super::{BytesToSkip, Cursor, HEAD_BYTES, ParseError, ParsedRequest, Protocol, REQUEST_CHARS};
+use crate::link::error_reply::{FallibleCommand, SqlKind};
 use crate::wire::{postgres, text};
 
 /// The most statements that the decoder remembers. This bounds memory if a client never closes its statements.
@@ -19,33 +19,33 @@ const MAX_AWAITED: usize = 1 << 20;
 const CANCEL_CODE: [u8; 4] = 80_877_102_u32.to_be_bytes();
 
 #[derive(Default)]
-pub(super) struct Postgres {
+pub(super) struct PostgresDecoder {
     has_started: bool,
     /// Whether the client has asked for encryption, which Postgres answers with a single byte.
     asked_for_encryption: bool,
     has_hung_up: bool,
-    prepared: HashMap<String, Rc<Statement>>,
+    prepared: HashMap<String, Rc<PreparedStatement>>,
     /// The latest portal, with its name.
     portal: (String, Rc<Portal>),
     /// The statements of the current request, joined.
-    current: Option<Request>,
-    awaited: VecDeque<Awaited>,
+    current: Option<ParsedRequest>,
+    awaited: VecDeque<UnansweredMessage>,
     /// The first row, the error or the command tag of the current reply.
     result: Option<String>,
     /// The tag of a statement that only prepares others. It is shown if the reply has no other result.
     prelude: Option<String>,
     /// Whether an error has aborted the open transaction, so that statements fail anyway.
     is_aborted: bool,
-    fallible: Option<(Fallible, usize)>,
-    of_request: Surplus,
-    of_reply: Surplus,
+    fallible: Option<(FallibleCommand, usize)>,
+    of_request: BytesToSkip,
+    of_reply: BytesToSkip,
 }
 
 /// A prepared statement. The server may tell its types later.
 #[derive(Default)]
-struct Statement {
-    request: Request,
-    fallible: Option<Sql>,
+struct PreparedStatement {
+    request: ParsedRequest,
+    fallible: Option<SqlKind>,
     parameter_types: RefCell<Vec<i64>>,
     column_types: RefCell<Vec<i64>>,
 }
@@ -53,37 +53,37 @@ struct Statement {
 /// A statement that has got its parameters.
 #[derive(Default)]
 struct Portal {
-    statement: Rc<Statement>,
+    statement: Rc<PreparedStatement>,
     column_formats: Vec<i64>,
 }
 
 /// A message of the client that the server has yet to answer.
-enum Awaited {
-    Describe(Rc<Statement>),
+enum UnansweredMessage {
+    Describe(Rc<PreparedStatement>),
     Execute(Rc<Portal>),
     Sync,
     /// A simple query, or the start of the session.
     Query,
 }
 
-impl Protocol for Postgres {
-    fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
+impl Protocol for PostgresDecoder {
+    fn request(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
         if !self.has_started {
             return self.first_packet(input);
         }
         let available = input.0.len();
         let Some((kind, mut body)) = head(input, &mut self.of_request)? else { return Ok(None) };
         if self.awaited.len() > MAX_AWAITED {
-            return Err(Unreadable::Invalid);
+            return Err(ParseError::Invalid);
         }
         self.fallible = self.as_fallible(kind, &body).filter(|_| !self.is_aborted).zip(Some(available - input.0.len()));
         // No more of this message will be read, so a missing part must not be waited for.
-        self.follow_client(kind, &mut body).map_err(|_| Unreadable::Invalid)?;
-        let bare = || Request { text: "(prepare)".to_owned(), may_write: false };
+        self.follow_client(kind, &mut body).map_err(|_| ParseError::Invalid)?;
+        let bare = || ParsedRequest { text: "(prepare)".to_owned(), may_write: false };
         Ok(matches!(kind, b'Q' | b'S').then(|| self.current.take().unwrap_or_else(bare)))
     }
 
-    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
+    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError> {
         if self.asked_for_encryption {
             input.bytes(1)?;
             self.asked_for_encryption = false;
@@ -91,18 +91,21 @@ impl Protocol for Postgres {
         }
         let Some((kind, mut body)) = head(input, &mut self.of_reply)? else { return Ok(None) };
         match (kind, self.awaited.front()) {
-            (b't', Some(Awaited::Describe(statement))) => _ = statement.parameter_types.replace(list(&mut body, 4)),
-            (b'T' | b'n', Some(Awaited::Describe(statement))) => {
+            (b't', Some(UnansweredMessage::Describe(statement))) => {
+                _ = statement.parameter_types.replace(list(&mut body, 4))
+            }
+            (b'T' | b'n', Some(UnansweredMessage::Describe(statement))) => {
                 statement.column_types.replace(column_types(&mut body));
                 self.awaited.pop_front();
             }
             (b'D', awaited) if self.result.is_none() => {
-                let portal = if let Some(Awaited::Execute(portal)) = awaited { portal.clone() } else { Rc::default() };
+                let portal =
+                    if let Some(UnansweredMessage::Execute(portal)) = awaited { portal.clone() } else { Rc::default() };
                 let row = values::read(&mut body, &portal.column_formats, &portal.statement.column_types.borrow());
                 self.result = Some(row).filter(|row| !row.is_empty());
             }
             (b'C' | b'I' | b's', awaited) => {
-                if matches!(awaited, Some(Awaited::Execute(_))) {
+                if matches!(awaited, Some(UnansweredMessage::Execute(_))) {
                     self.awaited.pop_front();
                 }
                 let tag = body.string().ok();
@@ -112,7 +115,9 @@ impl Protocol for Postgres {
                 }
             }
             // Postgres ignores a `Sync` during COPY. The client sends another one behind the data.
-            (b'G', Some(Awaited::Execute(_))) if matches!(self.awaited.get(1), Some(Awaited::Sync)) => {
+            (b'G', Some(UnansweredMessage::Execute(_)))
+                if matches!(self.awaited.get(1), Some(UnansweredMessage::Sync)) =>
+            {
                 self.awaited.remove(1);
                 self.result = None;
                 return Ok(Some("ready for the rows".to_owned()));
@@ -126,7 +131,9 @@ impl Protocol for Postgres {
             (b'Z', _) => {
                 self.is_aborted = body.0 == b"E";
                 // After an error, the server has skipped the rest of the request.
-                while let Some(Awaited::Describe(_) | Awaited::Execute(_)) = self.awaited.pop_front() {}
+                while let Some(UnansweredMessage::Describe(_) | UnansweredMessage::Execute(_)) =
+                    self.awaited.pop_front()
+                {}
                 return Ok(Some(self.result.take().or(self.prelude.take()).unwrap_or_else(|| "ready".to_owned())));
             }
             _ => {}
@@ -138,7 +145,7 @@ impl Protocol for Postgres {
         self.has_hung_up
     }
 
-    fn take_fallible(&mut self) -> Option<(Fallible, usize)> {
+    fn take_fallible(&mut self) -> Option<(FallibleCommand, usize)> {
         self.fallible.take()
     }
 
@@ -147,30 +154,30 @@ impl Protocol for Postgres {
     }
 }
 
-impl Postgres {
-    fn as_fallible(&self, kind: u8, body: &Cursor) -> Option<Fallible> {
+impl PostgresDecoder {
+    fn as_fallible(&self, kind: u8, body: &Cursor) -> Option<FallibleCommand> {
         let string = || Cursor(body.0).string().ok();
         match kind {
-            b'Q' => sql::fallible(&string()?).map(Fallible::Query),
-            b'E' => self.portal(&string()?).statement.fallible.clone().map(Fallible::Execute),
+            b'Q' => sql::fallible(&string()?).map(FallibleCommand::Query),
+            b'E' => self.portal(&string()?).statement.fallible.clone().map(FallibleCommand::Execute),
             _ => None,
         }
     }
 
-    fn first_packet(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
+    fn first_packet(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
         let is_cancel = input.0.get(4..8) == Some(&CANCEL_CODE[..]);
         self.has_started = postgres::startup(input)?.is_some() || is_cancel;
         self.asked_for_encryption = !self.has_started;
-        self.awaited.extend(self.has_started.then_some(Awaited::Query));
+        self.awaited.extend(self.has_started.then_some(UnansweredMessage::Query));
         let text = if is_cancel { "(cancel the running statement)" } else { "(connect)" };
-        Ok(self.has_started.then(|| Request { text: text.to_owned(), may_write: false }))
+        Ok(self.has_started.then(|| ParsedRequest { text: text.to_owned(), may_write: false }))
     }
 
-    fn follow_client(&mut self, kind: u8, body: &mut Cursor) -> Result<(), Unreadable> {
+    fn follow_client(&mut self, kind: u8, body: &mut Cursor) -> Result<(), ParseError> {
         match kind {
             b'Q' => {
                 self.add(read_sql(body));
-                self.awaited.push_back(Awaited::Query);
+                self.awaited.push_back(UnansweredMessage::Query);
             }
             b'P' => self.parse(body)?,
             b'B' => self.bind(body)?,
@@ -179,32 +186,39 @@ impl Postgres {
                     b"S" => self.statement(&body.string()?),
                     _ => self.portal(&body.string()?).statement.clone(),
                 };
-                self.awaited.push_back(Awaited::Describe(statement));
+                self.awaited.push_back(UnansweredMessage::Describe(statement));
             }
-            b'E' => self.awaited.push_back(Awaited::Execute(self.portal(&body.string()?))),
+            b'E' => self.awaited.push_back(UnansweredMessage::Execute(self.portal(&body.string()?))),
             b'C' if body.bytes(1)? == b"S" => _ = self.prepared.remove(&body.string()?),
-            b'c' | b'f' if matches!(self.awaited.back(), Some(Awaited::Execute(_) | Awaited::Sync)) => {
-                self.add(Request { text: "(the rows of COPY)".to_owned(), may_write: true });
+            b'c' | b'f'
+                if matches!(self.awaited.back(), Some(UnansweredMessage::Execute(_) | UnansweredMessage::Sync)) =>
+            {
+                self.add(ParsedRequest { text: "(the rows of COPY)".to_owned(), may_write: true });
             }
-            b'S' => self.awaited.push_back(Awaited::Sync),
+            b'S' => self.awaited.push_back(UnansweredMessage::Sync),
             _ => {}
         }
         Ok(())
     }
 
-    fn parse(&mut self, body: &mut Cursor) -> Result<(), Unreadable> {
+    fn parse(&mut self, body: &mut Cursor) -> Result<(), ParseError> {
         let name = body.string()?;
         let fallible = Cursor(body.0).string().ok().and_then(|whole| sql::fallible(&whole));
         let request = read_sql(body);
         if self.prepared.len() >= MAX_STATEMENTS {
             self.prepared.clear();
         }
-        let statement = Statement { request, fallible, parameter_types: list(body, 4).into(), ..Statement::default() };
+        let statement = PreparedStatement {
+            request,
+            fallible,
+            parameter_types: list(body, 4).into(),
+            ..PreparedStatement::default()
+        };
         self.prepared.insert(name, Rc::new(statement));
         Ok(())
     }
 
-    fn bind(&mut self, body: &mut Cursor) -> Result<(), Unreadable> {
+    fn bind(&mut self, body: &mut Cursor) -> Result<(), ParseError> {
         let name = body.string()?;
         let statement = self.statement(&body.string()?);
         let formats = list(body, 2);
@@ -218,10 +232,10 @@ impl Postgres {
         Ok(())
     }
 
-    fn statement(&self, name: &str) -> Rc<Statement> {
+    fn statement(&self, name: &str) -> Rc<PreparedStatement> {
         self.prepared.get(name).cloned().unwrap_or_else(|| {
-            let request = Request { text: format!("(the prepared statement {name})"), may_write: true };
-            Rc::new(Statement { request, ..Statement::default() })
+            let request = ParsedRequest { text: format!("(the prepared statement {name})"), may_write: true };
+            Rc::new(PreparedStatement { request, ..PreparedStatement::default() })
         })
     }
 
@@ -230,7 +244,7 @@ impl Postgres {
     }
 
     /// Adds a statement to the current request. Of a large batch, only the text that the log shows is kept.
-    fn add(&mut self, statement: Request) {
+    fn add(&mut self, statement: ParsedRequest) {
         let Some(current) = &mut self.current else { return self.current = Some(statement) };
         current.may_write |= statement.may_write;
         if current.text.chars().count() <= REQUEST_CHARS {
@@ -240,23 +254,23 @@ impl Postgres {
 }
 
 /// Reads the tag of a message and the head of its body. Returns `None` while it skips the rest of the previous one.
-fn head<'a>(input: &mut Cursor<'a>, surplus: &mut Surplus) -> Result<Option<(u8, Cursor<'a>)>, Unreadable> {
-    if surplus.skip(input) {
+fn head<'a>(input: &mut Cursor<'a>, to_skip: &mut BytesToSkip) -> Result<Option<(u8, Cursor<'a>)>, ParseError> {
+    if to_skip.skip(input) {
         return Ok(None);
     }
     let kind = input.bytes(1)?[0];
     let length = usize::try_from(input.int(4)? - 4).ok().filter(|_| kind.is_ascii_alphanumeric());
-    let length = length.ok_or(Unreadable::Invalid)?;
+    let length = length.ok_or(ParseError::Invalid)?;
     let body = input.bytes(length.min(HEAD_BYTES))?;
-    *surplus = Surplus(length - body.len());
+    *to_skip = BytesToSkip(length - body.len());
     Ok(Some((kind, Cursor(body))))
 }
 
 /// SQL that goes on beyond the head of its message may do anything.
-fn read_sql(body: &mut Cursor) -> Request {
+fn read_sql(body: &mut Cursor) -> ParsedRequest {
     match body.string() {
         Ok(whole) => sql::statement(&whole),
-        Err(_) => Request { may_write: true, ..sql::statement(&text(std::mem::take(&mut body.0))) },
+        Err(_) => ParsedRequest { may_write: true, ..sql::statement(&text(std::mem::take(&mut body.0))) },
     }
 }
 

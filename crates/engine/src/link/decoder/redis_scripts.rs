@@ -21,15 +21,15 @@ const MAX_SCRIPTS: usize = 2000;
 const HASH_CHARS: usize = 8;
 
 #[derive(Clone)]
-struct Script {
+struct KnownScript {
     hash: String,
     /// The script as the log shows it.
     line: String,
     writes: bool,
 }
 
-fn scripts() -> MutexGuard<'static, BTreeMap<String, Script>> {
-    static BY_HASH: Mutex<BTreeMap<String, Script>> = Mutex::new(BTreeMap::new());
+fn scripts() -> MutexGuard<'static, BTreeMap<String, KnownScript>> {
+    static BY_HASH: Mutex<BTreeMap<String, KnownScript>> = Mutex::new(BTreeMap::new());
     BY_HASH.lock()
 }
 
@@ -38,7 +38,7 @@ fn is_write(command: &str) -> bool {
 }
 
 /// Remembers `argument` if it is a script. `before` has the words of its command that precede it.
-pub(super) fn notice(before: &[String], argument: &[u8]) {
+pub(super) fn remember(before: &[String], argument: &[u8]) {
     let is_script = match before {
         [command] => command.eq_ignore_ascii_case("EVAL"),
         [command, action] => command.eq_ignore_ascii_case("SCRIPT") && action.eq_ignore_ascii_case("LOAD"),
@@ -54,11 +54,11 @@ pub(super) fn notice(before: &[String], argument: &[u8]) {
         scripts.clear();
     }
     let read =
-        || Script { hash: hash.clone(), line: one_line(&source), writes: source.split(['\'', '"']).any(is_write) };
+        || KnownScript { hash: hash.clone(), line: one_line(&source), writes: source.split(['\'', '"']).any(is_write) };
     scripts.entry(hash.clone()).or_insert_with(read);
 }
 
-fn script_of(request: &str) -> Option<Script> {
+fn script_of(request: &str) -> Option<KnownScript> {
     let (command, rest) = request.split_once(' ')?;
     match command.to_ascii_uppercase().as_str() {
         "EVALSHA" => scripts().get(&rest.split(' ').next()?.to_ascii_lowercase()).cloned(),
@@ -91,7 +91,7 @@ mod tests {
         for command in ["DELEX", "delifeq", "MSETEX", "HSETEX", "HGETDEL", "HGETEX", "HEXPIRE", "HPEXPIRE", "XACKDEL"] {
             assert!(writes(&format!("{command} job")), "{command}");
             let source = format!("return redis.call('{command}', KEYS[1])");
-            notice(&["EVAL".to_owned()], source.as_bytes());
+            remember(&["EVAL".to_owned()], source.as_bytes());
             assert!(writes(&format!("EVAL {source} 1 job")), "{source}");
         }
         assert!(!writes("DIGEST job") && !writes("HPTTL job FIELDS 1 owner"));
@@ -102,7 +102,7 @@ mod tests {
         for (source, is_write) in [("return redis.call('hlen', 'x')", false), ("return rcall(\"HDEL\", 'x')", true)] {
             let by_hash = format!("evalsha {} 0", ::redis::Script::new(source).get_hash());
             assert!(!writes(&by_hash), "a real store answers NOSCRIPT");
-            notice(&["script".to_owned(), "load".to_owned()], source.as_bytes());
+            remember(&["script".to_owned(), "load".to_owned()], source.as_bytes());
             for request in [by_hash, format!("EVAL {source} 0")] {
                 assert_eq!(writes(&request), is_write, "{request}");
                 assert_eq!(script_run_by(&request).unwrap().1, source);

@@ -3,12 +3,12 @@ use domain::ids::Endpoint;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::{Decoded, Decoder, Direction, Hold, RequestCounter, Rules};
+use super::{Decoded, Decoder, Direction, HeldDirections, LinkRules, RequestCounter};
 use crate::wire::postgres::{encode, encode_startup};
 
 /// Feeds `bytes` to the decoder in chunks, as if a `hold` fault were active.
 fn feed(decoder: &mut Decoder, direction: Direction, bytes: &[u8], chunk: usize) -> Vec<String> {
-    let rules = Rules { hold: Hold { requests: true, replies: false }, ..Rules::default() };
+    let rules = LinkRules { hold: HeldDirections { requests: true, replies: false }, ..LinkRules::default() };
     let messages = bytes.chunks(chunk).flat_map(|chunk| decoder.feed(direction, chunk, &rules));
     messages.map(|message| format!("{}{}", message.text, if message.is_held { " (held)" } else { "" })).collect()
 }
@@ -24,9 +24,9 @@ fn hold_waits_for_the_first_redis_write_however_the_bytes_arrive() {
         let requests = b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\nget a\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$3\r\nx\ny\r\n";
         assert_eq!(feed(decoder, Request, requests, chunk), ["HELLO 3", "get a", "SET a x y (held)"]);
         assert_eq!(feed(decoder, Reply, b"%1\r\n+proto\r\n:3\r\n$-1\r\n", chunk), ["proto 3", "(nil)"]);
-        assert!(decoder.is_caught());
+        assert!(decoder.has_held_request());
         assert_eq!(feed(decoder, Reply, b"+OK\r\n+unasked\r\n", chunk), ["OK"]);
-        assert!(!decoder.is_caught());
+        assert!(!decoder.has_held_request());
     }
 }
 
@@ -43,10 +43,14 @@ fn begin_does_not_hide_the_row_count_behind_it() {
 #[test]
 fn numbered_hold_counts_across_connections_and_knows_no_commands() {
     let counter = RequestCounter::default();
-    let rules = Rules { hold: Hold { requests: true, replies: false }, first_held: Some(2), ..Rules::default() };
+    let rules = LinkRules {
+        hold: HeldDirections { requests: true, replies: false },
+        first_held: Some(2),
+        ..LinkRules::default()
+    };
     let caught = [&b"SET a 1\r\n"[..], b"GET a\r\n", b"PING\r\n"].map(|request| {
         let mut decoder = Decoder::new(Endpoint::Redis(1), counter.clone());
-        decoder.feed(Request, request, &rules)[0].is_held && decoder.is_caught()
+        decoder.feed(Request, request, &rules)[0].is_held && decoder.has_held_request()
     });
     assert_eq!(caught, [false, true, true]);
 }
@@ -100,11 +104,11 @@ fn execute(value: &[u8]) -> Vec<u8> {
 
 #[track_caller]
 fn assert_in_step(decoder: &mut Decoder) {
-    let request = decoder.feed(Request, &message("Q", "select 7\0"), &Rules::default()).remove(0);
+    let request = decoder.feed(Request, &message("Q", "select 7\0"), &LinkRules::default()).remove(0);
     let reply =
-        decoder.feed(Reply, &[encode(b'D', &row(b"7")), message("Z", "I")].concat(), &Rules::default()).remove(0);
+        decoder.feed(Reply, &[encode(b'D', &row(b"7")), message("Z", "I")].concat(), &LinkRules::default()).remove(0);
     assert_eq!((request.text.as_str(), reply.text.as_str(), reply.nth), ("select 7", "7", request.nth));
-    assert!(!decoder.is_caught());
+    assert!(!decoder.has_held_request());
 }
 
 #[test]
@@ -121,7 +125,7 @@ fn replies_stay_with_their_requests_after_each_kind_of_copy() {
             feed(decoder, Request, &start, 3);
             feed(decoder, Reply, &message("G", "\0\0\0"), 3);
             feed(decoder, Request, &[messages(&[("d", "1\n"), ("c", "")]), end.clone()].concat(), 3);
-            assert!(decoder.is_caught());
+            assert!(decoder.has_held_request());
             assert_eq!(feed(decoder, Reply, &messages(&[result, ("Z", "I")]), 3), [shown]);
             assert_in_step(decoder);
         }
@@ -188,7 +192,8 @@ fn a_fatal_error_and_a_cancel_request_are_shown() {
     for (request, nth) in [(message("Q", "select 1\0"), 2), (Vec::new(), Decoded::UNASKED)] {
         let decoder = &mut session();
         feed(decoder, Request, &request, 3);
-        let reply = decoder.feed(Reply, &message("E", "SFATAL\0VFATAL\0Mterminating\0\0"), &Rules::default()).remove(0);
+        let reply =
+            decoder.feed(Reply, &message("E", "SFATAL\0VFATAL\0Mterminating\0\0"), &LinkRules::default()).remove(0);
         assert_eq!((reply.nth, reply.text.as_str()), (nth, "error: FATAL: terminating"));
     }
     let decoder = &mut Decoder::new(Endpoint::Postgres, RequestCounter::default());
@@ -202,7 +207,7 @@ fn a_notification_of_redis_answers_no_request() {
         let decoder = &mut Decoder::new(Endpoint::Redis(1), RequestCounter::default());
         feed(decoder, Request, b"BLPOP message 0\r\n", chunk);
         assert!(feed(decoder, Reply, b">2\r\n+invalidate\r\n*1\r\n+a\r\n", chunk).is_empty());
-        assert!(decoder.is_caught());
+        assert!(decoder.has_held_request());
         assert_eq!(feed(decoder, Reply, b"*2\r\n+message\r\n+x\r\n", chunk), ["message x"]);
         for tag in ['>', '*'] {
             feed(decoder, Request, b"SUBSCRIBE a b\r\nPING\r\n", chunk);
@@ -220,7 +225,7 @@ fn zookeeper_pings_are_omitted_and_do_not_end_a_hold() {
         let requests = [ints(&[4, 0]), ints(&[8, -2, 11]), ints(&[14, 1, 1, 2]), b"/a".to_vec()].concat();
         assert_eq!(feed(decoder, Request, &requests, chunk), ["(connect)", "create /a (held)"]);
         assert_eq!(feed(decoder, Reply, &ints(&[4, 0, 16, -2, 0, 0, 0]), chunk), ["connected"]);
-        assert!(decoder.is_caught());
+        assert!(decoder.has_held_request());
         assert_eq!(feed(decoder, Reply, &ints(&[16, 1, 0, 0, -110]), chunk), ["node exists"]);
     }
 }
@@ -256,7 +261,7 @@ fn a_reply_of_etcd_that_overtakes_another_stays_with_its_request() {
     let decoder = &mut Decoder::new(Endpoint::Etcd, RequestCounter::default());
     assert_eq!(feed(decoder, Request, &requests.concat(), 9), ["Txn /lock (held)", "LeaseKeepAlive"]);
     let replies = [frame(0, 0, 3, &grpc(b"\x18\x02")), frame(0, 0, 1, &grpc(b"\x10\x01"))];
-    let replies = decoder.feed(Reply, &replies.concat(), &Rules::default());
+    let replies = decoder.feed(Reply, &replies.concat(), &LinkRules::default());
     let pairs: Vec<_> = replies.iter().map(|reply| (reply.nth, reply.text.as_str())).collect();
     assert_eq!(pairs, [(2, "TTL 2"), (1, "succeeded")]);
 }
@@ -279,9 +284,9 @@ fn each_grpc_message_of_a_stream_is_one_request() {
             ["Range /lock", "LeaseKeepAlive (held)", "LeaseKeepAlive"]
         );
         assert_eq!(feed(decoder, Reply, &replies.concat(), chunk), ["count 1", "TTL 2"]);
-        assert!(decoder.is_caught());
+        assert!(decoder.has_held_request());
         assert_eq!(feed(decoder, Reply, &frame(1, 5, 3, &header("grpc-status", "14")), chunk), ["error 14"]);
-        assert!(!decoder.is_caught());
+        assert!(!decoder.has_held_request());
     }
 }
 

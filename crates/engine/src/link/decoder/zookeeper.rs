@@ -1,6 +1,6 @@
 //! Decodes ZooKeeper's protocol: the operation and path of a request, and the error code of a reply.
 
-use super::{Cursor, Protocol, Request, Unreadable, one_line};
+use super::{Cursor, ParseError, ParsedRequest, Protocol, one_line};
 
 /// ZooKeeper's reserved request ids for watch notifications and pings. These messages are not logged.
 const NOTIFICATION: i64 = -1;
@@ -8,16 +8,16 @@ const PING: i64 = -2;
 
 /// Decodes one ZooKeeper connection. The first message in each direction is a handshake without a header.
 #[derive(Default)]
-pub(super) struct ZooKeeper {
+pub(super) struct ZooKeeperDecoder {
     has_request: bool,
     has_reply: bool,
 }
 
-impl Protocol for ZooKeeper {
-    fn request(&mut self, input: &mut Cursor) -> Result<Option<Request>, Unreadable> {
+impl Protocol for ZooKeeperDecoder {
+    fn request(&mut self, input: &mut Cursor) -> Result<Option<ParsedRequest>, ParseError> {
         let mut body = Cursor(input.sized()?);
         if !std::mem::replace(&mut self.has_request, true) {
-            return Ok(Some(Request { text: "(connect)".to_owned(), may_write: false }));
+            return Ok(Some(ParsedRequest { text: "(connect)".to_owned(), may_write: false }));
         }
         let (name, may_write) = match (field(&mut body, 4)?, field(&mut body, 4)?) {
             (PING, _) => return Ok(None),
@@ -32,10 +32,10 @@ impl Protocol for ZooKeeper {
             _ => ("(other)", false),
         };
         let path = body.sized().ok().filter(|path| path.starts_with(b"/")).unwrap_or_default();
-        Ok(Some(Request { text: one_line(&format!("{name} {}", String::from_utf8_lossy(path))), may_write }))
+        Ok(Some(ParsedRequest { text: one_line(&format!("{name} {}", String::from_utf8_lossy(path))), may_write }))
     }
 
-    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, Unreadable> {
+    fn reply(&mut self, input: &mut Cursor) -> Result<Option<String>, ParseError> {
         let mut body = Cursor(input.sized()?);
         if !std::mem::replace(&mut self.has_reply, true) {
             return Ok(Some("connected".to_owned()));
@@ -52,6 +52,6 @@ impl Protocol for ZooKeeper {
 }
 
 /// Reads an integer from a complete message. No more bytes will come, so a short message is invalid.
-fn field(body: &mut Cursor, size: usize) -> Result<i64, Unreadable> {
-    body.int(size).map_err(|_| Unreadable::Invalid)
+fn field(body: &mut Cursor, size: usize) -> Result<i64, ParseError> {
+    body.int(size).map_err(|_| ParseError::Invalid)
 }

@@ -1,11 +1,11 @@
 //! Hides the type of a strategy and of its commands, so that the driver is compiled once for all strategies.
 
 use domain::ids::At;
-use strategies::{Input, Op, Output, SessionSpec, Strategy, Wire};
+use strategies::{Input, Op, Output, SessionSpec, Strategy, WireCommand};
 
 /// What the driver needs to know of an [`Op`].
 pub(super) struct AnyOp {
-    pub(super) wire: Wire,
+    pub(super) wire: WireCommand,
     pub(super) needs_same_connection: bool,
 }
 

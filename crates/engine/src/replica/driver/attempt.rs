@@ -7,9 +7,9 @@ use domain::ids::{AttemptId, Gate, LockName, Slot, Token};
 use domain::machine::{Outcome, TaskState};
 use strategies::Input;
 
-use super::retry::{Mark, Try};
+use super::retry::{AttemptKind, DoneMarkState};
 use super::{Driver, DueSlot};
-use crate::replica::context::Context;
+use crate::replica::context::ReplicaContext;
 use crate::replica::gates::Waiting;
 use crate::replica::handler::RunningHandler;
 
@@ -21,8 +21,8 @@ pub(super) struct RunningAttempt {
     pub(super) epoch: Option<u64>,
     pub(super) handler: Option<RunningHandler>,
     pub(super) work: Duration,
-    pub(super) kind: Try,
-    pub(super) mark: Mark,
+    pub(super) kind: AttemptKind,
+    pub(super) mark: DoneMarkState,
     /// Whether one of its commands got no answer.
     pub(super) has_unanswered: bool,
     state: TaskState,
@@ -34,14 +34,14 @@ impl RunningAttempt {
     }
 
     /// Changes the state of the attempt's task and logs it.
-    pub(super) fn set_state(&mut self, context: &Context, to: TaskState) {
+    pub(super) fn set_state(&mut self, context: &ReplicaContext, to: TaskState) {
         let from = std::mem::replace(&mut self.state, to);
         debug_assert!(from.may_become(to), "{}: {from:?} to {to:?}", self.id);
         context.emit(Kind::Task { attempt: self.id.clone(), from, to });
     }
 
     /// Changes the state from `due` to `acquiring`. Called for every command, but only the first call has an effect.
-    pub(super) fn set_acquiring(&mut self, context: &Context) {
+    pub(super) fn set_acquiring(&mut self, context: &ReplicaContext) {
         if self.state == TaskState::Due {
             self.set_state(context, TaskState::Acquiring);
         }
@@ -50,7 +50,7 @@ impl RunningAttempt {
 
 impl Driver {
     /// Starts an attempt at a slot, unless the previous attempt is still running.
-    pub(super) fn start_attempt(&mut self, due: DueSlot, kind: Try) {
+    pub(super) fn start_attempt(&mut self, due: DueSlot, kind: AttemptKind) {
         self.retries.forget(&due);
         let attempt = RunningAttempt { kind, ..self.new_attempt(due) };
         if self.attempt.is_some() {
@@ -87,8 +87,8 @@ impl Driver {
             epoch: None,
             handler: None,
             work,
-            kind: Try::First,
-            mark: Mark::NotEarned,
+            kind: AttemptKind::First,
+            mark: DoneMarkState::NotEarned,
             has_unanswered: false,
             state: TaskState::Scheduled,
         };
@@ -114,7 +114,7 @@ impl Driver {
     /// Finishes the attempt as the strategy has decided.
     pub(super) fn finish(&mut self, id: AttemptId, outcome: Outcome, why: Why) {
         let Some(attempt) = self.attempt.take_if(|attempt| attempt.id == id) else { return };
-        let why = if attempt.kind == Try::Needless { Why::AlreadyDone } else { why };
+        let why = if attempt.kind == AttemptKind::Needless { Why::AlreadyDone } else { why };
         self.log_finished(attempt, outcome, why);
         if self.gates.closed_at(&Gate::Done, false) {
             self.wait(Waiting { attempt: id, gate: Gate::Done, until: None, outputs: Default::default() });

@@ -6,12 +6,12 @@ use domain::ids::{CommandId, Endpoint, LockName};
 use domain::strategy::own;
 use strategies::Session;
 
-use super::{Driver, Store};
+use super::{Driver, StoreSession};
 use crate::clock::now_us;
 
 impl Driver {
     pub(super) fn call_adapter(&self, request: Request, lock: LockName, command: CommandId) {
-        let Some(Store::Adapter(adapter)) = self.stores.get(&Session(own::SESSION)) else { return };
+        let Some(StoreSession::Adapter(adapter)) = self.stores.get(&Session(own::SESSION)) else { return };
         let context = self.context.clone();
         let line = request.line(&lock);
         let name = LoggedName::from(request.name());

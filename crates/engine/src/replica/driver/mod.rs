@@ -23,16 +23,16 @@ use strategies::{Input, Output, Session};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use super::audit::Audit;
-use super::context::{Context, now, sleep_until_lease_time};
+use super::audit::AuditWriter;
+use super::context::{ReplicaContext, now, sleep_until_lease_time};
 use super::effect::Sink;
 use super::gates::{Gates, Waiting};
-use super::session::{self, postgres::Postgres, redis::Redis, yield_to_ready_tasks};
+use super::session::{self, postgres::PostgresClient, redis::RedisClient, yield_to_ready_tasks};
 use any_strategy::{AnyOp, AnyStrategy};
 use attempt::RunningAttempt;
-use retry::{Retries, Try};
-pub(super) use start::{DriverHandle, Opening, Spec};
-use turn::Turn;
+use retry::{AttemptKind, Retries};
+pub(super) use start::{DriverHandle, DriverSpec, OpeningSession};
+use turn::TurnState;
 
 /// The maximum number of slots in a driver's backlog. Further slots are logged as missed.
 const MAX_BACKLOG: usize = 200;
@@ -47,7 +47,7 @@ pub(super) struct DueSlot {
 }
 
 /// A message to a driver, sent by the replica's main loop or by one of the driver's own tasks.
-pub(super) enum Message {
+pub(super) enum DriverMessage {
     Due(DueSlot),
     /// An overdue slot, which waits in the backlog until earlier attempts have ended.
     Late(DueSlot),
@@ -60,7 +60,7 @@ pub(super) enum Message {
         lock: LockName,
     },
     /// Resumes an attempt at the given gate or, if `None`, at the one where it has waited longest. An attempt that
-    /// waits for its [`Turn`] gets it.
+    /// waits for its [`TurnState`] gets it.
     Pass(AttemptId, Option<Gate>),
     /// The request of a `call` step.
     Call(Request, LockName, CommandId),
@@ -91,27 +91,27 @@ pub(super) enum Message {
     EffectAnswered(AttemptId, EffectAnswer),
 }
 
-enum Store {
+enum StoreSession {
     Adapter(session::adapter::AdapterSession),
-    Postgres(session::Session<Postgres>),
-    Redis(session::Session<Redis>),
-    Coordinator(session::Session<session::coordinator::Coordinator>),
+    Postgres(session::Session<PostgresClient>),
+    Redis(session::Session<RedisClient>),
+    Coordinator(session::Session<session::coordinator::CoordinatorClient>),
 }
 
 struct Driver {
-    context: Rc<Context>,
+    context: Rc<ReplicaContext>,
     schedule: String,
     setup: Setup,
     strategy: Box<dyn AnyStrategy>,
     info: &'static StrategyInfo,
-    stores: BTreeMap<Session, Store>,
+    stores: BTreeMap<Session, StoreSession>,
     sink: Sink,
-    audit: Audit,
+    audit: AuditWriter,
     gates: Gates<AnyOp>,
     attempt: Option<RunningAttempt>,
     backlog: VecDeque<DueSlot>,
     retries: Retries,
-    turn: Turn,
+    turn: TurnState,
     /// Inputs for the strategy that are still to be processed.
     inputs: VecDeque<Input>,
     /// The attempt whose blocking handler is due to run on this thread. The handler starts after the strategy has
@@ -123,8 +123,8 @@ struct Driver {
     is_ending: bool,
     /// Whether commands were sent in this iteration of the driver's loop.
     has_sent: bool,
-    messages: mpsc::UnboundedSender<Message>,
-    inbox: mpsc::UnboundedReceiver<Message>,
+    messages: mpsc::UnboundedSender<DriverMessage>,
+    inbox: mpsc::UnboundedReceiver<DriverMessage>,
 }
 
 impl Driver {
@@ -173,17 +173,21 @@ impl Driver {
         self.context.flush();
     }
 
-    fn handle(&mut self, message: Message) {
-        if matches!(message, Message::Late(_)) {
+    fn handle(&mut self, message: DriverMessage) {
+        if matches!(message, DriverMessage::Late(_)) {
             self.pass_finished();
         }
         match message {
-            Message::Due(due) if self.backlog.is_empty() || !due.by_timer => self.start_attempt(due, Try::First),
-            Message::Due(due) | Message::Late(due) if self.backlog.len() < MAX_BACKLOG => self.backlog.push_back(due),
-            Message::Due(due) | Message::Late(due) => self.log_missed(due.slot, due.lock),
-            Message::ClearBacklog => self.backlog.clear(),
-            Message::Missed { slot, lock } => self.log_missed(slot, lock),
-            Message::Pass(attempt, gate) => {
+            DriverMessage::Due(due) if self.backlog.is_empty() || !due.by_timer => {
+                self.start_attempt(due, AttemptKind::First)
+            }
+            DriverMessage::Due(due) | DriverMessage::Late(due) if self.backlog.len() < MAX_BACKLOG => {
+                self.backlog.push_back(due)
+            }
+            DriverMessage::Due(due) | DriverMessage::Late(due) => self.log_missed(due.slot, due.lock),
+            DriverMessage::ClearBacklog => self.backlog.clear(),
+            DriverMessage::Missed { slot, lock } => self.log_missed(slot, lock),
+            DriverMessage::Pass(attempt, gate) => {
                 if let Some(waiting) = self.gates.pass(&attempt, gate.as_ref()) {
                     let is_done = waiting.gate == Gate::Done;
                     self.pass_gate(waiting);
@@ -194,25 +198,25 @@ impl Driver {
                     self.give_turn(&attempt);
                 }
             }
-            Message::Call(request, lock, command) => self.call_adapter(request, lock, command),
-            Message::Cancel => {
+            DriverMessage::Call(request, lock, command) => self.call_adapter(request, lock, command),
+            DriverMessage::Cancel => {
                 if let Some(attempt) = self.attempt.as_ref().map(|attempt| attempt.id.clone()) {
                     self.inputs.push_back(Input::Cancel { attempt: attempt.clone() });
                     self.withdraw_outputs(&attempt);
                 }
             }
-            Message::EndWork(of) => {
+            DriverMessage::EndWork(of) => {
                 let meant = self.attempt.as_ref().filter(|attempt| of.is_none_or(|id| id == attempt.id));
                 if let Some(handler) = meant.and_then(|attempt| attempt.handler.as_ref()) {
                     handler.end();
                 }
             }
             // This message only wakes the loop, which recomputes its timers after every message.
-            Message::Elapsed => {}
-            Message::ReadMarks => self.drop_needless_plans(),
-            Message::Retire => self.is_ending = true,
-            Message::Replaced => self.pass_finished(),
-            Message::Shutdown => {
+            DriverMessage::Elapsed => {}
+            DriverMessage::ReadMarks => self.drop_needless_plans(),
+            DriverMessage::Retire => self.is_ending = true,
+            DriverMessage::Replaced => self.pass_finished(),
+            DriverMessage::Shutdown => {
                 self.is_ending = true;
                 self.backlog.clear();
                 self.inputs.push_back(Input::Shutdown);
@@ -220,22 +224,22 @@ impl Driver {
                     self.reject_output(waiting);
                 }
             }
-            Message::Drain => {
+            DriverMessage::Drain => {
                 self.is_ending = true;
                 self.backlog.clear();
                 for waiting in self.gates.open_all() {
                     self.pass_gate(waiting);
                 }
             }
-            Message::Replied { command, sent, reply } => {
+            DriverMessage::Replied { command, sent, reply } => {
                 if let Some(attempt) = &mut self.attempt {
                     attempt.has_unanswered |= matches!(reply, Reply::Unknown | Reply::NotSent);
                 }
                 self.inputs.push_back(Input::Reply { command, sent, reply });
             }
-            Message::SessionLost(session) => self.inputs.push_back(Input::SessionLost { session }),
-            Message::WorkEnded(attempt, how) => self.handler_ended(attempt, how),
-            Message::EffectAnswered(attempt, answer) => {
+            DriverMessage::SessionLost(session) => self.inputs.push_back(Input::SessionLost { session }),
+            DriverMessage::WorkEnded(attempt, how) => self.handler_ended(attempt, how),
+            DriverMessage::EffectAnswered(attempt, answer) => {
                 self.note_answer(&attempt, &answer);
                 self.inputs.push_back(Input::EffectAnswered { attempt, answer });
             }
@@ -273,7 +277,7 @@ impl Driver {
                 && self.gates.is_empty()
                 && let Some(due) = self.backlog.pop_front()
             {
-                self.start_attempt(due, Try::First);
+                self.start_attempt(due, AttemptKind::First);
             } else {
                 return;
             }
@@ -289,7 +293,7 @@ impl Driver {
         let to = self.strategy.state();
         if from != to {
             let timer_ms = self.strategy.next_timer().map(|timer| timer.0.saturating_sub(now.0));
-            self.turn = Turn::in_state(to, timer_ms, &self.setup);
+            self.turn = TurnState::in_state(to, timer_ms, &self.setup);
             let mut labels = self.info.transitions.iter().filter(|(f, _, t)| *f == from && *t == to);
             // Label the state change as in the strategy's transition table, if exactly one row matches. Otherwise label
             // it with the input's name.

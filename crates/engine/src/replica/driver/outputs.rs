@@ -11,13 +11,13 @@ use domain::strategy::own;
 use strategies::{Input, Language, Output, Session};
 use tokio::time::Instant;
 
-use super::retry::Mark;
-use super::{AnyOp, Driver, Message, Store, Waiting};
+use super::retry::DoneMarkState;
+use super::{AnyOp, Driver, DriverMessage, StoreSession, Waiting};
 use crate::clock::now_us;
 use crate::replica::context::{lease_time_at, now, to_machine_us};
 use crate::replica::effect::Effect;
 use crate::replica::handler;
-use crate::replica::session::postgres::Call;
+use crate::replica::session::postgres::PostgresCall;
 use crate::replica::session::redis;
 
 /// What the driver does with one output of the strategy.
@@ -177,10 +177,10 @@ impl Driver {
                 self.send_command(command, attempt, to, session, op, timeout_ms);
             }
             Output::Discard { session } => match self.stores.get(&session) {
-                Some(Store::Postgres(store)) => store.discard(),
-                Some(Store::Redis(store)) => store.discard(),
-                Some(Store::Coordinator(store)) => store.discard(),
-                Some(Store::Adapter(_)) | None => {}
+                Some(StoreSession::Postgres(store)) => store.discard(),
+                Some(StoreSession::Redis(store)) => store.discard(),
+                Some(StoreSession::Coordinator(store)) => store.discard(),
+                Some(StoreSession::Adapter(_)) | None => {}
             },
             Output::Enter { attempt, not_after, .. } if has_passed(not_after) => {
                 self.inputs.push_back(Input::EnterRefused { attempt });
@@ -265,21 +265,27 @@ impl Driver {
             let name = wire.name.into();
             context.emit_buffered(Kind::Answered { attempt, lock, command, name, reply: reply.clone(), took_us });
             // The driver normally flushes the `Answered` event. If the driver has ended, flush it here.
-            if messages.send(Message::Replied { command, sent, reply }).is_err() {
+            if messages.send(DriverMessage::Replied { command, sent, reply }).is_err() {
                 context.flush();
             }
         };
         match self.stores.get(&session) {
-            Some(Store::Coordinator(store)) => store.call(Call { text: wire.text, params }, deadline, answered),
-            Some(Store::Postgres(store)) if op.needs_same_connection => {
-                store.call_on_same_connection(Call { text: wire.text, params }, deadline, answered);
+            Some(StoreSession::Coordinator(store)) => {
+                store.call(PostgresCall { text: wire.text, params }, deadline, answered)
             }
-            Some(Store::Postgres(store)) => store.call(Call { text: wire.text, params }, deadline, answered),
-            Some(Store::Redis(store)) => {
-                let call = redis::Call { name: wire.name, language: wire.language, text: wire.text, params, keys };
+            Some(StoreSession::Postgres(store)) if op.needs_same_connection => {
+                store.call_on_same_connection(PostgresCall { text: wire.text, params }, deadline, answered);
+            }
+            Some(StoreSession::Postgres(store)) => {
+                store.call(PostgresCall { text: wire.text, params }, deadline, answered)
+            }
+            Some(StoreSession::Redis(store)) => {
+                let call = redis::RedisCall { name: wire.name, language: wire.language, text: wire.text, params, keys };
                 store.call(call, deadline, answered);
             }
-            Some(Store::Adapter(adapter)) => adapter.call(wire.name.as_str(), request.unwrap_or_default(), answered),
+            Some(StoreSession::Adapter(adapter)) => {
+                adapter.call(wire.name.as_str(), request.unwrap_or_default(), answered)
+            }
             None => answered(Reply::NotSent),
         }
     }
@@ -300,7 +306,7 @@ impl Driver {
             return;
         }
         let id = attempt.clone();
-        let ended = move |how| drop(messages.send(Message::WorkEnded(id, how)));
+        let ended = move |how| drop(messages.send(DriverMessage::WorkEnded(id, how)));
         match handler::start(kind, work, ended) {
             Ok(handler) => {
                 if let Some(current) = self.current_attempt(&attempt) {
@@ -319,7 +325,7 @@ impl Driver {
         let Some(effect) = self.effect_of(&attempt, epoch) else { return };
         let needs_commit = within.is_some() && self.info.lock_at.binding() == Some(Binding::Transaction);
         if let Some(current) = self.current_attempt(&attempt).filter(|_| needs_commit) {
-            current.mark = Mark::AfterCommit;
+            current.mark = DoneMarkState::AfterCommit;
         }
         let slot = effect.slot.clone();
         let request = self.sink.request(effect);
@@ -337,10 +343,10 @@ impl Driver {
         let answered = move |answer: EffectAnswer| {
             let took_us = now_us().saturating_sub(sent_us);
             context.emit(Kind::EffectAnswered { attempt: attempt.clone(), answer: answer.clone(), took_us });
-            let _ = messages.send(Message::EffectAnswered(attempt, answer));
+            let _ = messages.send(DriverMessage::EffectAnswered(attempt, answer));
         };
         let transaction = within.and_then(|session| match self.stores.get(&session) {
-            Some(Store::Postgres(store)) => Some(store),
+            Some(StoreSession::Postgres(store)) => Some(store),
             _ => None,
         });
         self.sink.send(request, transaction, answered);

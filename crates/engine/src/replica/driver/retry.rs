@@ -32,7 +32,7 @@ const LOOK_EVERY_MS: u64 = 50;
 
 /// How an attempt came about.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Try {
+pub(super) enum AttemptKind {
     First,
     Retry,
     /// An attempt that got the lock, and then found its slot marked as done.
@@ -41,7 +41,7 @@ pub(super) enum Try {
 
 /// How near an attempt is to marking its slot as done.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mark {
+pub(super) enum DoneMarkState {
     NotEarned,
     /// The effect is part of a transaction, so it counts only when that has been committed.
     AfterCommit,
@@ -49,7 +49,7 @@ pub(super) enum Mark {
     Set,
 }
 
-struct Plan {
+struct PlannedRetry {
     /// The attempt that skipped the slot.
     after: AttemptId,
     due: DueSlot,
@@ -57,7 +57,7 @@ struct Plan {
 
 pub(super) struct Retries {
     marks: DoneMarks,
-    plans: VecDeque<Plan>,
+    plans: VecDeque<PlannedRetry>,
     pause_ms: u64,
     next_try: At,
     next_look: At,
@@ -88,7 +88,7 @@ impl Retries {
 impl Driver {
     /// Marks the slot of an ending attempt as done, or plans its retry, if either is called for.
     pub(super) fn mark_or_plan(&mut self, attempt: &RunningAttempt, outcome: Outcome, why: Why) {
-        if outcome == Outcome::Executed && attempt.mark == Mark::AfterCommit {
+        if outcome == Outcome::Executed && attempt.mark == DoneMarkState::AfterCommit {
             self.mark_done(attempt);
         }
         if !self.setup.retry || self.is_ending || outcome != Outcome::Skipped || !why.is_worth_a_retry() {
@@ -99,7 +99,7 @@ impl Driver {
         if is_under_way || retries.plans.len() >= MAX_PLANS || retries.marks.has(&attempt.slot) {
             return;
         }
-        if attempt.kind != Try::First {
+        if attempt.kind != AttemptKind::First {
             let longest_ms = self.setup.lease_ms.clamp(FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
             retries.pause((retries.pause_ms * 2).min(longest_ms));
         } else if retries.plans.is_empty() {
@@ -108,14 +108,15 @@ impl Driver {
         let work_ms = u64::try_from(attempt.work.as_millis()).unwrap_or(u64::MAX);
         let due = DueSlot { slot: attempt.slot.clone(), lock: attempt.lock.clone(), by_timer: false, work_ms };
         retries.forget(&due);
-        retries.plans.push_back(Plan { after: attempt.id.clone(), due });
+        retries.plans.push_back(PlannedRetry { after: attempt.id.clone(), due });
         self.context.emit(Kind::RetryPlanned { attempt: attempt.id.clone(), slot: attempt.slot.clone() });
     }
 
     pub(super) fn note_answer(&mut self, id: &AttemptId, answer: &EffectAnswer) {
         let Some(attempt) = self.current_attempt(id) else { return };
-        if answer.is_ignored_repeat() || (*answer == EffectAnswer::Accepted && attempt.mark == Mark::NotEarned) {
-            attempt.mark = Mark::Earned;
+        if answer.is_ignored_repeat() || (*answer == EffectAnswer::Accepted && attempt.mark == DoneMarkState::NotEarned)
+        {
+            attempt.mark = DoneMarkState::Earned;
         }
         self.mark_if_earned();
     }
@@ -123,9 +124,11 @@ impl Driver {
     /// Sets the mark once the sink has answered and the attempt has left its critical section. A crash at the gate
     /// `leave` therefore falls between the effect and its mark.
     pub(super) fn mark_if_earned(&mut self) {
-        if let Some(mut attempt) = self.attempt.take_if(|attempt| attempt.mark == Mark::Earned && attempt.has_left()) {
+        if let Some(mut attempt) =
+            self.attempt.take_if(|attempt| attempt.mark == DoneMarkState::Earned && attempt.has_left())
+        {
             self.mark_done(&attempt);
-            attempt.mark = Mark::Set;
+            attempt.mark = DoneMarkState::Set;
             self.attempt = Some(attempt);
         }
     }
@@ -144,12 +147,12 @@ impl Driver {
     /// Reads the mark for an attempt that has just got the lock. Returns whether it must not enter.
     pub(super) fn finds_slot_done(&mut self) -> bool {
         let Some(attempt) = self.attempt.as_mut() else { return false };
-        let reads_mark = attempt.kind == Try::Retry || self.setup.has_done_mark();
+        let reads_mark = attempt.kind == AttemptKind::Retry || self.setup.has_done_mark();
         if reads_mark && self.retries.marks.has(&attempt.slot) {
-            attempt.kind = Try::Needless;
+            attempt.kind = AttemptKind::Needless;
             self.context.emit(Kind::FoundDone { attempt: attempt.id.clone(), slot: attempt.slot.clone() });
         }
-        attempt.kind == Try::Needless
+        attempt.kind == AttemptKind::Needless
     }
 
     /// When the next retry begins by itself. `pass_time` stops there, as at any other timer.
@@ -173,13 +176,13 @@ impl Driver {
         if self.attempt.is_none()
             && let Some(plan) = self.retries.plans.pop_front()
         {
-            self.start_attempt(plan.due, Try::Retry);
+            self.start_attempt(plan.due, AttemptKind::Retry);
         }
     }
 
     /// Drops the plans for slots that are done, or all plans if the driver is ending.
     pub(super) fn drop_needless_plans(&mut self) {
-        self.retries.plans.retain(|Plan { after, due }| {
+        self.retries.plans.retain(|PlannedRetry { after, due }| {
             let is_done = self.retries.marks.has(&due.slot);
             let is_needless = is_done || self.is_ending;
             if is_needless {

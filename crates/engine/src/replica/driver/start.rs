@@ -12,30 +12,30 @@ use strategies::{SessionSpec, Strategy, Visitor};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
-use super::{AnyStrategy, Driver, Gates, Message, Retries, Store};
-use crate::replica::audit::Audit;
-use crate::replica::context::Context;
+use super::{AnyStrategy, Driver, DriverMessage, Gates, Retries, StoreSession};
+use crate::replica::audit::AuditWriter;
+use crate::replica::context::ReplicaContext;
 use crate::replica::effect::{LEDGER, Sink};
 use crate::replica::process::Error;
-use crate::replica::session::coordinator::Coordinator;
-use crate::replica::session::postgres::{Postgres, Settings};
-use crate::replica::session::redis::Redis;
+use crate::replica::session::coordinator::CoordinatorClient;
+use crate::replica::session::postgres::{PostgresClient, PostgresSettings};
+use crate::replica::session::redis::RedisClient;
 use crate::replica::session::{self, Session};
 
 /// What a driver needs to start.
-pub(in crate::replica) struct Spec {
-    pub(in crate::replica) context: Rc<Context>,
+pub(in crate::replica) struct DriverSpec {
+    pub(in crate::replica) context: Rc<ReplicaContext>,
     pub(in crate::replica) schedule: String,
     /// The set-up of the run, without the replica's own overrides.
     pub(in crate::replica) setup: Rc<Setup>,
-    pub(in crate::replica) audit: Audit,
+    pub(in crate::replica) audit: AuditWriter,
 }
 
 /// How long a starting replica waits for a Redis node. One dead node out of five must not block the start.
 const NODE_LIMIT: Duration = Duration::from_secs(2);
 
 /// A session that is being opened for the first time.
-pub(in crate::replica) struct Opening {
+pub(in crate::replica) struct OpeningSession {
     /// Notified when the session is open.
     pub(in crate::replica) first: oneshot::Receiver<()>,
     /// Maximum time to wait for the session. `None` is no limit.
@@ -44,17 +44,17 @@ pub(in crate::replica) struct Opening {
 
 /// Handle of a running driver.
 pub(in crate::replica) struct DriverHandle {
-    messages: mpsc::UnboundedSender<Message>,
+    messages: mpsc::UnboundedSender<DriverMessage>,
     /// Completes when the driver has ended.
     pub(in crate::replica) task: JoinHandle<()>,
     /// The driver's sessions, which are being opened.
-    pub(in crate::replica) openings: Vec<Opening>,
+    pub(in crate::replica) openings: Vec<OpeningSession>,
     scope: LockScope,
 }
 
 impl DriverHandle {
     /// Sends a message to the driver. Does nothing if the driver has ended.
-    pub(in crate::replica) fn send(&self, message: Message) {
+    pub(in crate::replica) fn send(&self, message: DriverMessage) {
         let _ = self.messages.send(message);
     }
 
@@ -64,7 +64,7 @@ impl DriverHandle {
     }
 }
 
-impl Visitor for Spec {
+impl Visitor for DriverSpec {
     type Out = Result<DriverHandle, Error>;
 
     fn visit<S: Strategy>(self, variant: Option<&'static str>) -> Result<DriverHandle, Error> {
@@ -74,7 +74,7 @@ impl Visitor for Spec {
     }
 }
 
-impl Spec {
+impl DriverSpec {
     /// `own` is the set-up with the replica's overrides.
     fn start(
         self,
@@ -83,8 +83,8 @@ impl Spec {
         variant: Option<&'static str>,
         own: Setup,
     ) -> Result<DriverHandle, Error> {
-        let Spec { context, schedule, setup, audit } = self;
-        let settings = Settings::for_replica(&setup, &context.name);
+        let DriverSpec { context, schedule, setup, audit } = self;
+        let settings = PostgresSettings::for_replica(&setup, &context.name);
         let (messages, inbox) = mpsc::unbounded_channel();
         let limit = Duration::from_millis(own.store_timeout_ms);
         let mut openings = Vec::new();
@@ -96,45 +96,46 @@ impl Spec {
             }
             let name = format!("{schedule}/{}", session.0);
             let lost = messages.clone();
-            let spec = session::Spec {
+            let spec = session::SessionConfig {
                 endpoint: to,
                 name: name.clone(),
                 limit,
                 settings: from_strategy.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
-                on_lost: Box::new(move || drop(lost.send(Message::SessionLost(session)))),
+                on_lost: Box::new(move || drop(lost.send(DriverMessage::SessionLost(session)))),
             };
             if let Some(lock) = own.strategy.own().filter(|_| domain::strategy::own::is_session(&name)) {
                 let (adapter, first) = session::adapter::AdapterSession::start(context.clone(), lock.to_owned(), spec);
-                openings.push(Opening { first, limit: None });
-                stores.insert(session, Store::Adapter(adapter));
+                openings.push(OpeningSession { first, limit: None });
+                stores.insert(session, StoreSession::Adapter(adapter));
                 continue;
             }
             if matches!(to, Endpoint::Redis(_)) {
-                let client = Redis::new(&context, to, &name, prepare, needs_all_keys).ok_or(Error::NoLink(to))?;
+                let client = RedisClient::new(&context, to, &name, prepare, needs_all_keys).ok_or(Error::NoLink(to))?;
                 let (store, first) = Session::start(context.clone(), client, spec);
-                openings.push(Opening { first, limit: Some(NODE_LIMIT) });
-                stores.insert(session, Store::Redis(store));
+                openings.push(OpeningSession { first, limit: Some(NODE_LIMIT) });
+                stores.insert(session, StoreSession::Redis(store));
                 continue;
             }
             if to.is_coordinator() {
-                let client = Coordinator::new(&context, to, &name).ok_or(Error::NoLink(to))?;
+                let client = CoordinatorClient::new(&context, to, &name).ok_or(Error::NoLink(to))?;
                 let (store, first) = Session::start(context.clone(), client, spec);
-                openings.push(Opening { first, limit: Some(NODE_LIMIT) });
-                stores.insert(session, Store::Coordinator(store));
+                openings.push(OpeningSession { first, limit: Some(NODE_LIMIT) });
+                stores.insert(session, StoreSession::Coordinator(store));
                 continue;
             }
             if own.sink == SinkName::Ledger {
                 // Prepare the ledger statement too, because the job's write may run in this session's transaction.
                 prepare.push(LEDGER);
             }
-            let settings = Settings { from_strategy, is_pooled: variant == Some(SHARED_SESSION), ..settings.clone() };
-            let client = Postgres::new(&context, &name, &settings, prepare).ok_or(Error::NoLink(to))?;
+            let settings =
+                PostgresSettings { from_strategy, is_pooled: variant == Some(SHARED_SESSION), ..settings.clone() };
+            let client = PostgresClient::new(&context, &name, &settings, prepare).ok_or(Error::NoLink(to))?;
             let (store, first) = Session::start(context.clone(), client, spec);
-            openings.push(Opening { first, limit: None });
-            stores.insert(session, Store::Postgres(store));
+            openings.push(OpeningSession { first, limit: None });
+            stores.insert(session, StoreSession::Postgres(store));
         }
         let (sink, first) = Sink::open(&context, &schedule, &own, &settings)?;
-        openings.push(Opening { first, limit: None });
+        openings.push(OpeningSession { first, limit: None });
         let driver = Driver {
             gates: Gates::new(own.gated.clone()),
             setup: own,
@@ -146,7 +147,7 @@ impl Spec {
             attempt: None,
             backlog: VecDeque::new(),
             retries: Retries::new(),
-            turn: super::Turn::NotNeeded,
+            turn: super::TurnState::NotNeeded,
             inputs: VecDeque::new(),
             blocking: None,
             last_timer: At(0),

@@ -5,13 +5,13 @@ use domain::event::{EffectAnswer, Param, Reply};
 use domain::guard::Guard;
 
 use super::Effect;
-use crate::replica::session::postgres::Call;
+use crate::replica::session::postgres::PostgresCall;
 
 /// The statement that sends an effect to the ledger. It returns the name of the rejecting guard, or null on acceptance.
 pub(in crate::replica) const LEDGER: &str = "select settle($1::text, $2::text, $3::text, $4::timestamptz, $5::text, \
                                              $6::bigint, string_to_array($7::text, ','))";
 
-pub(super) fn call(effect: &Effect, guards: &[Guard]) -> Call {
+pub(super) fn call(effect: &Effect, guards: &[Guard]) -> PostgresCall {
     let guards: Vec<String> = guards.iter().map(Guard::to_string).collect();
     let params = vec![
         Param::Text(effect.attempt.to_string()),
@@ -23,11 +23,11 @@ pub(super) fn call(effect: &Effect, guards: &[Guard]) -> Call {
         effect.epoch.map_or(Param::Null, |epoch| Param::Int(i64::try_from(epoch).unwrap_or(i64::MAX))),
         Param::Text(guards.join(",")),
     ];
-    Call { text: LEDGER, params }
+    PostgresCall { text: LEDGER, params }
 }
 
 /// The statement and its parameters as shown in the event log.
-pub(super) fn text(call: &Call) -> String {
+pub(super) fn text(call: &PostgresCall) -> String {
     let params: Vec<String> = call
         .params
         .iter()

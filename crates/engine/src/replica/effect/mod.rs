@@ -13,10 +13,10 @@ use domain::setup::Setup;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::context::Context;
+use super::context::ReplicaContext;
 use super::process::Error;
-use super::session::bank::Bank;
-use super::session::postgres::{Call, Postgres, Settings};
+use super::session::bank::BankClient;
+use super::session::postgres::{PostgresCall, PostgresClient, PostgresSettings};
 use super::session::{self, Session};
 use crate::protocol::bank::{SETTLEMENTS_PATH, Settlement};
 pub(super) use ledger::LEDGER;
@@ -35,27 +35,27 @@ pub(super) struct Effect {
 
 /// Sends one schedule's side effects to their sink: the bank or the ledger table.
 pub(super) struct Sink {
-    target: Target,
+    target: SinkSession,
     timeout: Duration,
 }
 
-enum Target {
-    Bank(Session<Bank>),
-    Ledger(Session<Postgres>, Vec<Guard>),
+enum SinkSession {
+    Bank(Session<BankClient>),
+    Ledger(Session<PostgresClient>, Vec<Guard>),
 }
 
-pub(super) enum Request {
+pub(super) enum SinkRequest {
     /// The JSON body for the bank.
     Bank(String),
-    Ledger(Call),
+    Ledger(PostgresCall),
 }
 
-impl Request {
+impl SinkRequest {
     /// The request as shown in the event log.
     pub(super) fn text(&self) -> String {
         match self {
-            Request::Bank(body) => format!("POST {SETTLEMENTS_PATH}\n{body}"),
-            Request::Ledger(call) => ledger::text(call),
+            SinkRequest::Bank(body) => format!("POST {SETTLEMENTS_PATH}\n{body}"),
+            SinkRequest::Ledger(call) => ledger::text(call),
         }
     }
 }
@@ -63,13 +63,13 @@ impl Request {
 impl Sink {
     /// Opens a session to the configured sink. The returned receiver completes after the first successful connection.
     pub(super) fn open(
-        context: &Rc<Context>,
+        context: &Rc<ReplicaContext>,
         schedule: &str,
         setup: &Setup,
-        settings: &Settings,
+        settings: &PostgresSettings,
     ) -> Result<(Sink, oneshot::Receiver<()>), Error> {
         let limit = Duration::from_millis(setup.store_timeout_ms);
-        let spec = |endpoint, name: &str| session::Spec {
+        let spec = |endpoint, name: &str| session::SessionConfig {
             endpoint,
             name: name.to_owned(),
             limit,
@@ -79,44 +79,44 @@ impl Sink {
         let (target, opened) = match setup.sink {
             SinkName::Bank => {
                 let name = format!("{schedule}/{BANK_SESSION}");
-                let bank = Bank::new(context, &name).ok_or(Error::NoLink(Endpoint::Bank))?;
+                let bank = BankClient::new(context, &name).ok_or(Error::NoLink(Endpoint::Bank))?;
                 let (session, opened) = Session::start(context.clone(), bank, spec(Endpoint::Bank, &name));
-                (Target::Bank(session), opened)
+                (SinkSession::Bank(session), opened)
             }
             SinkName::Ledger => {
                 let name = format!("{schedule}/{LEDGER_SESSION}");
-                let client =
-                    Postgres::new(context, &name, settings, vec![LEDGER]).ok_or(Error::NoLink(Endpoint::Postgres))?;
+                let client = PostgresClient::new(context, &name, settings, vec![LEDGER])
+                    .ok_or(Error::NoLink(Endpoint::Postgres))?;
                 let (session, opened) = Session::start(context.clone(), client, spec(Endpoint::Postgres, &name));
-                (Target::Ledger(session, setup.guard.clone()), opened)
+                (SinkSession::Ledger(session, setup.guard.clone()), opened)
             }
         };
         // Effects get a much longer timeout than store commands, because a timeout leaves the effect's outcome unknown.
         Ok((Sink { target, timeout: session::long_timeout(setup, Duration::from_secs(5)) }, opened))
     }
 
-    pub(super) fn request(&self, effect: Effect) -> Request {
+    pub(super) fn request(&self, effect: Effect) -> SinkRequest {
         match &self.target {
-            Target::Bank(_) => {
+            SinkSession::Bank(_) => {
                 let Effect { attempt, lock, slot, epoch, token } = effect;
                 let settlement = Settlement { attempt, lock, slot, epoch, token };
                 // Cannot fail: a settlement holds only strings and numbers.
-                Request::Bank(serde_json::to_string(&settlement).unwrap_or_default())
+                SinkRequest::Bank(serde_json::to_string(&settlement).unwrap_or_default())
             }
-            Target::Ledger(_, guards) => Request::Ledger(ledger::call(&effect, guards)),
+            SinkSession::Ledger(_, guards) => SinkRequest::Ledger(ledger::call(&effect, guards)),
         }
     }
 
     /// Sends an effect to the sink. If `transaction` is given, a ledger effect runs in that session's open transaction.
     pub(super) fn send(
         &self,
-        request: Request,
-        transaction: Option<&Session<Postgres>>,
+        request: SinkRequest,
+        transaction: Option<&Session<PostgresClient>>,
         answered: impl FnOnce(EffectAnswer) + 'static,
     ) {
         let deadline = Instant::now() + self.timeout;
         match (request, &self.target) {
-            (Request::Bank(body), Target::Bank(bank)) => {
+            (SinkRequest::Bank(body), SinkSession::Bank(bank)) => {
                 let session = bank.clone();
                 bank.call(body, deadline, move |answer| {
                     // A late reply on this connection must not be taken for the reply to the next effect.
@@ -126,7 +126,7 @@ impl Sink {
                     answered(answer);
                 });
             }
-            (Request::Ledger(call), Target::Ledger(own, _)) => {
+            (SinkRequest::Ledger(call), SinkSession::Ledger(own, _)) => {
                 let answered = move |reply| answered(ledger::answer(reply));
                 match transaction {
                     Some(transaction) => transaction.call_on_same_connection(call, deadline, answered),

@@ -6,22 +6,22 @@ use std::rc::Rc;
 
 use domain::event::{Kind, Reply};
 use domain::ids::At;
-use domain::strategy::own::protocol::LossReport;
+use domain::strategy::own::protocol::Loss;
 use tokio::sync::{Notify, mpsc, oneshot};
 
-use super::Spec;
-use crate::adapter::{Adapter, Message, kill_all};
-use crate::replica::context::{Context, now};
+use super::SessionConfig;
+use crate::adapter::{Adapter, AdapterMessage, kill_all};
+use crate::replica::context::{ReplicaContext, now};
 use crate::text::shortened;
 use crate::warden::processes;
 
-struct Request {
+struct AdapterCall {
     op: &'static str,
     line: String,
     answer: Box<dyn FnOnce(Reply)>,
 }
 
-impl Request {
+impl AdapterCall {
     fn lock(&self) -> Option<String> {
         let request: serde_json::Value = serde_json::from_str(&self.line).ok()?;
         request["lock"].as_str().map(str::to_owned)
@@ -30,7 +30,7 @@ impl Request {
 
 /// A session with an adapter process. Dropping the session ends that process.
 pub(in crate::replica) struct AdapterSession {
-    requests: mpsc::UnboundedSender<Request>,
+    requests: mpsc::UnboundedSender<AdapterCall>,
     cancels: Rc<Notify>,
 }
 
@@ -38,9 +38,9 @@ impl AdapterSession {
     /// Starts the adapter of the lock `own/{lock}`. The returned receiver completes when the adapter has answered
     /// `hello`.
     pub(in crate::replica) fn start(
-        context: Rc<Context>,
+        context: Rc<ReplicaContext>,
         lock: String,
-        spec: Spec,
+        spec: SessionConfig,
     ) -> (AdapterSession, oneshot::Receiver<()>) {
         let ((requests, inbox), (opened, first)) = (mpsc::unbounded_channel(), oneshot::channel());
         let cancels = Rc::new(Notify::new());
@@ -64,7 +64,7 @@ impl AdapterSession {
 
     pub(in crate::replica) fn call(&self, op: &'static str, line: String, answer: impl FnOnce(Reply) + 'static) {
         // Ignore the result: the session's task keeps its receiver open until this handle is dropped.
-        _ = self.requests.send(Request { op, line, answer: Box::new(answer) });
+        _ = self.requests.send(AdapterCall { op, line, answer: Box::new(answer) });
     }
 
     /// Asks the adapter to end the call that is under way, if there still is one.
@@ -74,13 +74,13 @@ impl AdapterSession {
 }
 
 async fn serve(
-    context: &Context,
+    context: &ReplicaContext,
     adapter: &mut Adapter,
-    mut inbox: mpsc::UnboundedReceiver<Request>,
+    mut inbox: mpsc::UnboundedReceiver<AdapterCall>,
     cancels: &Notify,
-    spec: &Spec,
+    spec: &SessionConfig,
 ) {
-    let mut open = None::<Request>;
+    let mut open = None::<AdapterCall>;
     let mut asked_for = BTreeSet::new();
     // The losses since the latest answer. A library may report one many times.
     let mut reported = BTreeSet::new();
@@ -103,16 +103,16 @@ async fn serve(
             }
         };
         match message {
-            Message::Output(text) => _ = context.emit(Kind::AdapterOutput { text }),
-            Message::Lost(lock) => {
+            AdapterMessage::Output(text) => _ = context.emit(Kind::AdapterOutput { text }),
+            AdapterMessage::Lost(lock) => {
                 // An adapter for one name may write anything here, such as its key in the store.
                 let lock = lock.filter(|lock| asked_for.contains(lock));
                 if reported.insert(lock.clone()) {
-                    context.emit(Kind::AdapterOutput { text: LossReport { lock }.line() });
+                    context.emit(Kind::AdapterOutput { text: Loss { lock }.line() });
                     (spec.on_lost)();
                 }
             }
-            Message::Answer { line, answer } => {
+            AdapterMessage::Answer { line, answer } => {
                 let Some(request) = open.take() else { continue };
                 if request.op == "hello" {
                     let text = shortened(&line, 300);
@@ -136,7 +136,7 @@ fn on_lease_clock(wall_ms: u64) -> At {
     now().plus(wall_ms).minus(chrono::Utc::now().timestamp_millis().unsigned_abs())
 }
 
-fn crash(context: &Context, failure: impl std::fmt::Display) -> ! {
+fn crash(context: &ReplicaContext, failure: impl std::fmt::Display) -> ! {
     let text = format!("The adapter of {} {failure}.", context.name);
     context.emit(Kind::AdapterFailed { name: context.name.clone(), hangs: false, text: text.clone() });
     // Kill the adapters before closing their input. Otherwise they could release their locks, unlike in a real crash.

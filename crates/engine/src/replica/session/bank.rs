@@ -16,20 +16,20 @@ use tokio::task::JoinHandle;
 use super::{Client, ConnectionError, with_limit};
 use crate::protocol::bank::{BankReply, SETTLEMENTS_PATH};
 use crate::protocol::session::SESSION_HEADER;
-use crate::replica::context::Context;
+use crate::replica::context::ReplicaContext;
 
 /// Maximum size of a reply, in bytes.
 const MAX_REPLY_BYTES: usize = 64 * 1024;
 
-pub(in crate::replica) struct Bank {
+pub(in crate::replica) struct BankClient {
     port: u16,
     name: String,
 }
 
-impl Bank {
+impl BankClient {
     /// Creates the client without connecting. Returns `None` if the replica has no link for the bank.
-    pub(in crate::replica) fn new(context: &Rc<Context>, session: &str) -> Option<Bank> {
-        Some(Bank { port: context.port(Endpoint::Bank)?, name: context.session_name(session) })
+    pub(in crate::replica) fn new(context: &Rc<ReplicaContext>, session: &str) -> Option<BankClient> {
+        Some(BankClient { port: context.port(Endpoint::Bank)?, name: context.session_name(session) })
     }
 }
 
@@ -45,7 +45,7 @@ impl Drop for Conn {
     }
 }
 
-impl Client for Bank {
+impl Client for BankClient {
     type Conn = Conn;
     /// A settlement, as JSON.
     type Call = String;

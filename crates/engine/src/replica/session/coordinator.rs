@@ -6,50 +6,58 @@ use domain::event::Reply;
 use domain::ids::Endpoint;
 use tokio::sync::Mutex;
 
-use super::postgres::Call;
+use super::postgres::PostgresCall;
 use super::{Client, ConnectionError, with_limit};
 use crate::link::Upstream;
-use crate::replica::context::{Context, skipped_time};
-use crate::stores::coordinators::etcd::Etcd;
-use crate::stores::coordinators::zookeeper::ZooKeeper;
+use crate::replica::context::{ReplicaContext, skipped_time};
+use crate::stores::coordinators::etcd::EtcdClient;
+use crate::stores::coordinators::zookeeper::ZooKeeperClient;
 
-pub(in crate::replica) enum Coordinator {
+pub(in crate::replica) enum CoordinatorClient {
     Etcd {
         link: Upstream,
         name: String,
         prefix: String,
     },
     /// The ZooKeeper client connects on demand, and keeps its ZooKeeper session when it reconnects.
-    ZooKeeper(Box<Mutex<ZooKeeper>>),
+    ZooKeeper(Box<Mutex<ZooKeeperClient>>),
 }
 
-impl Coordinator {
+impl CoordinatorClient {
     /// Creates the client without connecting. Returns `None` if the replica has no link for `store`.
-    pub(in crate::replica) fn new(context: &Context, store: Endpoint, session: &str) -> Option<Coordinator> {
+    pub(in crate::replica) fn new(
+        context: &ReplicaContext,
+        store: Endpoint,
+        session: &str,
+    ) -> Option<CoordinatorClient> {
         let (host, port) = ("127.0.0.1".to_owned(), context.port(store)?);
         let (name, prefix) = (context.session_name(session), context.key_prefix().to_owned());
         Some(match store {
-            Endpoint::Etcd => Coordinator::Etcd { link: Upstream::Tcp { host, port }, name, prefix },
-            _ => Coordinator::ZooKeeper(Box::new(Mutex::new(ZooKeeper::new((host, port), &name, &prefix)))),
+            Endpoint::Etcd => CoordinatorClient::Etcd { link: Upstream::Tcp { host, port }, name, prefix },
+            _ => CoordinatorClient::ZooKeeper(Box::new(Mutex::new(ZooKeeperClient::new((host, port), &name, &prefix)))),
         })
     }
 }
 
-impl Client for Coordinator {
-    type Conn = Option<Etcd>;
-    type Call = Call;
+impl Client for CoordinatorClient {
+    type Conn = Option<EtcdClient>;
+    type Call = PostgresCall;
     type Answer = Reply;
     const NOT_SENT: Reply = Reply::NotSent;
     const UNKNOWN: Reply = Reply::Unknown;
 
-    async fn open(&self, limit: Duration) -> Result<Option<Etcd>, ConnectionError> {
-        let Coordinator::Etcd { link, name, prefix } = self else { return Ok(None) };
-        with_limit(limit, Etcd::connect(link, name, prefix)).await.map(Some)
+    async fn open(&self, limit: Duration) -> Result<Option<EtcdClient>, ConnectionError> {
+        let CoordinatorClient::Etcd { link, name, prefix } = self else { return Ok(None) };
+        with_limit(limit, EtcdClient::connect(link, name, prefix)).await.map(Some)
     }
 
-    async fn call(&self, conn: &mut Option<Etcd>, Call { text, params }: Call) -> Result<Reply, ConnectionError> {
+    async fn call(
+        &self,
+        conn: &mut Option<EtcdClient>,
+        PostgresCall { text, params }: PostgresCall,
+    ) -> Result<Reply, ConnectionError> {
         let reply = match (self, conn) {
-            (Coordinator::ZooKeeper(client), _) => {
+            (CoordinatorClient::ZooKeeper(client), _) => {
                 let mut client = client.lock().await;
                 client.catch_up(skipped_time()).await?;
                 client.execute(text, &params).await
@@ -60,7 +68,7 @@ impl Client for Coordinator {
         Ok(reply?)
     }
 
-    async fn closed(&self, conn: &mut Option<Etcd>) -> String {
+    async fn closed(&self, conn: &mut Option<EtcdClient>) -> String {
         match conn {
             Some(etcd) => etcd.closed().await,
             None => std::future::pending().await,

@@ -24,7 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use self::error::ConnectionError;
-use super::context::{Context, now, repeated_time};
+use super::context::{ReplicaContext, now, repeated_time};
 
 /// The protocol-specific part of a session, implemented for each store and the bank.
 pub(super) trait Client: 'static {
@@ -49,7 +49,7 @@ pub(super) trait Client: 'static {
 
 /// Handle of a session. The connection is closed when the last handle is dropped.
 pub(super) struct Session<C: Client> {
-    requests: mpsc::UnboundedSender<Request<C>>,
+    requests: mpsc::UnboundedSender<SessionRequest<C>>,
     /// Number of the connection that carried the latest call, from 1.
     last_used: Rc<Cell<u64>>,
 }
@@ -60,7 +60,7 @@ impl<C: Client> Clone for Session<C> {
     }
 }
 
-pub(super) struct Spec {
+pub(super) struct SessionConfig {
     pub(super) endpoint: Endpoint,
     /// The session's name, unique within the replica.
     pub(super) name: String,
@@ -72,12 +72,12 @@ pub(super) struct Spec {
     pub(super) on_lost: Box<dyn Fn()>,
 }
 
-enum Request<C: Client> {
-    Call(PendingCall<C>),
+enum SessionRequest<C: Client> {
+    Call(QueuedCall<C>),
     Discard,
 }
 
-struct PendingCall<C: Client> {
+struct QueuedCall<C: Client> {
     call: C::Call,
     deadline: Instant,
     /// If given, send the call only on the connection with this number.
@@ -110,7 +110,11 @@ pub(super) async fn yield_to_ready_tasks() {
 
 impl<C: Client> Session<C> {
     /// Spawns the session's task. The returned receiver completes after the first successful connection.
-    pub(super) fn start(context: Rc<Context>, client: C, spec: Spec) -> (Session<C>, oneshot::Receiver<()>) {
+    pub(super) fn start(
+        context: Rc<ReplicaContext>,
+        client: C,
+        spec: SessionConfig,
+    ) -> (Session<C>, oneshot::Receiver<()>) {
         let (requests, inbox) = mpsc::unbounded_channel();
         let (opened, first) = oneshot::channel();
         let last_used = Rc::new(Cell::new(0));
@@ -131,7 +135,7 @@ impl<C: Client> Session<C> {
 
     /// Sends a call. The `answer` callback receives the reply, or a failure shortly after `deadline`.
     pub(super) fn call(&self, call: C::Call, deadline: Instant, answer: impl FnOnce(C::Answer) + 'static) {
-        self.queue(PendingCall { call, deadline, only_on_connection: None, answer: Box::new(answer) });
+        self.queue(QueuedCall { call, deadline, only_on_connection: None, answer: Box::new(answer) });
     }
 
     /// Sends a call only if the connection is still the one that carried the previous call. Use it for calls in a
@@ -142,7 +146,7 @@ impl<C: Client> Session<C> {
         deadline: Instant,
         answer: impl FnOnce(C::Answer) + 'static,
     ) {
-        self.queue(PendingCall {
+        self.queue(QueuedCall {
             call,
             deadline,
             only_on_connection: Some(self.last_used.get()),
@@ -150,26 +154,26 @@ impl<C: Client> Session<C> {
         });
     }
 
-    fn queue(&self, mut pending: PendingCall<C>) {
+    fn queue(&self, mut pending: QueuedCall<C>) {
         // From here on, the deadline is on a clock that includes repeated time.
         pending.deadline += repeated_time();
         // Sending cannot fail, because the session's task runs as long as a handle exists.
-        let _ = self.requests.send(Request::Call(pending));
+        let _ = self.requests.send(SessionRequest::Call(pending));
     }
 
     /// Closes the connection at once and opens a new one. Does nothing if none is open.
     pub(super) fn discard(&self) {
-        let _ = self.requests.send(Request::Discard);
+        let _ = self.requests.send(SessionRequest::Discard);
     }
 }
 
 /// The task that owns the connection.
 struct SessionTask<C: Client> {
-    context: Rc<Context>,
+    context: Rc<ReplicaContext>,
     client: C,
-    spec: Spec,
-    inbox: mpsc::UnboundedReceiver<Request<C>>,
-    queue: VecDeque<PendingCall<C>>,
+    spec: SessionConfig,
+    inbox: mpsc::UnboundedReceiver<SessionRequest<C>>,
+    queue: VecDeque<QueuedCall<C>>,
     opened: Option<oneshot::Sender<()>>,
     /// Number of the current connection, from 1.
     number: u64,
@@ -236,8 +240,8 @@ impl<C: Client> SessionTask<C> {
                 None => tokio::select! {
                     biased;
                     request = self.inbox.recv() => match request? {
-                        Request::Call(pending) => pending,
-                        Request::Discard => return Some("discarded".to_owned()),
+                        SessionRequest::Call(pending) => pending,
+                        SessionRequest::Discard => return Some("discarded".to_owned()),
                     },
                     why = self.client.closed(&mut conn) => {
                         (self.spec.on_lost)();
@@ -278,9 +282,9 @@ impl<C: Client> SessionTask<C> {
 /// Polls the future `awaited` while the session is disconnected. Incoming calls are queued, and fail with `NOT_SENT` at
 /// their deadlines.
 async fn queue_calls_during<C: Client, T>(
-    context: &Context,
-    inbox: &mut mpsc::UnboundedReceiver<Request<C>>,
-    queue: &mut VecDeque<PendingCall<C>>,
+    context: &ReplicaContext,
+    inbox: &mut mpsc::UnboundedReceiver<SessionRequest<C>>,
+    queue: &mut VecDeque<QueuedCall<C>>,
     awaited: impl Future<Output = T>,
 ) -> Option<T> {
     let mut awaited = pin!(awaited);
@@ -290,9 +294,9 @@ async fn queue_calls_during<C: Client, T>(
             biased;
             done = &mut awaited => return Some(done),
             request = inbox.recv() => match request? {
-                Request::Call(pending) if pending.only_on_connection.is_some() => (pending.answer)(C::NOT_SENT),
-                Request::Call(pending) => queue.push_back(pending),
-                Request::Discard => {}
+                SessionRequest::Call(pending) if pending.only_on_connection.is_some() => (pending.answer)(C::NOT_SENT),
+                SessionRequest::Call(pending) => queue.push_back(pending),
+                SessionRequest::Discard => {}
             },
             now = time_out(context, earliest) => {
                 while let Some(over) = queue.iter().position(|pending| pending.deadline <= now) {
@@ -306,7 +310,7 @@ async fn queue_calls_during<C: Client, T>(
 }
 
 /// Waits for a deadline, or for the order to time out early. Returns the deadline.
-async fn time_out(context: &Context, deadline: Option<Instant>) -> Instant {
+async fn time_out(context: &ReplicaContext, deadline: Option<Instant>) -> Instant {
     let Some(deadline) = deadline else { return std::future::pending().await };
     loop {
         let ends = deadline - repeated_time();
@@ -325,9 +329,9 @@ async fn time_out(context: &Context, deadline: Option<Instant>) -> Instant {
 
 /// Waits for the answer to a call. Further calls are queued.
 async fn await_answer<C: Client>(
-    context: &Context,
-    inbox: &mut mpsc::UnboundedReceiver<Request<C>>,
-    queue: &mut VecDeque<PendingCall<C>>,
+    context: &ReplicaContext,
+    inbox: &mut mpsc::UnboundedReceiver<SessionRequest<C>>,
+    queue: &mut VecDeque<QueuedCall<C>>,
     answer: impl Future<Output = Result<C::Answer, ConnectionError>>,
     deadline: Instant,
 ) -> CallResult<C> {
@@ -339,8 +343,8 @@ async fn await_answer<C: Client>(
             biased;
             done = &mut answer => return answered(done),
             request = inbox.recv() => match request {
-                Some(Request::Call(pending)) => queue.push_back(pending),
-                Some(Request::Discard) => return CallResult::Discarded,
+                Some(SessionRequest::Call(pending)) => queue.push_back(pending),
+                Some(SessionRequest::Discard) => return CallResult::Discarded,
                 None => return CallResult::Abandoned,
             },
             _ = time_out(context, Some(deadline)) => {

@@ -15,21 +15,21 @@ const CHECK_INTERVAL_US: u64 = 40_000;
 
 /// Identifies one of the replica's sockets. Includes the local port, because file descriptors are reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Socket {
+pub(super) struct SocketId {
     fd: RawFd,
     port: u16,
 }
 
-impl Socket {
+impl SocketId {
     /// All sockets of this process that are connected to a port.
-    pub(super) fn connected_to(to: u16) -> BTreeSet<Socket> {
+    pub(super) fn connected_to(to: u16) -> BTreeSet<SocketId> {
         let Ok(entries) = std::fs::read_dir("/dev/fd") else { return BTreeSet::new() };
         let numbers: Vec<RawFd> =
             entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
         let socket = |fd| {
             let peer: SockaddrIn = getpeername(fd).ok()?;
             let own: SockaddrIn = getsockname(fd).ok()?;
-            (peer.port() == to).then_some(Socket { fd, port: own.port() })
+            (peer.port() == to).then_some(SocketId { fd, port: own.port() })
         };
         numbers.into_iter().filter_map(socket).collect()
     }

@@ -13,21 +13,21 @@ use sqlx::postgres::{PgArguments, PgConnectOptions, PgConnection, PgRow, PgSslMo
 use sqlx::{Arguments, AssertSqlSafe, Column, ConnectOptions, Either, Executor, Row, Statement, TypeInfo, ValueRef};
 use tokio_stream::StreamExt;
 
-use super::peer::Socket;
+use super::peer::SocketId;
 use super::{Client, ConnectionError, with_limit};
 use crate::protocol::session::POOLER_SETTING;
-use crate::replica::context::Context;
+use crate::replica::context::ReplicaContext;
 
 /// Opens connections for a session.
-pub(in crate::replica) struct Postgres {
-    context: Rc<Context>,
+pub(in crate::replica) struct PostgresClient {
+    context: Rc<ReplicaContext>,
     port: u16,
     options: PgConnectOptions,
     settings: String,
     prepare: Vec<&'static str>,
 }
 
-pub(in crate::replica) struct Call {
+pub(in crate::replica) struct PostgresCall {
     /// The statement. It must be one of the prepared statements.
     pub(in crate::replica) text: &'static str,
     /// The statement's parameters. The caller must have resolved the `WallClock` and `Key` placeholders.
@@ -37,11 +37,11 @@ pub(in crate::replica) struct Call {
 pub(in crate::replica) struct Conn {
     postgres: PgConnection,
     statements: HashMap<&'static str, PgStatement>,
-    socket: Option<Socket>,
+    socket: Option<SocketId>,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::replica) struct Settings {
+pub(in crate::replica) struct PostgresSettings {
     pub(in crate::replica) time_zone: Option<String>,
     /// The session's default transaction isolation level.
     pub(in crate::replica) isolation: Option<String>,
@@ -51,15 +51,15 @@ pub(in crate::replica) struct Settings {
     pub(in crate::replica) is_pooled: bool,
 }
 
-impl Postgres {
+impl PostgresClient {
     /// Creates the client for the named session, without connecting. Returns `None` if the replica has no link for
     /// Postgres.
     pub(in crate::replica) fn new(
-        context: &Rc<Context>,
+        context: &Rc<ReplicaContext>,
         session: &str,
-        settings: &Settings,
+        settings: &PostgresSettings,
         prepare: Vec<&'static str>,
-    ) -> Option<Postgres> {
+    ) -> Option<PostgresClient> {
         let port = context.port(Endpoint::Postgres)?;
         let login = &context.postgres;
         let mut options = PgConnectOptions::new_without_pgpass()
@@ -76,15 +76,15 @@ impl Postgres {
         if settings.is_pooled {
             options = options.options([(POOLER_SETTING, "on")]);
         }
-        Some(Postgres { context: context.clone(), port, options, settings: settings.sql(), prepare })
+        Some(PostgresClient { context: context.clone(), port, options, settings: settings.sql(), prepare })
     }
 }
 
-impl Settings {
+impl PostgresSettings {
     /// Reads a replica's time zone and isolation level from the set-up.
-    pub(in crate::replica) fn for_replica(setup: &Setup, replica: &str) -> Settings {
+    pub(in crate::replica) fn for_replica(setup: &Setup, replica: &str) -> PostgresSettings {
         let own = setup.replica.get(replica);
-        Settings {
+        PostgresSettings {
             time_zone: own.and_then(|own| own.time_zone.clone()),
             isolation: own.and_then(|own| own.isolation.clone()),
             from_strategy: Vec::new(),
@@ -105,9 +105,9 @@ impl Settings {
     }
 }
 
-impl Client for Postgres {
+impl Client for PostgresClient {
     type Conn = Conn;
-    type Call = Call;
+    type Call = PostgresCall;
     type Answer = Reply;
     const NOT_SENT: Reply = Reply::NotSent;
     const UNKNOWN: Reply = Reply::Unknown;
@@ -115,9 +115,9 @@ impl Client for Postgres {
     async fn open(&self, limit: Duration) -> Result<Conn, ConnectionError> {
         let (mut postgres, socket) = {
             let _alone = self.context.connecting.lock().await;
-            let before = Socket::connected_to(self.port);
+            let before = SocketId::connected_to(self.port);
             let postgres = with_limit(limit, self.options.connect()).await?;
-            let socket = Socket::connected_to(self.port).difference(&before).next().copied();
+            let socket = SocketId::connected_to(self.port).difference(&before).next().copied();
             (postgres, socket)
         };
         // Safe from SQL injection: the values come from the run's set-up, and `Settings::sql` quotes them.
@@ -130,7 +130,7 @@ impl Client for Postgres {
         Ok(Conn { postgres, statements, socket })
     }
 
-    async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, ConnectionError> {
+    async fn call(&self, conn: &mut Conn, call: PostgresCall) -> Result<Reply, ConnectionError> {
         let Some(statement) = conn.statements.get(call.text) else {
             return Ok(refused("unprepared", "the statement was not prepared when the session was opened"));
         };

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
 use super::{Client, ConnectionError, with_limit};
-use crate::replica::context::Context;
+use crate::replica::context::ReplicaContext;
 use crate::stores::redis_sandbox::with_prelude;
 use crate::text::shortened;
 
@@ -24,8 +24,8 @@ const NOSCRIPT: &str = "NOSCRIPT";
 const NO_EVICTION: &str = "noeviction";
 
 /// Opens connections for a session.
-pub(in crate::replica) struct Redis {
-    context: Rc<Context>,
+pub(in crate::replica) struct RedisClient {
+    context: Rc<ReplicaContext>,
     endpoint: Endpoint,
     port: u16,
     name: String,
@@ -35,7 +35,7 @@ pub(in crate::replica) struct Redis {
     needs_all_keys: bool,
 }
 
-pub(in crate::replica) struct Call {
+pub(in crate::replica) struct RedisCall {
     pub(in crate::replica) name: CommandName,
     /// Whether `text` is a plain Redis command or a Lua script.
     pub(in crate::replica) language: Language,
@@ -59,16 +59,16 @@ impl Drop for Conn {
     }
 }
 
-impl Redis {
+impl RedisClient {
     /// Creates the client for the named session, without connecting. Returns `None` if the replica has no link for the
     /// node.
     pub(in crate::replica) fn new(
-        context: &Rc<Context>,
+        context: &Rc<ReplicaContext>,
         endpoint: Endpoint,
         session: &str,
         scripts: Vec<&'static str>,
         needs_all_keys: bool,
-    ) -> Option<Redis> {
+    ) -> Option<RedisClient> {
         let (port, user) = (context.port(endpoint)?, context.redis_user(endpoint));
         let mut login = RedisConnectionInfo::default().set_skip_set_lib_name().set_db(user.database);
         if let Some(user) = user.user {
@@ -78,7 +78,7 @@ impl Redis {
             login = login.set_password(password);
         }
         let scripts = scripts.into_iter().map(|text| (text, Script::new(text).get_hash().to_owned())).collect();
-        Some(Redis {
+        Some(RedisClient {
             context: context.clone(),
             endpoint,
             port,
@@ -112,9 +112,9 @@ impl Redis {
     }
 }
 
-impl Client for Redis {
+impl Client for RedisClient {
     type Conn = Conn;
-    type Call = Call;
+    type Call = RedisCall;
     type Answer = Reply;
     const NOT_SENT: Reply = Reply::NotSent;
     const UNKNOWN: Reply = Reply::Unknown;
@@ -137,12 +137,13 @@ impl Client for Redis {
         Ok(conn)
     }
 
-    async fn call(&self, conn: &mut Conn, call: Call) -> Result<Reply, ConnectionError> {
-        let Call { name, language, text, params, keys } = call;
+    async fn call(&self, conn: &mut Conn, call: RedisCall) -> Result<Reply, ConnectionError> {
+        let RedisCall { name, language, text, params, keys } = call;
         if let Some(own) = self.context.script(name) {
             // The exercises let a script print, which Redis does not.
             let text = with_prelude("local function print() end", own);
-            return reply(conn.redis.send_packed_command(&script("EVAL", &text, &params, keys)).await).map(limited);
+            return reply(conn.redis.send_packed_command(&script("EVAL", &text, &params, keys)).await)
+                .map(shortened_reply);
         }
         let whole = match language {
             Language::Redis | Language::Sql | Language::Etcd | Language::ZooKeeper => {
@@ -219,7 +220,7 @@ fn reply(answer: Result<Value, RedisError>) -> Result<Reply, ConnectionError> {
 }
 
 /// Shortens the reply of a learner's script for the log.
-fn limited(reply: Reply) -> Reply {
+fn shortened_reply(reply: Reply) -> Reply {
     const MAX_CHARS: usize = 400;
     match reply {
         Reply::Redis(Param::Text(text)) => Reply::Redis(Param::Text(shortened(&text, MAX_CHARS))),

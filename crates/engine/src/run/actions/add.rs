@@ -4,14 +4,14 @@ use domain::setup::Setup;
 
 use crate::run::connections;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     env.stores.check_none_crashed()?;
     let existing = env.replicas.names();
     let most = if env.is_live() { Setup::MAX_LIVE_REPLICAS } else { Setup::MAX_REPLICAS };
     if existing.len() + names.len() > most {
-        return Err(ActError::TooMany { what: "the run would have too many replicas", most });
+        return Err(ActionError::TooMany { what: "the run would have too many replicas", most });
     }
     let mut larger = env.state().setup.clone();
     larger.replicas.extend_from_slice(names);

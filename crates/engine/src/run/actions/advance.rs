@@ -14,14 +14,14 @@ use super::pass::{gate_of, next_gate, pass};
 use super::role;
 use crate::clock;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::state::{AttemptState, ReplicaState, RunState};
 
 /// How long to wait for a replica's next gate before checking whether its handler can finish in time. The wait
 /// then continues until the step's deadline.
 const TIME_TO_GATE: Duration = Duration::from_millis(300);
 
-pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActionError> {
     // Advance the replicas concurrently, because one may wait for another.
     let mut advancing = JoinSet::new();
     for name in &advance.replica {
@@ -34,12 +34,12 @@ pub(super) async fn run(env: &Environment, advance: &Advance) -> Result<(), ActE
         });
     }
     while let Some(done) = advancing.join_next().await {
-        done.map_err(ActError::lab)??;
+        done.map_err(ActionError::lab)??;
     }
     Ok(())
 }
 
-async fn advance_one(env: &Environment, name: &str, advance: &Advance) -> Result<(), ActError> {
+async fn advance_one(env: &Environment, name: &str, advance: &Advance) -> Result<(), ActionError> {
     let deadline = Instant::now() + Duration::from_millis(advance.limit_ms);
     let done = match &advance.until {
         None => pass_one_gate(env, name, deadline).await?,
@@ -49,7 +49,7 @@ async fn advance_one(env: &Environment, name: &str, advance: &Advance) -> Result
 }
 
 /// Lets the replica pass its next gate. Returns `None` on timeout.
-async fn pass_one_gate(env: &Environment, name: &str, deadline: Instant) -> Result<Option<()>, ActError> {
+async fn pass_one_gate(env: &Environment, name: &str, deadline: Instant) -> Result<Option<()>, ActionError> {
     let passed = env.state().passed.clone();
     let at_gate = |state: &RunState| match running_replica(state, name)? {
         Ok(replica) => next_gate(replica, &passed).map(Ok),
@@ -74,7 +74,7 @@ async fn pass_gates_until(
     name: &str,
     until: &Gate,
     deadline: Instant,
-) -> Result<Option<()>, ActError> {
+) -> Result<Option<()>, ActionError> {
     let ended_before = env.state_watch.read(|state| Some(state.replicas.get(name)?.ended.as_ref()?.0.clone()));
     let mut moving: Option<AttemptId> = None;
     loop {
@@ -104,7 +104,7 @@ async fn pass_gates_until(
             Some(outcome) if waiting.gate == Gate::Done && !has_next(env, name) => {
                 let outcome = outcome.name();
                 let text = format!("{name} cannot reach gate {until}: its attempt has ended ({outcome})");
-                return Err(ActError::GateUnreachable(text));
+                return Err(ActionError::GateUnreachable(text));
             }
             Some(_) => moving = None,
         }
@@ -123,9 +123,9 @@ fn attempt_to_move(replica: &ReplicaState, until: &Gate) -> Option<AttemptId> {
 }
 
 /// Returns the replica's state, an error if the replica is not running, or `None` if it does not exist.
-fn running_replica<'a>(state: &'a RunState, name: &str) -> Option<Result<&'a ReplicaState, ActError>> {
+fn running_replica<'a>(state: &'a RunState, name: &str) -> Option<Result<&'a ReplicaState, ActionError>> {
     let replica = state.replicas.get(name)?;
-    Some(if replica.runs() { Ok(replica) } else { Err(ActError::not_running(name)) })
+    Some(if replica.runs() { Ok(replica) } else { Err(ActionError::not_running(name)) })
 }
 
 /// Whether the replica has an unfinished attempt, or a fired slot for which it has not started an attempt yet.
@@ -143,14 +143,14 @@ fn check_time_for_work<T>(
     name: &str,
     deadline: Instant,
     at_gate: impl Fn(&RunState) -> Option<T>,
-) -> Result<(), ActError> {
+) -> Result<(), ActionError> {
     let until_us = env.state_watch.read(|state| match at_gate(state) {
         Some(_) => None,
         None => state.replicas.get(name)?.attempts.values().filter_map(|attempt| attempt.works_until_us).max(),
     });
     let work = Duration::from_micros(until_us.unwrap_or(0).saturating_sub(clock::now_us()));
     match work > left(deadline) {
-        true => Err(ActError::AtWork { name: name.to_owned(), left: work }),
+        true => Err(ActionError::AtWork { name: name.to_owned(), left: work }),
         false => Ok(()),
     }
 }
@@ -163,16 +163,16 @@ fn is_waiting_at(state: &RunState, name: &str, number: u64) -> bool {
 
 /// Fails if the attempt lost its lock on the way to the gate `enter` or `effect`. An attempt that ends early for
 /// any other reason is not an error.
-fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActError> {
+fn check_end(name: &str, until: &Gate, outcome: Outcome) -> Result<(), ActionError> {
     if outcome == Outcome::Lost && matches!(until, Gate::Enter | Gate::Effect) {
-        return Err(ActError::Inconclusive(format!("{name} lost its lock before it reached gate {until}")));
+        return Err(ActionError::Inconclusive(format!("{name} lost its lock before it reached gate {until}")));
     }
     Ok(())
 }
 
-fn missed_gate(env: &Environment, name: &str, advance: &Advance) -> ActError {
+fn missed_gate(env: &Environment, name: &str, advance: &Advance) -> ActionError {
     if let Some(text) = role::why_locked_out(env, name) {
-        return ActError::GateUnreachable(text);
+        return ActionError::GateUnreachable(text);
     }
     let at = env.state_watch.read(|state| {
         let replica = state.replicas.get(name)?;
@@ -181,7 +181,7 @@ fn missed_gate(env: &Environment, name: &str, advance: &Advance) -> ActError {
     let wanted = advance.until.as_ref().map_or("any gate".to_owned(), |gate| format!("gate {gate}"));
     let detail = at.map(|gate| format!("its last gate was {gate}")).or_else(|| activity(env, name));
     let detail = detail.map_or(String::new(), |detail| format!("; {detail}"));
-    ActError::timed_out(format!("{name} did not reach {wanted} within {} ms{detail}", advance.limit_ms))
+    ActionError::timed_out(format!("{name} did not reach {wanted} within {} ms{detail}", advance.limit_ms))
 }
 
 /// Describes what a replica is doing between two gates, according to its latest events.

@@ -8,10 +8,10 @@ use scenario::narrate::readable_slots;
 use serde_json::Value;
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::outsider;
 
-pub(super) async fn run(env: &Environment, assert: &Assert) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, assert: &Assert) -> Result<(), ActionError> {
     match assert {
         Assert::Lock(state) => {
             let (lock, (found, _)) = latest_lock(env).await?;
@@ -34,7 +34,7 @@ pub(super) async fn run(env: &Environment, assert: &Assert) -> Result<(), ActErr
 }
 
 /// Reads the lock of the most recently fired slot from the store. Returns its readable name, state and holder.
-async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<String>)), ActError> {
+async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<String>)), ActionError> {
     let lock = env.observed_lock()?;
     env.observer.read_now().await?;
     let found = env.state_watch.read(|state| {
@@ -44,7 +44,7 @@ async fn latest_lock(env: &Environment) -> Result<(String, (LockState, Option<St
     Ok((readable_slots(&lock), found))
 }
 
-async fn query_redis(env: &Environment, node: Endpoint, command: &str) -> Result<Value, ActError> {
+async fn query_redis(env: &Environment, node: Endpoint, command: &str) -> Result<Value, ActionError> {
     let words = outsider::words(command)?;
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let request = outsider::command(&words)?;
@@ -53,11 +53,11 @@ async fn query_redis(env: &Environment, node: Endpoint, command: &str) -> Result
     answer.map(outsider::json).map_err(|error| outsider::refused(command, &error))
 }
 
-fn compare(what: &str, found: &str, expected: &str) -> Result<(), ActError> {
+fn compare(what: &str, found: &str, expected: &str) -> Result<(), ActionError> {
     if found == expected {
         return Ok(());
     }
-    Err(ActError::Differs(format!("{what} is {found}, but must be {expected}")))
+    Err(ActionError::Differs(format!("{what} is {found}, but must be {expected}")))
 }
 
 fn text(value: &Value) -> String {

@@ -10,32 +10,32 @@ use crate::clock::now_us;
 use crate::protocol::control::Control;
 use crate::run::adapters::log_hang;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::state::Caller;
 use crate::run::state::RunState;
 
 const ANSWER_LIMIT: Duration = Duration::from_millis(ANSWER_LIMIT_MS);
 
-pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActionError> {
     let name = &call.replica;
     let strategy = env.state().setup.of_replica(name).strategy;
     let Some(profile) = env.state().setup.profile(&strategy).cloned() else {
         let text = "`call` sends a request to the adapter of an own lock; set strategy = \"own/NAME\", and name the \
                     adapter with --lock";
-        return Err(ActError::BadValue(text.to_owned()));
+        return Err(ActionError::BadValue(text.to_owned()));
     };
     if call.request == Request::Cancel && !profile.can_cancel {
-        return Err(ActError::NotApplicable("the adapter's answer to hello does not say \"cancel\":true"));
+        return Err(ActionError::NotApplicable("the adapter's answer to hello does not say \"cancel\":true"));
     }
     let before = env.state_watch.read(|run| run.adapters.callers.of(name));
     let Some(lock) = call.lock.clone().or_else(|| Some(env.state().catalog.first()?.name.clone())) else {
-        return Err(ActError::BadValue("`call` needs a schedule, whose name is that of the lock".to_owned()));
+        return Err(ActionError::BadValue("`call` needs a schedule, whose name is that of the lock".to_owned()));
     };
     if !before.would_send(call.request, &lock) {
         return Ok(());
     }
     if call.request != Request::Cancel && !profile.several_locks && before.other_lock(&lock).is_some() {
-        return Err(ActError::NotApplicable(
+        return Err(ActionError::NotApplicable(
             "one replica asks for two lock names, but the adapter's answer to hello does not say \"several_locks\":true",
         ));
     }
@@ -43,7 +43,7 @@ pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActError> 
     let command = CommandId(u32::MAX - u32::try_from(env.recorder.log().newest()).unwrap_or_default());
     env.replicas.send_control(name, Control::Call { request: call.request, lock, command })?;
     if !until(env, name, ANSWER_LIMIT, |caller| caller.sent > before.sent).await {
-        return Err(ActError::Inconclusive(format!("{name} did not pass the call on to its adapter")));
+        return Err(ActionError::Inconclusive(format!("{name} did not pass the call on to its adapter")));
     }
     if !call.background && call.request != Request::Cancel {
         wait_until(env, name, |caller| caller.open.is_none() || caller.held > before.held).await;
@@ -52,7 +52,7 @@ pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActError> 
 }
 
 /// Waits until the replica's call has been answered. An adapter that hangs is a result, and no error of the run.
-pub(super) async fn wait_for_answer(env: &Environment, name: &str) -> Result<(), ActError> {
+pub(super) async fn wait_for_answer(env: &Environment, name: &str) -> Result<(), ActionError> {
     wait_until(env, name, |caller| caller.open.is_none()).await;
     Ok(())
 }

@@ -2,8 +2,8 @@
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
+pub(super) fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     names.iter().try_for_each(|name| env.replicas.send_control(name, Control::Cancel))
 }

@@ -5,9 +5,9 @@ use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, names: &[String], shift_ms: i64) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, names: &[String], shift_ms: i64) -> Result<(), ActionError> {
     for name in names {
         env.state().clocks.insert(name.clone(), shift_ms);
         env.end_faults(|open| matches!(open, Fault::Clock { replica, .. } if replica == name));

@@ -5,11 +5,11 @@ use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 use super::start_pairs;
 
-pub(super) async fn run(env: &Environment, links: &LinkSet) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet) -> Result<(), ActionError> {
     start_pairs(env, links).await?;
     env.each_link(links, |replica, endpoint| {
         env.links.cut(replica, endpoint)?;

@@ -6,11 +6,11 @@ use domain::event::Fault;
 use crate::clock::now_us;
 use crate::link::Delay;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 use super::start_pairs;
 
-pub(super) async fn run(env: &Environment, links: &LinkSet, ms: u64, jitter_ms: u64) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet, ms: u64, jitter_ms: u64) -> Result<(), ActionError> {
     let seed = env.state().setup.seed;
     start_pairs(env, links).await?;
     env.each_link(links, |replica, endpoint| {

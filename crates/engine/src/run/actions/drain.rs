@@ -8,7 +8,7 @@ use futures_util::future::try_join_all;
 use tokio::time::sleep;
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::lockstep::{has_stuck_payment, is_waiter};
 use crate::run::state::RunState;
 
@@ -16,7 +16,7 @@ use crate::run::state::RunState;
 const MAX_UNANSWERED: u32 = 2;
 const LAST_CHANCE: Duration = Duration::from_secs(1);
 
-pub(super) async fn run(env: &Environment, drain: &Drain) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, drain: &Drain) -> Result<(), ActionError> {
     let grace = Duration::from_millis(drain.grace_ms);
     let exited = try_join_all(drain.replica.iter().map(|name| drain_one(env, name, grace))).await?;
     for (name, has_exited) in drain.replica.iter().zip(exited) {
@@ -30,7 +30,7 @@ pub(super) async fn run(env: &Environment, drain: &Drain) -> Result<(), ActError
 }
 
 /// Returns whether the replica has exited by itself.
-async fn drain_one(env: &Environment, name: &str, grace: Duration) -> Result<bool, ActError> {
+async fn drain_one(env: &Environment, name: &str, grace: Duration) -> Result<bool, ActionError> {
     let setup = env.state().setup.of_replica(name);
     if !setup.is_in_lockstep() {
         return env.replicas.drain(name, grace).await;

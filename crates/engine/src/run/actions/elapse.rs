@@ -9,7 +9,7 @@ use domain::ids::Endpoint;
 
 use crate::protocol::skipped_time::SkippedTime;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::{coordinators, keys, lockstep, outsider};
 
 /// Generates one `update` per strategy table that moves its timestamps back by `$1` milliseconds. Key columns,
@@ -26,9 +26,9 @@ select format('update %I set %s', c.table_name,
         where k.table_schema = c.table_schema and k.table_name = c.table_name and k.column_name = c.column_name)
  group by c.table_name order by c.table_name";
 
-pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActionError> {
     env.check(&Action::Elapse { ms })?;
-    let shift_ms = i64::try_from(ms).map_err(ActError::lab)?;
+    let shift_ms = i64::try_from(ms).map_err(ActionError::lab)?;
     let mut clocks = StoppedClocks::stop(env, ms)?;
     shift_rows(env, shift_ms).await?;
     for node in env.arena.started_nodes().into_iter().map(Endpoint::Redis).filter(|node| !is_dead_node(env, *node)) {
@@ -60,18 +60,18 @@ pub(super) struct StoppedClocks<'a> {
 }
 
 impl<'a> StoppedClocks<'a> {
-    pub fn stop(env: &'a Environment, skipped_ms: u64) -> Result<StoppedClocks<'a>, ActError> {
+    pub fn stop(env: &'a Environment, skipped_ms: u64) -> Result<StoppedClocks<'a>, ActionError> {
         let total_ms = env.state().elapsed_ms + skipped_ms;
         let repeated_ms = env.state().repeated_ms;
         let time = SkippedTime { total_ms, repeated_ms, waiting: env.replicas.names() };
-        time.write(env.arena.folder()).map_err(ActError::lab)?;
+        time.write(env.arena.folder()).map_err(ActionError::lab)?;
         env.state().elapsed_ms = total_ms;
         Ok(StoppedClocks { arena: env.arena.folder(), time })
     }
 
-    pub fn restart(&mut self, is_meant: impl Fn(&String) -> bool) -> Result<(), ActError> {
+    pub fn restart(&mut self, is_meant: impl Fn(&String) -> bool) -> Result<(), ActionError> {
         self.time.waiting.retain(|name| !is_meant(name));
-        self.time.write(self.arena).map_err(ActError::lab)
+        self.time.write(self.arena).map_err(ActionError::lab)
     }
 }
 
@@ -88,7 +88,7 @@ fn is_dead_node(env: &Environment, store: Endpoint) -> bool {
     matches!(store, Endpoint::Redis(_)) && env.stores.state(store) == Some(ProcessState::Gone)
 }
 
-async fn shift_rows(env: &Environment, shift_ms: i64) -> Result<(), ActError> {
+async fn shift_rows(env: &Environment, shift_ms: i64) -> Result<(), ActionError> {
     let statements: Vec<String> = env.observer.rows(SHIFT).await?;
     for statement in statements {
         let statement = statement.replace("$1", &shift_ms.to_string());

@@ -7,7 +7,7 @@ use domain::event::Fault;
 
 use crate::link::{Checkpoint, WaitingRequest};
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 pub(super) fn run(
     env: &Environment,
@@ -15,17 +15,17 @@ pub(super) fn run(
     error: StoreError,
     nth: Option<u64>,
     lasts: bool,
-) -> Result<(), ActError> {
+) -> Result<(), ActionError> {
     if env.state_watch.read(|run| run.adapters.profile.is_none()) {
         let text = "`error_reply` fails a request of an own lock's adapter; set strategy = \"own/NAME\", and name the \
                     adapter with --lock";
-        return Err(ActError::BadValue(text.to_owned()));
+        return Err(ActionError::BadValue(text.to_owned()));
     }
     env.each_link(links, |replica, endpoint| {
         let mut checkpoint = env.links.checkpoint_on(replica, endpoint)?;
         let log = env.instant_fault_logger(Fault::ErrorReply { replica: replica.to_owned(), endpoint, error });
         tokio::spawn(async move {
-            if let Some(request) = victim(&mut checkpoint, error, nth).await {
+            if let Some(request) = request_to_fail(&mut checkpoint, error, nth).await {
                 log();
                 request.answer_with(error);
             }
@@ -37,7 +37,7 @@ pub(super) fn run(
     })
 }
 
-async fn victim(checkpoint: &mut Checkpoint, error: StoreError, nth: Option<u64>) -> Option<WaitingRequest> {
+async fn request_to_fail(checkpoint: &mut Checkpoint, error: StoreError, nth: Option<u64>) -> Option<WaitingRequest> {
     for _ in 1..nth.unwrap_or(1) {
         checkpoint.find(|_| true).await?;
     }

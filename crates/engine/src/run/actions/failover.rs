@@ -3,13 +3,13 @@
 use domain::ids::Endpoint;
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::{postgres_pair, redis_pair};
 
-pub(super) async fn run(env: &Environment, node: Endpoint) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, node: Endpoint) -> Result<(), ActionError> {
     match node {
         Endpoint::Redis(node) => redis_pair::fail_over(env, node).await,
         Endpoint::Postgres => postgres_pair::fail_over(env).await,
-        other => Err(ActError::BadValue(format!("{other} cannot fail over; choose postgres or a Redis node"))),
+        other => Err(ActionError::BadValue(format!("{other} cannot fail over; choose postgres or a Redis node"))),
     }
 }

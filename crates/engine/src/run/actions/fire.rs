@@ -10,10 +10,10 @@ use tokio::time::sleep;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::lockstep;
 
-pub(super) async fn run(env: &Environment, fire: &Fire) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, fire: &Fire) -> Result<(), ActionError> {
     env.stores.check_none_crashed()?;
     if !fire.again {
         wait_for_a_new_second(env).await;
@@ -51,18 +51,18 @@ async fn wait_for_a_new_second(env: &Environment) {
     }
 }
 
-fn latest_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
+fn latest_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActionError> {
     let fired = env.state().fired.get(&fire.schedule).cloned();
     let of_timers = || env.state_watch.read(|run| run.timer_slots.get(&fire.schedule).cloned());
-    fired.or_else(of_timers).ok_or(ActError::NothingFired)
+    fired.or_else(of_timers).ok_or(ActionError::NothingFired)
 }
 
-fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActError> {
+fn new_slot(env: &Environment, fire: &Fire) -> Result<Slot, ActionError> {
     let now_ms = super::time::now_ms(env);
     let mut state = env.state();
     if !state.catalog.iter().any(|schedule| schedule.name == fire.schedule) {
         let existing = state.catalog.iter().map(|schedule| schedule.name.clone()).collect();
-        return Err(ActError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
+        return Err(ActionError::NoSchedule { name: fire.schedule.clone(), known_names: existing });
     }
     let repeated_ms = env.fast_replay.map(|hurry| hurry.fire_ms).filter(|fire_ms| *fire_ms > state.newest_fire_ms);
     let next = repeated_ms.unwrap_or(now_ms.max(state.newest_fire_ms) + 1);

@@ -5,11 +5,11 @@ use domain::action::LinkSet;
 use domain::event::Fault;
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 use super::{each_link_in_turn, start_pairs};
 
-pub(super) async fn run(env: &Environment, links: &LinkSet, drop: bool) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet, drop: bool) -> Result<(), ActionError> {
     start_pairs(env, links).await?;
     let heal = |replica: &str, endpoint| {
         let what = Fault::Cut { replica: replica.to_owned(), endpoint };

@@ -5,7 +5,7 @@ use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 use super::start_pairs;
 
@@ -14,11 +14,11 @@ pub(super) async fn run(
     links: &LinkSet,
     direction: Direction,
     nth: Option<u64>,
-) -> Result<(), ActError> {
+) -> Result<(), ActionError> {
     if nth.is_some() && env.state_watch.read(|run| run.adapters.profile.is_none()) {
         let text = "`nth` counts the requests of an own lock's adapter; with a built-in strategy, advance to a gate \
                     such as `send:acquire` and hold from there";
-        return Err(ActError::BadValue(text.to_owned()));
+        return Err(ActionError::BadValue(text.to_owned()));
     }
     start_pairs(env, links).await?;
     env.each_link(links, |replica, endpoint| {

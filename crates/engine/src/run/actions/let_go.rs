@@ -5,11 +5,11 @@ use domain::action::{Direction, LinkSet};
 use domain::event::Fault;
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 use super::{each_link_in_turn, start_pairs};
 
-pub(super) async fn run(env: &Environment, links: &LinkSet, what: Option<Direction>) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, links: &LinkSet, what: Option<Direction>) -> Result<(), ActionError> {
     let directions = what.map_or(vec![Direction::Request, Direction::Reply], |one| vec![one]);
     start_pairs(env, links).await?;
     each_link_in_turn(env, links, |replica, endpoint| {

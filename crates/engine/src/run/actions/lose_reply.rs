@@ -6,9 +6,9 @@ use domain::event::Fault;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) fn run(env: &Environment, links: &LinkSet) -> Result<(), ActError> {
+pub(super) fn run(env: &Environment, links: &LinkSet) -> Result<(), ActionError> {
     env.each_link(links, |replica, endpoint| {
         let fault = Fault::LoseReply { replica: replica.to_owned(), endpoint };
         let began_us = now_us();

@@ -11,7 +11,7 @@ use domain::ids::Endpoint;
 use domain::situation::Obstacle;
 
 use super::environment::Environment;
-use super::error::ActError;
+use super::error::ActionError;
 use super::{lockstep, postgres_pair, redis_pair};
 use crate::link::LinkError;
 
@@ -60,19 +60,19 @@ pub use set::check as check_change;
 pub use step::has_move;
 
 /// Performs an action as step number `step` of the script, and logs its beginning and its end.
-pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), ActError> {
+pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), ActionError> {
     // Resolve the aliases that `role` steps have assigned, so that the log has the replicas' real names.
     let action = &action.clone().renamed(|name| env.state().aliases.resolve(name));
     env.recorder.note(Kind::StepBegan { step, action: action.clone() });
     let mut result = if let Err(obstacle) = check(env, action) {
         Err(obstacle.into())
     } else if env.is_live() {
-        Box::pin(perform_beside_waiters(env, action)).await
+        Box::pin(perform_and_poll_waiters(env, action)).await
     } else {
         tokio::select! {
-            result = Box::pin(perform_beside_waiters(env, action)) => result,
+            result = Box::pin(perform_and_poll_waiters(env, action)) => result,
             // A store has crashed. End the step now, instead of waiting for the store until the step times out.
-            why = env.stores.wait_for_crash() => Err(ActError::Lab(why)),
+            why = env.stores.wait_for_crash() => Err(ActionError::Lab(why)),
         }
     };
     if result.is_ok() {
@@ -92,7 +92,7 @@ pub async fn step(env: &Environment, step: u32, action: &Action) -> Result<(), A
         Box::pin(lockstep::wait_until_quiescent(env)).await;
         result = Box::pin(waiters::take_turns(env)).await;
     }
-    let problem = result.as_ref().err().map(ActError::problem);
+    let problem = result.as_ref().err().map(ActionError::problem);
     env.recorder.note(Kind::StepEnded { step, problem });
     result
 }
@@ -105,12 +105,12 @@ fn check(env: &Environment, action: &Action) -> Result<(), Obstacle> {
 }
 
 /// Starts the standby of each replication link in `links`, unless that standby is already running.
-async fn start_pairs(env: &Environment, links: &LinkSet) -> Result<(), ActError> {
+async fn start_pairs(env: &Environment, links: &LinkSet) -> Result<(), ActionError> {
     if links.endpoint.contains(&Endpoint::PostgresReplica) {
-        postgres_pair::ready(env).await?;
+        postgres_pair::ensure_started(env).await?;
     }
     for node in links.pairs() {
-        redis_pair::ready(env, node).await?;
+        redis_pair::ensure_started(env, node).await?;
     }
     Ok(())
 }
@@ -120,9 +120,9 @@ async fn each_link_in_turn(
     env: &Environment,
     links: &LinkSet,
     act: impl Fn(&str, Endpoint) -> Result<(), LinkError>,
-) -> Result<(), ActError> {
+) -> Result<(), ActionError> {
     for (name, endpoint) in links.each() {
-        act(&name, endpoint).map_err(ActError::lab)?;
+        act(&name, endpoint).map_err(ActionError::lab)?;
         if env.is_in_lockstep() && links.replica.len() > 1 {
             lockstep::wait_for_late_requests(env, &name, endpoint).await;
         }
@@ -131,7 +131,7 @@ async fn each_link_in_turn(
 }
 
 /// The actions that really wait may depend on a replica that waits for the lock.
-async fn perform_beside_waiters(env: &Environment, action: &Action) -> Result<(), ActError> {
+async fn perform_and_poll_waiters(env: &Environment, action: &Action) -> Result<(), ActionError> {
     let really_waits = matches!(action, Action::Wait(_) | Action::Advance(_) | Action::Drain(_) | Action::Chaos { .. });
     tokio::select! {
         result = Box::pin(perform(env, action)) => result,
@@ -139,7 +139,7 @@ async fn perform_beside_waiters(env: &Environment, action: &Action) -> Result<()
     }
 }
 
-async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
+async fn perform(env: &Environment, action: &Action) -> Result<(), ActionError> {
     match action {
         Action::Fire(fire) => fire::run(env, fire).await,
         Action::Advance(advance) => advance::run(env, advance).await,
@@ -179,6 +179,6 @@ async fn perform(env: &Environment, action: &Action) -> Result<(), ActError> {
         Action::Schedule(update) => schedule::run(env, update).await,
         Action::Time(to) => time::run(env, to).await,
         Action::Call(call) => call::run(env, call).await,
-        Action::Session(_) => Err(ActError::NotSupported { action: action.name() }),
+        Action::Session(_) => Err(ActionError::NotSupported { action: action.name() }),
     }
 }

@@ -12,10 +12,10 @@ use domain::ids::Endpoint;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::{coordinators, keys, outsider, redis_nodes};
 
-pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), ActionError> {
     if let NodeAction::Kill(node)
     | NodeAction::Start(node)
     | NodeAction::Pause(node)
@@ -23,16 +23,16 @@ pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), Ac
     | NodeAction::Wipe(node) = *action
     {
         if let Endpoint::Redis(number) = node {
-            redis_nodes::ready(env, number).await?;
+            redis_nodes::ensure_started(env, number).await?;
         } else if node.is_coordinator() {
-            coordinators::ready(env, node).await?;
+            coordinators::ensure_started(env, node).await?;
             env.stores.private(node)?;
         }
     }
     match *action {
         NodeAction::Wipe(node) => {
             super::process::kill(env, node).await?;
-            env.stores.private(node)?.delete_data().map_err(ActError::lab)?;
+            env.stores.private(node)?.delete_data().map_err(ActionError::lab)?;
             super::process::start(env, node).await
         }
         NodeAction::Kill(node) if env.arena.is_shared() => kill_shared(env, node).await,
@@ -42,7 +42,7 @@ pub(super) async fn run(env: &Environment, action: &NodeAction) -> Result<(), Ac
         NodeAction::Pause(node) => super::process::pause(env, node).await,
         NodeAction::Resume(node) => super::process::resume(env, node).await,
         NodeAction::ScriptFlush(_) if env.arena.is_shared() => {
-            Err(ActError::NotApplicable("the Lua scripts of a shared Redis node cannot be flushed"))
+            Err(ActionError::NotApplicable("the Lua scripts of a shared Redis node cannot be flushed"))
         }
         NodeAction::ScriptFlush(node) => outsider::redis(env, node, &["SCRIPT", "FLUSH", "SYNC"]).await.map(drop),
         NodeAction::ClockShift { clock_shift: node, ms } => {
@@ -58,7 +58,7 @@ fn kill_fault(node: Endpoint) -> Fault {
     Fault::Kill { process: ProcessName::Store(node) }
 }
 
-async fn kill_shared(env: &Environment, node: Endpoint) -> Result<(), ActError> {
+async fn kill_shared(env: &Environment, node: Endpoint) -> Result<(), ActionError> {
     let begun_us = now_us();
     env.links.unset_upstream(node);
     env.links.reset(node);
@@ -67,8 +67,8 @@ async fn kill_shared(env: &Environment, node: Endpoint) -> Result<(), ActError> 
     Ok(())
 }
 
-async fn start_shared(env: &Environment, node: Endpoint) -> Result<(), ActError> {
-    let upstream = env.arena.upstream(node).ok_or(ActError::NotApplicable("there is no such Redis node"))?;
+async fn start_shared(env: &Environment, node: Endpoint) -> Result<(), ActionError> {
+    let upstream = env.arena.upstream(node).ok_or(ActionError::NotApplicable("there is no such Redis node"))?;
     let begun_us = now_us();
     super::process::wait_for_lost_leases(env, node).await?;
     env.links.set_upstream(node, upstream);

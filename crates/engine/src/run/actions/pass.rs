@@ -7,7 +7,7 @@ use domain::machine::Outcome;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::state::{AttemptState, ReplicaState};
 
 /// An attempt that waits at a gate.
@@ -37,7 +37,7 @@ pub(super) fn next_gate(replica: &ReplicaState, passed: &BTreeMap<AttemptId, u64
     waiting().find(|waiting| waiting.outcome.is_none()).or_else(|| waiting().next())
 }
 
-pub(super) fn pass(env: &Environment, waiting: GateStop) -> Result<(), ActError> {
+pub(super) fn pass(env: &Environment, waiting: GateStop) -> Result<(), ActionError> {
     let GateStop { attempt, gate, number, .. } = waiting;
     env.state().passed.insert(attempt.clone(), number);
     let name = attempt.replica.clone();

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 
 use super::elapse;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::state::RunState;
 
 /// The longest that a live session really waits for an own lock.
@@ -22,14 +22,14 @@ const MAX_LIVE_WAIT_MS: u64 = 20_000;
 /// How much later than its lease says a store may free an own lock.
 pub(super) const EXPIRY_SLACK_MS: u64 = 500;
 
-pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment) -> Result<(), ActionError> {
     let setup = env.state().setup.clone();
     // etcd and Kubernetes count a lease in whole seconds.
     let lease_ms = leases_ms(&setup).max().unwrap_or(setup.lease_ms).next_multiple_of(1000);
     skip_time(env, lease_ms + if has_own_lock(&setup) { EXPIRY_SLACK_MS } else { 0 }).await
 }
 
-pub(super) async fn skip_time(env: &Environment, mut left_ms: u64) -> Result<(), ActError> {
+pub(super) async fn skip_time(env: &Environment, mut left_ms: u64) -> Result<(), ActionError> {
     let setup = env.state().setup.clone();
     // The lab cannot move the clocks and timers of a user's library.
     if has_own_lock(&setup) && (!env.is_live() || left_ms <= MAX_LIVE_WAIT_MS) {
@@ -56,10 +56,10 @@ pub(super) async fn skip_time(env: &Environment, mut left_ms: u64) -> Result<(),
     if left_ms > 0 { skip(env, left_ms).await } else { Ok(()) }
 }
 
-async fn skip(env: &Environment, ms: u64) -> Result<(), ActError> {
+async fn skip(env: &Environment, ms: u64) -> Result<(), ActionError> {
     env.recorder.note(Kind::StepBegan { step: 0, action: Action::Elapse { ms } });
     let result = elapse::run(env, ms).await;
-    env.recorder.note(Kind::StepEnded { step: 0, problem: result.as_ref().err().map(ActError::problem) });
+    env.recorder.note(Kind::StepEnded { step: 0, problem: result.as_ref().err().map(ActionError::problem) });
     result
 }
 

@@ -17,7 +17,7 @@ use super::elapse::{SHIFT, StoppedClocks};
 use super::pass_lease::{EXPIRY_SLACK_MS, has_own_lock, leases_ms};
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::move_list::InexactReason;
 use crate::run::player::MAX_WAIT_MS;
 use crate::run::state::RunState;
@@ -31,7 +31,7 @@ const EXACT_SKIPS: u64 = 20;
 /// How long a replica may take to act on a timer, even if the time is up.
 const ACT_LIMIT: Duration = Duration::from_millis(500);
 
-pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActionError> {
     let overrun_ms = env.state().overrun_ms;
     let end_ms = (env.real_ms() + ms).saturating_sub(overrun_ms);
     until(env, end_ms).await?;
@@ -41,7 +41,7 @@ pub(super) async fn run(env: &Environment, ms: u64) -> Result<(), ActError> {
 }
 
 /// Lets time pass until the clock of real time shows `end_ms`. What it has not managed within [`MAX_WAIT_MS`] is left out.
-pub(in crate::run) async fn until(env: &Environment, end_ms: u64) -> Result<(), ActError> {
+pub(in crate::run) async fn until(env: &Environment, end_ms: u64) -> Result<(), ActionError> {
     let setup = env.state().setup.clone();
     let skipper = TimeSkipper { env, setup, end_ms, limit: Instant::now() + Duration::from_millis(MAX_WAIT_MS) };
     if skipper.left_ms() < MIN_SKIP_MS {
@@ -71,7 +71,7 @@ pub(in crate::run) fn why_inexact(env: &Environment) -> Option<InexactReason> {
 }
 
 /// Moves the expiries in each running store by the repeated time that it has not had yet.
-pub(super) async fn age_stores(env: &Environment) -> Result<(), ActError> {
+pub(super) async fn age_stores(env: &Environment) -> Result<(), ActionError> {
     let missed = env.state().missed_ms.clone();
     for (store, ms) in missed {
         if env.stores.check_runs(store).is_err() {
@@ -86,7 +86,7 @@ pub(super) async fn age_stores(env: &Environment) -> Result<(), ActError> {
     Ok(())
 }
 
-async fn age_rows(env: &Environment, ms: u64) -> Result<(), ActError> {
+async fn age_rows(env: &Environment, ms: u64) -> Result<(), ActionError> {
     let mut shifts = env.state().shifts.clone();
     if shifts.is_empty() {
         shifts = env.observer.rows(SHIFT).await?;
@@ -107,7 +107,7 @@ struct TimeSkipper<'a> {
 }
 
 impl TimeSkipper<'_> {
-    async fn run(&self) -> Result<(), ActError> {
+    async fn run(&self) -> Result<(), ActionError> {
         let env = self.env;
         let lease_ms = leases_ms(&self.setup).min().unwrap_or(self.setup.lease_ms);
         if !self.setup.is_in_lockstep() {
@@ -153,7 +153,7 @@ impl TimeSkipper<'_> {
         watch.until(self.wait_limit(), is_free).await.is_some()
     }
 
-    async fn skip_to_next_timer(&self, least_ms: u64) -> Result<(), ActError> {
+    async fn skip_to_next_timer(&self, least_ms: u64) -> Result<(), ActionError> {
         let env = self.env;
         let mut names = env.replicas.names();
         names.retain(|name| !env.is_gone(name));

@@ -4,9 +4,9 @@
 use domain::event::{Fault, ProcessName};
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
         let (asked_us, seen_us) = env.replicas.pause(name).await?;
         let what = Fault::Pause { process: ProcessName::Replica(name.clone()) };

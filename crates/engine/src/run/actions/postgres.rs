@@ -9,11 +9,11 @@ use domain::ids::Endpoint;
 use crate::clock::now_us;
 use crate::run::backends;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 const POSTGRES: Endpoint = Endpoint::Postgres;
 
-pub(super) async fn run(env: &Environment, action: PostgresAction) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, action: PostgresAction) -> Result<(), ActionError> {
     match action {
         PostgresAction::Restart if env.arena.is_shared() => terminate_sessions(env).await,
         PostgresAction::Restart => super::process::restart(env, POSTGRES).await,
@@ -24,7 +24,7 @@ pub(super) async fn run(env: &Environment, action: PostgresAction) -> Result<(),
     }
 }
 
-async fn terminate_sessions(env: &Environment) -> Result<(), ActError> {
+async fn terminate_sessions(env: &Environment) -> Result<(), ActionError> {
     let what = Fault::Restart { process: ProcessName::Store(POSTGRES) };
     let begun_us = now_us();
     env.begin_fault(what.clone(), begun_us, None);

@@ -10,10 +10,10 @@ use tokio::time::sleep;
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::lockstep::read_locks;
 
-pub(super) async fn kill(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+pub(super) async fn kill(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     let (asked_us, gone_us) = env.stores.kill(store).await?;
     let process = ProcessName::Store(store);
     env.end_faults(|open| *open == Fault::Pause { process: process.clone() });
@@ -21,7 +21,7 @@ pub(super) async fn kill(env: &Environment, store: Endpoint) -> Result<(), ActEr
     Ok(())
 }
 
-pub(super) async fn start(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+pub(super) async fn start(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     let asked_us = now_us();
     wait_for_lost_leases(env, store).await?;
     env.stores.start(store).await?;
@@ -32,7 +32,7 @@ pub(super) async fn start(env: &Environment, store: Endpoint) -> Result<(), ActE
 
 /// Under `redlock/delayed-restart`, delays a Redis node's restart until all leases that it granted have expired. The
 /// node comes back empty, and could otherwise grant a held lock again.
-pub(super) async fn wait_for_lost_leases(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+pub(super) async fn wait_for_lost_leases(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     if matches!(store, Endpoint::Redis(_)) {
         let delay_ms = restart_delay_ms(&env.state().setup);
         if env.is_in_lockstep() {
@@ -43,13 +43,13 @@ pub(super) async fn wait_for_lost_leases(env: &Environment, store: Endpoint) -> 
     Ok(())
 }
 
-pub(super) async fn pause(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+pub(super) async fn pause(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     let (asked_us, seen_us) = env.stores.pause(store).await?;
     env.begin_fault(Fault::Pause { process: ProcessName::Store(store) }, asked_us, Some(seen_us));
     Ok(())
 }
 
-pub(super) async fn resume(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+pub(super) async fn resume(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     let paused = Fault::Pause { process: ProcessName::Store(store) };
     env.end_faults(|open| *open == paused);
     env.stores.resume(store).await?;
@@ -57,7 +57,7 @@ pub(super) async fn resume(env: &Environment, store: Endpoint) -> Result<(), Act
     env.stores.wait_for_sessions(store, 0).await
 }
 
-pub(super) async fn restart(env: &Environment, store: Endpoint) -> Result<(), ActError> {
+pub(super) async fn restart(env: &Environment, store: Endpoint) -> Result<(), ActionError> {
     let what = Fault::Restart { process: ProcessName::Store(store) };
     env.stores.private(store)?;
     env.begin_fault(what.clone(), now_us(), None);
@@ -67,7 +67,7 @@ pub(super) async fn restart(env: &Environment, store: Endpoint) -> Result<(), Ac
 }
 
 /// A store does not report the locks that it lost in a restart. They are read here, before the next step takes them.
-async fn wait_until_back(env: &Environment, store: Endpoint, asked_us: u64) -> Result<(), ActError> {
+async fn wait_until_back(env: &Environment, store: Endpoint, asked_us: u64) -> Result<(), ActionError> {
     if store == Endpoint::Postgres {
         env.observer.wait_for_notices().await;
     }

@@ -4,28 +4,28 @@
 use domain::ids::Endpoint;
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::outsider;
 
 /// Commands with one of these flags are refused.
 const REFUSED_FLAGS: [&str; 4] = ["admin", "blocking", "pubsub", "no_multi"];
 
-pub(super) async fn run(env: &Environment, node: Endpoint, command: &str) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, node: Endpoint, command: &str) -> Result<(), ActionError> {
     if env.arena.is_shared() {
         // On a shared node, an arbitrary command could modify the keys of other runs.
-        return Err(ActError::NotApplicable("sending commands to shared Redis nodes"));
+        return Err(ActionError::NotApplicable("sending commands to shared Redis nodes"));
     }
     let words = outsider::words(command)?;
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let Some(name) = words.first() else { return Err(ActError::BadValue("the Redis command is empty".to_owned())) };
+    let Some(name) = words.first() else { return Err(ActionError::BadValue("the Redis command is empty".to_owned())) };
     let subcommand = words.get(1).map(|word| format!("{name}|{word}"));
     let mut connection = outsider::connect(env, node).await?;
     let mut info = redis::cmd("COMMAND");
     info.arg("INFO").arg(name).arg(subcommand.as_deref().unwrap_or(name));
-    let known: redis::Value = info.query_async(&mut connection).await.map_err(ActError::lab)?;
+    let known: redis::Value = info.query_async(&mut connection).await.map_err(ActionError::lab)?;
     let known = outsider::json(known).to_string();
     if let Some(why) = REFUSED_FLAGS.iter().find(|flag| known.contains(&format!("\"{flag}\""))) {
-        return Err(ActError::BadValue(format!(
+        return Err(ActionError::BadValue(format!(
             "{command:?} is not allowed here, because this Redis command has the flag `{why}`"
         )));
     }

@@ -2,9 +2,9 @@
 //! replica that is paused, or too slow to exit, is killed.
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
         env.replicas.remove(name).await?;
         env.end_faults(|open| open.replica() == Some(name.as_str()));

@@ -8,7 +8,7 @@ use crate::protocol::done_marks::DoneMarks;
 use crate::protocol::skipped_time::SkippedTime;
 use crate::run::aliases::Aliases;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::{coordinators, keys, outsider, postgres_pair, redis_pair};
 
 /// Generates the statements that empty the tables of strategies and sinks. Strategy tables use `delete`, so that
@@ -26,7 +26,7 @@ do $$ begin
     grant usage, create on schema aegis_adapter to aegis_adapter;
 end $$";
 
-pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment) -> Result<(), ActionError> {
     for name in env.replicas.names() {
         env.replicas.discard(&name).await?;
     }
@@ -43,7 +43,7 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
         state.missed_ms.clear();
         state.setup.clone()
     };
-    SkippedTime::default().write(env.arena.folder()).map_err(ActError::lab)?;
+    SkippedTime::default().write(env.arena.folder()).map_err(ActionError::lab)?;
     empty_stores(env).await?;
     env.start_replicas(&setup).await?;
     wait_for_standbys(env).await?;
@@ -51,7 +51,7 @@ pub(super) async fn run(env: &Environment) -> Result<(), ActError> {
 }
 
 /// Restarts killed stores, resumes paused ones, and ends faults on the connections to standbys.
-async fn repair_stores(env: &Environment) -> Result<(), ActError> {
+async fn repair_stores(env: &Environment) -> Result<(), ActionError> {
     let states = env.state_watch.read(|state| state.stores.clone());
     for (store, state) in states {
         match state {
@@ -72,7 +72,7 @@ async fn repair_stores(env: &Environment) -> Result<(), ActError> {
 }
 
 /// Waits until the standbys are empty too. Otherwise a failover could bring back a lock from before the reset.
-async fn wait_for_standbys(env: &Environment) -> Result<(), ActError> {
+async fn wait_for_standbys(env: &Environment) -> Result<(), ActionError> {
     for store in env.state_watch.read(|state| state.stores.clone()).into_keys() {
         match store {
             Endpoint::PostgresReplica => postgres_pair::wait_for_standby(env).await?,
@@ -83,15 +83,15 @@ async fn wait_for_standbys(env: &Environment) -> Result<(), ActError> {
     Ok(())
 }
 
-async fn empty_stores(env: &Environment) -> Result<(), ActError> {
+async fn empty_stores(env: &Environment) -> Result<(), ActionError> {
     for statement in env.observer.rows(TABLES).await? {
         env.observer.execute(&statement).await?;
         outsider::note(env, Endpoint::Postgres, statement, "done");
     }
     env.observer.execute(RECREATE_ADAPTER_SCHEMA).await?;
     coordinators::delete_all(env).await?;
-    DoneMarks::of_arena(env.arena.folder()).clear().map_err(ActError::lab)?;
-    env.bank.clear().await.map_err(ActError::lab)?;
+    DoneMarks::of_arena(env.arena.folder()).clear().map_err(ActionError::lab)?;
+    env.bank.clear().await.map_err(ActionError::lab)?;
     for node in env.arena.started_nodes() {
         keys::delete_all(env, Endpoint::Redis(node)).await?;
     }

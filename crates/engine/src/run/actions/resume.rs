@@ -3,9 +3,9 @@
 use domain::event::{Fault, ProcessName};
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
         let what = Fault::Pause { process: ProcessName::Replica(name.clone()) };
         env.end_faults(|open| *open == what);

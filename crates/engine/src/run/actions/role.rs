@@ -12,11 +12,11 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::clock::now_us;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActionError> {
     if env.is_live() {
-        return Err(ActError::BadValue("`role` is only allowed in scenario files".to_owned()));
+        return Err(ActionError::BadValue("`role` is only allowed in scenario files".to_owned()));
     }
     let own = env.state().aliases.resolve(&step.replica);
     let deadline = Instant::now() + Duration::from_millis(step.limit_ms);
@@ -33,7 +33,7 @@ pub(super) async fn run(env: &Environment, step: &RoleStep) -> Result<(), ActErr
             return Ok(());
         }
         if !matches!(timeout_at(deadline, changed.changed()).await, Ok(Ok(()))) {
-            return Err(ActError::timed_out(no_replica_has_role(step)));
+            return Err(ActionError::timed_out(no_replica_has_role(step)));
         }
     }
 }
@@ -68,7 +68,7 @@ fn no_replica_has_role(step: &RoleStep) -> String {
 
 /// Waits until the store no longer lists the replica as a lock holder. If the strategy has no leases, sleeps until a
 /// lease would have expired.
-pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_ms: u64) -> Result<(), ActError> {
+pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_ms: u64) -> Result<(), ActionError> {
     let setup = env.state().setup.of_replica(replica);
     let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
     let roles = current_roles(env);
@@ -88,7 +88,8 @@ pub(super) async fn wait_for_lease_end(env: &Environment, replica: &str, limit_m
         });
         (!holds).then_some(())
     });
-    over.await.ok_or_else(|| ActError::timed_out(format!("the lease of {replica} did not expire within {limit_ms} ms")))
+    over.await
+        .ok_or_else(|| ActionError::timed_out(format!("the lease of {replica} did not expire within {limit_ms} ms")))
 }
 
 /// Returns a message that names the lock holder blocking replica `name`, or `None` if `name` is not waiting for a lock.

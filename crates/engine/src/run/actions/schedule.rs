@@ -9,15 +9,15 @@ use domain::setup::Setup;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::{catalog, connections};
 
 const BIND_LIMIT: Duration = Duration::from_secs(10);
 
-pub(super) async fn run(env: &Environment, update: &CatalogUpdate) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, update: &CatalogUpdate) -> Result<(), ActionError> {
     let mut setup = env.state().setup.clone();
-    setup.change_catalog(&update.changes).map_err(|error| ActError::BadValue(error.to_string()))?;
-    scenario::cron::check(&setup.schedules).map_err(|error| ActError::BadValue(error.to_string()))?;
+    setup.change_catalog(&update.changes).map_err(|error| ActionError::BadValue(error.to_string()))?;
+    scenario::cron::check(&setup.schedules).map_err(|error| ActionError::BadValue(error.to_string()))?;
 
     connections::reserve(&env.reservation, &setup).await?;
     publish(env, &setup, update.to.as_deref()).await?;
@@ -26,8 +26,8 @@ pub(super) async fn run(env: &Environment, update: &CatalogUpdate) -> Result<(),
 
 /// Writes the cron schedules of `setup` to Postgres, and makes the replicas in `to` reload them. If `to` is `None`, all
 /// replicas reload.
-pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[String]>) -> Result<(), ActError> {
-    let catalog = catalog::with_cadence(setup.catalog(), setup.every_s);
+pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[String]>) -> Result<(), ActionError> {
+    let catalog = catalog::with_interval(setup.catalog(), setup.every_s);
     env.observer.write_catalog(&catalog).await?;
     {
         let mut state = env.state();
@@ -45,7 +45,7 @@ pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[Strin
         reachable.all(|replica| !replica.runs() || replica.catalog == catalog).then_some(())
     });
     bound.await.ok_or_else(|| {
-        ActError::Inconclusive(format!(
+        ActionError::Inconclusive(format!(
             "the catalog was changed, but a replica did not reload it within {BIND_LIMIT:?}"
         ))
     })

@@ -6,27 +6,27 @@ use domain::strategy;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::{connections, coordinators, open, redis_nodes};
 
 /// Checks a change, and the set-up that results from it.
-pub fn check(change: &SetupChange, setup: &Setup) -> Result<(), ActError> {
+pub fn check(change: &SetupChange, setup: &Setup) -> Result<(), ActionError> {
     if let Some(name) = &change.strategy {
-        strategy::find(name).map_err(|error| ActError::BadValue(error.to_string()))?;
+        strategy::find(name).map_err(|error| ActionError::BadValue(error.to_string()))?;
     }
     check_limits(change)?;
     check_conflicts(setup)?;
     crate::run::adapters::check(setup)
 }
 
-pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), ActionError> {
     let mut setup = env.state().setup.clone();
     setup.apply(change);
     check(change, &setup)?;
     open::check_observable(&env.arena, &setup)?;
     connections::reserve(&env.reservation, &setup).await?;
-    redis_nodes::ready_for(env, &setup).await?;
-    open::ready_for(env, &setup).await?;
+    redis_nodes::start_for(env, &setup).await?;
+    open::start_for(env, &setup).await?;
     if change.strategy.is_some() || change.guard.is_some() {
         coordinators::carry_epochs_over(env, &setup).await?;
     }
@@ -46,24 +46,24 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
 }
 
 /// Rejects invalid combinations of settings.
-fn check_conflicts(setup: &Setup) -> Result<(), ActError> {
+fn check_conflicts(setup: &Setup) -> Result<(), ActionError> {
     if setup.margin_ms >= setup.lease_ms {
         let (margin, lease) = (setup.margin_ms, setup.lease_ms);
-        return Err(ActError::BadValue(format!("margin_ms ({margin}) must be below lease_ms ({lease})")));
+        return Err(ActionError::BadValue(format!("margin_ms ({margin}) must be below lease_ms ({lease})")));
     }
-    setup.check_minimum().map_err(|error| ActError::BadValue(error.with_remedy()))?;
+    setup.check_minimum().map_err(|error| ActionError::BadValue(error.with_remedy()))?;
     if setup.cron && setup.gated != Gated::No {
-        return Err(ActError::BadValue(
+        return Err(ActionError::BadValue(
             "cron timers do not work while replicas wait at gates; set gated = false".to_owned(),
         ));
     }
     Ok(())
 }
 
-fn check_limits(change: &SetupChange) -> Result<(), ActError> {
+fn check_limits(change: &SetupChange) -> Result<(), ActionError> {
     let within = |what: &str, value: Option<u64>, least: u64, most: u64| match value {
         Some(value) if !(least..=most).contains(&value) => {
-            Err(ActError::BadValue(format!("{what} must be {least} to {most}, not {value}")))
+            Err(ActionError::BadValue(format!("{what} must be {least} to {most}, not {value}")))
         }
         _ => Ok(()),
     };

@@ -8,19 +8,19 @@ use tokio::time::timeout;
 use tokio_stream::StreamExt;
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::outsider;
 
 /// The maximum number of result rows written to the event log.
 const MAX_ROWS: usize = 20;
 
-pub(super) async fn run(env: &Environment, statement: &str) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, statement: &str) -> Result<(), ActionError> {
     let answer = match timeout(outsider::TIMEOUT, query(env, statement)).await {
         Ok(answer) => answer,
         Err(_) => {
             let text = format!("{statement:?} was not answered within {:?}", outsider::TIMEOUT);
             outsider::note(env, Endpoint::Postgres, statement, "no answer");
-            return Err(ActError::Inconclusive(text));
+            return Err(ActionError::Inconclusive(text));
         }
     };
     let text = answer.as_ref().map_or_else(|error| error.to_string(), Value::to_string);
@@ -30,8 +30,8 @@ pub(super) async fn run(env: &Environment, statement: &str) -> Result<(), ActErr
             env.observer.request_read();
             Ok(())
         }
-        Err(error) if is_temporary(&error) => Err(ActError::Inconclusive(format!("{statement:?}: {error}"))),
-        Err(error) => Err(ActError::BadValue(format!("{statement:?}: {error}"))),
+        Err(error) if is_temporary(&error) => Err(ActionError::Inconclusive(format!("{statement:?}: {error}"))),
+        Err(error) => Err(ActionError::BadValue(format!("{statement:?}: {error}"))),
     }
 }
 

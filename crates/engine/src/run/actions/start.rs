@@ -4,9 +4,9 @@
 use domain::event::{Fault, ProcessName};
 
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     env.stores.check_none_crashed()?;
     for name in names {
         let setup = env.state().setup.clone();

@@ -28,7 +28,7 @@ use crate::clock::now_us;
 use crate::protocol::control::Control;
 use crate::run::adapters::wait_for_hang;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::lockstep;
 use crate::run::state::{AttemptState, ReplicaState, RunState, SHORT_WAIT_MS};
 
@@ -37,7 +37,7 @@ const MOVE_LIMIT: Duration = Duration::from_secs(20);
 /// How long a single move waits for an answer that a fault or a busy lock may be holding back.
 const BLOCKED_LIMIT_MS: u64 = 400;
 
-pub(super) async fn run(env: &Environment, names: &[String], until: Option<Milestone>) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, names: &[String], until: Option<Milestone>) -> Result<(), ActionError> {
     let steppers = names.iter().map(|name| ReplicaStepper::new(env, name, until)).collect::<Result<Vec<_>, _>>()?;
     let mut hangs: FuturesUnordered<_> = names.iter().map(|name| wait_for_hang(env, name)).collect();
     tokio::select! {
@@ -46,7 +46,7 @@ pub(super) async fn run(env: &Environment, names: &[String], until: Option<Miles
     }
 }
 
-async fn take_turns(env: &Environment, mut steppers: Vec<ReplicaStepper<'_>>) -> Result<(), ActError> {
+async fn take_turns(env: &Environment, mut steppers: Vec<ReplicaStepper<'_>>) -> Result<(), ActionError> {
     let mut moved_at = Instant::now();
     while let Some(first) = steppers.iter().find(|stepper| !stepper.is_done) {
         if moved_at.elapsed() > MOVE_LIMIT {
@@ -77,7 +77,7 @@ async fn take_turns(env: &Environment, mut steppers: Vec<ReplicaStepper<'_>>) ->
 }
 
 /// Returns whether any replica had a move.
-async fn run_round(env: &Environment, steppers: &mut [ReplicaStepper<'_>]) -> Result<bool, ActError> {
+async fn run_round(env: &Environment, steppers: &mut [ReplicaStepper<'_>]) -> Result<bool, ActionError> {
     let mut turns = Vec::new();
     for stepper in steppers.iter_mut().filter(|stepper| !stepper.is_done) {
         stepper.is_done = stepper.until.is_none();
@@ -134,7 +134,7 @@ async fn run_round(env: &Environment, steppers: &mut [ReplicaStepper<'_>]) -> Re
     Ok(has_moves)
 }
 
-async fn finish_jobs(working: Vec<&ReplicaStepper<'_>>) -> Result<(), ActError> {
+async fn finish_jobs(working: Vec<&ReplicaStepper<'_>>) -> Result<(), ActionError> {
     try_join_all(working.iter().map(|stepper| stepper.wait_for_pending_move())).await?;
     if let Some(stepper) = working.first().filter(|stepper| stepper.setup.is_in_lockstep()) {
         lockstep::wait_until_quiescent(stepper.env).await;
@@ -150,7 +150,7 @@ async fn wait_for_dropped_retries(env: &Environment) {
 }
 
 /// Waits until the replica has stopped, and returns whether this `step` would move it.
-pub async fn has_move(env: &Environment, name: &str, until: Option<Milestone>) -> Result<bool, ActError> {
+pub async fn has_move(env: &Environment, name: &str, until: Option<Milestone>) -> Result<bool, ActionError> {
     Ok(ReplicaStepper::new(env, name, until)?.next().await?.is_some())
 }
 
@@ -199,14 +199,14 @@ struct ReplicaStepper<'a> {
 }
 
 impl<'a> ReplicaStepper<'a> {
-    fn new(env: &'a Environment, name: &'a str, until: Option<Milestone>) -> Result<ReplicaStepper<'a>, ActError> {
+    fn new(env: &'a Environment, name: &'a str, until: Option<Milestone>) -> Result<ReplicaStepper<'a>, ActionError> {
         env.check(&Action::Step { replica: name.to_owned(), until })?;
         let setup = env.state().setup.of_replica(name);
         Ok(ReplicaStepper { env, name, until, setup, unanswered_at: None, is_done: false })
     }
 
     /// In lockstep, stops at a command that has to be repeated, because that could go on for as long as the fault lasts.
-    async fn take_turn(&mut self, pending: PendingMove) -> Result<QuiescenceWait, ActError> {
+    async fn take_turn(&mut self, pending: PendingMove) -> Result<QuiescenceWait, ActionError> {
         let ReplicaStepper { env, name, .. } = *self;
         if !self.setup.is_in_lockstep() {
             return self.make_move(pending).await.map(|()| QuiescenceWait::Done);
@@ -265,7 +265,7 @@ impl<'a> ReplicaStepper<'a> {
         })
     }
 
-    async fn begin_job(&mut self, pending: PendingMove) -> Result<(), ActError> {
+    async fn begin_job(&mut self, pending: PendingMove) -> Result<(), ActionError> {
         self.unanswered_at = None;
         pending.waiting.into_iter().try_for_each(|waiting| pass(self.env, waiting))?;
         self.env.replicas.flush(self.name).await;
@@ -273,14 +273,14 @@ impl<'a> ReplicaStepper<'a> {
     }
 
     /// `None` if an earlier turn has taken this move away: it has ended a wait or a lease, or paid the tick.
-    async fn recheck(&self, planned: &PendingMove) -> Result<Option<PendingMove>, ActError> {
+    async fn recheck(&self, planned: &PendingMove) -> Result<Option<PendingMove>, ActionError> {
         if planned.next == NextMove::Retry && !self.setup.is_in_lockstep() {
             wait_for_dropped_retries(self.env).await;
         }
         Ok(self.next().await?.filter(|pending| pending.next == planned.next))
     }
 
-    async fn next(&self) -> Result<Option<PendingMove>, ActError> {
+    async fn next(&self) -> Result<Option<PendingMove>, ActionError> {
         let is_at_milestone = |pending: &PendingMove| {
             let is_worth_a_retry = pending.next == NextMove::Retry && pending.attempt.is_outdated;
             !is_worth_a_retry
@@ -300,7 +300,7 @@ impl<'a> ReplicaStepper<'a> {
         Ok(pending.filter(|pending| !is_at_milestone(pending)))
     }
 
-    async fn make_move(&self, pending: PendingMove) -> Result<(), ActError> {
+    async fn make_move(&self, pending: PendingMove) -> Result<(), ActionError> {
         if matches!(pending.next, NextMove::Retry | NextMove::Send(CommandName::Acquire)) && !self.may_be_blocked() {
             waiters::wait_for_closed_sessions(self.env, self.name, &self.setup).await?;
         }
@@ -321,7 +321,7 @@ impl<'a> ReplicaStepper<'a> {
     }
 
     /// Takes the attempt past its gate or its long wait, and returns the replica's next move.
-    async fn advance(&self, pending: PendingMove) -> Result<Option<PendingMove>, ActError> {
+    async fn advance(&self, pending: PendingMove) -> Result<Option<PendingMove>, ActionError> {
         match pending.waiting {
             Some(waiting) => pass(self.env, waiting)?,
             None => self.skip_wait(&pending).await?,
@@ -329,7 +329,7 @@ impl<'a> ReplicaStepper<'a> {
         self.wait_for_pending_move().await
     }
 
-    async fn skip_wait(&self, pending: &PendingMove) -> Result<(), ActError> {
+    async fn skip_wait(&self, pending: &PendingMove) -> Result<(), ActionError> {
         let ReplicaStepper { env, name, .. } = *self;
         let end_ms = pending.attempt.long_wait_until_ms;
         let now_ms = now_us() / 1000 + env.state().elapsed_ms;
@@ -346,7 +346,7 @@ impl<'a> ReplicaStepper<'a> {
     }
 
     /// Waits until the replica has stopped. Returns `None` if it has no move, or if something holds it up.
-    async fn wait_for_pending_move(&self) -> Result<Option<PendingMove>, ActError> {
+    async fn wait_for_pending_move(&self) -> Result<Option<PendingMove>, ActionError> {
         if self.setup.is_in_lockstep() {
             lockstep::wait_for_answers(self.env, &[self.name.to_owned()]).await;
             return Ok(self.pending_move_now());
@@ -381,9 +381,11 @@ impl<'a> ReplicaStepper<'a> {
         waits_by_itself || !waiters::reaches_all(self.env, self.name, &self.setup)
     }
 
-    fn timeout_error(&self) -> ActError {
+    fn timeout_error(&self) -> ActionError {
         let name = self.name;
-        ActError::Inconclusive(format!("{name} is still waiting after {MOVE_LIMIT:?}; end the fault that holds it up"))
+        ActionError::Inconclusive(format!(
+            "{name} is still waiting after {MOVE_LIMIT:?}; end the fault that holds it up"
+        ))
     }
 }
 

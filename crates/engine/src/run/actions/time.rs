@@ -9,15 +9,15 @@ use scenario::cron::timetable::parse_time;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 const TIME_LIMIT: Duration = Duration::from_secs(10);
 
-pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActionError> {
     if env.is_live() {
-        return Err(ActError::BadValue("`time` is only allowed in scenario files".to_owned()));
+        return Err(ActionError::BadValue("`time` is only allowed in scenario files".to_owned()));
     }
-    let time_ms = parse_time(time).map_err(|error| ActError::BadValue(error.to_string()))?;
+    let time_ms = parse_time(time).map_err(|error| ActionError::BadValue(error.to_string()))?;
     // Store the time in the set-up, so that replicas that start later use it too.
     env.state().setup.start_time = Some(time.to_owned());
     env.recorder.note(Kind::TimeSet { time_ms });
@@ -30,7 +30,7 @@ pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActError> {
 }
 
 /// Sends the scripted time, if there is one, to a running replica. Waits until the replica has fired its due slots.
-pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActError> {
+pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActionError> {
     let Some(time_ms) = scripted_ms(env).filter(|_| env.runs(name)) else { return Ok(()) };
     env.replicas.send_control(name, Control::Time { time_ms })?;
     let fired = env.state_watch.until(TIME_LIMIT, |run| {
@@ -40,7 +40,9 @@ pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActError> 
             .then_some(())
     });
     fired.await.ok_or_else(|| {
-        ActError::Inconclusive(format!("replica {name} did not confirm the new simulated time within {TIME_LIMIT:?}"))
+        ActionError::Inconclusive(format!(
+            "replica {name} did not confirm the new simulated time within {TIME_LIMIT:?}"
+        ))
     })
 }
 
@@ -57,7 +59,7 @@ pub(super) fn remember_kill(env: &Environment, name: &str) {
 
 /// Makes a restarted replica apply the misfire rules to the slots that it missed while it was down. Skips schedules
 /// whose interval is set by `every_s`, and schedules that changed during the downtime.
-pub(super) async fn catch_up(env: &Environment, name: &str) -> Result<(), ActError> {
+pub(super) async fn catch_up(env: &Environment, name: &str) -> Result<(), ActionError> {
     let Some((since_ms, before)) = env.state().killed.remove(name) else { return Ok(()) };
     let catalog = env.state().catalog.clone();
     let is_unchanged = |old: &Schedule| catalog.iter().any(|new| new.has_same_timer(old));

@@ -10,9 +10,9 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::role;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
-pub(super) async fn run(env: &Environment, wait: &Wait) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, wait: &Wait) -> Result<(), ActionError> {
     match wait {
         Wait::Ms(ms) => {
             sleep(Duration::from_millis(*ms)).await;
@@ -26,9 +26,9 @@ pub(super) async fn run(env: &Environment, wait: &Wait) -> Result<(), ActError> 
     }
 }
 
-async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -> Result<(), ActError> {
+async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -> Result<(), ActionError> {
     let setup = env.state().setup.clone();
-    let (info, _) = strategy::find(&setup.strategy).map_err(|error| ActError::BadValue(error.to_string()))?;
+    let (info, _) = strategy::find(&setup.strategy).map_err(|error| ActionError::BadValue(error.to_string()))?;
     if !info.has_lease && states.contains(&LockState::Expired) {
         // This strategy has no lease to wait for. Instead, sleep for the longest `lease_ms` among the replicas with an
         // unfinished slot.
@@ -51,18 +51,18 @@ async fn wait_for_lock(env: &Environment, states: &[LockState], limit_ms: u64) -
         let expected: Vec<_> = states.iter().map(|state| state.name()).collect();
         let found = env.state_watch.read(|state| state.locks.get(&lock).map(|lock| lock.state).unwrap_or_default());
         let (expected, found) = (expected.join(" or "), found.name());
-        ActError::timed_out(format!("lock {lock} was not {expected} within {limit_ms} ms; it is {found}"))
+        ActionError::timed_out(format!("lock {lock} was not {expected} within {limit_ms} ms; it is {found}"))
     })
 }
 
 /// How often to poll Postgres for a blocked session. Postgres sends no notification for lock waits.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-async fn wait_until_blocked(env: &Environment, replica: &str, limit_ms: u64) -> Result<(), ActError> {
+async fn wait_until_blocked(env: &Environment, replica: &str, limit_ms: u64) -> Result<(), ActionError> {
     let deadline = Instant::now() + Duration::from_millis(limit_ms);
     while !env.observer.waits_for_a_lock(replica).await? {
         if Instant::now() >= deadline {
-            return Err(ActError::timed_out(format!(
+            return Err(ActionError::timed_out(format!(
                 "{replica} did not start waiting for a lock in Postgres within {limit_ms} ms"
             )));
         }
@@ -71,7 +71,12 @@ async fn wait_until_blocked(env: &Environment, replica: &str, limit_ms: u64) -> 
     Ok(())
 }
 
-async fn wait_for_event(env: &Environment, pattern: &EventPattern, count: u64, limit_ms: u64) -> Result<(), ActError> {
+async fn wait_for_event(
+    env: &Environment,
+    pattern: &EventPattern,
+    count: u64,
+    limit_ms: u64,
+) -> Result<(), ActionError> {
     let deadline = Instant::now() + Duration::from_millis(limit_ms);
     let mut log = env.recorder.log();
     let (mut seen, mut found) = (0, 0);
@@ -92,7 +97,7 @@ async fn wait_for_event(env: &Environment, pattern: &EventPattern, count: u64, l
         if !matches!(timeout_at(deadline, changed.changed()).await, Ok(Ok(()))) {
             let of = pattern.replica.as_deref().map_or(String::new(), |name| format!(" of {name}"));
             let what = if count == 1 { "no".to_owned() } else { format!("only {found} of {count}") };
-            return Err(ActError::timed_out(format!("there was {what} {}{of} within {limit_ms} ms", pattern.kind)));
+            return Err(ActionError::timed_out(format!("there was {what} {}{of} within {limit_ms} ms", pattern.kind)));
         }
     }
 }

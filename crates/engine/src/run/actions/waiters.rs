@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use crate::protocol::control::Control;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use crate::run::lockstep;
 use crate::run::state::{ObservedLock, RunState};
 
@@ -21,7 +21,7 @@ pub(super) const NOTICE_LIMIT: Duration = Duration::from_secs(2);
 pub(super) const PAUSE: Duration = Duration::from_millis(50);
 
 /// Gives each waiter one turn, and waits until the run is quiescent.
-pub(super) async fn take_turns(env: &Environment) -> Result<(), ActError> {
+pub(super) async fn take_turns(env: &Environment) -> Result<(), ActionError> {
     let mut names = env.replicas.names();
     names.retain(|name| is_waiter(env, name));
     let Some(first) = names.first() else { return Ok(()) };
@@ -33,7 +33,7 @@ pub(super) async fn take_turns(env: &Environment) -> Result<(), ActError> {
 }
 
 /// Gives the waiters turns for as long as a step really waits, for example for one of them.
-pub(super) async fn keep_taking_turns(env: &Environment) -> Result<Infallible, ActError> {
+pub(super) async fn keep_taking_turns(env: &Environment) -> Result<Infallible, ActionError> {
     loop {
         sleep(PAUSE).await;
         ask_in_turn(env, &env.replicas.names()).await?;
@@ -45,7 +45,7 @@ pub(super) fn is_waiter(env: &Environment, name: &str) -> bool {
     setup.is_in_lockstep() && env.state_watch.read(|run| lockstep::is_waiter(run, name, &setup))
 }
 
-async fn ask_in_turn(env: &Environment, names: &[String]) -> Result<(), ActError> {
+async fn ask_in_turn(env: &Environment, names: &[String]) -> Result<(), ActionError> {
     for name in names {
         let setup = env.state().setup.of_replica(name);
         for attempt in env.state_watch.read(|run| lockstep::awaiting_turn(run, name, &setup)) {
@@ -60,7 +60,7 @@ async fn ask_in_turn(env: &Environment, names: &[String]) -> Result<(), ActError
 }
 
 /// Returns when the attempt has sent its command, or has stopped at a gate with it.
-async fn give_turn(env: &Environment, id: &AttemptId) -> Result<(), ActError> {
+async fn give_turn(env: &Environment, id: &AttemptId) -> Result<(), ActionError> {
     let progress = |run: &RunState| {
         let attempt = run.replicas.get(&id.replica)?.attempts.get(id)?;
         Some((attempt.sent, attempt.is_waiting, attempt.at.len()))
@@ -78,7 +78,7 @@ pub(super) fn reaches_all(env: &Environment, name: &str, setup: &Setup) -> bool 
 }
 
 /// Postgres frees the lock of a closed session a moment after the close. Asking earlier would be a race.
-pub(super) async fn wait_for_closed_sessions(env: &Environment, name: &str, setup: &Setup) -> Result<(), ActError> {
+pub(super) async fn wait_for_closed_sessions(env: &Environment, name: &str, setup: &Setup) -> Result<(), ActionError> {
     let info = setup.info(&setup.strategy);
     if !info.is_some_and(|info| !info.has_lease && info.lock_at.binding().is_some()) || !reaches_all(env, name, setup) {
         return Ok(());

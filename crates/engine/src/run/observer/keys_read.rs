@@ -28,9 +28,9 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Keys that a node has reported as expired, and that have not changed since.
 #[derive(Debug, Default)]
-pub(super) struct Expired(Mutex<BTreeSet<(u8, String)>>);
+pub(super) struct ExpiredKeys(Mutex<BTreeSet<(u8, String)>>);
 
-impl Expired {
+impl ExpiredKeys {
     /// Updates the set from a keyspace notification.
     pub(super) fn update(&self, node: u8, key: &str, event: &str) {
         let mut keys = self.0.lock();
@@ -72,14 +72,14 @@ pub(super) struct ReadResult {
     pub(super) whole: bool,
 }
 
-pub(super) struct Reader {
+pub(super) struct KeyReader {
     /// Set if the current strategy is a user-supplied lock, whose adapter chooses its own key names.
     pub(super) own_lock: Option<domain::strategy::own::AdapterProfile>,
     /// Whether the current strategy has epochs. Asking Postgres for them delays each reading, and most of all the first.
     pub(super) has_epochs: bool,
     arena: Arc<Arena>,
     pool: PgPool,
-    expired: Arc<Expired>,
+    expired: Arc<ExpiredKeys>,
     connections: BTreeMap<u8, MultiplexedConnection>,
     seen: BTreeMap<(u8, LockName), CachedKey>,
     epochs: BTreeMap<LockName, i64>,
@@ -88,9 +88,9 @@ pub(super) struct Reader {
     states: BTreeMap<LockName, LockState>,
 }
 
-impl Reader {
-    pub(super) fn new(arena: Arc<Arena>, pool: PgPool, expired: Arc<Expired>) -> Reader {
-        Reader {
+impl KeyReader {
+    pub(super) fn new(arena: Arc<Arena>, pool: PgPool, expired: Arc<ExpiredKeys>) -> KeyReader {
+        KeyReader {
             own_lock: None,
             has_epochs: false,
             arena,

@@ -39,20 +39,20 @@ for _, worker in ipairs(redis.call('ZRANGE', KEYS[1] .. 'workers', 0, -1)) do
 end
 return {redis.call('LRANGE', KEYS[1] .. 'queue', -50, -1), busy}";
 
-pub(super) struct Reader {
+pub(super) struct QueueReader {
     arena: Arc<Arena>,
     pool: PgPool,
     recorder: Recorder,
     admin: Option<Admin>,
     redis: Option<MultiplexedConnection>,
-    holders: BTreeMap<LockName, Holder>,
+    holders: BTreeMap<LockName, ObservedHolder>,
     waiting: BTreeMap<String, Vec<String>>,
     epochs: BTreeMap<LockName, i64>,
 }
 
 /// The latest holder of a lock.
 #[derive(Clone, Default)]
-struct Holder {
+struct ObservedHolder {
     state: LockState,
     token: Option<String>,
     /// The holder's attempt, if the store records it.
@@ -66,10 +66,10 @@ struct Holder {
     seen: (i64, i64),
 }
 
-impl Reader {
-    pub(super) fn new(arena: Arc<Arena>, pool: PgPool, recorder: Recorder) -> Reader {
+impl QueueReader {
+    pub(super) fn new(arena: Arc<Arena>, pool: PgPool, recorder: Recorder) -> QueueReader {
         let (holders, waiting, epochs) = Default::default();
-        Reader { arena, pool, recorder, admin: None, redis: None, holders, waiting, epochs }
+        QueueReader { arena, pool, recorder, admin: None, redis: None, holders, waiting, epochs }
     }
 
     /// Clears the known holders and waiters, and drops the etcd or ZooKeeper client. Call this after a strategy change.
@@ -118,7 +118,7 @@ impl Reader {
         let after_us = now_us();
         let reading = |lock: &LockName| {
             let holder = self.holders.get(lock).filter(|holder| holder.state != LockState::Free);
-            let Holder { state, token, attempt, ends_us, .. } = holder.cloned().unwrap_or_default();
+            let ObservedHolder { state, token, attempt, ends_us, .. } = holder.cloned().unwrap_or_default();
             let owner = attempt.or_else(|| watch.read(|run| Some(run.owners.get(&Token(token.clone()?))?.to_string())));
             let (epoch, ttl_us) =
                 (self.epochs.get(lock).copied(), ends_us.map(|ends_us| (ends_us - before_us as i64).max(0)));
@@ -190,11 +190,11 @@ impl Reader {
 
 /// Reads a Kubernetes Lease object. etcd does not expire these objects, so compute the expiry as Kubernetes clients do:
 /// the time when the object was last seen to change, plus the lease duration.
-async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut Holder, arena: &Arena) -> io::Result<()> {
+async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut ObservedHolder, arena: &Arena) -> io::Result<()> {
     let entry = admin.get(&format!("{LEASES}{lock}")).await?;
     let lease = entry.and_then(|entry| Some((entry.revision, LeaseObject::parse(&entry.value)?)));
     let Some((revision, lease)) = lease.filter(|(_, lease)| !lease.spec.holder_identity.is_empty()) else {
-        *holder = Holder::default();
+        *holder = ObservedHolder::default();
         return Ok(());
     };
     let skipped_ms = SkippedTime::read(arena.folder())?.total_ms;
@@ -213,7 +213,7 @@ async fn read_lease(admin: &mut Admin, lock: &str, holder: &mut Holder, arena: &
 async fn read_waiters(
     admin: &mut Admin,
     lock: &str,
-    holder: &mut Holder,
+    holder: &mut ObservedHolder,
     watch: &StateWatch,
 ) -> io::Result<Vec<String>> {
     let line = admin.line(lock).await?;
@@ -229,7 +229,8 @@ async fn read_waiters(
         // The store knows nothing of the time that a replay has repeated.
         let early_us = attempt_of(first).and_then(|attempt| watch.read(|run| run.deadlines.of_etcd_lease(&attempt)));
         let ends_us = early_us.map(u64::cast_signed).or(ends_us);
-        *holder = Holder { state: LockState::Held, token: Some(first.clone()), ends_us, ..Holder::default() };
+        *holder =
+            ObservedHolder { state: LockState::Held, token: Some(first.clone()), ends_us, ..ObservedHolder::default() };
     } else if let Some(token) = &holder.token {
         // etcd and ZooKeeper do not say why a lock entry was removed. Treat the lock as expired unless its holder had
         // released it.

@@ -26,7 +26,7 @@ pub(super) const EVIDENCE_NOTICES: &str = "
     order by at, id";
 
 #[derive(Deserialize)]
-struct Notice {
+struct RowNotification {
     table: String,
     key: String,
     row: Option<BTreeMap<String, Value>>,
@@ -34,7 +34,7 @@ struct Notice {
 
 /// A row of `audit`, as the trigger reports it.
 #[derive(Deserialize)]
-struct Audit {
+struct AuditRow {
     attempt: AttemptId,
     schedule: String,
     fire_at: DateTime<Utc>,
@@ -45,7 +45,7 @@ struct Audit {
 
 /// A row of `ledger`, as the trigger reports it.
 #[derive(Deserialize)]
-struct Ledger {
+struct LedgerRow {
     attempt: AttemptId,
     lock: String,
     schedule: String,
@@ -57,7 +57,7 @@ struct Ledger {
 }
 
 #[derive(Default)]
-pub(super) struct Rows {
+pub(super) struct RowTracker {
     /// For each slot, how many of the job's writes the `ledger` table has accepted.
     accepted: HashMap<Slot, u32>,
     /// The table, id and attempt of each row of `audit` and `ledger` that is in the log. After a failover, an id can be
@@ -65,11 +65,11 @@ pub(super) struct Rows {
     logged: HashSet<(String, String, String)>,
 }
 
-impl Rows {
+impl RowTracker {
     /// Parses one Postgres notification into the events to record.
     pub(super) fn events_of(&mut self, payload: &str) -> Vec<NewEvent> {
         let now_us = clock::now_us();
-        let notice: Notice = match serde_json::from_str(payload) {
+        let notice: RowNotification = match serde_json::from_str(payload) {
             Ok(notice) => notice,
             Err(error) => {
                 tracing::error!(%error, payload, "cannot parse a row change notification from Postgres");
@@ -97,7 +97,7 @@ impl Rows {
     }
 
     fn settled(&mut self, row: Value) -> Option<(DateTime<Utc>, Kind)> {
-        let ledger: Ledger = parse(row)?;
+        let ledger: LedgerRow = parse(row)?;
         let slot = Slot { schedule: ledger.schedule, fire_ms: ledger.fire_at.timestamp_millis() };
         let nth = self.accepted.entry(slot.clone()).or_default();
         *nth += u32::from(ledger.accepted);
@@ -111,7 +111,7 @@ impl Rows {
 }
 
 fn audited(row: Value) -> Option<(DateTime<Utc>, Kind)> {
-    let audit: Audit = parse(row)?;
+    let audit: AuditRow = parse(row)?;
     let slot = Slot { schedule: audit.schedule, fire_ms: audit.fire_at.timestamp_millis() };
     let kind = Kind::Audited { attempt: audit.attempt, slot, outcome: audit.outcome, epoch: audit.epoch };
     Some((audit.at, kind))
@@ -133,7 +133,7 @@ fn monotonic_us(at: DateTime<Utc>) -> u64 {
 mod tests {
     use super::*;
 
-    fn kinds(rows: &mut Rows, payload: &str) -> Vec<Kind> {
+    fn kinds(rows: &mut RowTracker, payload: &str) -> Vec<Kind> {
         rows.events_of(payload).into_iter().map(|(.., kind)| kind).collect()
     }
 
@@ -142,7 +142,7 @@ mod tests {
         let payload = r#"{"table":"ledger","key":"1","op":"insert","row":{"id":1,"attempt":"A.1.1","lock":"settle-invoices",
             "schedule":"settle-invoices","fire_at":"2026-01-02T03:04:05.678+00:00","replica":"A","epoch":7,"accepted":true,
             "rejected_by":null,"at":"2026-01-02T03:04:05.9+00:00"}}"#;
-        let mut rows = Rows::default();
+        let mut rows = RowTracker::default();
         for wanted in 1..=2 {
             let kinds = kinds(&mut rows, &payload.replace("A.1.1", &format!("A.1.{wanted}")));
             let Kind::EffectSettled { slot, nth, answer: EffectAnswer::Accepted, epoch: Some(7), .. } = &kinds[0]
@@ -160,7 +160,7 @@ mod tests {
         let payload = r#"{"table":"audit","key":"1","op":"insert","row":{"id":1,"attempt":"A.1.1",
             "schedule":"settle-invoices","fire_at":"2026-01-02T03:04:05+00:00","replica":"A","epoch":null,
             "outcome":"skipped","at":"2026-01-02T03:04:05.9+00:00"}}"#;
-        let mut rows = Rows::default();
+        let mut rows = RowTracker::default();
         let first = kinds(&mut rows, payload);
         assert!(matches!(&first[0], Kind::Audited { outcome: Outcome::Skipped, epoch: None, .. }), "{first:?}");
         assert!(kinds(&mut rows, payload).is_empty(), "a row that is read again is logged only once");
@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn a_deleted_row_has_no_content() {
-        let kinds = kinds(&mut Rows::default(), r#"{"table":"locks","key":"x","op":"delete","row":null}"#);
+        let kinds = kinds(&mut RowTracker::default(), r#"{"table":"locks","key":"x","op":"delete","row":null}"#);
         assert!(matches!(&kinds[..], [Kind::Row { row: None, .. }]), "{kinds:?}");
     }
 }

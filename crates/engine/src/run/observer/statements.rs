@@ -7,25 +7,25 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 use tokio::time::timeout;
 
 use super::{Observer, READ_LIMIT};
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 
 /// The maximum length of the value that a scenario's SQL query may return, in characters.
 const MAX_ANSWER_CHARS: usize = 65_536;
 
 impl Observer {
     /// Runs a built-in query with full privileges. Returns the first column of each row as text.
-    pub async fn rows(&self, statement: &'static str) -> Result<Vec<String>, ActError> {
+    pub async fn rows(&self, statement: &'static str) -> Result<Vec<String>, ActionError> {
         within(statement, sqlx::query_scalar(statement).fetch_all(&self.pool)).await
     }
 
     /// Runs a built-in statement with full privileges. Returns the number of affected rows.
-    pub async fn execute(&self, statement: &str) -> Result<u64, ActError> {
+    pub async fn execute(&self, statement: &str) -> Result<u64, ActionError> {
         let query = sqlx::query(AssertSqlSafe(statement.to_owned()));
         Ok(within(statement, query.execute(&self.pool)).await?.rows_affected())
     }
 
     /// Replaces all cron schedules in one transaction, so that replicas never read half of a change.
-    pub async fn write_catalog(&self, catalog: &[Schedule]) -> Result<(), ActError> {
+    pub async fn write_catalog(&self, catalog: &[Schedule]) -> Result<(), ActionError> {
         const INSERT: &str = "insert into schedules (name, cron, time_zone, handler, work_ms, misfire, paused, position, \
                               dialect, misfire_grace_ms) values ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
         let write = async {
@@ -48,19 +48,19 @@ impl Observer {
             }
             transaction.commit().await
         };
-        write.await.map_err(ActError::lab)
+        write.await.map_err(ActionError::lab)
     }
 
     /// Does a session of this replica wait for a row lock inside Postgres?
-    pub async fn waits_for_a_lock(&self, replica: &str) -> Result<bool, ActError> {
+    pub async fn waits_for_a_lock(&self, replica: &str) -> Result<bool, ActionError> {
         let sql = "select exists (select from pg_stat_activity \
                    where wait_event_type = 'Lock' and split_part(application_name, '/', 1) ~ $1)";
         // A replica's Postgres connections have an `application_name` that begins with `<replica>.<process number>`.
         let pattern = format!("^{replica}[.][0-9]+$");
         let ask = sqlx::query_scalar(sql).bind(pattern).fetch_one(&self.pool);
         match timeout(READ_LIMIT, ask).await {
-            Ok(waits) => waits.map_err(ActError::lab),
-            Err(_) => Err(ActError::Inconclusive(format!(
+            Ok(waits) => waits.map_err(ActionError::lab),
+            Err(_) => Err(ActionError::Inconclusive(format!(
                 "the query for sessions that wait for a lock in Postgres timed out after {READ_LIMIT:?}"
             ))),
         }
@@ -68,7 +68,7 @@ impl Observer {
 
     /// Runs a scenario's SQL query with read-only rights. Returns the first value of the first row, or null if there is
     /// no row.
-    pub async fn sql(&self, statement: &str) -> Result<Value, ActError> {
+    pub async fn sql(&self, statement: &str) -> Result<Value, ActionError> {
         let whole = format!(
             "with asserted as ({statement}) \
              select left(value::text, {}) from asserted, lateral json_each(row_to_json(asserted)) limit 1",
@@ -84,21 +84,22 @@ impl Observer {
             connection.close().await?;
             Ok::<_, sqlx::Error>(fetched.flatten())
         };
-        let long =
-            || ActError::BadValue(format!("the result of {statement:?} is longer than {MAX_ANSWER_CHARS} characters"));
+        let long = || {
+            ActionError::BadValue(format!("the result of {statement:?} is longer than {MAX_ANSWER_CHARS} characters"))
+        };
         match timeout(READ_LIMIT, fetch).await {
             Ok(Ok(None)) => Ok(Value::Null),
             Ok(Ok(Some(text))) if text.chars().count() > MAX_ANSWER_CHARS => Err(long()),
-            Ok(Ok(Some(text))) => serde_json::from_str(&text).map_err(ActError::lab),
-            Ok(Err(error)) => Err(ActError::BadValue(format!("{statement:?}: {error}"))),
-            Err(_) => Err(ActError::Inconclusive(format!("{statement:?} was not answered within {READ_LIMIT:?}"))),
+            Ok(Ok(Some(text))) => serde_json::from_str(&text).map_err(ActionError::lab),
+            Ok(Err(error)) => Err(ActionError::BadValue(format!("{statement:?}: {error}"))),
+            Err(_) => Err(ActionError::Inconclusive(format!("{statement:?} was not answered within {READ_LIMIT:?}"))),
         }
     }
 }
 
-async fn within<T>(statement: &str, done: impl Future<Output = sqlx::Result<T>>) -> Result<T, ActError> {
+async fn within<T>(statement: &str, done: impl Future<Output = sqlx::Result<T>>) -> Result<T, ActionError> {
     match timeout(READ_LIMIT, done).await {
-        Ok(done) => done.map_err(ActError::lab),
-        Err(_) => Err(ActError::Inconclusive(format!("{statement:?} was not answered within {READ_LIMIT:?}"))),
+        Ok(done) => done.map_err(ActionError::lab),
+        Err(_) => Err(ActionError::Inconclusive(format!("{statement:?} was not answered within {READ_LIMIT:?}"))),
     }
 }

@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 
 use super::session::{Pool, PoolKey};
 use super::statements;
-use super::stream::{Message, READY, Stream, TERMINATE};
+use super::stream::{PostgresMessage, PostgresStream, READY, TERMINATE};
 use crate::link::Upstream;
 use crate::protocol::session::{POOLER_SETTING, SessionName};
 use crate::wire::{Cursor, postgres};
@@ -18,9 +18,9 @@ const ENDS_REQUEST: [u8; 2] = *b"SQ";
 
 /// `number` tells the client from all others of this pooler.
 pub(super) async fn serve(socket: TcpStream, number: u64, postgres: &Upstream, pool: &Pool) -> io::Result<()> {
-    let mut client = Stream::tcp(socket)?;
+    let mut client = PostgresStream::tcp(socket)?;
     let startup = client.first_packet().await?;
-    let mut server = Stream::connect(postgres).await?;
+    let mut server = PostgresStream::connect(postgres).await?;
     server.write(&startup).await?;
     let Some((name, key)) = pooled_as(&startup) else { return client.pass_through(server).await };
     let ready = log_in(&mut client, &mut server).await?;
@@ -59,12 +59,12 @@ fn pooled_as(startup: &[u8]) -> Option<(String, PoolKey)> {
 }
 
 /// Forwards the login in both directions. Returns Postgres' last message, which the client has not got yet.
-async fn log_in(client: &mut Stream, server: &mut Stream) -> io::Result<Message> {
+async fn log_in(client: &mut PostgresStream, server: &mut PostgresStream) -> io::Result<PostgresMessage> {
     loop {
         tokio::select! {
             message = client.message() => server.write(&message?.bytes()).await?,
             message = server.message() => match message? {
-                ready @ Message { tag: READY, .. } => return Ok(ready),
+                ready @ PostgresMessage { tag: READY, .. } => return Ok(ready),
                 message => client.write(&message.bytes()).await?,
             },
         }

@@ -26,7 +26,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::error::ActError;
+use super::error::ActionError;
 use crate::arena::Arena;
 use crate::link::{Links, Upstream};
 use session::Pool;
@@ -41,10 +41,10 @@ pub(super) struct Pooler {
 
 impl Pooler {
     /// Starts a pooler, and sends all new connections to Postgres through it.
-    pub(super) async fn start(arena: &Arena, links: &Links) -> Result<Pooler, ActError> {
-        let postgres = arena.upstream(Endpoint::Postgres).ok_or_else(|| ActError::lab("Postgres has no address"))?;
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(ActError::lab)?;
-        links.set_upstream(Endpoint::Postgres, listener.local_addr().map_err(ActError::lab)?.into());
+    pub(super) async fn start(arena: &Arena, links: &Links) -> Result<Pooler, ActionError> {
+        let postgres = arena.upstream(Endpoint::Postgres).ok_or_else(|| ActionError::lab("Postgres has no address"))?;
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(ActionError::lab)?;
+        links.set_upstream(Endpoint::Postgres, listener.local_addr().map_err(ActionError::lab)?.into());
         Ok(Pooler { _task: AbortOnDropHandle::new(tokio::spawn(accept(listener, postgres))) })
     }
 }

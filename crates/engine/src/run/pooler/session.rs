@@ -6,7 +6,7 @@ use std::io;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
-use super::stream::{READY, Stream, TERMINATE};
+use super::stream::{PostgresStream, READY, TERMINATE};
 use crate::wire::postgres::encode;
 
 /// What clients must have in common to share a session.
@@ -20,15 +20,15 @@ pub(super) struct PoolKey {
 
 #[derive(Default)]
 pub(super) struct Pool {
-    sessions: Mutex<BTreeMap<PoolKey, mpsc::WeakUnboundedSender<Turn>>>,
+    sessions: Mutex<BTreeMap<PoolKey, mpsc::WeakUnboundedSender<PooledRequest>>>,
 }
 
 /// A client's handle of a shared session. The session ends when its last handle is dropped.
 pub(super) struct SharedSession {
-    turns: mpsc::UnboundedSender<Turn>,
+    turns: mpsc::UnboundedSender<PooledRequest>,
 }
 
-struct Turn {
+struct PooledRequest {
     /// The client's `application_name`.
     client: String,
     request: Vec<u8>,
@@ -37,7 +37,7 @@ struct Turn {
 
 impl Pool {
     /// Returns the session for `key`. If there is none, `connection` becomes that session. Otherwise it is closed.
-    pub async fn join(&self, key: PoolKey, mut connection: Stream) -> SharedSession {
+    pub async fn join(&self, key: PoolKey, mut connection: PostgresStream) -> SharedSession {
         let turns = {
             let mut sessions = self.sessions.lock();
             match sessions.get(&key).and_then(|turns| turns.upgrade()).filter(|turns| !turns.is_closed()) {
@@ -61,7 +61,7 @@ impl SharedSession {
     pub async fn run(&self, client: &str, request: Vec<u8>) -> io::Result<Vec<u8>> {
         let (reply, replied) = oneshot::channel();
         // If the session has ended, the turn is dropped, and the next line reports that.
-        _ = self.turns.send(Turn { client: client.to_owned(), request, reply });
+        _ = self.turns.send(PooledRequest { client: client.to_owned(), request, reply });
         replied.await.map_err(|_| io::ErrorKind::ConnectionAborted.into())
     }
 
@@ -71,7 +71,7 @@ impl SharedSession {
     }
 }
 
-async fn serve(mut connection: Stream, mut turns: mpsc::UnboundedReceiver<Turn>) -> io::Result<()> {
+async fn serve(mut connection: PostgresStream, mut turns: mpsc::UnboundedReceiver<PooledRequest>) -> io::Result<()> {
     let mut latest_client = String::new();
     loop {
         let turn = tokio::select! {
@@ -82,7 +82,7 @@ async fn serve(mut connection: Stream, mut turns: mpsc::UnboundedReceiver<Turn>)
                 continue;
             }
         };
-        let Some(Turn { client, request, reply }) = turn else {
+        let Some(PooledRequest { client, request, reply }) = turn else {
             return connection.write(&encode(TERMINATE, &[])).await;
         };
         // Like PgBouncer, name the session after its latest client. The observer finds a lock's holder by that name.
@@ -97,7 +97,7 @@ async fn serve(mut connection: Stream, mut turns: mpsc::UnboundedReceiver<Turn>)
 }
 
 /// Sends a request and reads its reply. Fails if it leaves a transaction open, which the next client would inherit.
-async fn exchange(connection: &mut Stream, request: &[u8]) -> io::Result<Vec<u8>> {
+async fn exchange(connection: &mut PostgresStream, request: &[u8]) -> io::Result<Vec<u8>> {
     connection.write(request).await?;
     let mut reply = Vec::new();
     loop {

@@ -1,10 +1,10 @@
 //! Gives each client's prepared statements names of their own. All clients count their statements from 1, so the names
 //! would collide in a shared session.
 
-use super::stream::Message;
+use super::stream::PostgresMessage;
 
 /// Puts the client's number before the name of the statement that `message` refers to, if any.
-pub(super) fn rename(message: &mut Message, client: u64) {
+pub(super) fn rename(message: &mut PostgresMessage, client: u64) {
     let name_at = match (message.tag, message.body.first()) {
         // `Parse` begins with the name. In `Bind`, the portal's name comes first.
         (b'P', _) => Some(0),
@@ -26,7 +26,7 @@ mod tests {
     use super::*;
 
     fn renamed(tag: u8, body: &[u8]) -> Vec<u8> {
-        let mut message = Message { tag, body: body.to_vec() };
+        let mut message = PostgresMessage { tag, body: body.to_vec() };
         rename(&mut message, 7);
         message.body
     }

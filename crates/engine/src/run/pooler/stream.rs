@@ -7,7 +7,7 @@ use tokio::net::{TcpStream, UnixStream};
 use tokio_util::either::Either;
 
 use crate::link::Upstream;
-use crate::wire::{Cursor, Unreadable, postgres};
+use crate::wire::{Cursor, ParseError, postgres};
 
 /// The size limit of a message. The replicas' statements and their replies are far smaller.
 const MAX_BYTES: usize = 1 << 20;
@@ -18,33 +18,33 @@ pub(super) const READY: u8 = b'Z';
 pub(super) const TERMINATE: u8 = b'X';
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Message {
+pub(super) struct PostgresMessage {
     pub tag: u8,
     pub body: Vec<u8>,
 }
 
-impl Message {
+impl PostgresMessage {
     pub fn bytes(&self) -> Vec<u8> {
         postgres::encode(self.tag, &self.body)
     }
 }
 
-pub(super) struct Stream {
+pub(super) struct PostgresStream {
     socket: Either<TcpStream, UnixStream>,
     unread: Vec<u8>,
 }
 
-impl Stream {
-    pub fn tcp(socket: TcpStream) -> io::Result<Stream> {
+impl PostgresStream {
+    pub fn tcp(socket: TcpStream) -> io::Result<PostgresStream> {
         socket.set_nodelay(true)?;
-        Ok(Stream { socket: Either::Left(socket), unread: Vec::new() })
+        Ok(PostgresStream { socket: Either::Left(socket), unread: Vec::new() })
     }
 
-    pub async fn connect(to: &Upstream) -> io::Result<Stream> {
+    pub async fn connect(to: &Upstream) -> io::Result<PostgresStream> {
         match to {
-            Upstream::Tcp { host, port } => Stream::tcp(TcpStream::connect((host.as_str(), *port)).await?),
+            Upstream::Tcp { host, port } => PostgresStream::tcp(TcpStream::connect((host.as_str(), *port)).await?),
             Upstream::Unix(path) => {
-                Ok(Stream { socket: Either::Right(UnixStream::connect(path).await?), unread: Vec::new() })
+                Ok(PostgresStream { socket: Either::Right(UnixStream::connect(path).await?), unread: Vec::new() })
             }
         }
     }
@@ -60,9 +60,11 @@ impl Stream {
     }
 
     /// Reads the next message. Loses no bytes if it is cancelled.
-    pub async fn message(&mut self) -> io::Result<Message> {
-        self.read(|input| postgres::message(input, MAX_BYTES).map(|(tag, body)| Message { tag, body: body.0.to_vec() }))
-            .await
+    pub async fn message(&mut self) -> io::Result<PostgresMessage> {
+        self.read(|input| {
+            postgres::message(input, MAX_BYTES).map(|(tag, body)| PostgresMessage { tag, body: body.0.to_vec() })
+        })
+        .await
     }
 
     pub async fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
@@ -70,12 +72,12 @@ impl Stream {
     }
 
     /// Forwards all further bytes between this client and `server`, until both sides have closed.
-    pub async fn pass_through(mut self, mut server: Stream) -> io::Result<()> {
+    pub async fn pass_through(mut self, mut server: PostgresStream) -> io::Result<()> {
         server.write(&self.unread).await?;
         copy_bidirectional(&mut self.socket, &mut server.socket).await.map(drop)
     }
 
-    async fn read<T>(&mut self, parse: impl Fn(&mut Cursor) -> Result<T, Unreadable>) -> io::Result<T> {
+    async fn read<T>(&mut self, parse: impl Fn(&mut Cursor) -> Result<T, ParseError>) -> io::Result<T> {
         loop {
             let mut input = Cursor(&self.unread);
             match parse(&mut input) {
@@ -83,7 +85,7 @@ impl Stream {
                     self.unread.drain(..self.unread.len() - input.0.len());
                     return Ok(parsed);
                 }
-                Err(Unreadable::Incomplete) if self.unread.len() <= MAX_BYTES => {}
+                Err(ParseError::Incomplete) if self.unread.len() <= MAX_BYTES => {}
                 Err(_) => return Err(io::ErrorKind::InvalidData.into()),
             }
             if self.socket.read_buf(&mut self.unread).await? == 0 {

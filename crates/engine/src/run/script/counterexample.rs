@@ -7,7 +7,7 @@ use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
 use crate::lab::Lab;
-use crate::run::runner::{Finished, Outcome, run_cancellable};
+use crate::run::runner::{Finished, RunOutcome, run_cancellable};
 
 /// Runs the scenario. Retries once if `harm` did not occur, because a short lease can expire too early on a busy
 /// machine. The second run is returned only if `harm` occurred in it.
@@ -25,12 +25,12 @@ pub async fn play(lab: &Lab, scenario: &Scenario, harm: Harm, cancel: &Cancellat
 /// says what happened. A run that stopped early never confirms the failure.
 pub fn verdict(run: &Finished, harm: Harm) -> (bool, String) {
     match &run.outcome {
-        Outcome::Held | Outcome::Failed => {}
-        Outcome::Interrupted => return (false, "The run took too long and was stopped.".to_owned()),
-        Outcome::BadScenario(why)
-        | Outcome::Inconclusive(why)
-        | Outcome::NotApplicable(why)
-        | Outcome::LabFailed(why) => {
+        RunOutcome::Held | RunOutcome::Failed => {}
+        RunOutcome::Interrupted => return (false, "The run took too long and was stopped.".to_owned()),
+        RunOutcome::BadScenario(why)
+        | RunOutcome::Inconclusive(why)
+        | RunOutcome::NotApplicable(why)
+        | RunOutcome::LabFailed(why) => {
             return (
                 false,
                 format!("The lab could not replay the whole counterexample: {}.", why.trim_end_matches('.')),
@@ -71,7 +71,7 @@ mod tests {
     fn only_a_complete_run_with_the_harm_in_its_log_confirms_the_model() {
         let slot = Slot { schedule: "mail".to_owned(), fire_ms: 1 };
         let kind = Kind::SlotFired { slot: slot.clone(), lock: "mail".to_owned(), to: Vec::new() };
-        let mut run = not_started(&super::super::of_log(&[]), Outcome::Held);
+        let mut run = not_started(&super::super::of_log(&[]), RunOutcome::Held);
         run.events.push(Arc::new(Event { seq: 1, at_us: 1, until_us: None, source: Source::Runner, kind }));
         let confirmed = |run: &Finished| Harm::ALL.map(|harm| verdict(run, harm).0);
         run.verdict.effects_per_slot.insert(slot.clone(), 1);
@@ -81,7 +81,7 @@ mod tests {
         run.verdict.effects_per_slot.clear();
         run.verdict.missed_slots.push(slot);
         assert_eq!(confirmed(&run), [false, false, true]);
-        run.outcome = Outcome::Inconclusive("A did not reach its gate".to_owned());
+        run.outcome = RunOutcome::Inconclusive("A did not reach its gate".to_owned());
         assert_eq!(confirmed(&run), [false; 3]);
     }
 }

@@ -10,7 +10,7 @@ use domain::setup::{Gated, Handler, Setup};
 use domain::strategy::LockAt;
 use scenario::LIMIT_MS;
 
-use super::incident::{Incident, IncidentAttempt};
+use super::incident::{IncidentAttempt, RecordedIncident};
 
 /// A store timeout that is long enough not to expire just because the machine is busy.
 const GENEROUS_TIMEOUT_MS: u64 = 2000;
@@ -19,7 +19,7 @@ const MAX_AWAITED_LEASE_MS: u64 = 5000;
 
 /// Extends the acquire timeout of each replica that takes over a Kubernetes Lease, because it must first watch the
 /// Lease for a full lease duration. In the original run, this wait happened before the incident began.
-pub(super) fn extend_candidate_timeouts(incident: &mut Incident) {
+pub(super) fn extend_candidate_timeouts(incident: &mut RecordedIncident) {
     for attempt in incident.attempts.iter().filter(|attempt| attempt.granted.is_some()).skip(1) {
         let own = incident.setup.of_replica(&attempt.id.replica);
         if own.info(&own.strategy).is_some_and(|info| info.lock_at == LockAt::LeaseObject) {
@@ -29,8 +29,8 @@ pub(super) fn extend_candidate_timeouts(incident: &mut Incident) {
     }
 }
 
-pub(super) fn setup(incident: &Incident) -> Setup {
-    let Incident { attempts, moves, .. } = incident;
+pub(super) fn setup(incident: &RecordedIncident) -> Setup {
+    let RecordedIncident { attempts, moves, .. } = incident;
     let names = attempts.iter().map(|attempt| &attempt.id.replica).chain(moves.iter().flat_map(|one| one.replicas()));
     let replicas = names.cloned().collect::<BTreeSet<_>>().into_iter().collect();
     let (gated, every_s) = (Gated::Yes(Vec::new()), Setup::default().every_s);
@@ -59,7 +59,7 @@ pub(super) fn setup(incident: &Incident) -> Setup {
     setup
 }
 
-pub(super) fn steps(incident: &Incident) -> Vec<Action> {
+pub(super) fn steps(incident: &RecordedIncident) -> Vec<Action> {
     let mut timeline: Vec<(u64, Action)> = incident.moves.iter().map(|one| (one.at, one.action.clone())).collect();
     let mut fired = BTreeSet::new();
     for attempt in &incident.attempts {
@@ -77,7 +77,7 @@ pub(super) fn steps(incident: &Incident) -> Vec<Action> {
 }
 
 /// Returns the scenario steps that replay one lock attempt, each with its time in the original run for sorting.
-fn advances(incident: &Incident, attempt: &IncidentAttempt) -> Vec<(u64, Action)> {
+fn advances(incident: &RecordedIncident, attempt: &IncidentAttempt) -> Vec<(u64, Action)> {
     let name = &attempt.id.replica;
     let own = incident.setup.of_replica(name);
     let schedule = incident.setup.schedules.iter().find(|schedule| schedule.name == attempt.due_slot.schedule);
@@ -133,14 +133,14 @@ fn advances(incident: &Incident, attempt: &IncidentAttempt) -> Vec<(u64, Action)
 
 /// Returns the earliest time at which to replay an attempt that lost the race for the lock. The winner must go first in
 /// the scenario, even if the log shows the loser finishing first.
-fn after_the_winner(incident: &Incident, finished: u64) -> u64 {
+fn after_the_winner(incident: &RecordedIncident, finished: u64) -> u64 {
     let rivals = incident.attempts.iter().filter(|other| other.asked_us.is_some_and(|at| at < finished));
     rivals.filter_map(|other| other.granted_us()).map(|at| at + 1).fold(0, u64::max)
 }
 
 /// Returns the scenario step that lets an attempt's lease expire, with the time of the expiry. `None` if the attempt
 /// released the lock in time.
-fn expiry(incident: &Incident, attempt: &IncidentAttempt) -> Option<(u64, Action)> {
+fn expiry(incident: &RecordedIncident, attempt: &IncidentAttempt) -> Option<(u64, Action)> {
     let at = attempt.trusted_until_us()?;
     let is_running = attempt.finished_us().is_none_or(|finished| finished > at);
     if !is_running && !incident.moves.iter().any(|one| one.disturbs(attempt)) {

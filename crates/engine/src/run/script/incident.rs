@@ -16,7 +16,7 @@ use domain::setup::{Gated, Setup};
 use super::steps_without_effect;
 use crate::run::export::judged;
 
-pub(super) struct Incident {
+pub(super) struct RecordedIncident {
     /// The set-up that was in effect when the incident's first lock attempt began.
     pub setup: Setup,
     /// The attempts, ordered by start time.
@@ -103,7 +103,7 @@ pub(super) fn findings(verdict: &Verdict) -> [&[Finding]; 3] {
 
 /// Finds the incident that a regression test for the cron schedule `schedule` should reproduce. Returns `None` if the
 /// schedule has not run since the last reset or the last change of strategy or guard.
-pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
+pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<RecordedIncident> {
     let (verdict, mut moves) = (judged(events), moves(events));
     let mut all = current_attempts(events, &moves)?;
     all.retain(|attempt| attempt.due_slot.schedule == schedule && !attempt.is_needless_retry);
@@ -117,7 +117,7 @@ pub(super) fn find(events: &[Arc<Event>], schedule: &str) -> Option<Incident> {
     moves.retain(|one| one.until >= start && one.at <= end && attempts.iter().any(|attempt| one.affects(attempt)));
     let is_within = |finding: &Finding| attempts.iter().filter(|attempt| attempt.is_in(finding)).count() > 1;
     let violations = findings(&verdict).map(|found| found.iter().any(is_within));
-    Some(Incident { setup: setup_at(events, start)?, attempts, moves, violations })
+    Some(RecordedIncident { setup: setup_at(events, start)?, attempts, moves, violations })
 }
 
 /// Returns the attempts since the last reset or change of strategy or guard. In a run without gates, slots that

@@ -11,10 +11,10 @@ use domain::setup::Setup;
 use scenario::{Bound, Expect, Problem, Scenario, Step};
 use tokio_util::sync::CancellationToken;
 
-use super::incident::{self, Incident, IncidentAttempt, findings};
+use super::incident::{self, IncidentAttempt, RecordedIncident, findings};
 use super::{gated, of_log};
 use crate::lab::Lab;
-use crate::run::runner::{Finished, Outcome, run_cancellable};
+use crate::run::runner::{Finished, RunOutcome, run_cancellable};
 
 /// How many times the generated test may be run. A retry is allowed, because a short lease can expire too early on a
 /// busy machine.
@@ -157,14 +157,14 @@ fn file_name(title: &str) -> String {
 
 /// Returns the verdict if the run reproduced the incident: the same replicas entered the critical section, the same
 /// effects were accepted, and each kind of violation occurred again.
-fn check(incident: &Incident, finished: Finished) -> Result<Verdict, ReplayError> {
+fn check(incident: &RecordedIncident, finished: Finished) -> Result<Verdict, ReplayError> {
     match finished.outcome {
-        Outcome::Held | Outcome::Failed => {}
-        Outcome::Interrupted => return Err(ReplayError::Interrupted),
-        Outcome::BadScenario(why)
-        | Outcome::Inconclusive(why)
-        | Outcome::NotApplicable(why)
-        | Outcome::LabFailed(why) => return Err(ReplayError::Unfinished { why }),
+        RunOutcome::Held | RunOutcome::Failed => {}
+        RunOutcome::Interrupted => return Err(ReplayError::Interrupted),
+        RunOutcome::BadScenario(why)
+        | RunOutcome::Inconclusive(why)
+        | RunOutcome::NotApplicable(why)
+        | RunOutcome::LabFailed(why) => return Err(ReplayError::Unfinished { why }),
     }
     let replayed = incident::attempts(&finished.events);
     let (before, now) = (holders(&incident.attempts), holders(&replayed));

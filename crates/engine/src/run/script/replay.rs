@@ -31,7 +31,7 @@ const SETTLE_US: u64 = 300_000;
 /// Builds the steps that replay a log. `events` must be sorted by time. `setup` is the set-up before the first event.
 /// The steps in `refused` are omitted.
 pub(super) fn steps(events: &[&Event], setup: &Setup, refused: &BTreeSet<u32>) -> Vec<Action> {
-    let mut writer = Writer {
+    let mut writer = StepWriter {
         events,
         setup: setup.clone(),
         roles: Roles::default(),
@@ -97,7 +97,7 @@ fn timers<'a>(events: &[&'a Event]) -> BTreeMap<&'a Slot, BTreeSet<String>> {
     timers
 }
 
-struct Writer<'a> {
+struct StepWriter<'a> {
     events: &'a [&'a Event],
     setup: Setup,
     roles: Roles,
@@ -114,7 +114,7 @@ struct Writer<'a> {
     can_merge: bool,
 }
 
-impl Writer<'_> {
+impl StepWriter<'_> {
     fn push(&mut self, event: &Event) {
         self.roles.push(event);
         match &event.kind {

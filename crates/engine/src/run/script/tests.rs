@@ -6,11 +6,11 @@ use domain::setup::{Gated, SetupChange};
 use domain::test_log;
 
 use super::*;
-use crate::run::ActError;
+use crate::run::ActionError;
 
 /// Builds a log from events with times in milliseconds.
 #[derive(Default)]
-struct Log {
+struct LogBuilder {
     written: test_log::Log,
     step: u32,
 }
@@ -23,9 +23,9 @@ fn attempt(replica: &str) -> AttemptId {
     AttemptId { replica: replica.to_owned(), incarnation: 1, n: 1 }
 }
 
-impl Log {
-    fn new(setup: Setup) -> Log {
-        let mut log = Log::default();
+impl LogBuilder {
+    fn new(setup: Setup) -> LogBuilder {
+        let mut log = LogBuilder::default();
         log.written.began("live", None, setup);
         log
     }
@@ -112,7 +112,7 @@ const B_HOLDS: &str = "role = { replica = \"B\", is = \"holder\", schedule = \"s
 
 #[test]
 fn a_fault_becomes_one_on_the_same_role_and_only_expired_leases_cause_a_wait() {
-    let mut log = Log::new(live());
+    let mut log = LogBuilder::new(live());
     // The first slot fires after 9 idle seconds, which the replay must not wait for.
     for name in ["C", "B", "A"] {
         log.due(9_000, name, true);
@@ -129,7 +129,7 @@ fn a_fault_becomes_one_on_the_same_role_and_only_expired_leases_cause_a_wait() {
 
 #[test]
 fn a_pause_that_was_shorter_than_the_lease_causes_no_wait() {
-    let mut log = Log::new(live());
+    let mut log = LogBuilder::new(live());
     log.act(100, FIRE);
     log.due(101, "B", false);
     log.granted(102, "B", 1_602);
@@ -140,7 +140,7 @@ fn a_pause_that_was_shorter_than_the_lease_causes_no_wait() {
 
 #[test]
 fn the_scenario_waits_for_work_that_ended_between_two_steps() {
-    let mut log = Log::new(live());
+    let mut log = LogBuilder::new(live());
     log.act(100, FIRE);
     log.due(101, "B", false);
     log.granted(102, "B", 1_602);
@@ -151,7 +151,7 @@ fn the_scenario_waits_for_work_that_ended_between_two_steps() {
 
 #[test]
 fn moves_that_were_taken_back_are_left_out() {
-    let mut log = Log::new(Setup { gated: Gated::Yes(Vec::new()), lease_ms: 600_000, ..live() });
+    let mut log = LogBuilder::new(Setup { gated: Gated::Yes(Vec::new()), lease_ms: 600_000, ..live() });
     let (acquire, enter) = (Gate::Send(Some(CommandName::Acquire)), Gate::Enter);
     log.act(1_000, FIRE);
     log.due(1_001, "A", false);
@@ -178,7 +178,7 @@ fn moves_that_were_taken_back_are_left_out() {
 
 #[test]
 fn changes_of_the_set_up_before_a_reset_are_kept() {
-    let mut log = Log::new(live());
+    let mut log = LogBuilder::new(live());
     let change = SetupChange { lease_ms: Some(900), ..SetupChange::default() };
     log.act(10, "add = \"D\"");
     log.act(20, "set = { lease_ms = 900 }");
@@ -192,15 +192,15 @@ fn changes_of_the_set_up_before_a_reset_are_kept() {
 
 #[test]
 fn refused_actions_are_left_out() {
-    let mut log = Log::new(live());
+    let mut log = LogBuilder::new(live());
     log.record(0, Kind::StepBegan { step: 1, action: Action::Kill(vec!["Z".to_owned()]) });
-    log.record(0, Kind::StepEnded { step: 1, problem: Some(ActError::NothingFired.problem()) });
+    log.record(0, Kind::StepEnded { step: 1, problem: Some(ActionError::NothingFired.problem()) });
     assert_eq!(log.steps(), [""; 0]);
 }
 
 #[test]
 fn a_saved_session_has_no_timers() {
-    let mut log = Log::new(Setup { cron: true, ..live() });
+    let mut log = LogBuilder::new(Setup { cron: true, ..live() });
     log.act(0, "set = { every_s = 2 }");
     log.act(0, "set = { lease_ms = 900, every_s = 2 }");
     let scenario = log.scenario();

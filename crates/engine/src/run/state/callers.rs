@@ -20,12 +20,12 @@ pub struct Caller {
     /// How many of its store requests a link has held back.
     pub held: u64,
     /// One entry for each name that the process has been asked for.
-    beliefs: BTreeMap<LockName, Belief>,
+    lock_states: BTreeMap<LockName, AssumedLockState>,
 }
 
 /// What a program would conclude from the answers so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Belief {
+enum AssumedLockState {
     #[default]
     Outside,
     Holding,
@@ -35,28 +35,28 @@ enum Belief {
 
 impl Caller {
     pub fn would_send(&self, request: Request, lock: &str) -> bool {
-        let belief = self.beliefs.get(lock).copied().unwrap_or_default();
+        let assumed = self.lock_states.get(lock).copied().unwrap_or_default();
         match request {
             Request::Cancel => self.open.is_some(),
             _ if self.open.is_some() => false,
-            Request::Acquire { .. } => belief != Belief::Holding,
-            Request::Renew { .. } => belief == Belief::Holding,
-            Request::Release => belief != Belief::Outside,
+            Request::Acquire { .. } => assumed != AssumedLockState::Holding,
+            Request::Renew { .. } => assumed == AssumedLockState::Holding,
+            Request::Release => assumed != AssumedLockState::Outside,
         }
     }
 
     /// A name other than `lock` that the process has been asked for.
     pub fn other_lock(&self, lock: &str) -> Option<&LockName> {
-        self.beliefs.keys().find(|other| *other != lock)
+        self.lock_states.keys().find(|other| *other != lock)
     }
 
     fn take_answer(&mut self, lock: &str, answer: &AdapterReply) {
-        let belief = self.beliefs.entry(lock.to_owned()).or_default();
-        *belief = match self.open.take() {
-            Some((Request::Acquire { .. }, _)) if answer.success == Some(true) => Belief::Holding,
-            Some((Request::Release, _)) if answer.is_error => Belief::Unsure,
-            Some((Request::Acquire { .. } | Request::Release, _)) => Belief::Outside,
-            _ => *belief,
+        let assumed = self.lock_states.entry(lock.to_owned()).or_default();
+        *assumed = match self.open.take() {
+            Some((Request::Acquire { .. }, _)) if answer.success == Some(true) => AssumedLockState::Holding,
+            Some((Request::Release, _)) if answer.is_error => AssumedLockState::Unsure,
+            Some((Request::Acquire { .. } | Request::Release, _)) => AssumedLockState::Outside,
+            _ => *assumed,
         };
     }
 }
@@ -82,7 +82,7 @@ impl Callers {
             Kind::Process { process: ProcessName::Replica(_), state: ProcessState::Gone, .. } => {
                 let caller = self.entry(replica);
                 caller.open = None;
-                caller.beliefs.clear();
+                caller.lock_states.clear();
             }
             _ => {}
         }

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use domain::action::Direction;
 use domain::event::{Kind, Source};
 
-use crate::link::{Decoded, Passed};
+use crate::link::{Decoded, ForwardedMessage};
 use crate::run::log::Recorder;
 
 /// After a burst of `BURST` requests, one request per `INTERVAL_US` is logged.
@@ -26,8 +26,13 @@ pub struct AdapterTraffic {
 }
 
 impl AdapterTraffic {
-    pub fn record(&mut self, recorder: &Recorder, passed: Passed, Decoded { nth, text, is_held, .. }: Decoded) {
-        let Passed { replica, endpoint, connection, direction, at_us, .. } = passed;
+    pub fn record(
+        &mut self,
+        recorder: &Recorder,
+        passed: ForwardedMessage,
+        Decoded { nth, text, is_held, .. }: Decoded,
+    ) {
+        let ForwardedMessage { replica, endpoint, connection, direction, at_us, .. } = passed;
         let is_over_limit = self.busy_until_us > at_us + BURST * INTERVAL_US || recorder.log().newest() > MAX_EVENTS;
         let is_logged = match direction {
             Direction::Reply if nth == Decoded::UNASKED => !is_over_limit,

@@ -10,15 +10,15 @@ use domain::strategy::zookeeper::parse_node;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::etcd::{Entry, Etcd, entries, number};
-use super::zookeeper::ZooKeeper;
+use super::etcd::{EtcdClient, EtcdEntry, entries, number};
+use super::zookeeper::ZooKeeperClient;
 use crate::link::Upstream;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 
 pub enum Admin {
-    Etcd(Etcd),
-    ZooKeeper(Box<ZooKeeper>),
+    Etcd(EtcdClient),
+    ZooKeeper(Box<ZooKeeperClient>),
 }
 
 /// The queue of a lock: its holder, followed by the waiters.
@@ -33,9 +33,9 @@ impl Admin {
     pub async fn connect(store: Endpoint, to: &Upstream, prefix: &str) -> io::Result<Admin> {
         let connected = async {
             let (Endpoint::ZooKeeper, Upstream::Tcp { host, port }) = (store, to) else {
-                return Etcd::connect(to, "lab", prefix).await.map(Admin::Etcd);
+                return EtcdClient::connect(to, "lab", prefix).await.map(Admin::Etcd);
             };
-            let mut client = ZooKeeper::new((host.clone(), *port), "lab", prefix);
+            let mut client = ZooKeeperClient::new((host.clone(), *port), "lab", prefix);
             client.execute("connect 60000", &[]).await?;
             Ok(Admin::ZooKeeper(Box::new(client)))
         };
@@ -63,7 +63,7 @@ impl Admin {
     }
 
     /// Reads one key of etcd.
-    pub async fn get(&mut self, key: &str) -> io::Result<Option<Entry>> {
+    pub async fn get(&mut self, key: &str) -> io::Result<Option<EtcdEntry>> {
         let Admin::Etcd(etcd) = self else { return Ok(None) };
         Ok(entries(&etcd.request("kv/range", json!({ "key": key })).await?).pop())
     }
@@ -142,14 +142,14 @@ impl Admin {
 }
 
 /// The keys in a folder of etcd, oldest first.
-async fn keys_under(etcd: &mut Etcd, folder: &str) -> io::Result<Vec<Entry>> {
+async fn keys_under(etcd: &mut EtcdClient, folder: &str) -> io::Result<Vec<EtcdEntry>> {
     let mut keys =
         entries(&etcd.request("kv/range", json!({ "key": folder, "range_end": format!("{folder}~") })).await?);
     keys.sort_by_key(|key| key.revision);
     Ok(keys)
 }
 
-async fn children(client: &mut ZooKeeper, path: &str) -> io::Result<Vec<String>> {
+async fn children(client: &mut ZooKeeperClient, path: &str) -> io::Result<Vec<String>> {
     match client.execute(&format!("ls {path}"), &[]).await? {
         Reply::Rows { affected: 1, row } => Ok(row
             .into_iter()

@@ -29,29 +29,29 @@ const FAILED_PRECONDITION: i64 = 9;
 const UNDECIDED: [i64; 3] = [2, 4, 14];
 
 /// An etcd client with a single connection. Dropping the client closes the socket immediately.
-pub struct Etcd {
+pub struct EtcdClient {
     requests: SendRequest<Full<Bytes>>,
     io: JoinHandle<hyper::Result<()>>,
     session: String,
     pub(super) prefix: String,
 }
 
-impl Drop for Etcd {
+impl Drop for EtcdClient {
     fn drop(&mut self) {
         self.io.abort();
     }
 }
 
 /// A key-value entry read from etcd.
-pub struct Entry {
+pub struct EtcdEntry {
     pub value: String,
     pub revision: i64,
     pub lease: i64,
 }
 
-impl Etcd {
+impl EtcdClient {
     /// Connects and waits for etcd's first reply. The link logs this connection under the name `session`.
-    pub async fn connect(to: &Upstream, session: &str, prefix: &str) -> io::Result<Etcd> {
+    pub async fn connect(to: &Upstream, session: &str, prefix: &str) -> io::Result<EtcdClient> {
         let stream = match to {
             Upstream::Unix(path) => Either::Left(UnixStream::connect(path).await?),
             Upstream::Tcp { host, port } => {
@@ -61,7 +61,8 @@ impl Etcd {
             }
         };
         let (requests, io) = handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-        let mut etcd = Etcd { requests, io: tokio::spawn(io), session: session.to_owned(), prefix: prefix.to_owned() };
+        let mut etcd =
+            EtcdClient { requests, io: tokio::spawn(io), session: session.to_owned(), prefix: prefix.to_owned() };
         etcd.request("kv/range", json!({ "key": "/" })).await?;
         Ok(etcd)
     }
@@ -144,11 +145,11 @@ pub fn number(value: &Value) -> i64 {
 }
 
 /// The keys in the answer to a range request.
-pub fn entries(range: &Value) -> Vec<Entry> {
+pub fn entries(range: &Value) -> Vec<EtcdEntry> {
     let entry = |key: &Value| {
         let bytes = BASE64_STANDARD.decode(key["value"].as_str().unwrap_or_default()).unwrap_or_default();
         let value = String::from_utf8_lossy(&bytes).into_owned();
-        Entry { value, revision: number(&key["mod_revision"]), lease: number(&key["lease"]) }
+        EtcdEntry { value, revision: number(&key["mod_revision"]), lease: number(&key["lease"]) }
     };
     range["kvs"].as_array().into_iter().flatten().map(entry).collect()
 }

@@ -13,27 +13,27 @@ const OLDEST_ETCD: (u32, u32) = (3, 4);
 const DEBIAN_JAR: &str = "/usr/share/java/zookeeper.jar";
 
 #[derive(Clone, Debug)]
-pub enum Installed {
+pub enum InstalledCoordinator {
     Etcd(PathBuf),
     ZooKeeper { java: PathBuf, class_path: String },
 }
 
-impl Installed {
+impl InstalledCoordinator {
     /// Finds the installed etcd or ZooKeeper.
-    pub fn find(store: Endpoint) -> Result<Installed, MissingCapability> {
+    pub fn find(store: Endpoint) -> Result<InstalledCoordinator, MissingCapability> {
         let in_path = |name: &'static str| search_path().into_iter().map(move |folder| folder.join(name));
         if store == Endpoint::Etcd {
             let etcd = in_path("etcd").filter_map(|path| version_of(&path)).find(|etcd| etcd.version >= OLDEST_ETCD);
-            return etcd.map(|etcd| Installed::Etcd(etcd.path)).ok_or(MissingCapability::Etcd);
+            return etcd.map(|etcd| InstalledCoordinator::Etcd(etcd.path)).ok_or(MissingCapability::Etcd);
         }
         let (java, class_path) =
             in_path("java").find(|path| path.is_file()).zip(class_path()).ok_or(MissingCapability::ZooKeeper)?;
-        Ok(Installed::ZooKeeper { java, class_path })
+        Ok(InstalledCoordinator::ZooKeeper { java, class_path })
     }
 
     pub fn program(&self) -> &Path {
         match self {
-            Installed::Etcd(path) | Installed::ZooKeeper { java: path, .. } => path,
+            InstalledCoordinator::Etcd(path) | InstalledCoordinator::ZooKeeper { java: path, .. } => path,
         }
     }
 }

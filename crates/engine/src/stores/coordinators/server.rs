@@ -10,9 +10,9 @@ use domain::ids::Endpoint;
 use tokio::net::TcpSocket;
 
 use super::admin::Admin;
-use super::programs::Installed;
+use super::programs::InstalledCoordinator;
 use crate::link::Upstream;
-use crate::stores::{StoreError, at, environment, log_file, log_tail};
+use crate::stores::{StoreStartError, at, environment, log_file, log_tail};
 use crate::warden::limits::ResourceLimits;
 use crate::warden::{Io, Process, Spawn, User, Warden};
 
@@ -40,9 +40,9 @@ preAllocSize=1024
 ";
 
 #[derive(Debug)]
-pub struct Server {
+pub struct CoordinatorServer {
     store: Endpoint,
-    installed: Installed,
+    installed: InstalledCoordinator,
     data: PathBuf,
     sockets: PathBuf,
     upstream: Upstream,
@@ -50,19 +50,23 @@ pub struct Server {
     _port: Option<TcpSocket>,
 }
 
-impl Server {
+impl CoordinatorServer {
     /// Creates a server that keeps its data and log in `folder`. Does not start it.
-    pub fn new(installed: Installed, folder: &Path, sockets: &Path) -> Result<Server, StoreError> {
+    pub fn new(
+        installed: InstalledCoordinator,
+        folder: &Path,
+        sockets: &Path,
+    ) -> Result<CoordinatorServer, StoreStartError> {
         let (store, upstream, _port) = match installed {
-            Installed::Etcd(_) => (Endpoint::Etcd, Upstream::Unix(sockets.join(CLIENT_SOCKET)), None),
-            Installed::ZooKeeper { .. } => {
+            InstalledCoordinator::Etcd(_) => (Endpoint::Etcd, Upstream::Unix(sockets.join(CLIENT_SOCKET)), None),
+            InstalledCoordinator::ZooKeeper { .. } => {
                 let (address, socket) = at(folder, reserve_port())?;
                 // Keep the port reserved only on Linux. On other systems, the reservation would prevent ZooKeeper from
                 // binding the port.
                 (Endpoint::ZooKeeper, address.into(), cfg!(target_os = "linux").then_some(socket))
             }
         };
-        Ok(Server {
+        Ok(CoordinatorServer {
             store,
             installed,
             data: folder.join(store.to_string()),
@@ -77,12 +81,12 @@ impl Server {
     }
 
     /// Deletes the server's data folder. Call this only while the server is down.
-    pub fn delete_data(&self) -> Result<(), StoreError> {
+    pub fn delete_data(&self) -> Result<(), StoreStartError> {
         at(&self.data, fs::remove_dir_all(&self.data))
     }
 
     /// Starts the server and waits until it answers requests.
-    pub async fn start(&self, warden: &Warden, user: Option<&User>) -> Result<Process, StoreError> {
+    pub async fn start(&self, warden: &Warden, user: Option<&User>) -> Result<Process, StoreStartError> {
         let (log, what) = (self.data.with_extension("log"), self.store.to_string());
         let mut env = environment();
         // Disable fsync through the environment. Older etcd versions reject the command-line option, but ignore an
@@ -93,8 +97,8 @@ impl Server {
         let spawn = Spawn {
             program: self.installed.program().to_owned(),
             args: match &self.installed {
-                Installed::Etcd(_) => self.prepare_etcd()?,
-                Installed::ZooKeeper { class_path, .. } => self.prepare_zookeeper(class_path, user)?,
+                InstalledCoordinator::Etcd(_) => self.prepare_etcd()?,
+                InstalledCoordinator::ZooKeeper { class_path, .. } => self.prepare_zookeeper(class_path, user)?,
             },
             env,
             folder: self.sockets.clone(),
@@ -107,11 +111,11 @@ impl Server {
         let until = Instant::now() + START_LIMIT;
         while Admin::connect(self.store, &self.upstream, "").await.is_err() {
             if let Some(exit) = process.exit() {
-                return Err(StoreError::Died { what, exit: exit.to_string(), log: log_tail(&log) });
+                return Err(StoreStartError::Died { what, exit: exit.to_string(), log: log_tail(&log) });
             }
             if Instant::now() > until {
                 process.kill().await?;
-                return Err(StoreError::Silent { what, limit: START_LIMIT, log: log_tail(&log) });
+                return Err(StoreStartError::Silent { what, limit: START_LIMIT, log: log_tail(&log) });
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
@@ -119,7 +123,7 @@ impl Server {
     }
 
     /// Removes the socket files that a killed etcd left behind, and returns etcd's command-line arguments.
-    fn prepare_etcd(&self) -> Result<Vec<String>, StoreError> {
+    fn prepare_etcd(&self) -> Result<Vec<String>, StoreStartError> {
         for socket in [CLIENT_SOCKET, PEER_SOCKET].map(|name| self.sockets.join(name)) {
             if socket.exists() {
                 at(&socket, fs::remove_file(&socket))?;
@@ -141,7 +145,7 @@ impl Server {
     }
 
     /// Writes ZooKeeper's configuration file, and returns the `java` arguments that start ZooKeeper.
-    fn prepare_zookeeper(&self, class_path: &str, user: Option<&User>) -> Result<Vec<String>, StoreError> {
+    fn prepare_zookeeper(&self, class_path: &str, user: Option<&User>) -> Result<Vec<String>, StoreStartError> {
         let file = self.data.with_extension("cfg");
         let mut settings = format!("{ZOOKEEPER_SETTINGS}dataDir={}\n", java_property(&self.data.to_string_lossy()));
         if let Upstream::Tcp { host, port } = &self.upstream {

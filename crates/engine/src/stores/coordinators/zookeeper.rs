@@ -45,13 +45,13 @@ const SESSION_EXPIRED: i32 = -112;
 
 type Stream = FramedRead<TcpStream, LengthDelimitedCodec>;
 
-pub struct ZooKeeper {
+pub struct ZooKeeperClient {
     address: (String, u16),
     /// The name under which the link logs this client's connection.
     name: String,
     /// This run's root node, which is prepended to every path.
     root: String,
-    session: Option<Session>,
+    session: Option<SessionCredentials>,
     /// The connection. A running command takes ownership of it, so that cancelling the command closes the connection.
     stream: Option<Stream>,
     /// When the latest command was sent, and how much time the run had skipped by then.
@@ -60,16 +60,16 @@ pub struct ZooKeeper {
 }
 
 #[derive(Clone, Copy, Default)]
-struct Session {
+struct SessionCredentials {
     id: i64,
     password: [u8; 16],
     timeout_ms: i32,
 }
 
-impl ZooKeeper {
-    pub fn new(address: (String, u16), name: &str, prefix: &str) -> ZooKeeper {
+impl ZooKeeperClient {
+    pub fn new(address: (String, u16), name: &str, prefix: &str) -> ZooKeeperClient {
         let root = if prefix.is_empty() { String::new() } else { format!("/{prefix}") };
-        ZooKeeper {
+        ZooKeeperClient {
             address,
             name: name.to_owned(),
             root,
@@ -101,7 +101,10 @@ impl ZooKeeper {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         if let ["connect", ms] = words[..] {
             (self.session, self.stream) = (None, None);
-            let wanted = Session { timeout_ms: ms.parse().map_err(io::Error::other)?, ..Session::default() };
+            let wanted = SessionCredentials {
+                timeout_ms: ms.parse().map_err(io::Error::other)?,
+                ..SessionCredentials::default()
+            };
             self.stream = self.connect(wanted).await?;
             let session = self.session.ok_or_else(|| io::Error::other("ZooKeeper refused a new session"))?;
             return Ok(Reply::Rows { affected: 1, row: vec![Param::Int(session.timeout_ms.into())] });
@@ -121,7 +124,7 @@ impl ZooKeeper {
     }
 
     /// Opens a new session or resumes an existing one. Returns `None` if the session has expired.
-    async fn connect(&mut self, session: Session) -> io::Result<Option<Stream>> {
+    async fn connect(&mut self, session: SessionCredentials) -> io::Result<Option<Stream>> {
         let socket = TcpStream::connect((self.address.0.as_str(), self.address.1)).await?;
         socket.set_nodelay(true)?;
         let mut stream = FramedRead::new(socket, LengthDelimitedCodec::new());
@@ -138,7 +141,7 @@ impl ZooKeeper {
         let mut reply = next_frame(&mut stream).await?;
         let (_version, timeout_ms, id) = (reply.try_get_i32()?, reply.try_get_i32()?, reply.try_get_i64()?);
         let password = take_bytes(&mut reply)?[..].try_into().unwrap_or_default();
-        self.session = (timeout_ms > 0).then_some(Session { id, password, timeout_ms });
+        self.session = (timeout_ms > 0).then_some(SessionCredentials { id, password, timeout_ms });
         Ok(self.session.map(|_| stream))
     }
 }

@@ -4,7 +4,7 @@ use domain::catalog::Dialect;
 
 use crate::cron::InvalidSchedule;
 
-pub(super) struct Field {
+pub(super) struct FieldSpec {
     pub(super) name: &'static str,
     pub(super) min: u32,
     pub(super) max: u32,
@@ -13,30 +13,30 @@ pub(super) struct Field {
 }
 
 const SIXTY: &str = "0 to 59, a list (1,5), a range (1-5), `*` or a step (0/5)";
-pub(super) const SECOND: Field = Field { name: "second", min: 0, max: 59, values: SIXTY };
-pub(super) const MINUTE: Field = Field { name: "minute", min: 0, max: 59, values: SIXTY };
-pub(super) const HOUR: Field =
-    Field { name: "hour", min: 0, max: 23, values: "0 to 23, a list (1,5), a range (1-5), `*` or a step (0/5)" };
-pub(super) const DAY: Field = Field {
+pub(super) const SECOND: FieldSpec = FieldSpec { name: "second", min: 0, max: 59, values: SIXTY };
+pub(super) const MINUTE: FieldSpec = FieldSpec { name: "minute", min: 0, max: 59, values: SIXTY };
+pub(super) const HOUR: FieldSpec =
+    FieldSpec { name: "hour", min: 0, max: 23, values: "0 to 23, a list (1,5), a range (1-5), `*` or a step (0/5)" };
+pub(super) const DAY: FieldSpec = FieldSpec {
     name: "day of the month",
     min: 1,
     max: 31,
     values: "1 to 31, a list (1,5), a range (1-5), `*`, `?`, a step (1/5), `L`, `L-3`, `LW` or `15W`",
 };
-pub(super) const MONTH: Field = Field {
+pub(super) const MONTH: FieldSpec = FieldSpec {
     name: "month",
     min: 1,
     max: 12,
     values: "1 to 12 or JAN to DEC, a list (1,5), a range (1-5), `*` or a step (1/3)",
 };
-pub(super) const YEAR: Field = Field {
+pub(super) const YEAR: FieldSpec = FieldSpec {
     name: "year",
     min: 1970,
     max: 2199,
     values: "1970 to 2199, a list (2027,2029), an ascending range (2027-2029), `*` or a step (2027/2)",
 };
 
-impl Field {
+impl FieldSpec {
     /// Reads a number that is in the field's range.
     pub(super) fn value(&self, text: &str) -> Option<u32> {
         number(text).filter(|value| (self.min..=self.max).contains(value))

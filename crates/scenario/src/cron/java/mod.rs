@@ -1,4 +1,4 @@
-//! The expressions of Spring and Quartz. Each has its own parser, and both give a [`Pattern`].
+//! The expressions of Spring and Quartz. Each has its own parser, and both give a [`TimePattern`].
 
 mod day;
 mod field;
@@ -15,7 +15,7 @@ use day::Day;
 type Values = BTreeSet<u32>;
 
 /// The local times that an expression matches. All of its fields must match.
-pub(super) struct Pattern {
+pub(super) struct TimePattern {
     seconds: Values,
     minutes: Values,
     hours: Values,
@@ -27,9 +27,9 @@ pub(super) struct Pattern {
     pub(super) ignored: Option<String>,
 }
 
-impl Pattern {
+impl TimePattern {
     /// Refuses a pattern that no date matches. `words` are its fields.
-    fn checked(self, words: &[&str]) -> Result<Pattern, InvalidSchedule> {
+    fn checked(self, words: &[&str]) -> Result<TimePattern, InvalidSchedule> {
         match self.after(NaiveDateTime::default()) {
             Some(_) => Ok(self),
             None => Err(InvalidSchedule::NoDate(words[3..].join(" ").to_ascii_uppercase())),

@@ -3,12 +3,12 @@
 use domain::catalog::Dialect;
 
 use super::day::Day;
-use super::field::{DAY, Field, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};
-use super::{Pattern, Values};
+use super::field::{FieldSpec, DAY, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};
+use super::{TimePattern, Values};
 use crate::cron::InvalidSchedule;
 use crate::cron::words::{MONTHS, WEEKDAYS};
 
-const WEEKDAY: Field = Field {
+const WEEKDAY: FieldSpec = FieldSpec {
     name: "day of the week",
     min: 1,
     max: 7,
@@ -17,19 +17,19 @@ const WEEKDAY: Field = Field {
 const MAX_DAYS_BEFORE_LAST: u32 = 30;
 
 /// `text` must be in lower case.
-pub(in crate::cron) fn parse(text: &str) -> Result<Pattern, InvalidSchedule> {
+pub(in crate::cron) fn parse(text: &str) -> Result<TimePattern, InvalidSchedule> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let ([second, minute, hour, day, month, weekday] | [second, minute, hour, day, month, weekday, _]) = words[..]
     else {
         return Err(InvalidSchedule::FieldCount { dialect: Dialect::Quartz, found: words.len() });
     };
     let year = words.get(6).copied().unwrap_or("*");
-    let invalid = |field: &Field, text: &str| field.invalid(&text.to_ascii_uppercase(), Dialect::Quartz);
-    let mut reader = Reader::default();
-    let mut plain = |field: &Field, names: &[&str], text: &str| {
+    let invalid = |field: &FieldSpec, text: &str| field.invalid(&text.to_ascii_uppercase(), Dialect::Quartz);
+    let mut reader = QuartzReader::default();
+    let mut plain = |field: &FieldSpec, names: &[&str], text: &str| {
         reader.values(field, names, text).ok_or_else(|| invalid(field, text))
     };
-    let pattern = Pattern {
+    let pattern = TimePattern {
         seconds: plain(&SECOND, &[], second)?,
         minutes: plain(&MINUTE, &[], minute)?,
         hours: plain(&HOUR, &[], hour)?,
@@ -47,19 +47,19 @@ pub(in crate::cron) fn parse(text: &str) -> Result<Pattern, InvalidSchedule> {
 
 /// Reads the fields that may have names, and remembers the first text that Quartz ignores.
 #[derive(Default)]
-struct Reader {
+struct QuartzReader {
     ignored: Option<String>,
 }
 
-impl Reader {
-    fn values(&mut self, field: &Field, names: &[&str], text: &str) -> Option<Values> {
+impl QuartzReader {
+    fn values(&mut self, field: &FieldSpec, names: &[&str], text: &str) -> Option<Values> {
         let read = |item| numbers(field, item).or_else(|| self.named(field, names, item));
         Some(text.split(',').map(read).collect::<Option<Vec<_>>>()?.into_iter().flatten().collect())
     }
 
     /// Quartz reads three letters, or two such names with a hyphen between them, and ignores whatever follows. So
     /// `MONDAY-FRIDAY` is only Monday, and `JAN/3` is only January.
-    fn named(&mut self, field: &Field, names: &[&str], item: &str) -> Option<Values> {
+    fn named(&mut self, field: &FieldSpec, names: &[&str], item: &str) -> Option<Values> {
         let (first, rest) = split_name(names, item)?;
         let (last, rest) = match rest.strip_prefix('-') {
             Some(second) => split_name(names, second)?,
@@ -97,7 +97,7 @@ fn split_name<'a>(names: &[&str], text: &'a str) -> Option<(u32, &'a str)> {
     (1..).zip(names).find_map(|(number, name)| Some((number, text.strip_prefix(&name[..3])?)))
 }
 
-fn numbers(field: &Field, item: &str) -> Option<Values> {
+fn numbers(field: &FieldSpec, item: &str) -> Option<Values> {
     let (range, step) = split_step(item)?;
     let is_open = range == "*" || (range.is_empty() && step.is_some());
     let (first, last) = match range.split_once('-') {
@@ -117,7 +117,7 @@ fn numbers(field: &Field, item: &str) -> Option<Values> {
 }
 
 /// The values from `first` to `last`. After the field's highest value, it goes on with the lowest.
-fn wrapping(field: &Field, first: u32, last: u32, step: u32) -> Values {
+fn wrapping(field: &FieldSpec, first: u32, last: u32, step: u32) -> Values {
     let count = field.max - field.min + 1;
     let last = if last < first { last + count } else { last };
     (first..=last).step_by(step as usize).map(|value| (value - field.min) % count + field.min).collect()

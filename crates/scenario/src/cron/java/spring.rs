@@ -3,27 +3,27 @@
 use domain::catalog::Dialect;
 
 use super::day::Day;
-use super::field::{DAY, Field, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};
-use super::{Pattern, Values};
+use super::field::{FieldSpec, DAY, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};
+use super::{TimePattern, Values};
 use crate::cron::InvalidSchedule;
 use crate::cron::words::{MONTHS, WEEKDAYS, nickname};
 
-const WEEKDAY: Field = Field {
+const WEEKDAY: FieldSpec = FieldSpec {
     name: "day of the week",
     min: 0,
     max: 7,
     values: "0 to 7 or MON to SUN, a list (MON,FRI), an ascending range (MON-FRI), `*`, `?`, `FRI#3` or `FRIL`",
 };
 
-pub(in crate::cron) fn parse(text: &str) -> Result<Pattern, InvalidSchedule> {
+pub(in crate::cron) fn parse(text: &str) -> Result<TimePattern, InvalidSchedule> {
     let words: Vec<&str> = nickname(text).unwrap_or(text).split_whitespace().collect();
     let [second, minute, hour, day, month, weekday] = words[..] else {
         return Err(InvalidSchedule::FieldCount { dialect: Dialect::Spring, found: words.len() });
     };
-    let invalid = |field: &Field, text: &str| field.invalid(text, Dialect::Spring);
-    let plain = |field: &Field, text: &str| values(field, text).ok_or_else(|| invalid(field, text));
+    let invalid = |field: &FieldSpec, text: &str| field.invalid(text, Dialect::Spring);
+    let plain = |field: &FieldSpec, text: &str| values(field, text).ok_or_else(|| invalid(field, text));
     let monday_first = WEEKDAYS.into_iter().cycle().skip(1).take(7);
-    let pattern = Pattern {
+    let pattern = TimePattern {
         seconds: plain(&SECOND, second)?,
         minutes: plain(&MINUTE, minute)?,
         hours: plain(&HOUR, hour)?,
@@ -43,12 +43,12 @@ fn numbered(text: &str, names: impl IntoIterator<Item = &'static str>) -> String
         .fold(text.to_ascii_lowercase(), |text, (number, name)| text.replace(&name[..3], &number.to_string()))
 }
 
-fn values(field: &Field, text: &str) -> Option<Values> {
+fn values(field: &FieldSpec, text: &str) -> Option<Values> {
     let items: Option<Vec<Values>> = text.split(',').map(|item| item_values(field, item)).collect();
     Some(items?.into_iter().flatten().collect())
 }
 
-fn item_values(field: &Field, item: &str) -> Option<Values> {
+fn item_values(field: &FieldSpec, item: &str) -> Option<Values> {
     let (range, step) = split_step(item)?;
     let (first, last) = match range.split_once('-') {
         Some((first, last)) => (field.value(first)?, field.value(last)?),

@@ -141,7 +141,7 @@ fn job_is_named_after_the_program_that_does_the_work() {
 }
 
 #[test]
-fn script_whose_name_tells_nothing_gives_way_to_its_argument() {
+fn script_with_a_generic_name_is_named_after_its_argument() {
     for (command, name) in [
         ("/srv/script/run_rake mail:deliver", "mail-deliver"),
         ("/srv/script/run_script watch_load", "watch-load"),

@@ -1,7 +1,7 @@
 //! Guesses from its text whether SQL may write, and which error a real store could give it.
 
-use crate::link::decoder::{Request, one_line};
-use crate::link::error_reply::Sql;
+use crate::link::decoder::{ParsedRequest, one_line};
+use crate::link::error_reply::SqlKind;
 
 /// What may stand before a parenthesis without writing: keywords, types, and functions that only read.
 const HARMLESS: &str = "all and any array as between by case cast distinct else except exists filter from having in \
@@ -17,24 +17,24 @@ const HARMLESS: &str = "all and any array as between by case cast distinct else 
 const WRITING: [&str; 5] = ["for", "insert", "update", "delete", "merge"];
 
 /// Classifies SQL by its whole text, and only then shortens it for the log.
-pub(super) fn statement(sql: &str) -> Request {
+pub(super) fn statement(sql: &str) -> ParsedRequest {
     let code = without_comments(sql).to_ascii_lowercase();
     // Pools test their connections with an empty statement.
     let text = if sql.trim().is_empty() { "(ping)".to_owned() } else { one_line(sql) };
-    Request { text, may_write: code.split(';').any(may_write) }
+    ParsedRequest { text, may_write: code.split(';').any(may_write) }
 }
 
 /// Finds the first statement that touches rows or commits. Only statements that prepare a transaction may precede it.
-pub(super) fn fallible(sql: &str) -> Option<Sql> {
+pub(super) fn fallible(sql: &str) -> Option<SqlKind> {
     let mut prelude = String::new();
     for statement in sql.split_inclusive(';') {
         let code = without_comments(statement).to_ascii_lowercase();
         match code.split(|c: char| !c.is_alphanumeric()).find(|word| !word.is_empty())? {
-            "select" | "with" if !names_a_table(&code) => return Some(Sql::Tableless { prelude }),
+            "select" | "with" if !names_a_table(&code) => return Some(SqlKind::Tableless { prelude }),
             "select" | "with" | "insert" | "update" | "delete" | "merge" | "call" | "do" | "execute" => {
-                return Some(Sql::Rows { prelude });
+                return Some(SqlKind::Rows { prelude });
             }
-            "commit" | "end" if prelude.is_empty() => return Some(Sql::Commit),
+            "commit" | "end" if prelude.is_empty() => return Some(SqlKind::Commit),
             "begin" | "start" | "set" | "savepoint" | "lock" => prelude.push_str(statement),
             _ => break,
         }
@@ -108,10 +108,10 @@ mod tests {
     #[test]
     fn only_a_statement_with_a_table_can_conflict() {
         for sql in ["select 1", "select pg_advisory_unlock(1)", "select extract(epoch from now()) from pg_locks"] {
-            assert!(matches!(fallible(sql), Some(Sql::Tableless { .. })), "{sql}");
+            assert!(matches!(fallible(sql), Some(SqlKind::Tableless { .. })), "{sql}");
         }
         for sql in ["begin; select 1\nfrom locks", "with a as (update l set b = 1) select 1"] {
-            assert!(matches!(fallible(sql), Some(Sql::Rows { .. })), "{sql}");
+            assert!(matches!(fallible(sql), Some(SqlKind::Rows { .. })), "{sql}");
         }
     }
 

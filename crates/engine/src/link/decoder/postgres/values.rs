@@ -3,7 +3,7 @@
 use chrono::{DateTime, NaiveDateTime, TimeDelta};
 
 use crate::link::decoder::one_line;
-use crate::wire::{Cursor, Unreadable};
+use crate::wire::{Cursor, ParseError};
 
 const BINARY: i64 = 1;
 /// Postgres counts time from the start of the year 2000.
@@ -83,7 +83,7 @@ fn after_epoch(time: TimeDelta) -> Option<NaiveDateTime> {
     DateTime::from_timestamp(EPOCH_S, 0)?.naive_utc().checked_add_signed(time)
 }
 
-fn interval(value: &mut Cursor) -> Result<String, Unreadable> {
+fn interval(value: &mut Cursor) -> Result<String, ParseError> {
     let seconds = value.int(8)? as f64 / 1e6;
     let days = value.int(4)?;
     Ok(match value.int(4)? {

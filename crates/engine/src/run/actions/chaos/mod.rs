@@ -11,13 +11,13 @@ use tokio::time::{Instant, sleep};
 
 use super::pass::next_gate;
 use crate::run::environment::Environment;
-use crate::run::error::ActError;
+use crate::run::error::ActionError;
 use series::{ChaosState, ChaosStep};
 
 /// How long to wait for a replica to reach a gate before giving up on advancing it.
 const GATE_LIMIT: Duration = Duration::from_millis(300);
 
-pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64) -> Result<(), ActError> {
+pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64) -> Result<(), ActionError> {
     let names = env.replicas.names();
     let state = ChaosState { replicas: names, has_processes: !env.arena.is_shared() };
     let deadline = Instant::now() + Duration::from_millis(limit_ms);
@@ -25,7 +25,7 @@ pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64
     let mut result = Ok(());
     for next in series::draw_series(seed, faults, &state) {
         if Instant::now() >= deadline {
-            result = Err(ActError::Inconclusive(format!(
+            result = Err(ActionError::Inconclusive(format!(
                 "the `chaos` step did not finish within {limit_ms} ms; raise its limit_ms"
             )));
             break;
@@ -58,7 +58,7 @@ pub(super) async fn run(env: &Environment, seed: u64, faults: u64, limit_ms: u64
 }
 
 /// Lets a replica pass its next gate. Does nothing if it reaches none in time.
-async fn pass_gate(env: &Environment, name: &str) -> Result<(), ActError> {
+async fn pass_gate(env: &Environment, name: &str) -> Result<(), ActionError> {
     if env.state().setup.gated == Gated::No {
         return Ok(());
     }
@@ -72,7 +72,7 @@ async fn pass_gate(env: &Environment, name: &str) -> Result<(), ActError> {
 }
 
 /// Performs an action of the random sequence that injects or ends a fault.
-async fn perform_fault(env: &Environment, action: &Action) -> Result<(), ActError> {
+async fn perform_fault(env: &Environment, action: &Action) -> Result<(), ActionError> {
     match action {
         Action::Pause(names) => super::pause::run(env, names).await,
         Action::Resume(names) => super::resume::run(env, names).await,
@@ -86,6 +86,6 @@ async fn perform_fault(env: &Environment, action: &Action) -> Result<(), ActErro
         Action::Clock { replica, shift_ms } => super::clock::run(env, replica, *shift_ms).await,
         Action::Node(node) => super::node::run(env, node).await,
         Action::Postgres(what) => super::postgres::run(env, *what).await,
-        other => Err(ActError::BadValue(format!("`chaos` never uses the action `{}`", other.name()))),
+        other => Err(ActionError::BadValue(format!("`chaos` never uses the action `{}`", other.name()))),
     }
 }

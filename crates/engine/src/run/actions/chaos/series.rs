@@ -44,7 +44,7 @@ pub(super) fn draw_series(seed: u64, faults: u64, state: &ChaosState) -> Vec<Cha
     let mut random = StdRng::seed_from_u64(seed);
     let mut series = Vec::new();
     // The target of each active fault, and the action that ends the fault.
-    let mut open: Vec<(Target, Action)> = Vec::new();
+    let mut open: Vec<(ChaosTarget, Action)> = Vec::new();
     let mut begun = 0;
     while begun < faults {
         add_moves(&mut random, state, &mut series);
@@ -77,19 +77,19 @@ fn add_moves(random: &mut StdRng, state: &ChaosState, series: &mut Vec<ChaosStep
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum Target {
+enum ChaosTarget {
     Replica(String),
     Store(Endpoint),
 }
 
-fn draw_fault(random: &mut StdRng, state: &ChaosState) -> Option<(Target, Action, Option<Action>)> {
+fn draw_fault(random: &mut StdRng, state: &ChaosState) -> Option<(ChaosTarget, Action, Option<Action>)> {
     let name = state.replicas.choose(random)?.clone();
     let endpoint = *[Endpoint::Postgres, Endpoint::Redis(1), Endpoint::Bank].choose(random)?;
     let links = LinkSet { replica: vec![name.clone()], endpoint: vec![endpoint] };
     let node = Endpoint::Redis(random.random_range(1..=Endpoint::REDIS_NODES));
     let ms = random.random_range(1..=60);
     let names = vec![name.clone()];
-    let of_replica = Target::Replica(name);
+    let of_replica = ChaosTarget::Replica(name);
     let kinds = if state.has_processes { 9 } else { 6 };
     Some(match random.random_range(0..kinds) {
         0 => (of_replica, Action::Pause(names.clone()), Some(Action::Resume(names))),
@@ -110,13 +110,13 @@ fn draw_fault(random: &mut StdRng, state: &ChaosState) -> Option<(Target, Action
         }
         6 => {
             let end = Action::Node(NodeAction::Start(node));
-            (Target::Store(node), Action::Node(NodeAction::Kill(node)), Some(end))
+            (ChaosTarget::Store(node), Action::Node(NodeAction::Kill(node)), Some(end))
         }
         7 => {
             let end = Action::Node(NodeAction::Resume(node));
-            (Target::Store(node), Action::Node(NodeAction::Pause(node)), Some(end))
+            (ChaosTarget::Store(node), Action::Node(NodeAction::Pause(node)), Some(end))
         }
-        _ => (Target::Store(Endpoint::Postgres), Action::Postgres(PostgresAction::Restart), None),
+        _ => (ChaosTarget::Store(Endpoint::Postgres), Action::Postgres(PostgresAction::Restart), None),
     })
 }
 
