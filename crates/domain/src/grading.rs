@@ -86,7 +86,7 @@ impl Night {
             Night::WakeTogether => "A and B get the same tick, and only one of them may pay it.",
             Night::Crash => "B must stop waiting within a minute, and a later try must get the lock within 10 minutes.",
             Night::LongJob => "A must keep the lock, and B must not pay the same tick.",
-            Night::LateRenewal => "B’s key and its expiry must not change, and A must be told no.",
+            Night::LateRenewal => "B’s key and its expiry must not change, and A’s renewal must be refused.",
             Night::LateRelease => "C must not get in while B works, or pay B’s tick again.",
             Night::BusyLock => "B must run the next tick, but not while A works.",
             Night::LongPause | Night::LostReply | Night::LostReplyWithKey => "The tick should be paid once.",

@@ -90,14 +90,12 @@ impl Incident {
         match self {
             Incident::WakeTogether => ("wake-together", "Both wake together", "A and B get the tick at once"),
             Incident::LateTimer => ("late-timer", "B’s timer is late", "B wakes just after A has finished"),
-            Incident::LongJob => ("long-job", "Long job", "It takes more than one lease"),
-            Incident::CrashBeforePaying => {
-                ("crash-before-paying", "Crash before paying", "A dies with the total in hand")
-            }
+            Incident::LongJob => ("long-job", "Long job", "The job outlasts its lease"),
+            Incident::CrashBeforePaying => ("crash-before-paying", "Crash before paying", "A dies just before it pays"),
             Incident::CrashAfterPaying => ("crash-after-paying", "Crash after paying", "A dies before it can finish"),
             Incident::LongPause => ("long-pause", "Long pause", "A freezes until its lease is over"),
             Incident::LostReply => ("lost-reply", "Lost reply", "A never hears that it got the lock"),
-            Incident::NetworkPartition => ("network-partition", "Network partition", "A loses the store in a long job"),
+            Incident::NetworkPartition => ("network-partition", "Network partition", "A is cut off during a long job"),
             Incident::StoreRestarts => ("store-restarts", "The store restarts", "A holds the lock, and then B asks"),
             Incident::StoreFailsOver => {
                 ("store-fails-over", "The store fails over", "Its standby has not seen A’s lock")

@@ -124,7 +124,7 @@ impl Gap {
 
     pub fn sentence(self) -> &'static str {
         match self {
-            Gap::EveryLockOfThisKind => "Every lock of this kind has this gap, so it is no bug of yours.",
+            Gap::EveryLockOfThisKind => "Every lock of this kind has this gap, so it is not a bug in yours.",
             Gap::OnlyThisLock => "Only this lock has this gap: the built-in strategy of its kind withstands the fault.",
         }
     }

@@ -69,7 +69,7 @@ impl ReportSection {
             ReportSection::Design => {
                 "After a crash, a job with retries may pay twice, and a job without them may lose the tick."
             }
-            ReportSection::Store => "Weigh these by how often your store fails.",
+            ReportSection::Store => "How much these matter depends on how often your store fails.",
             ReportSection::NotTried => "These faults do not apply, or their runs prove nothing.",
         }
     }
@@ -159,21 +159,21 @@ impl Trial {
             Trial::KillInJob => ("kill-in-job", "A replica is killed in the middle of the job, or across a tick"),
             Trial::KillAfterEffect => ("kill-after-effect", "A replica is killed right after the job has paid"),
             Trial::Pause => ("pause", "A replica is paused in the middle of the job, or across a tick"),
-            Trial::Cut => ("cut", "A replica is cut off from the store in its job, or across a tick"),
+            Trial::Cut => ("cut", "A replica is cut off from the store during its job, or across a tick"),
             Trial::StoreRestart => ("store-restart", "The store restarts while the job runs, or across a tick"),
             Trial::StoreEmptied => ("store-emptied", "Redis comes back empty, or is flushed, while the job runs"),
-            Trial::RollingRestart => ("rolling-restart", "A deployment replaces one replica after the other"),
+            Trial::RollingRestart => ("rolling-restart", "A deployment replaces the replicas one by one"),
             Trial::LongJob => ("long-job", "The job takes longer than its period"),
             Trial::SlowStart => ("slow-start", "A new replica reaches the store only after a tick has run"),
-            Trial::Failover => ("failover", "A standby without the last writes takes over while the job runs"),
+            Trial::Failover => ("failover", "A standby that missed the last writes takes over during the job"),
             Trial::LateTimer => ("late-timer", "A replica gets to its tick just after another has finished it"),
             Trial::Race => ("race", "All replicas read from the store before any of them writes"),
             Trial::BankError => ("bank-error", "The bank answers 500 and does not pay"),
             Trial::BankErrorAfterPaying => ("bank-error-after-paying", "The bank pays, and then answers 500"),
-            Trial::AllDown => ("all-down", "No replica runs across one tick"),
+            Trial::AllDown => ("all-down", "All replicas are down when a tick is due"),
             Trial::ConnectionReset => ("connection-reset", "A replica's connections are reset between two ticks"),
-            Trial::RequestFails => ("request-fails", "Single store requests fail, one after the other"),
-            Trial::RequestStalls => ("request-stalls", "Single store requests stall, one after the other"),
+            Trial::RequestFails => ("request-fails", "Store requests are made to fail, one at a time"),
+            Trial::RequestStalls => ("request-stalls", "Store requests are made to stall, one at a time"),
         }
     }
 }

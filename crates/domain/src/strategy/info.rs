@@ -49,7 +49,7 @@ pub struct Variant {
 /// each commit waits for that standby.
 pub const SYNC_STANDBY: Variant = Variant {
     name: "sync-standby",
-    text: "Postgres confirms a commit only after its standby has received it. A failover then loses no grant, but no \
+    text: "Postgres confirms a commit only after its standby has received it. A failover then loses no lock, but no \
            replica gets the lock while the standby is down.",
     broken: false,
     commands: &[],
@@ -157,7 +157,8 @@ impl StrategyInfo {
         self.transitions.iter().find(|row| row.0 == from && row.2 == to).map(|row| row.1)
     }
 
-    /// Like [`StrategyInfo::command`], but takes the variant by name. Returns an empty text if there is no such command.
+    /// Like [`StrategyInfo::command`], but takes the variant by name. Returns an empty text if there is no such
+    /// command.
     pub fn text_of(&self, variant: Option<&str>, name: CommandName) -> &'static str {
         self.command(variant.and_then(|variant| self.variant(variant)), name).unwrap_or_default()
     }

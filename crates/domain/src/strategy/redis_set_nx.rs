@@ -40,7 +40,8 @@ pub const INFO: StrategyInfo = StrategyInfo {
     variants: &[
         Variant {
             name: WAIT_1,
-            text: "A grant counts only after Redis has replicated the key (WAIT 1). Otherwise the lock is released.",
+            text: "A replica holds the lock only once Redis has replicated the key (WAIT 1). If that fails, it \
+                   releases the lock.",
             broken: false,
             commands: &[(CommandName::Confirm, redis_keys::WAIT)],
         },

@@ -92,7 +92,7 @@ impl SearchScope {
         let Setup { lease_ms, work_ms, acquire_timeout_ms, .. } = self.setup;
         let faults = match (self.has_lock(), self.has_one_redis()) {
             (false, _) => "One replica may crash.".to_owned(),
-            (true, false) => "Faults searched: one crash, and one pause that lasts until the lock expires.".to_owned(),
+            (true, false) => "The search tries one crash, and one pause that lasts until the lock expires.".to_owned(),
             (true, true) => {
                 format!(
                     "The search injects up to {MAX_FAULTS} of these faults: a crash, a pause until the lock expires, a \
@@ -105,10 +105,14 @@ impl SearchScope {
             false => "A replica that skips the tick does not retry it.",
         };
         let mut lines = vec![
-            format!("The search covers two replicas with the same settings, one tick, and up to {MAX_MOVES} moves. \
-                     {retry}"),
+            format!(
+                "The search covers two replicas with the same settings, one tick, and up to {MAX_MOVES} moves. \
+                     {retry}"
+            ),
             faults,
-            "Not searched: network faults, failovers, other faults of stores, wrong clocks, shared host names, and several ticks at once.".to_owned(),
+            "The search does not cover network faults, failovers, other store faults, wrong clocks, shared host \
+             names, or several ticks at once."
+                .to_owned(),
         ];
         if self.is_shortened {
             lines.push(format!(

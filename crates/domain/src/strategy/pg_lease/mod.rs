@@ -18,8 +18,8 @@ pub const COMMANDS: Commands =
 
 pub const INFO: StrategyInfo = StrategyInfo {
     name: "pg-lease",
-    text: "One row per lock. A replica inserts it, or takes it over once it has expired by the database's clock. Each \
-           grant raises the fencing token.",
+    text: "One row per lock. A replica inserts it, or takes it over once it has expired by the database's clock. The \
+           fencing token goes up each time a replica gets the lock.",
     variants: &[
         Variant {
             name: REPLICA_CLOCK,
