@@ -278,7 +278,7 @@ async fn an_undo_waits_for_its_turn_to_start_stores() {
     let (sessions, _) = sessions(&lab, Limits::default());
     let live = sessions.open_by_hand(OWNER).await.unwrap();
     live.act(Action::Pause(vec!["A".to_owned()])).await.unwrap();
-    let turn = lab.starts.turn(engine::starts::StartPriority::Background).await;
+    let turn = lab.starts.acquire(engine::starts::StartPriority::Background).await;
     let mut undo = Box::pin(live.undo());
     assert!(tokio::time::timeout(3 * began.elapsed(), &mut undo).await.is_err());
     drop(turn);

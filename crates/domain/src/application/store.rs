@@ -38,7 +38,7 @@ impl Store {
 
 /// A set of stores. It never contains [`Store::None`], which names the empty set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
-#[serde(from = "Written", into = "Written")]
+#[serde(from = "StoreSetJson", into = "StoreSetJson")]
 pub struct StoreSet(u8);
 
 impl StoreSet {

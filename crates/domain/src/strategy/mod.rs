@@ -1,6 +1,6 @@
-//! Describes the lock strategies, the ways in which replicas can agree on who runs a job. Each has an [`StrategyInfo`] here: its
-//! name, variants, transition table, commands and listing. That is all that the pages and the judge need. The state
-//! machines are in the crate `strategies`.
+//! Describes the lock strategies, the ways in which replicas can agree on who runs a job. Each has a [`StrategyInfo`]
+//! here: its name, variants, transition table, commands and listing. That is all that the pages and the judge need. The
+//! state machines are in the crate `strategies`.
 
 use crate::ids::StrategyName;
 

@@ -43,7 +43,7 @@ pub(super) struct ConnectionNumber {
     /// The connection's number within its link. It seeds the jitter, so delays do not depend on the order in which
     /// different replicas connect.
     pub(super) on_link: u64,
-    /// The connection's number across all links, as reported in `Passed`.
+    /// The connection's number across all links, as reported in `ForwardedMessage`.
     pub(super) overall: u64,
 }
 

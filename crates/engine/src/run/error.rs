@@ -107,7 +107,7 @@ impl ActionError {
         Obstacle::Replica(replica.to_owned(), Status::Killed).into()
     }
 
-    /// Wraps any error as an internal error (`ActError::Lab`).
+    /// Wraps any error as an internal error (`ActionError::Lab`).
     pub fn lab(error: impl std::fmt::Display) -> ActionError {
         ActionError::Lab(error.to_string())
     }

@@ -42,7 +42,8 @@ pub enum StartCondition {
     Now,
     /// The replies to the previous action, so that requests reach the stores in their original order.
     Replies,
-    /// The same, for `elapse` and `wait`, which stand for time in the lists of earlier releases. Undo does not stop there.
+    /// The same, for `elapse` and `wait`, which stand for time in the lists of earlier releases. Undo does not stop
+    /// there.
     Time,
     /// The end of a time between two moves. Waiting for it takes the place of the action, and Undo does not stop there.
     Passed { until_ms: u64, inexact: Option<InexactReason> },

@@ -15,7 +15,13 @@ proptest! {
     #[test]
     fn redis_value_is_incomplete_until_its_last_byte(text in "[\r\n$*1é]{0,9}", number: i64) {
         let bytes = format!("*2\r\n${}\r\n{text}\r\n%1\r\n:{number}\r\n_\r\n", text.len()).into_bytes();
-        let expected = vec![RespItem::List(2), RespItem::Text(text.as_bytes()), RespItem::Map(1), RespItem::Int(number), RespItem::Nil];
+        let expected = vec![
+            RespItem::List(2),
+            RespItem::Text(text.as_bytes()),
+            RespItem::Map(1),
+            RespItem::Int(number),
+            RespItem::Nil,
+        ];
         prop_assert_eq!(items(&bytes), Ok(expected));
         prop_assert!((0..bytes.len()).all(|end| items(&bytes[..end]) == Err(ParseError::Incomplete)));
     }

@@ -6,7 +6,7 @@ use domain::ids::Endpoint;
 use crate::toml_text::{TomlTable, one_or_more, quoted};
 
 /// Serialise the links as a TOML table. The caller adds the action's other keys.
-fn write(links: &Links) -> TomlTable {
+fn write(links: &LinkSet) -> TomlTable {
     let mut table = TomlTable::default();
     table.add_some("replica", (!links.replica.is_empty()).then(|| one_or_more(&links.replica)));
     let all_redis = (1..=Endpoint::REDIS_NODES).map(Endpoint::Redis);
@@ -26,7 +26,7 @@ fn read(
     node: &Node,
     name: &str,
     problems: &mut Problems,
-    rest: impl FnOnce(&mut Table<'_>, Option<Links>, &mut Problems) -> Option<Action>,
+    rest: impl FnOnce(&mut Table<'_>, Option<LinkSet>, &mut Problems) -> Option<Action>,
 ) -> Option<Action> {
     let mut table = Table::of(node, name, problems)?;
     let links = links(&mut table, problems);
@@ -35,7 +35,7 @@ fn read(
     action
 }
 
-pub(super) fn write_plain(links: &Links) -> String {
+pub(super) fn write_plain(links: &LinkSet) -> String {
     write(links).inline()
 }
 
@@ -44,7 +44,7 @@ pub(super) fn read_cut(node: &Node, problems: &mut Problems) -> Option<Action> {
     read(node, "`cut`", problems, |_, links, _| Some(Action::Cut(links?)))
 }
 
-pub(super) fn write_heal(links: &Links, drop: bool) -> String {
+pub(super) fn write_heal(links: &LinkSet, drop: bool) -> String {
     let mut table = write(links);
     table.add_some("drop", drop.then(|| "true".to_owned()));
     table.inline()
@@ -58,7 +58,7 @@ pub(super) fn read_heal(node: &Node, problems: &mut Problems) -> Option<Action> 
     })
 }
 
-pub(super) fn write_delay(links: &Links, ms: u64, jitter_ms: u64) -> String {
+pub(super) fn write_delay(links: &LinkSet, ms: u64, jitter_ms: u64) -> String {
     let mut table = write(links);
     table.add("ms", ms.to_string());
     table.add_some("jitter_ms", (jitter_ms > 0).then(|| jitter_ms.to_string()));
@@ -75,7 +75,7 @@ pub(super) fn read_delay(node: &Node, problems: &mut Problems) -> Option<Action>
     })
 }
 
-pub(super) fn write_hold(links: &Links, what: Direction, nth: Option<u64>) -> String {
+pub(super) fn write_hold(links: &LinkSet, what: Direction, nth: Option<u64>) -> String {
     let mut table = write(links);
     table.add("what", quoted(what.into()));
     table.add_some("nth", nth.map(|nth| nth.to_string()));
@@ -91,7 +91,7 @@ pub(super) fn read_hold(node: &Node, problems: &mut Problems) -> Option<Action> 
     })
 }
 
-pub(super) fn write_let_go(links: &Links, what: Option<Direction>) -> String {
+pub(super) fn write_let_go(links: &LinkSet, what: Option<Direction>) -> String {
     let mut table = write(links);
     table.add_some("what", what.map(|what| quoted(what.into())));
     table.inline()
@@ -120,7 +120,7 @@ pub(super) fn read_lose_reply(node: &Node, problems: &mut Problems) -> Option<Ac
     })
 }
 
-pub(super) fn write_error_reply(links: &Links, error: StoreError, nth: Option<u64>, lasts: bool) -> String {
+pub(super) fn write_error_reply(links: &LinkSet, error: StoreError, nth: Option<u64>, lasts: bool) -> String {
     let mut table = write(links);
     table.add("error", quoted(error.name()));
     table.add_some("lasts", lasts.then(|| "true".to_owned()));

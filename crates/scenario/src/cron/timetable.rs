@@ -69,7 +69,10 @@ impl FiringRule {
         }
         // Whoever has chosen a dialect knows the scheduler. Another dialect would accept a mistake with another meaning.
         let mut others = Dialect::JAVA.into_iter().filter(|_| dialect == Dialect::Default);
-        let accepts = |other: &Dialect| matches!(FiringRule::parse(text, *other), Ok(FiringRule::Java(read)) if read.ignored.is_none());
+        let accepts = |other: &Dialect| {
+            let parsed = FiringRule::parse(text, *other);
+            matches!(parsed, Ok(FiringRule::Java(read)) if read.ignored.is_none())
+        };
         match others.find(accepts) {
             Some(dialect) => InvalidSchedule::OtherDialect { error: Box::new(error), dialect },
             None => error,

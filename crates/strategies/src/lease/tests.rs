@@ -251,7 +251,7 @@ fn effect_answer_decides_the_outcome_whenever_it_arrives() {
     let failed = [
         (Rejected(domain::guard::Guard::CurrentEpoch), "failed: effect rejected"),
         (GuardUnreachable(domain::guard::Guard::CurrentEpoch), "failed: guard unreachable"),
-        (UnknownStrategy, "failed: effect unanswered"),
+        (Unknown, "failed: effect unanswered"),
         (Accepted, "executed: effect accepted"),
     ];
     for (answer, end) in failed {

@@ -108,7 +108,10 @@ where
         {
             return steps.push(step);
         }
-        let is_away = |message: &ModelMessage<S::Op>| matches!((message, world.away), (ModelMessage::Command { to, .. }, Some((node, _))) if *to == node);
+        let is_away = |message: &ModelMessage<S::Op>| match (message, world.away) {
+            (ModelMessage::Command { to, .. }, Some((node, _))) => *to == node,
+            _ => false,
+        };
         steps.extend(
             world.in_flight.iter().filter(|(_, message)| !is_away(message)).map(|(at, _)| ModelStep::Arrive(*at)),
         );

@@ -73,7 +73,8 @@ pub struct MessageId {
     pub command: Option<CommandId>,
 }
 
-/// The command id in the [`MessageId`] of a [`ModelMessage::Close`]. It cannot clash, because real command ids start at 1.
+/// The command id in the [`MessageId`] of a [`ModelMessage::Close`]. It cannot clash, because real command ids start at
+/// 1.
 pub const CLOSE: CommandId = CommandId(0);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -139,8 +139,8 @@ pub enum RenewalResult {
     TryAgain,
 }
 
-/// The strategy-specific commands that the shared state machine runs. If [`StrategyInfo`] declares no lease, the lock is
-/// released when the connection `LOCK` closes.
+/// The strategy-specific commands that the shared state machine runs. If [`StrategyInfo`] declares no lease, the lock
+/// is released when the connection `LOCK` closes.
 pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     type Action: RecipeAction;
     const INFO: &'static StrategyInfo;

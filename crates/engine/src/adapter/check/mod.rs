@@ -50,8 +50,8 @@ pub struct CheckReport {
     kept: Option<UnreleasedLock>,
 }
 
-/// Runs the check and prints the [`CheckReport`]. Reads one JSON line from standard input, with the adapter's command line
-/// and two sets of store addresses: one for the adapter, and one for the check itself.
+/// Runs the check and prints the [`CheckReport`]. Reads one JSON line from standard input, with the adapter's command
+/// line and two sets of store addresses: one for the adapter, and one for the check itself.
 pub fn main() -> ExitCode {
     let run = || -> std::io::Result<String> {
         let mut line = String::new();

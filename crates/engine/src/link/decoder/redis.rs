@@ -143,7 +143,7 @@ impl FlatValue {
         }
     }
 
-    fn begins_with(&self, names: impl IntoIterator<RespItem = &'static str>) -> Option<&'static str> {
+    fn begins_with(&self, names: impl IntoIterator<Item = &'static str>) -> Option<&'static str> {
         let first = self.words.first()?;
         names.into_iter().find(|name| name.eq_ignore_ascii_case(first))
     }

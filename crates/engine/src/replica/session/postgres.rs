@@ -120,7 +120,7 @@ impl Client for PostgresClient {
             let socket = SocketId::connected_to(self.port).difference(&before).next().copied();
             (postgres, socket)
         };
-        // Safe from SQL injection: the values come from the run's set-up, and `Settings::sql` quotes them.
+        // Safe from SQL injection: the values come from the run's set-up, and `PostgresSettings::sql` quotes them.
         with_limit(limit, postgres.execute(sqlx::raw_sql(AssertSqlSafe(self.settings.as_str())))).await?;
         let mut statements = HashMap::new();
         for &text in &self.prepare {

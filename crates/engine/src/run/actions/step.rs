@@ -1,7 +1,7 @@
 //! `step`: lets a replica make its [`NextMove`], or all moves up to a [`Milestone`].
 //!
-//! Unlike `advance`, it returns only when the replica has stopped again, it skips long waits, and it does nothing if the
-//! replica has no move. So the same steps fit every strategy.
+//! Unlike `advance`, it returns only when the replica has stopped again, it skips long waits, and it does nothing if
+//! the replica has no move. So the same steps fit every strategy.
 //!
 //! Several replicas move in rounds, one move each. A move ends before the next one begins, except that jobs which begin
 //! one after the other run side by side. So do the timeouts of requests for the lock that do not reach their store,

@@ -3,7 +3,7 @@
 use domain::catalog::Dialect;
 
 use super::day::Day;
-use super::field::{FieldSpec, DAY, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};
+use super::field::{DAY, FieldSpec, HOUR, MINUTE, MONTH, SECOND, YEAR, number, split_step};
 use super::{TimePattern, Values};
 use crate::cron::InvalidSchedule;
 use crate::cron::words::{MONTHS, WEEKDAYS};
