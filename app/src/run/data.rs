@@ -8,7 +8,7 @@ use domain::outcome::Summary;
 use domain::packed::{pack_text, unpack_text};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::heading::Heading;
+use super::heading::RunHeading;
 use super::state::RunState;
 
 /// The data of a run's page: the run's state and the user's permissions.
@@ -21,7 +21,7 @@ pub struct RunPage {
     pub live: bool,
     /// Whether the user may rename the run, and send actions to it while it is live.
     pub owner: bool,
-    pub heading: Heading,
+    pub heading: RunHeading,
     /// A [`Poster`](super::story::Poster) as JSON.
     pub poster: String,
     /// Set if the learner's previous run was closed, and this one has taken over its set-up.
@@ -112,11 +112,11 @@ impl RunPage {
     /// Compute a page from the whole log of a run.
     pub fn new(id: String, log: &[domain::event::Event], live: bool, owner: bool) -> RunPage {
         let state = RunState::of(log);
-        let heading = Heading::of(log, &state);
+        let heading = RunHeading::of(log, &state);
         let is_on_board = |first: &domain::event::Event| matches!(&first.kind, domain::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
         let owner = owner && !log.first().is_some_and(is_on_board);
         let poster =
-            serde_json::to_string(&super::story::Poster::of(log, &state, &heading.subject)).unwrap_or_default();
+            serde_json::to_string(&super::story::InitialFrame::of(log, &state, &heading.subject)).unwrap_or_default();
         RunPage {
             id,
             state,

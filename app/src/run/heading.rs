@@ -15,7 +15,7 @@ mod read;
 mod strikes;
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct Heading {
+pub struct RunHeading {
     /// The address and the title of the page that the run belongs to.
     pub back: (String, String),
     /// The set-up, as names and values.
@@ -43,13 +43,13 @@ pub enum Subject {
         headline: Option<String>,
     },
     /// A scenario calls a user's lock, and no job runs. Lists the breaches of its promises, the earliest first.
-    Calls(Vec<Breach>),
+    Calls(Vec<BreachSummary>),
     /// A homework test case without replicas.
     Steps(Vec<StepLine>),
 }
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct Breach {
+pub struct BreachSummary {
     pub promise: Promise,
     pub seq: u64,
     pub sentence: String,
@@ -92,7 +92,7 @@ impl Subject {
         strikes.iter().find(|(ms, _)| *ms == fire_ms).map(|(_, label)| label.clone())
     }
 
-    pub fn first_breach(&self) -> Option<&Breach> {
+    pub fn first_breach(&self) -> Option<&BreachSummary> {
         let Subject::Calls(breaches) = self else { return None };
         breaches.first()
     }

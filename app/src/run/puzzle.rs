@@ -3,7 +3,7 @@
 
 use domain::action::{Direction, NextMove};
 use domain::tool::Tool;
-use film::Show;
+use film::Animation;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use crate::stage::screening::RunStatus;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Command {
+pub enum PuzzleCommand {
     /// Starts nothing, but keeps a session open.
     Look,
     /// Starts a session at the learner's last move, unless there is one.
@@ -21,12 +21,12 @@ pub enum Command {
     /// Sets the second goal, or plays the winning moves against the remedy.
     Sequel,
     Undo,
-    Move(Click),
+    Move(PuzzleMove),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Click {
+pub enum PuzzleMove {
     /// An action, written as in a scenario file.
     Act(Value),
     Lose {
@@ -41,24 +41,24 @@ pub struct PuzzleState {
     pub goal: String,
     pub tools: Vec<Tool>,
     pub shows_machine: bool,
-    pub ways: Vec<Way>,
+    pub ways: Vec<WayStatus>,
     /// They lead to the first way that the learner does not know yet.
     pub hints: Vec<String>,
     pub has_solution: bool,
     /// Whether any run has reached the goal.
     pub is_done: bool,
-    /// The label of the button for [`Command::Sequel`], until the learner has seen it.
+    /// The label of the button for [`PuzzleCommand::Sequel`], until the learner has seen it.
     pub sequel: Option<String>,
     /// Why the session is not ready. A move or an undo has then not been made.
     pub wait: Option<RunStatus>,
     /// The idle stage, while there is no session.
-    pub idle: Option<Show>,
+    pub idle: Option<Animation>,
     /// The session's run. The fields below are empty without one.
     pub run: Option<String>,
     /// The event at which the scene was first set.
     pub opening_seq: u64,
-    pub round: Round,
-    pub stand: Stand,
+    pub round: PuzzleRound,
+    pub stand: GoalStatus,
     /// What came of the last move, in one sentence.
     pub last_move: Option<String>,
     /// The situation before the first move, or the reason for a win or a setback.
@@ -76,14 +76,14 @@ pub struct PuzzleState {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Way {
+pub enum WayStatus {
     Unknown,
     Shown(String),
     Found(String),
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Stand {
+pub enum GoalStatus {
     #[default]
     Open,
     Solved,
@@ -94,7 +94,7 @@ pub enum Stand {
 
 /// Where a run's moves come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Round {
+pub enum PuzzleRound {
     #[default]
     Own,
     /// The learner's own moves, towards the puzzle's second goal.
@@ -106,7 +106,7 @@ pub enum Round {
 
 impl PuzzleState {
     pub fn is_won(&self) -> bool {
-        matches!(self.stand, Stand::Solved | Stand::Prevented)
+        matches!(self.stand, GoalStatus::Solved | GoalStatus::Prevented)
     }
 }
 

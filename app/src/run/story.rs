@@ -3,8 +3,8 @@
 use domain::event::{Blame, EndReason, Event, Kind};
 use domain::grading::Night;
 use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
-use film::timeline::{Timeline, Window};
-use film::{Clock, Film, Focus, Index, Show};
+use film::timeline::{TickWindow, Timeline};
+use film::{Animation, Film, Focus, LogIndex, StageClock};
 use serde::{Deserialize, Serialize};
 
 use super::heading::Subject;
@@ -12,15 +12,15 @@ use super::state::RunState;
 
 /// The frame at which a page opens. The browser makes the other frames once it has the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Poster {
+pub struct InitialFrame {
     pub focus: Focus,
-    pub show: Show,
-    pub ending: Option<Ending>,
+    pub show: Animation,
+    pub ending: Option<OutcomeLine>,
 }
 
 /// The outcome line.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Ending {
+pub struct OutcomeLine {
     pub result: Conclusion,
     /// `None` if the last frame's caption has newer news.
     pub sentence: Option<String>,
@@ -37,31 +37,31 @@ pub enum Conclusion {
 }
 
 #[cfg(feature = "ssr")]
-impl Poster {
-    pub fn of(log: &[Event], run: &RunState, subject: &Subject) -> Poster {
+impl InitialFrame {
+    pub fn of(log: &[Event], run: &RunState, subject: &Subject) -> InitialFrame {
         let ticks = subject.ticks(run);
         let focus = match run.catalog.first().filter(|_| run.ended.is_none()) {
             Some(job) => present(run, &job.name),
             None => Focus::opening(log, &subject.opening_ticks(run)),
         };
         let mut film = Film::focused(log, &focus, ticks).unwrap_or_else(|| Film::before(&run.setup, run.wall_ms));
-        let ending = Ending::of(&film, &focus, run, subject);
+        let ending = OutcomeLine::of(&film, &focus, run, subject);
         let at = subject.first_breach().map_or(film.frames.len() - 1, |breach| film.frame_at(log, breach.seq));
         film.frames = vec![film.frames.swap_remove(at)];
         film.timeline = Timeline::default();
-        Poster { focus, show: Show::of(film), ending }
+        InitialFrame { focus, show: Animation::of(film), ending }
     }
 }
 
 /// The timeline of some ticks, or of a lock test with the promises that it broke.
 pub fn timeline(
-    window: &Window,
+    window: &TickWindow,
     log: &[Event],
-    index: &Index,
+    index: &LogIndex,
     ticks: &[TickResult],
     subject: &Subject,
-    shared: Option<&Clock>,
-) -> Option<(Timeline, Clock)> {
+    shared: Option<&StageClock>,
+) -> Option<(Timeline, StageClock)> {
     let has_stopped = |summary: &Summary| summary.outcome == TickOutcome::Stopped;
     let ticks = match subject {
         Subject::Application { result, .. } if result.outcome.as_ref().is_some_and(has_stopped) => {
@@ -109,10 +109,10 @@ fn ticks_after_last_job(log: &[Event]) -> Vec<TickResult> {
 #[cfg(feature = "ssr")]
 pub fn timeline_of_run(log: &[Event], run: &RunState) -> (String, Timeline) {
     const TICKS: usize = 5;
-    let subject = super::heading::Heading::of(log, run).subject;
+    let subject = super::heading::RunHeading::of(log, run).subject;
     let focus = Focus::opening(log, &subject.opening_ticks(run));
-    let index = Index::of(log);
-    let ticks = film::timeline::Ticks::of(log, &index);
+    let index = LogIndex::of(log);
+    let ticks = film::timeline::TickIndex::of(log, &index);
     let window = ticks.around(focus.job(), ticks.number(&focus, u64::MAX), TICKS);
     let timeline = timeline(&window, log, &index, subject.ticks(run), &subject, None);
     (window.job, timeline.map(|(timeline, _)| timeline).unwrap_or_default())
@@ -133,10 +133,10 @@ pub fn final_outcome(tick: &TickResult) -> Option<TickOutcome> {
     tick.outcome.filter(|outcome| is_settled || *outcome == TickOutcome::Twice)
 }
 
-impl Ending {
+impl OutcomeLine {
     /// The tick at which an application's run opens stands for that run. It shows the run's outcome if no single tick
     /// can, as with a stop or a gap.
-    fn of_application(focus: &Focus, run: &RunState, subject: &Subject) -> Option<Ending> {
+    fn of_application(focus: &Focus, run: &RunState, subject: &Subject) -> Option<OutcomeLine> {
         let Subject::Application { result, headline, worst_ms: Some(_), .. } = subject else { return None };
         let opening = subject.opening_ticks(run).into_iter().max_by_key(|tick| tick.outcome)?;
         if matches!(focus, Focus::Tick(slot) if slot.fire_ms != opening.slot.fire_ms) {
@@ -147,36 +147,39 @@ impl Ending {
             Some(summary) => Conclusion::Paid(Summary::single(summary.outcome, [].into())),
             None => Conclusion::Inconclusive,
         };
-        Some(Ending { result, sentence: headline.as_ref().map(|text| text.replace('`', "")) })
+        Some(OutcomeLine { result, sentence: headline.as_ref().map(|text| text.replace('`', "")) })
     }
 
     /// `None` while the outcome is open.
-    pub fn of(film: &Film, focus: &Focus, run: &RunState, subject: &Subject) -> Option<Ending> {
+    pub fn of(film: &Film, focus: &Focus, run: &RunState, subject: &Subject) -> Option<OutcomeLine> {
         let has_own_verdict = matches!(subject, Subject::Night(_) | Subject::Application { .. });
         if let Some(why) = run.verdict().lab_failure.as_ref().filter(|_| !has_own_verdict) {
             let sentence = format!("The lab itself failed, so this run says nothing about the lock: {why}.");
-            return Some(Ending { result: Conclusion::Inconclusive, sentence: Some(sentence) });
+            return Some(OutcomeLine { result: Conclusion::Inconclusive, sentence: Some(sentence) });
         }
         if let Some(breach) = subject.first_breach() {
-            return Some(Ending { result: Conclusion::PromiseBroken, sentence: Some(breach.sentence.clone()) });
+            return Some(OutcomeLine { result: Conclusion::PromiseBroken, sentence: Some(breach.sentence.clone()) });
         }
         if let (Subject::Night(found), Focus::Job(_)) = (subject, focus) {
             let outcome = run.verdict().ticks.iter().filter_map(|tick| tick.outcome).max();
             let result = Conclusion::Night(found.night, found.is_passed, outcome);
-            return Some(Ending { result, sentence: Some(found.what.replace('`', "")) });
+            return Some(OutcomeLine { result, sentence: Some(found.what.replace('`', "")) });
         }
         if let Some((_, problem)) = run.trouble.as_ref().filter(|(_, problem)| problem.whose == Blame::Answer) {
-            return Some(Ending { result: Conclusion::PromiseBroken, sentence: Some(problem.text.replace('`', "")) });
+            return Some(OutcomeLine {
+                result: Conclusion::PromiseBroken,
+                sentence: Some(problem.text.replace('`', "")),
+            });
         }
-        if let Some(ending) = Ending::of_application(focus, run, subject) {
+        if let Some(ending) = OutcomeLine::of_application(focus, run, subject) {
             return Some(ending);
         }
-        let inconclusive = |why: &str| Ending { result: Conclusion::Inconclusive, sentence: Some(why.to_owned()) };
+        let inconclusive = |why: &str| OutcomeLine { result: Conclusion::Inconclusive, sentence: Some(why.to_owned()) };
         if matches!(run.ended, Some(EndReason::Inconclusive | EndReason::LabFailed)) {
             return Some(inconclusive(run.trouble.as_ref().map_or("The run broke off.", |(_, problem)| &problem.text)));
         }
         if matches!(subject, Subject::Calls(_)) {
-            return run.ended.map(|_| Ending { result: Conclusion::NoFinding, sentence: None });
+            return run.ended.map(|_| OutcomeLine { result: Conclusion::NoFinding, sentence: None });
         }
         let is_shown = |tick: &&TickResult| match focus {
             Focus::Job(name) => tick.slot.schedule == *name,
@@ -186,11 +189,13 @@ impl Ending {
         if run.ended.is_none() {
             let tick = *ticks.last().filter(|tick| final_outcome(tick).is_some())?;
             let sentence = (!has_later_move(film, run)).then(|| film.outcome_sentence(tick));
-            return Some(Ending { result: Conclusion::Paid(Summary::of([tick])?), sentence });
+            return Some(OutcomeLine { result: Conclusion::Paid(Summary::of([tick])?), sentence });
         }
         let worst = *ticks.iter().max_by_key(|tick| tick.outcome)?;
         Some(match Summary::of(ticks) {
-            Some(summary) => Ending { result: Conclusion::Paid(summary), sentence: Some(film.outcome_sentence(worst)) },
+            Some(summary) => {
+                OutcomeLine { result: Conclusion::Paid(summary), sentence: Some(film.outcome_sentence(worst)) }
+            }
             None => inconclusive("The run ended while a replica could still have paid the tick."),
         })
     }

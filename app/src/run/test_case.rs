@@ -60,14 +60,14 @@ pub enum StepKind {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct StoreLane {
     pub name: String,
-    pub records: Vec<Record>,
+    pub records: Vec<StoreRecord>,
     /// Such as how many more rows there are, or whose change is not committed.
     pub notes: Vec<String>,
 }
 
 /// A row or a key.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
-pub struct Record {
+pub struct StoreRecord {
     pub name: String,
     pub fields: Vec<(String, String)>,
     /// The replica to which it belongs.

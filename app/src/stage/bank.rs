@@ -4,11 +4,11 @@ use domain::guard::Guard;
 use domain::machine::Outcome;
 use domain::outcome::TickOutcome;
 use domain::promise::Promise;
-use film::{AMOUNT, AuditRow, Cast, Frame, Part, Payment, Refusal, euros, time_of_day};
+use film::{AMOUNT, AuditRow, BankRefusal, Frame, PaymentSnapshot, StageElement, WorkloadKind, euros, time_of_day};
 use leptos::prelude::*;
 
-use super::View;
-use super::layout::Scene;
+use super::StageView;
+use super::layout::StageContext;
 use super::marks::{alarm, badge, capitalized, classes, header};
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::Chip;
@@ -19,7 +19,7 @@ const ROWS: usize = 3;
 /// Beside the state machine, the payments are badges in the header.
 const BADGES: usize = 24;
 
-pub(super) fn bank(scene: Scene, view: View) -> AnyView {
+pub(super) fn bank(scene: StageContext, view: StageView) -> AnyView {
     let bank = memo(move || scene.frame.read().bank.clone());
     let outcome = memo(move || {
         // A script may stop a run in the middle of the job.
@@ -28,13 +28,13 @@ pub(super) fn bank(scene: Scene, view: View) -> AnyView {
     });
     let class = move || {
         let is_wrong = outcome.get().is_some_and(|outcome| !outcome.is_good());
-        classes("st-card st-bank", [("wrong", is_wrong), ("look", scene.is_looked_at(Part::Bank))])
+        classes("st-card st-bank", [("wrong", is_wrong), ("look", scene.is_looked_at(StageElement::Bank))])
     };
     // On timers the stage follows one tick, although an older one may still be on a card.
     let is_on_timers = scene.scenery.read_value().is_on_timers;
     let owed = move || euros(AMOUNT * if is_on_timers { 1 } else { scene.frame.read().ticks.len().max(1) as u64 });
-    let has_euros = scene.cast() == Cast::Jobs;
-    let owed = (has_euros && view == View::Code).then(|| view! { <span>"Owed " {reactive(owed)}</span> });
+    let has_euros = scene.cast() == WorkloadKind::Jobs;
+    let owed = (has_euros && view == StageView::Code).then(|| view! { <span>"Owed " {reactive(owed)}</span> });
     let chip = move || outcome.get().map(|outcome| Chip::counted(outcome, bank.read().most_per_tick()).view());
     let guards = scene.scenery.with_value(|scenery| scenery.guards.clone());
     let checks = guards.into_iter().filter(|_| has_euros).map(|guard| {
@@ -42,7 +42,7 @@ pub(super) fn bank(scene: Scene, view: View) -> AnyView {
         view! { <p class="st-check">{reactive(move || check.get().0)}<b>{reactive(move || check.get().1)}</b></p> }
             .into_any()
     });
-    let rows = if view == View::Machine { BADGES } else { ROWS };
+    let rows = if view == StageView::Machine { BADGES } else { ROWS };
     let earlier = move || bank.read().payments.len().saturating_sub(rows);
     let payments = move || bank.get().payments.into_iter().skip(earlier());
     let unpaid = move || {
@@ -62,7 +62,7 @@ pub(super) fn bank(scene: Scene, view: View) -> AnyView {
             })}
         </div>
     };
-    let (within, below) = if view == View::Machine { (Some(list), None) } else { (None, Some(list)) };
+    let (within, below) = if view == StageView::Machine { (Some(list), None) } else { (None, Some(list)) };
     view! {
         <div class=class>
             {header("bank", "Bank", (reactive(move || hidden_rows(earlier())), owed, within, reactive(chip)).into_any())}
@@ -79,7 +79,7 @@ fn check(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, Stri
     let or_none = |token: Option<u64>| token.map_or_else(|| "none yet".to_owned(), |token| token.to_string());
     let (latest, earlier) = frame.bank.payments.split_last().unzip();
     let compared = |sign: &str, other: Option<u64>| {
-        let Payment { replica, fencing_token, .. } = latest?;
+        let PaymentSnapshot { replica, fencing_token, .. } = latest?;
         Some(("Fencing token", format!("{replica}’s {} {sign} {}", (*fencing_token)?, other?)))
     };
     let verdict = latest.map(|payment| payment.nth);
@@ -87,7 +87,7 @@ fn check(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, Stri
         Guard::MaxSeen => {
             let accepted = earlier.into_iter().flatten().filter(|payment| payment.nth.is_ok());
             let comparison = match verdict {
-                Some(Err(Refusal::OlderToken)) => compared("< highest seen", frame.bank.highest_token),
+                Some(Err(BankRefusal::OlderToken)) => compared("< highest seen", frame.bank.highest_token),
                 Some(Ok(_)) => compared("≥ highest seen", accepted.filter_map(|payment| payment.fencing_token).max()),
                 _ => None,
             };
@@ -97,7 +97,7 @@ fn check(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, Stri
             let sent = latest.and_then(|payment| payment.fencing_token);
             let current = frame.store.fencing_token;
             let comparison = match verdict {
-                Some(Err(Refusal::NotCurrent)) if sent != current => compared("≠ current", current),
+                Some(Err(BankRefusal::NotCurrent)) if sent != current => compared("≠ current", current),
                 Some(Ok(_)) if sent == current => compared("= current", current),
                 _ => None,
             };
@@ -125,13 +125,13 @@ fn hidden_rows(count: usize) -> Option<AnyView> {
 
 /// Among the payments of several ticks, its tick matters more than its amount.
 fn payment(
-    scene: Scene,
-    Payment { replica, tick, time_ms, fencing_token, nth, .. }: Payment,
+    scene: StageContext,
+    PaymentSnapshot { replica, tick, time_ms, fencing_token, nth, .. }: PaymentSnapshot,
     names_tick: bool,
 ) -> AnyView {
     let tick = scene.frame.read_untracked().tick_name(tick);
     let (what, detail) = match fencing_token.filter(|_| scene.scenery.read_value().is_fenced()) {
-        _ if scene.cast() == Cast::Application => {
+        _ if scene.cast() == WorkloadKind::Application => {
             (format!("Tick {tick}"), format!("at {}", &time_of_day(time_ms)[..8]))
         }
         Some(token) => (euros(AMOUNT), format!("fencing token {token}")),
@@ -142,14 +142,14 @@ fn payment(
         Ok(..=1) => ("st-payment", what, detail),
         Ok(_) if scene.scenery.read_value().is_fenced() => ("st-payment again", what, detail),
         Ok(_) => ("st-payment again", what, detail + ", again"),
-        Err(Refusal::Repeat) => ("st-payment refused", "ignored".to_owned(), "a repeat".to_owned()),
+        Err(BankRefusal::Repeat) => ("st-payment refused", "ignored".to_owned(), "a repeat".to_owned()),
         Err(_) => ("st-payment refused", "refused".to_owned(), detail),
     };
     view! { <p class=class>{badge(&replica)}<b>{what}</b><span>{detail}</span></p> }.into_any()
 }
 
 /// The promise that the lock breaks in this run. It is marked from the event that shows the breach.
-pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>) -> AnyView {
+pub(super) fn promise(scene: StageContext, breach: Option<(Promise, u64)>) -> AnyView {
     let (title, meaning) = breach.map_or(("Promises", "no broken promise is known for this run"), |(promise, _)| {
         (promise.title(), promise.meaning())
     });
@@ -164,7 +164,7 @@ pub(super) fn promise(scene: Scene, breach: Option<(Promise, u64)>) -> AnyView {
 }
 
 /// `place` says where the table is kept.
-pub(super) fn audit(scene: Scene, place: Option<&'static str>) -> AnyView {
+pub(super) fn audit(scene: StageContext, place: Option<&'static str>) -> AnyView {
     let rows = memo(move || {
         let frame = scene.frame.read();
         let rows = &frame.audit;
@@ -214,7 +214,7 @@ mod tests {
 
     #[test]
     fn the_bank_shows_the_comparison_of_fencing_tokens() {
-        let payment = |replica: &str, token, nth| Payment {
+        let payment = |replica: &str, token, nth| PaymentSnapshot {
             seq: 0,
             time_ms: 0,
             replica: replica.to_owned(),
@@ -226,16 +226,16 @@ mod tests {
             (Guard::MaxSeen, vec![payment("B", 2, Ok(1))], "2"),
             (
                 Guard::MaxSeen,
-                vec![payment("B", 2, Ok(1)), payment("A", 1, Err(Refusal::OlderToken))],
+                vec![payment("B", 2, Ok(1)), payment("A", 1, Err(BankRefusal::OlderToken))],
                 "A’s 1 < highest seen 2",
             ),
             (Guard::MaxSeen, vec![payment("A", 1, Ok(1)), payment("B", 2, Ok(2))], "B’s 2 ≥ highest seen 1"),
-            (Guard::CurrentEpoch, vec![payment("A", 1, Err(Refusal::NotCurrent))], "A’s 1 ≠ current 2"),
+            (Guard::CurrentEpoch, vec![payment("A", 1, Err(BankRefusal::NotCurrent))], "A’s 1 ≠ current 2"),
             (Guard::CurrentEpoch, vec![payment("B", 2, Ok(1))], "B’s 2 = current 2"),
             (Guard::CurrentEpoch, vec![payment("A", 1, Ok(1))], "2"),
         ] {
             let mut frame = Frame::default();
-            frame.bank = film::Bank { payments, highest_token: Some(2), ..frame.bank };
+            frame.bank = film::BankSnapshot { payments, highest_token: Some(2), ..frame.bank };
             frame.store.fencing_token = Some(2);
             assert_eq!(check(guard, &frame, false).1, shown);
         }

@@ -1,21 +1,21 @@
 //! The latest command that has reached the store: who sent it and why, the reply, and its gist. A button opens the whole
 //! statement.
 
-use film::Message;
+use film::WireMessage;
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use super::marks::short_badge;
 use super::message::{as_one, purpose, reply};
 use crate::ui::{highlight, memo, reactive};
 
-pub(super) fn last(scene: Scene) -> AnyView {
-    let Scene { player, reel, .. } = scene;
+pub(super) fn last(scene: StageContext) -> AnyView {
+    let StageContext { player, reel, .. } = scene;
     let last = memo(move || {
         let show = player.show.read();
         let frame = show.last_command(reel, player.at.get())?;
         let sender = frame.replica(&frame.commands().next_back()?.replica)?;
-        let own: Vec<&Message> = frame.commands().filter(|message| message.replica == sender.name).collect();
+        let own: Vec<&WireMessage> = frame.commands().filter(|message| message.replica == sender.name).collect();
         Some((as_one(&own)?, sender.has_grant))
     });
     let head = move || match last.get() {
@@ -25,7 +25,7 @@ pub(super) fn last(scene: Scene) -> AnyView {
         }
         None => view! { <span class="muted">"No command yet"</span> }.into_any(),
     };
-    let html = move |text: fn(&Message) -> &String| {
+    let html = move |text: fn(&WireMessage) -> &String| {
         move || last.read().as_ref().map(|(message, _)| highlight::command(text(message))).unwrap_or_default()
     };
     let id = format!("statement-{reel}");

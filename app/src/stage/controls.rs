@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::ViewChoice;
-use super::player::{Pace, Player};
+use super::player::{PlayMode, Player};
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
@@ -21,7 +21,7 @@ pub(crate) fn Controls(
     #[prop(into)]
     view: Option<ViewChoice>,
 ) -> impl IntoView {
-    let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
+    let toggle = move || player.toggle(PlayMode::Reading, is_complete.get_untracked());
     Effect::new(move |_| {
         let keys = window_event_listener(leptos::ev::keydown, move |event| untrack(|| on_key(player, &event, toggle)));
         on_cleanup(move || keys.remove());
@@ -47,12 +47,12 @@ pub(crate) fn Controls(
 }
 
 fn is_playing(player: Player, is_complete: Signal<bool>) -> bool {
-    player.pace.get() != Pace::Paused && !(player.is_at_end() && is_complete.get())
+    player.pace.get() != PlayMode::Paused && !(player.is_at_end() && is_complete.get())
 }
 
 /// The buttons that move a player through its show.
 pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
-    let toggle = move || player.toggle(Pace::Reading, is_complete.get_untracked());
+    let toggle = move || player.toggle(PlayMode::Reading, is_complete.get_untracked());
     let is_at_start = Signal::derive(move || player.at.get() == 0);
     let is_still = Signal::derive(move || player.last() == 0);
     let play = move || {
@@ -61,7 +61,7 @@ pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
     };
     view! {
         <div class="st-scrubber with-scripts">
-            {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(Pace::Reading))}
+            {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(PlayMode::Reading))}
             {button("st-prev", "right", "One change back", is_at_start, move || player.step(-1))}
             <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>
                 {reactive(play)}

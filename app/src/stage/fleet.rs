@@ -4,12 +4,12 @@
 use film::{FLEET, Frame, lock_title};
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use super::marks::alarm;
-use super::{MachineKind, View, machine, replica};
+use super::{MachineKind, StageView, machine, replica};
 use crate::ui::{memo, reactive, rebuilt};
 
-pub(super) fn view(scene: Scene) -> AnyView {
+pub(super) fn view(scene: StageContext) -> AnyView {
     let outline = scene.scenery.read_value().outline().filter(|_| scene.view.kind.get() == MachineKind::Strategy);
     let title = match outline {
         Some(_) => lock_title(&scene.scenery.read_value().strategy.as_str().into()),
@@ -33,7 +33,7 @@ pub(super) fn view(scene: Scene) -> AnyView {
         let own = name.clone();
         let show_code = move |_| {
             scene.give_card(own.clone());
-            scene.view.chosen.set(Some(View::Code));
+            scene.view.chosen.set(Some(StageView::Code));
         };
         let button = view! { <button type="button" class="btn btn-quiet btn-s" on:click=show_code>"Its code"</button> };
         replica::card(scene, "", scene.replica(name), is_fleet.get().then_some(button).into_any())

@@ -2,29 +2,29 @@
 
 use domain::catalog::READ_CATALOG;
 use domain::ids::Endpoint;
-use film::{AMOUNT, Change, Message, Show, StoreKind, endpoint_title, euros};
+use film::{AMOUNT, Animation, FrameChange, StoreKind, WireMessage, endpoint_title, euros};
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use super::marks::{badge, colour, header};
-use super::{View, bank, message, store};
+use super::{StageView, bank, message, store};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{client, highlight, memo};
 
 /// A command that has had its answer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Command {
+struct AnsweredCommand {
     senders: Vec<String>,
     purpose: &'static str,
     to: Endpoint,
     /// Has the reply. `None` for the catalog and the audit table.
-    message: Option<Message>,
+    message: Option<WireMessage>,
     statement: String,
 }
 
-pub(super) fn view(scene: Scene) -> AnyView {
-    let Scene { player, reel, .. } = scene;
+pub(super) fn view(scene: StageContext) -> AnyView {
+    let StageContext { player, reel, .. } = scene;
     let commands = memo(move || commands(&player.show.read(), reel, player.at.get()));
     let (list, room) = client::measured::<leptos::html::Div>((0, 0));
     Effect::new(move |_| {
@@ -47,7 +47,7 @@ pub(super) fn view(scene: Scene) -> AnyView {
                 {card("db", "Catalog", "in Postgres".to_owned(), StoreKind::Catalog)}
                 {card("lock", "Lock", format!("in {lock_store}"), kind)}
                 {bank::audit(scene, Some("in Postgres"))}
-                {bank::bank(scene, View::Code)}
+                {bank::bank(scene, StageView::Code)}
             </div>
         </div>
     }
@@ -65,10 +65,10 @@ fn scroll_to_latest(list: &web_sys::Element) {
 }
 
 /// The commands up to a cut, in their order. The replicas have read the catalog before the first frame.
-fn commands(show: &Show, reel: usize, cut: usize) -> Vec<Command> {
+fn commands(show: &Animation, reel: usize, cut: usize) -> Vec<AnsweredCommand> {
     let last = show.cuts.get(cut).and_then(|cut| cut.frames.get(reel));
     let Some((reel, last)) = show.reels.get(reel).zip(last) else { return Vec::new() };
-    let to_postgres = |senders, purpose, statement: &str| Command {
+    let to_postgres = |senders, purpose, statement: &str| AnsweredCommand {
         senders,
         purpose,
         to: Endpoint::Postgres,
@@ -78,9 +78,9 @@ fn commands(show: &Show, reel: usize, cut: usize) -> Vec<Command> {
     let mut commands = vec![to_postgres(reel.scenery.replicas.clone(), "read the catalog", READ_CATALOG)];
     let mut audited = 0;
     for frame in reel.frames.iter().take(last + 1) {
-        let is_answered = |one: &&Message| one.reply.is_some() && frame.who.contains(&one.replica);
-        if let (Change::Replied(..), Some(one)) = (frame.change, frame.messages.iter().find(is_answered)) {
-            commands.push(Command {
+        let is_answered = |one: &&WireMessage| one.reply.is_some() && frame.who.contains(&one.replica);
+        if let (FrameChange::Replied(..), Some(one)) = (frame.change, frame.messages.iter().find(is_answered)) {
+            commands.push(AnsweredCommand {
                 senders: vec![one.replica.clone()],
                 purpose: message::purpose(one, true),
                 to: one.to,
@@ -101,7 +101,7 @@ fn commands(show: &Show, reel: usize, cut: usize) -> Vec<Command> {
     commands
 }
 
-fn line(Command { senders, purpose, to, message, statement }: Command) -> AnyView {
+fn line(AnsweredCommand { senders, purpose, to, message, statement }: AnsweredCommand) -> AnyView {
     let class = colour(if let [sender] = &senders[..] { sender } else { "" });
     view! {
         <li class=class>

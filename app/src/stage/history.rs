@@ -2,13 +2,13 @@
 
 use domain::event::{Fault, ProcessName};
 use domain::ids::Endpoint;
-use film::{Cast, ClaimState, Frame, Scenery, StoreKind, time_of_day};
+use film::{ClaimState, Frame, StageConfig, StoreKind, WorkloadKind, time_of_day};
 
 /// An icon's name, and a few words.
-type Line = (&'static str, String);
+type HistoryLine = (&'static str, String);
 
 /// The one thing that matters most. The timeline has the rest.
-pub(super) fn line(scenery: &Scenery, frame: &Frame) -> Option<Line> {
+pub(super) fn line(scenery: &StageConfig, frame: &Frame) -> Option<HistoryLine> {
     let store = &frame.store;
     let endpoint = scenery.stores.first().copied().unwrap_or(Endpoint::Postgres);
     if scenery.stores.len() <= 1 && frame.is_down(endpoint) {
@@ -37,11 +37,11 @@ pub(super) fn line(scenery: &Scenery, frame: &Frame) -> Option<Line> {
     }
     let (owner, at_ms) = store.expired.as_ref()?;
     let what = if scenery.store == StoreKind::Claim { "claim" } else { "lease" };
-    let when = if scenery.cast == Cast::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
+    let when = if scenery.cast == WorkloadKind::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
     Some(("clock", format!("{owner}’s {what} expired{when}")))
 }
 
-fn of_fault(scenery: &Scenery, frame: &Frame, fault: &Fault) -> Option<Line> {
+fn of_fault(scenery: &StageConfig, frame: &Frame, fault: &Fault) -> Option<HistoryLine> {
     let (store, icon, what) = match fault {
         Fault::Kill { process: ProcessName::Store(Endpoint::Redis(_)) } if !frame.store.nodes.is_empty() => {
             return restarted_nodes(frame);
@@ -78,7 +78,7 @@ fn of_fault(scenery: &Scenery, frame: &Frame, fault: &Fault) -> Option<Line> {
 }
 
 /// Names the nodes that have lost a key in their restart, or else those that had none to lose.
-fn restarted_nodes(frame: &Frame) -> Option<Line> {
+fn restarted_nodes(frame: &Frame) -> Option<HistoryLine> {
     let is_back = |number: u8| {
         let store = Endpoint::Redis(number);
         frame.past_faults.contains(&Fault::Kill { process: ProcessName::Store(store) }) && !frame.is_down(store)
@@ -115,7 +115,7 @@ mod tests {
             ("pg-lease", "It restarted, and kept its rows"),
             ("pg-row-lock", "It restarted"),
         ] {
-            let scenery = Scenery::of(&Setup { strategy: strategy.into(), ..Setup::by_hand() });
+            let scenery = StageConfig::of(&Setup { strategy: strategy.into(), ..Setup::by_hand() });
             assert_eq!(line(&scenery, &frame), Some(("power", words.to_owned())));
         }
     }

@@ -1,15 +1,15 @@
 //! The body of a card whose replica has no listing: what an application has done, or the calls to a user's lock.
 
-use film::{Cast, Entry, EntryKind, Journal, Replica, Tail, seconds, time_of_day};
+use film::{JournalEntry, JournalEntryKind, ProgramJournal, ReplicaSnapshot, Tail, WorkloadKind, seconds, time_of_day};
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use super::marks::classes;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
-pub(super) fn application(scene: Scene, replica: Memo<Replica>) -> AnyView {
-    let block = |title: &'static str, tail: fn(&Journal) -> &Tail| {
+pub(super) fn application(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
+    let block = |title: &'static str, tail: fn(&ProgramJournal) -> &Tail| {
         let rows = move || rows(scene, tail(&replica.read().journal));
         view! { <div class="st-block"><p class="st-label">{title}</p>{reactive(rows)}</div> }.into_any()
     };
@@ -23,7 +23,7 @@ pub(super) fn application(scene: Scene, replica: Memo<Replica>) -> AnyView {
     .into_any()
 }
 
-pub(super) fn calls(scene: Scene, replica: Memo<Replica>) -> AnyView {
+pub(super) fn calls(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let content = move || {
         let tail = replica.get().journal.traffic;
         let remark = match tail.earlier {
@@ -36,21 +36,21 @@ pub(super) fn calls(scene: Scene, replica: Memo<Replica>) -> AnyView {
     view! { <div class="st-journal">{reactive(content)}</div> }.into_any()
 }
 
-fn rows(scene: Scene, tail: &Tail) -> AnyView {
+fn rows(scene: StageContext, tail: &Tail) -> AnyView {
     tail.entries.iter().map(|entry| row(scene, entry.clone())).collect_view().into_any()
 }
 
-fn row(scene: Scene, Entry { seq, time_ms, kind, text, result, times }: Entry) -> AnyView {
+fn row(scene: StageContext, JournalEntry { seq, time_ms, kind, text, result, times }: JournalEntry) -> AnyView {
     let (class, icon) = match kind {
-        EntryKind::Call => ("st-entry is-call", None),
-        EntryKind::Line => ("st-entry is-line", None),
-        EntryKind::Stuck => ("st-entry is-stuck", Some("cut")),
-        EntryKind::Pause => ("st-entry is-pause", Some("snow")),
-        EntryKind::Crash => ("st-entry is-crash", Some("power")),
+        JournalEntryKind::Call => ("st-entry is-call", None),
+        JournalEntryKind::Line => ("st-entry is-line", None),
+        JournalEntryKind::Stuck => ("st-entry is-stuck", Some("cut")),
+        JournalEntryKind::Pause => ("st-entry is-pause", Some("snow")),
+        JournalEntryKind::Crash => ("st-entry is-crash", Some("power")),
     };
     let time = match (scene.cast(), kind) {
-        (Cast::Calls, EntryKind::Call) => seconds(time_ms),
-        (Cast::Calls, _) => String::new(),
+        (WorkloadKind::Calls, JournalEntryKind::Call) => seconds(time_ms),
+        (WorkloadKind::Calls, _) => String::new(),
         _ => time_of_day(time_ms)[5..8].to_owned(),
     };
     let title = text.clone();
@@ -61,7 +61,7 @@ fn row(scene: Scene, Entry { seq, time_ms, kind, text, result, times }: Entry) -
             {icon.map(|icon| view! { <Icon name=icon /> })}
             <code title=title>{text}</code>
             {repeats}
-            {result.map(|text| view! { <span class=classes("st-note", [("old", kind == EntryKind::Call)])>{text}</span> })}
+            {result.map(|text| view! { <span class=classes("st-note", [("old", kind == JournalEntryKind::Call)])>{text}</span> })}
         </p>
     }
     .into_any()

@@ -1,30 +1,30 @@
 //! The stage: the store, the bank and the audit table, and beside them the replicas in one of the two views.
 
 use domain::promise::Promise;
-use film::{Cast, Frame, Part, Replica, Scenery, StoreKind};
+use film::{Frame, ReplicaSnapshot, StageConfig, StageElement, StoreKind, WorkloadKind};
 use leptos::prelude::*;
 
 use super::marks::classes;
-use super::player::{Motion, Player};
-use super::{View, ViewChoice, bank, fleet, flow, listing, others, replica, store, wires};
+use super::player::{Player, StepMotion};
+use super::{StageView, ViewChoice, bank, fleet, flow, listing, others, replica, store, wires};
 use crate::ui::{client, memo, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
-type Slot<T> = Option<Callback<T, AnyView>>;
+type ControlSlot<T> = Option<Callback<T, AnyView>>;
 
 /// The places on the stage that a page can fill. Replicas are given by name.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Slots {
+pub(crate) struct ControlSlots {
     /// The foot of a replica's card.
-    pub replica: Slot<String>,
+    pub replica: ControlSlot<String>,
     /// The foot of the store's card.
-    pub store: Slot<()>,
-    pub node: Slot<u8>,
-    pub wire: Slot<(String, WireTo)>,
+    pub store: ControlSlot<()>,
+    pub node: ControlSlot<u8>,
+    pub wire: ControlSlot<(String, WireTo)>,
     /// The end of a replica that has no card.
-    pub compact: Slot<String>,
+    pub compact: ControlSlot<String>,
     /// The end of the row of those replicas.
-    pub add: Slot<()>,
+    pub add: ControlSlot<()>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -35,7 +35,7 @@ pub(crate) enum WireTo {
 
 /// How much of the stage is drawn.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Extent {
+pub(crate) enum StageExtent {
     #[default]
     Whole,
     /// Only the store's card, to compare it with that of another run.
@@ -46,13 +46,13 @@ pub(crate) enum Extent {
 
 /// What every part of the stage is drawn from.
 #[derive(Clone, Copy)]
-pub(super) struct Scene {
+pub(super) struct StageContext {
     pub player: Player,
     pub reel: usize,
-    pub scenery: StoredValue<Scenery>,
+    pub scenery: StoredValue<StageConfig>,
     pub frame: Memo<Frame>,
-    pub look: Signal<Option<Part>>,
-    pub slots: Slots,
+    pub look: Signal<Option<StageElement>>,
+    pub slots: ControlSlots,
     /// The replicas that have a card, from left to right.
     pub seats: Memo<Vec<String>>,
     pub pinned: RwSignal<Vec<String>>,
@@ -74,7 +74,7 @@ pub(crate) fn Stage(
     #[prop(optional)] reel: usize,
     /// The part to point at.
     #[prop(optional, into)]
-    look: Signal<Option<Part>>,
+    look: Signal<Option<StageElement>>,
     /// What a replica is called. The home page says "Pod".
     #[prop(default = "Replica")]
     noun: &'static str,
@@ -82,8 +82,8 @@ pub(crate) fn Stage(
     #[prop(optional)]
     title: Option<String>,
     view: ViewChoice,
-    #[prop(optional)] extent: Extent,
-    #[prop(optional)] slots: Slots,
+    #[prop(optional)] extent: StageExtent,
+    #[prop(optional)] slots: ControlSlots,
     #[prop(optional)] selected: RwSignal<Option<String>>,
     /// The promise that a user's lock has broken, and the event that shows it.
     #[prop(optional_no_strip)]
@@ -99,13 +99,13 @@ pub(crate) fn Stage(
     let pinned = RwSignal::new(Vec::<String>::new());
     let title = StoredValue::new(title);
     let scenery = move || player.show.read().reels.get(reel).map(|reel| reel.scenery.clone());
-    let draw = move |scenery: Option<Scenery>| {
+    let draw = move |scenery: Option<StageConfig>| {
         let Some(scenery) = scenery.map(StoredValue::new) else { return ().into_any() };
         let seats = Memo::new(move |seated: Option<&Vec<String>>| {
             frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
         });
         let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
-        let scene = Scene {
+        let scene = StageContext {
             player,
             reel,
             scenery,
@@ -122,25 +122,25 @@ pub(crate) fn Stage(
             selected,
         };
         match extent {
-            Extent::Whole => {
+            StageExtent::Whole => {
                 rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| parts(scene, view, breach))
             }
-            Extent::Store => store::card(scene),
-            Extent::Flow => flow::view(scene),
+            StageExtent::Store => store::card(scene),
+            StageExtent::Flow => flow::view(scene),
         }
     };
     view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any()
 }
 
-fn parts(scene: Scene, view: View, breach: Option<(Promise, u64)>) -> AnyView {
+fn parts(scene: StageContext, view: StageView, breach: Option<(Promise, u64)>) -> AnyView {
     let replicas = match view {
-        View::Code => cards(scene),
-        View::Machine => fleet::view(scene),
+        StageView::Code => cards(scene),
+        StageView::Machine => fleet::view(scene),
     };
     let books = match scene.cast() {
-        Cast::Jobs => (store::done_marks(scene), bank::bank(scene, view), bank::audit(scene, None)).into_any(),
-        Cast::Application => bank::bank(scene, view),
-        Cast::Calls => bank::promise(scene, breach),
+        WorkloadKind::Jobs => (store::done_marks(scene), bank::bank(scene, view), bank::audit(scene, None)).into_any(),
+        WorkloadKind::Application => bank::bank(scene, view),
+        WorkloadKind::Calls => bank::promise(scene, breach),
     };
     let others = move |is_shown: bool| is_shown.then(|| others::row(scene)).into_any();
     view! {
@@ -148,14 +148,14 @@ fn parts(scene: Scene, view: View, breach: Option<(Promise, u64)>) -> AnyView {
             {replicas}
             {store::card(scene)}
             {books}
-            {rebuilt(move || view == View::Code && scene.is_crowded.get(), others)}
+            {rebuilt(move || view == StageView::Code && scene.is_crowded.get(), others)}
         </div>
     }
     .into_any()
 }
 
 /// The cards of two replicas with their wires, and the listing that they share on a narrow stage.
-fn cards(scene: Scene) -> AnyView {
+fn cards(scene: StageContext) -> AnyView {
     let seat = move |side: usize| {
         let draw = move |name: Option<String>| {
             let Some(one) = name.map(|name| scene.replica(name)) else { return ().into_any() };
@@ -167,7 +167,7 @@ fn cards(scene: Scene) -> AnyView {
         };
         rebuilt(move || scene.seats.read().get(side).cloned(), draw)
     };
-    let shared = (scene.cast() == Cast::Jobs).then(|| {
+    let shared = (scene.cast() == WorkloadKind::Jobs).then(|| {
         let listing = rebuilt(move || scene.seats.get(), move |names| listing::listing(scene, names));
         view! { <div class="st-card st-shared">{listing}</div> }
     });
@@ -175,37 +175,37 @@ fn cards(scene: Scene) -> AnyView {
 }
 
 /// The classes by which the style sheets place the parts.
-fn layout(scene: Scene, view: View) -> String {
+fn layout(scene: StageContext, view: StageView) -> String {
     let store = scene.scenery.read_value().store;
     let motion = scene.player.motion.get();
     classes(
-        if view == View::Code { "st of-code" } else { "st of-machine" },
+        if view == StageView::Code { "st of-code" } else { "st of-machine" },
         [
             ("no-lock", store == StoreKind::Catalog),
             ("quorum", matches!(store, StoreKind::Nodes(_))),
             ("crowded", scene.is_crowded.get()),
-            ("jumped", motion == Motion::Jumped),
-            ("leaving", motion == Motion::Leaving),
+            ("jumped", motion == StepMotion::Jumped),
+            ("leaving", motion == StepMotion::Leaving),
         ],
     )
 }
 
 /// The foot of a card, if the page has controls for it.
-pub(super) fn foot<T: 'static>(slot: Slot<T>, part: T) -> AnyView {
+pub(super) fn foot<T: 'static>(slot: ControlSlot<T>, part: T) -> AnyView {
     slot.map(|slot| view! { <div class="st-foot">{slot.run(part)}</div> }).into_any()
 }
 
-impl Scene {
-    pub(super) fn is_looked_at(self, part: Part) -> bool {
+impl StageContext {
+    pub(super) fn is_looked_at(self, part: StageElement) -> bool {
         self.look.get() == Some(part)
     }
 
-    pub(super) fn cast(self) -> Cast {
+    pub(super) fn cast(self) -> WorkloadKind {
         self.scenery.read_value().cast
     }
 
-    pub(super) fn replica(self, name: String) -> Memo<Replica> {
-        let absent = Replica { name, ..Replica::default() };
+    pub(super) fn replica(self, name: String) -> Memo<ReplicaSnapshot> {
+        let absent = ReplicaSnapshot { name, ..ReplicaSnapshot::default() };
         memo(move || self.frame.read().replica(&absent.name).unwrap_or(&absent).clone())
     }
 

@@ -2,10 +2,10 @@
 
 use domain::machine::TaskState;
 use domain::strategy::Anchor;
-use film::{Health, Line, Replica, Scenery, seconds};
+use film::{Health, ListingLine, ReplicaSnapshot, StageConfig, seconds};
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use super::marks::{classes, colour, short_badge};
 use crate::ui::icons::Icon;
 use crate::ui::{client, highlight, memo, reactive};
@@ -21,10 +21,10 @@ const CLEAN_UP: &str = "  ↳ on timeout: cleanUp(JOB, me);";
 pub(crate) struct AddedCode(pub Memo<Vec<String>>);
 
 /// The listing with the markers of these replicas. If there are several, each marker is its replica's letter.
-pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
+pub(super) fn listing(scene: StageContext, names: Vec<String>) -> AnyView {
     let scenery = scene.scenery.read_value().of_replica(names.first().map_or("", String::as_str)).clone();
     let lines = scenery.lines.clone();
-    let scene = Scene { scenery: StoredValue::new(scenery), ..scene };
+    let scene = StageContext { scenery: StoredValue::new(scenery), ..scene };
     let names = StoredValue::new(names);
     // A card has little room, so a closing brace gets a low line without a number.
     let mut number = 0;
@@ -56,19 +56,20 @@ pub(super) fn listing(scene: Scene, names: Vec<String>) -> AnyView {
 }
 
 fn line(
-    scene: Scene,
+    scene: StageContext,
     names: StoredValue<Vec<String>>,
     index: usize,
     number: usize,
-    Line { anchor, text }: Line,
+    ListingLine { anchor, text }: ListingLine,
 ) -> AnyView {
     let is_shared = names.read_value().len() > 1;
     let added = use_context::<AddedCode>().map(|added| added.0.get_untracked()).unwrap_or_default();
     let is_added = added.iter().any(|code| text.contains(code));
-    let is_own = move |replica: &&Replica| names.read_value().contains(&replica.name);
+    let is_own = move |replica: &&ReplicaSnapshot| names.read_value().contains(&replica.name);
     let here = memo(move || {
         let frame = scene.frame.read();
-        let is_here = |replica: &&Replica| scene.scenery.with_value(|all| marked_line(all, replica)) == Some(index);
+        let is_here =
+            |replica: &&ReplicaSnapshot| scene.scenery.with_value(|all| marked_line(all, replica)) == Some(index);
         frame
             .replicas
             .iter()
@@ -128,7 +129,7 @@ fn line(
 }
 
 /// The index of the line that the replica runs next. `None` if its method has returned, and it plans no retry.
-fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize> {
+fn marked_line(scenery: &StageConfig, replica: &ReplicaSnapshot) -> Option<usize> {
     if replica.state().is_final() {
         return replica.plans_retry.then(|| scenery.line_of(Anchor::Look));
     }
@@ -136,7 +137,7 @@ fn marked_line(scenery: &Scenery, replica: &Replica) -> Option<usize> {
 }
 
 /// The result beside a line, and whether it is a check that has grown old during a pause.
-fn note(replica: &Replica, anchor: Anchor, now_ms: i64) -> Option<(String, bool)> {
+fn note(replica: &ReplicaSnapshot, anchor: Anchor, now_ms: i64) -> Option<(String, bool)> {
     if anchor == Anchor::Skip && replica.plans_retry && !replica.shown_path().contains(&TaskState::Running) {
         return Some(("will retry".to_owned(), false));
     }
@@ -156,17 +157,20 @@ mod tests {
     fn the_line_for_a_taken_lock_has_no_note_after_a_lost_lease() {
         use TaskState::{Acquiring, Lost, Releasing, Running, Skipped};
         for (path, has_note) in [(vec![Acquiring, Skipped], true), (vec![Acquiring, Running, Releasing, Lost], false)] {
-            let replica = Replica { path, plans_retry: true, ..Replica::default() };
+            let replica = ReplicaSnapshot { path, plans_retry: true, ..ReplicaSnapshot::default() };
             assert_eq!(note(&replica, Anchor::Skip, 0).is_some(), has_note);
         }
     }
 
     #[test]
     fn a_check_stays_old_after_its_replica_has_woken_up() {
-        let checked =
-            Replica { notes: vec![(Anchor::Check, "true".to_owned())], checked_ms: Some(0), ..Replica::default() };
-        let paused = Replica { health: Health::Paused { since_ms: 5 }, ..checked.clone() };
-        let awake = Replica { paused_ms: Some(600_000), ..checked.clone() };
+        let checked = ReplicaSnapshot {
+            notes: vec![(Anchor::Check, "true".to_owned())],
+            checked_ms: Some(0),
+            ..ReplicaSnapshot::default()
+        };
+        let paused = ReplicaSnapshot { health: Health::Paused { since_ms: 5 }, ..checked.clone() };
+        let awake = ReplicaSnapshot { paused_ms: Some(600_000), ..checked.clone() };
         let texts = [checked, paused, awake].map(|replica| note(&replica, Anchor::Check, 600_005).unwrap().0);
         assert_eq!(texts, ["true", "true, 10 min ago", "true, 10 min ago"]);
     }

@@ -1,9 +1,9 @@
 //! Badges and labels that several parts of the stage use. Colour always comes with a letter or a word.
 
-use film::RunResult;
+use film::SceneResult;
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use crate::ui::icons::Icon;
 use crate::ui::{hue, outcome};
 
@@ -17,7 +17,7 @@ pub(crate) fn badge(replica: &str) -> AnyView {
 }
 
 /// A badge for a place that has no room for a long name.
-pub(super) fn short_badge(scene: Scene, replica: &str) -> AnyView {
+pub(super) fn short_badge(scene: StageContext, replica: &str) -> AnyView {
     badge_with(replica, scene.short_name(replica))
 }
 
@@ -30,7 +30,7 @@ pub(crate) fn alarm(text: &str) -> AnyView {
     view! { <span class="st-alarm"><Icon name="oct" />{text.to_owned()}</span> }.into_any()
 }
 
-pub(crate) fn verdict(result: &RunResult) -> AnyView {
+pub(crate) fn verdict(result: &SceneResult) -> AnyView {
     if let Some(summary) = &result.outcome {
         return outcome::summary(summary);
     }

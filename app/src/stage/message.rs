@@ -2,7 +2,7 @@
 //! outlined.
 
 use domain::event::CommandName;
-use film::{Fate, Message, Verb};
+use film::{KeepReason, MessageVerb, WireMessage};
 use leptos::prelude::*;
 
 use super::marks::classes;
@@ -12,9 +12,9 @@ use crate::ui::icons::Icon;
 pub(super) struct Pill {
     /// Changes whenever a new message sets off.
     pub seq: u64,
-    pub message: Message,
+    pub message: WireMessage,
     /// `None` while the message is on its way.
-    pub fate: Option<Fate>,
+    pub fate: Option<KeepReason>,
     pub has_grant: bool,
 }
 
@@ -26,10 +26,10 @@ impl Pill {
             (None, None) if is_stuck => ("stuck", Some("stuck")),
             (None, Some(_)) if is_stuck => ("stuck", Some("reply stuck")),
             (None, _) => ("moving", None),
-            (Some(Fate::Decisive), _) => ("refused", None),
-            (Some(Fate::Late), _) => ("late", Some("arrived too late")),
-            (Some(Fate::Lost), None) => ("lost", Some("request lost")),
-            (Some(Fate::Lost), Some(_)) => ("lost", Some("reply lost")),
+            (Some(KeepReason::Decisive), _) => ("refused", None),
+            (Some(KeepReason::Late), _) => ("late", Some("arrived too late")),
+            (Some(KeepReason::Lost), None) => ("lost", Some("request lost")),
+            (Some(KeepReason::Lost), Some(_)) => ("lost", Some("reply lost")),
         };
         let purpose = purpose(message, self.has_grant);
         // The store's card has the text of a lock's command.
@@ -47,23 +47,23 @@ impl Pill {
     }
 }
 
-pub(super) fn purpose(message: &Message, has_grant: bool) -> &'static str {
+pub(super) fn purpose(message: &WireMessage, has_grant: bool) -> &'static str {
     message.verb.map_or("", |verb| verb.purpose(has_grant))
 }
 
-pub(super) fn reply(message: &Message) -> Option<AnyView> {
+pub(super) fn reply(message: &WireMessage) -> Option<AnyView> {
     let reply = message.reply.clone()?;
     // A script answers with a bare number.
     let meaning = match (message.verb, reply.as_str()) {
-        (Some(Verb::Release | Verb::Upkeep(CommandName::Renew)), "1") => Some(" (done)"),
-        (Some(Verb::Release | Verb::Upkeep(CommandName::Renew)), "0") => Some(" (not mine)"),
+        (Some(MessageVerb::Release | MessageVerb::Upkeep(CommandName::Renew)), "1") => Some(" (done)"),
+        (Some(MessageVerb::Release | MessageVerb::Upkeep(CommandName::Renew)), "0") => Some(" (not mine)"),
         _ => None,
     };
     Some(view! { <samp><Icon name="arrow" />{reply}<span>{meaning}</span></samp> }.into_any())
 }
 
 /// Folds the messages to several nodes into one, with a reply such as `OK ×3, nil ×2`.
-pub(super) fn as_one(messages: &[&Message]) -> Option<Message> {
+pub(super) fn as_one(messages: &[&WireMessage]) -> Option<WireMessage> {
     let first = *messages.first()?;
     let mut replies: Vec<&str> = messages.iter().filter_map(|one| one.reply.as_deref()).collect();
     replies.sort_unstable();
@@ -76,7 +76,7 @@ pub(super) fn as_one(messages: &[&Message]) -> Option<Message> {
         }
         _ => replies.chunk_by(PartialEq::eq).map(counted).collect::<Vec<_>>().join(", "),
     };
-    Some(Message { reply: Some(reply), ..first.clone() })
+    Some(WireMessage { reply: Some(reply), ..first.clone() })
 }
 
 #[cfg(test)]
@@ -88,7 +88,7 @@ mod tests {
     #[test]
     fn the_replies_of_several_nodes_are_counted_in_words() {
         let folded = |replies: [&str; 3]| {
-            let messages = replies.map(|reply| Message {
+            let messages = replies.map(|reply| WireMessage {
                 replica: "A".to_owned(),
                 to: Endpoint::Redis(1),
                 verb: None,

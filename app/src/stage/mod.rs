@@ -42,7 +42,7 @@ mod store;
 mod view;
 mod wires;
 
-pub(crate) use layout::{Extent, Slots, Stage, WireTo};
+pub(crate) use layout::{ControlSlots, Stage, StageExtent, WireTo};
 pub(crate) use listing::AddedCode;
-pub use view::View;
+pub use view::StageView;
 pub(crate) use view::{MachineKind, ViewChoice};

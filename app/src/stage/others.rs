@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use super::marks::{badge, classes};
 use super::replica::standing;
 use crate::ui::icons::Icon;
@@ -14,7 +14,7 @@ use crate::ui::{memo, reactive, rebuilt};
 /// More replicas than this do not fit side by side.
 const MAX_UNGROUPED: usize = 9;
 
-pub(super) fn row(scene: Scene) -> AnyView {
+pub(super) fn row(scene: StageContext) -> AnyView {
     let names = memo(move || {
         let seats = scene.seats.get();
         scene.names().into_iter().filter(|name| !seats.contains(name)).collect::<Vec<_>>()
@@ -37,7 +37,7 @@ pub(super) fn row(scene: Scene) -> AnyView {
     .into_any()
 }
 
-fn compact(scene: Scene, name: String) -> AnyView {
+fn compact(scene: StageContext, name: String) -> AnyView {
     let replica = scene.replica(name.clone());
     let state = memo(move || match standing(&replica.read(), &scene.frame.read(), scene.cast()) {
         (None, _) if replica.read().paused_ms.is_some() && replica.read().state().is_final() => {
@@ -54,7 +54,7 @@ fn compact(scene: Scene, name: String) -> AnyView {
     view! { <div class=class data-replica=name>{button}{menu}</div> }.into_any()
 }
 
-fn groups(scene: Scene, names: Memo<Vec<String>>) -> AnyView {
+fn groups(scene: StageContext, names: Memo<Vec<String>>) -> AnyView {
     let groups = memo(move || {
         let names = names.get();
         let frame = scene.frame.read();
@@ -77,7 +77,7 @@ fn groups(scene: Scene, names: Memo<Vec<String>>) -> AnyView {
     view! { <Keyed each=move || groups.get().into_keys() key=|word| *word children=group /> }.into_any()
 }
 
-fn pin_button(scene: Scene, name: String, words: AnyView) -> AnyView {
+fn pin_button(scene: StageContext, name: String, words: AnyView) -> AnyView {
     let title = format!("Show {name} on a card");
     let letter = badge(&name);
     let pin = move |_| scene.give_card(name.clone());

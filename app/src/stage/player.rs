@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use film::{Frame, Show};
+use film::{Animation, Frame};
 use leptos::prelude::*;
 
 use crate::ui::client::performance_ms;
@@ -31,7 +31,7 @@ pub(crate) fn cut_ms(caption: &str) -> f64 {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Pace {
+pub(crate) enum PlayMode {
     Paused,
     Reading,
     Quick,
@@ -45,7 +45,7 @@ pub(crate) enum Pace {
 
 /// How the current cut is animated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Motion {
+pub(crate) enum StepMotion {
     /// It was reached out of order, so nothing moves.
     Jumped,
     Arrived,
@@ -54,24 +54,24 @@ pub(crate) enum Motion {
 
 #[derive(Clone, Copy)]
 pub(crate) struct Player {
-    pub show: RwSignal<Show>,
+    pub show: RwSignal<Animation>,
     /// The index of the cut that is shown.
     pub at: RwSignal<usize>,
     /// The highest index that has been shown.
     furthest: RwSignal<usize>,
-    pub pace: RwSignal<Pace>,
-    pub motion: RwSignal<Motion>,
+    pub pace: RwSignal<PlayMode>,
+    pub motion: RwSignal<StepMotion>,
 }
 
 impl Player {
     /// Starts at the last cut, so that a page is complete without scripts, and a reload loses nothing.
-    pub(crate) fn new(show: Show, pace: Pace) -> Player {
+    pub(crate) fn new(show: Animation, pace: PlayMode) -> Player {
         Player {
             at: RwSignal::new(show.last_cut()),
             furthest: RwSignal::new(show.last_cut()),
             show: RwSignal::new(show),
             pace: RwSignal::new(pace),
-            motion: RwSignal::new(Motion::Jumped),
+            motion: RwSignal::new(StepMotion::Jumped),
         }
     }
 
@@ -97,22 +97,23 @@ impl Player {
     }
 
     /// Takes a longer or shorter version of the same show, and stays at its place.
-    pub(crate) fn update(self, show: Show) {
+    pub(crate) fn update(self, show: Animation) {
         if *self.show.read_untracked() != show {
             let next = self.at.get_untracked() + 1;
-            let was_waiting = untrack(|| self.pace.get() == Pace::Live && self.is_at_end()) && next <= show.last_cut();
+            let was_waiting =
+                untrack(|| self.pace.get() == PlayMode::Live && self.is_at_end()) && next <= show.last_cut();
             self.at.update(|at| *at = show.last_cut().min(*at));
             self.furthest.update(|at| *at = show.last_cut().min(*at));
             self.show.set(show);
             if was_waiting {
                 self.jump(next);
-                self.motion.set(Motion::Arrived);
+                self.motion.set(StepMotion::Arrived);
             }
         }
     }
 
     /// Plays from the first cut.
-    pub(crate) fn rewind(self, pace: Pace) {
+    pub(crate) fn rewind(self, pace: PlayMode) {
         self.furthest.set(0);
         self.jump(0);
         self.pace.set(pace);
@@ -122,9 +123,9 @@ impl Player {
     pub(crate) fn seek(self, cut: usize) {
         let is_next = cut.checked_sub(1) == Some(self.at.get_untracked());
         self.jump(cut);
-        self.pace.set(Pace::Paused);
+        self.pace.set(PlayMode::Paused);
         if is_next {
-            self.motion.set(Motion::Arrived);
+            self.motion.set(StepMotion::Arrived);
         }
     }
 
@@ -136,7 +137,7 @@ impl Player {
     /// Goes to a cut, and keeps the pace.
     pub(crate) fn jump(self, cut: usize) {
         let cut = cut.min(untrack(|| self.last()));
-        self.motion.set(Motion::Jumped);
+        self.motion.set(StepMotion::Jumped);
         self.at.set(cut);
         self.furthest.update(|furthest| *furthest = cut.max(*furthest));
     }
@@ -147,9 +148,9 @@ impl Player {
         let tick = move || {
             let (now_ms, at) = (performance_ms(), self.at.get());
             // Nothing plays in a hidden tab, because a result counts only once the learner has seen it.
-            if shown.get().0 != at || self.pace.get() == Pace::Paused || document().hidden() {
+            if shown.get().0 != at || self.pace.get() == PlayMode::Paused || document().hidden() {
                 shown.set((at, now_ms));
-            } else if self.is_at_end() && self.pace.get() != Pace::Looping {
+            } else if self.is_at_end() && self.pace.get() != PlayMode::Looping {
                 // When the next cut arrives, the messages of this one still get the time to finish their trip.
                 shown.set((at, shown.get().1.max(now_ms - self.cut_ms() + LEAVING_MS)));
             } else {
@@ -163,17 +164,17 @@ impl Player {
 
     fn cut_ms(self) -> f64 {
         match self.pace.get() {
-            Pace::Quick => QUICK_CUT_MS,
-            Pace::Live => BACKLOG_MS / (self.last().saturating_sub(self.at.get()) as f64).max(1.5),
+            PlayMode::Quick => QUICK_CUT_MS,
+            PlayMode::Live => BACKLOG_MS / (self.last().saturating_sub(self.at.get()) as f64).max(1.5),
             _ => cut_ms(&self.caption()),
         }
     }
 
     /// Moves on if the current cut has been shown for long enough.
     fn play(self, shown_ms: f64) {
-        if self.pace.get() == Pace::Skipping {
+        if self.pace.get() == PlayMode::Skipping {
             self.jump(self.last());
-        } else if self.pace.get() == Pace::Live && self.last() > self.at.get() + MAX_BACKLOG {
+        } else if self.pace.get() == PlayMode::Live && self.last() > self.at.get() + MAX_BACKLOG {
             self.jump(self.last() - MAX_BACKLOG);
         } else if self.is_at_end() {
             if shown_ms >= LOOP_REST_MS {
@@ -181,21 +182,21 @@ impl Player {
             }
         } else if shown_ms >= self.cut_ms() {
             self.jump(self.at.get() + 1);
-            self.motion.set(Motion::Arrived);
+            self.motion.set(StepMotion::Arrived);
         } else if shown_ms >= self.cut_ms() - LEAVING_MS
-            && self.motion.get() != Motion::Leaving
-            && self.pace.get() != Pace::Live
+            && self.motion.get() != StepMotion::Leaving
+            && self.pace.get() != PlayMode::Live
         {
-            self.motion.set(Motion::Leaving);
+            self.motion.set(StepMotion::Leaving);
         }
     }
 
     /// Pauses, or plays on. After the last cut of a show that is complete, plays it again.
-    pub(crate) fn toggle(self, pace: Pace, is_complete: bool) {
-        if untrack(|| self.is_at_end()) && is_complete && pace != Pace::Looping {
+    pub(crate) fn toggle(self, pace: PlayMode, is_complete: bool) {
+        if untrack(|| self.is_at_end()) && is_complete && pace != PlayMode::Looping {
             self.jump(0);
             self.pace.set(pace);
-        } else if self.pace.get_untracked() == Pace::Paused {
+        } else if self.pace.get_untracked() == PlayMode::Paused {
             self.pace.set(pace);
         } else {
             self.seek(self.at.get_untracked());

@@ -7,7 +7,7 @@ use std::time::Duration;
 use leptos::prelude::*;
 use serde::de::DeserializeOwned;
 
-use crate::ui::client::http::{self, Body, Fields, Notice};
+use crate::ui::client::http::{self, Fields, Notice, RequestBody};
 use crate::ui::client::performance_ms;
 use crate::ui::{memo, reactive};
 
@@ -124,7 +124,7 @@ impl<T: DeserializeOwned> Remote<T> {
         self.sent.set(Some(form.clone()));
         self.forms.update_value(|count| *count += 1);
         leptos::task::spawn_local(async move {
-            let answer = http::json("POST", &self.form_path(), Body::Form(&form)).await;
+            let answer = http::json("POST", &self.form_path(), RequestBody::Form(&form)).await;
             let error = answer.map(|data| self.receive(data, form)).err();
             if error.is_some() {
                 // The learner may have changed the data in another tab.
@@ -149,7 +149,7 @@ impl<T: DeserializeOwned> Remote<T> {
         self.is_refreshing.set_value(true);
         let forms = self.forms.get_value();
         leptos::task::spawn_local(async move {
-            let answer = http::json("GET", &self.paths.get_value().1, Body::Empty).await;
+            let answer = http::json("GET", &self.paths.get_value().1, RequestBody::Empty).await;
             if answer.is_ok() && self.is_offline.get_untracked() {
                 self.error.set(None);
             }

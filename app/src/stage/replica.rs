@@ -2,13 +2,16 @@
 
 use domain::event::Fault;
 use domain::machine::TaskState;
-use film::{Cast, Frame, Health, Part, Replica, Scenery, exact_span, pause_span, seconds, time_of_day};
+use film::{
+    Frame, Health, ReplicaSnapshot, StageConfig, StageElement, WorkloadKind, exact_span, pause_span, seconds,
+    time_of_day,
+};
 use leptos::prelude::*;
 
-use super::layout::{Scene, foot};
-use super::machine::{self, Machine};
+use super::layout::{StageContext, foot};
+use super::machine::{self, MachineDefinition};
 use super::marks::{alarm, badge, classes, colour};
-use super::{View, journal, listing};
+use super::{StageView, journal, listing};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
@@ -16,19 +19,19 @@ use crate::ui::{memo, reactive};
 const MAX_REPEATED_NAME: usize = 3;
 
 /// `place` is a class, and `button` stands at the end of the header.
-pub(super) fn card(scene: Scene, place: &str, replica: Memo<Replica>, button: AnyView) -> AnyView {
+pub(super) fn card(scene: StageContext, place: &str, replica: Memo<ReplicaSnapshot>, button: AnyView) -> AnyView {
     let name = replica.read_untracked().name.clone();
     let index = scene.scenery.read_value().replicas.iter().position(|other| *other == name);
     let base = format!("st-card st-replica {place} {}", colour(&name));
     let class = move || {
         let replica = replica.read();
-        let is_looked_at = index.is_some_and(|index| scene.is_looked_at(Part::Replica(index)));
+        let is_looked_at = index.is_some_and(|index| scene.is_looked_at(StageElement::Replica(index)));
         classes(&base, [("paused", replica.is_paused()), ("crashed", !replica.is_alive()), ("look", is_looked_at)])
     };
     let body = match scene.cast() {
-        Cast::Jobs => listing::listing(scene, vec![name.clone()]),
-        Cast::Application => journal::application(scene, replica),
-        Cast::Calls => journal::calls(scene, replica),
+        WorkloadKind::Jobs => listing::listing(scene, vec![name.clone()]),
+        WorkloadKind::Application => journal::application(scene, replica),
+        WorkloadKind::Calls => journal::calls(scene, replica),
     };
     let condition = move || condition(&replica.read(), &scene.frame.read(), &scene.scenery.read_value());
     view! {
@@ -43,20 +46,20 @@ pub(super) fn card(scene: Scene, place: &str, replica: Memo<Replica>, button: An
             </header>
             {body}
             {foot(scene.slots.replica, name.clone())}
-            {(scene.cast() == Cast::Jobs && scene.view.shown.get() == View::Code).then(|| task(scene, replica))}
+            {(scene.cast() == WorkloadKind::Jobs && scene.view.shown.get() == StageView::Code).then(|| task(scene, replica))}
         </div>
     }
     .into_any()
 }
 
-fn task(scene: Scene, replica: Memo<Replica>) -> AnyView {
+fn task(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let scenery = StoredValue::new(scene.scenery.read_value().of_replica(&replica.read_untracked().name).clone());
-    let machine = memo(move || Machine::of_replicas(None, &scenery.read_value(), &scene.frame.read()));
+    let machine = memo(move || MachineDefinition::of_replicas(None, &scenery.read_value(), &scene.frame.read()));
     let marker = memo(move || machine.read().marker(None, &scenery.read_value(), &scene.frame.read(), &replica.read()));
     machine::small(scene, "Task state", machine, marker)
 }
 
-pub(super) fn pin(scene: Scene, replica: Memo<Replica>) -> AnyView {
+pub(super) fn pin(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let name = replica.get_untracked().name;
     let label = format!("Keep {name} on a card");
     let own = name.clone();
@@ -75,22 +78,26 @@ pub(super) fn pin(scene: Scene, replica: Memo<Replica>) -> AnyView {
 }
 
 /// What a replica is doing, in a word or two. A fault also has an icon.
-pub(super) fn standing(replica: &Replica, frame: &Frame, cast: Cast) -> (Option<&'static str>, &'static str) {
+pub(super) fn standing(
+    replica: &ReplicaSnapshot,
+    frame: &Frame,
+    cast: WorkloadKind,
+) -> (Option<&'static str>, &'static str) {
     let is_cut = |fault: &Fault| matches!(fault, Fault::Cut { replica: of, .. } if *of == replica.name);
     match (replica.health, cast) {
         (Health::Paused { .. }, _) => (Some("snow"), "Paused"),
         (Health::Crashed, _) => (Some("power"), "Crashed"),
         (Health::Exited, _) => (Some("power"), "Shut down"),
         _ if frame.faults.iter().any(is_cut) => (Some("cut"), "Cut off"),
-        (_, Cast::Jobs) => (None, shown_state(replica).name()),
-        (_, Cast::Application) if replica.is_running => (None, "Running"),
-        (_, Cast::Calls) if replica.has_grant => (None, "Got the lock"),
-        (_, Cast::Application) => (None, "Idle"),
-        (_, Cast::Calls) => (None, "Not holding"),
+        (_, WorkloadKind::Jobs) => (None, shown_state(replica).name()),
+        (_, WorkloadKind::Application) if replica.is_running => (None, "Running"),
+        (_, WorkloadKind::Calls) if replica.has_grant => (None, "Got the lock"),
+        (_, WorkloadKind::Application) => (None, "Idle"),
+        (_, WorkloadKind::Calls) => (None, "Not holding"),
     }
 }
 
-fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
+fn condition(replica: &ReplicaSnapshot, frame: &Frame, scenery: &StageConfig) -> AnyView {
     let (_, word) = standing(replica, frame, scenery.cast);
     let remark = match (replica.health, replica.restarted_ms) {
         (Health::Paused { since_ms }, _) => return paused(frame.time_ms.saturating_sub(since_ms)),
@@ -102,9 +109,11 @@ fn condition(replica: &Replica, frame: &Frame, scenery: &Scenery) -> AnyView {
         }
         _ if replica.is_draining => Some("Asked to shut down".to_owned()),
         _ if replica.plans_retry && replica.shown_path().contains(&TaskState::Running) => Some("Will retry".to_owned()),
-        (_, Some(ms)) if scenery.cast != Cast::Calls => Some(format!("Started again at {}", &time_of_day(ms)[..8])),
+        (_, Some(ms)) if scenery.cast != WorkloadKind::Calls => {
+            Some(format!("Started again at {}", &time_of_day(ms)[..8]))
+        }
         // A job's card has its machine.
-        _ => (scenery.cast != Cast::Jobs).then(|| word.to_owned()),
+        _ => (scenery.cast != WorkloadKind::Jobs).then(|| word.to_owned()),
     };
     remark.into_any()
 }
@@ -117,13 +126,13 @@ fn paused(for_ms: i64) -> AnyView {
     view! { <span class="st-chip solid"><Icon name="snow" /><span>{text}</span></span> }.into_any()
 }
 
-fn earlier_pause(replica: &Replica) -> Option<AnyView> {
+fn earlier_pause(replica: &ReplicaSnapshot) -> Option<AnyView> {
     let ms = replica.paused_ms.filter(|_| replica.health == Health::Up)?;
     let length = (ms >= listing::OLD_CHECK_MS).then(|| format!(" {}", pause_span(ms.unsigned_abs())));
     Some(view! { <span class="st-chip st-thawed"><Icon name="snow" /><span>"Was paused"<span class="st-long">{length}</span></span></span> }.into_any())
 }
 
-fn clock_shift(replica: &Replica, frame: &Frame) -> Option<AnyView> {
+fn clock_shift(replica: &ReplicaSnapshot, frame: &Frame) -> Option<AnyView> {
     frame.faults.iter().filter(|fault| fault.replica() == Some(replica.name.as_str())).find_map(|fault| {
         let Fault::Clock { shift_ms, .. } = fault else { return None };
         let text = format!("{}{}", if *shift_ms < 0 { "−" } else { "+" }, exact_span(shift_ms.unsigned_abs()));
@@ -135,7 +144,7 @@ fn clock_shift(replica: &Replica, frame: &Frame) -> Option<AnyView> {
 }
 
 /// A job without a lock has nothing to release.
-fn shown_state(replica: &Replica) -> TaskState {
+fn shown_state(replica: &ReplicaSnapshot) -> TaskState {
     match replica.shown_path().pop().unwrap_or_default() {
         TaskState::Releasing if !replica.path.contains(&TaskState::Acquiring) => TaskState::Running,
         state => state,

@@ -1,13 +1,13 @@
 //! One run that the server plays for a page, and how far it has got.
 
-use film::Show;
+use film::Animation;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Screening {
+pub struct WatchedRun {
     /// The run's id. Empty if there is no run yet.
     pub run: String,
-    pub show: Show,
+    pub show: Animation,
     pub status: RunStatus,
 }
 

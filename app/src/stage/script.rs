@@ -1,15 +1,16 @@
 //! The learner's own script and its reply. They cover the replica's listing while that script is on its way.
 
-use film::{Change, ScriptCall, Verb};
+use film::{FrameChange, LearnerScriptCall, MessageVerb};
 use leptos::prelude::*;
 
-use super::layout::Scene;
+use super::layout::StageContext;
 use crate::ui::{highlight, memo, reactive};
 
-pub(super) fn script(scene: Scene, names: StoredValue<Vec<String>>) -> AnyView {
+pub(super) fn script(scene: StageContext, names: StoredValue<Vec<String>>) -> AnyView {
     let call = memo(move || {
         let frame = scene.frame.read();
-        if !matches!(frame.change, Change::Sent(verb) | Change::Replied(verb, _) if verb != Verb::Pay) {
+        if !matches!(frame.change, FrameChange::Sent(verb) | FrameChange::Replied(verb, _) if verb != MessageVerb::Pay)
+        {
             return None;
         }
         let is_meant = |name: &String| names.read_value().contains(name) && frame.who.contains(name);
@@ -18,7 +19,7 @@ pub(super) fn script(scene: Scene, names: StoredValue<Vec<String>>) -> AnyView {
     reactive(move || call.get().map(card))
 }
 
-fn card(ScriptCall { name, text, reply }: ScriptCall) -> AnyView {
+fn card(LearnerScriptCall { name, text, reply }: LearnerScriptCall) -> AnyView {
     let mut code = String::new();
     for (number, (line, html)) in (1..).zip(text.lines().zip(highlight::html("lua", &text).lines())) {
         // The starter's comments would take the room of the code.

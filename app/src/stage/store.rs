@@ -5,22 +5,23 @@ use domain::ids::Endpoint;
 use domain::machine::LockState;
 use domain::strategy::Anchor;
 use film::{
-    Answer, Cast, Change, ClaimState, Frame, Node, Part, Scenery, StoreKind, Tenant, Verb, seconds, time_of_day,
+    ClaimState, Frame, FrameChange, LockHolder, MessageAnswer, MessageVerb, NodeSnapshot, StageConfig, StageElement,
+    StoreKind, WorkloadKind, seconds, time_of_day,
 };
 use leptos::prelude::*;
 
-use super::layout::{Scene, foot};
-use super::machine::{self, Machine, Marker};
+use super::layout::{StageContext, foot};
+use super::machine::{self, MachineDefinition, Marker};
 use super::marks::{alarm, badge, classes, colour, header};
-use super::{View, command, history};
+use super::{StageView, command, history};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
 /// The class of a column's cells, its heading, and its value.
-type Column = (&'static str, &'static str, AnyView);
+type TableColumn = (&'static str, &'static str, AnyView);
 
-pub(super) fn card(scene: Scene) -> AnyView {
-    let Scenery { store: kind, store_name, stores, cast, .. } = scene.scenery.get_value();
+pub(super) fn card(scene: StageContext) -> AnyView {
+    let StageConfig { store: kind, store_name, stores, cast, .. } = scene.scenery.get_value();
     let remark = |class: &'static str, text: &'static str| view! { <p class=class>{text}</p> }.into_any();
     let data = move || data(scene, kind);
     let body = match kind {
@@ -36,7 +37,7 @@ pub(super) fn card(scene: Scene) -> AnyView {
             view! { <div class="st-nodes">{(1..=count).map(|number| node(scene, number)).collect_view()}</div> }
                 .into_any()
         }
-        StoreKind::Hidden if cast != Cast::Application => {
+        StoreKind::Hidden if cast != WorkloadKind::Application => {
             remark("st-empty", "Aegis sees your lock’s commands, but not who holds it.")
         }
         StoreKind::Hidden if stores.is_empty() => remark("st-empty", "Your application’s replicas share no store."),
@@ -54,25 +55,25 @@ pub(super) fn card(scene: Scene) -> AnyView {
     let class = move || {
         let frame = scene.frame.read();
         let states = [
-            ("look", scene.is_looked_at(Part::Store)),
+            ("look", scene.is_looked_at(StageElement::Store)),
             ("crashed", is_single && frame.is_down(endpoint)),
             ("paused", is_single && frame.is_frozen(endpoint)),
         ];
         classes("st-card st-store", states)
     };
     let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
-    let name = if cast == Cast::Application && stores.is_empty() { "No store" } else { &store_name };
+    let name = if cast == WorkloadKind::Application && stores.is_empty() { "No store" } else { &store_name };
     // In the other view, each node's wires show its vote, and the code tells the runs apart.
     let aside = move || {
         let votes = Some(votes(&scene.frame.read())).filter(|votes| !votes.is_empty());
-        votes.or_else(|| scene.title.get_value()).filter(|_| scene.view.shown.get() == View::Machine)
+        votes.or_else(|| scene.title.get_value()).filter(|_| scene.view.shown.get() == StageView::Machine)
     };
     let past = memo(move || history::line(&scene.scenery.read_value(), &scene.frame.read()));
     view! {
         <div class=class>
             {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(aside)).into_any())}
             {body}
-            {(cast == Cast::Jobs && kind != StoreKind::Catalog).then(|| command::last(scene))}
+            {(cast == WorkloadKind::Jobs && kind != StoreKind::Catalog).then(|| command::last(scene))}
             {reactive(move || past.get().map(|(name, text)| view! { <p class="st-past" data-icon=name><Icon name />{text}</p> }))}
             {(!matches!(kind, StoreKind::Catalog | StoreKind::Hidden)).then(|| lock_state(scene))}
             {foot(scene.slots.store, ())}
@@ -82,7 +83,7 @@ pub(super) fn card(scene: Scene) -> AnyView {
 }
 
 /// The done marks are data of the job, so they have a card of their own, which no fault of the lock's store reaches.
-pub(super) fn done_marks(scene: Scene) -> Option<AnyView> {
+pub(super) fn done_marks(scene: StageContext) -> Option<AnyView> {
     let marks = memo(move || {
         let frame = scene.frame.read();
         frame.store.done_marks.last().map(|(tick, replica)| (frame.tick_name(*tick), replica.clone()))
@@ -107,19 +108,20 @@ fn votes(Frame { store, replicas, .. }: &Frame) -> String {
 }
 
 /// The row or key of the lock, or the job's row in the catalog.
-pub(super) fn data(scene: Scene, kind: StoreKind) -> AnyView {
+pub(super) fn data(scene: StageContext, kind: StoreKind) -> AnyView {
     reactive(move || table(columns(kind, &scene.scenery.read_value(), &scene.frame.read())))
 }
 
-fn table(columns: Vec<Column>) -> AnyView {
-    let cells =
-        |(class, name, value): Column| (view! { <th class=class>{name}</th> }, view! { <td class=class>{value}</td> });
+fn table(columns: Vec<TableColumn>) -> AnyView {
+    let cells = |(class, name, value): TableColumn| {
+        (view! { <th class=class>{name}</th> }, view! { <td class=class>{value}</td> })
+    };
     let (names, values): (Vec<_>, Vec<_>) = columns.into_iter().map(cells).unzip();
     view! { <table class="st-row"><thead><tr>{names}</tr></thead><tbody><tr>{values}</tr></tbody></table> }.into_any()
 }
 
 /// The lock's row, or its key. An expired row keeps its values, and an expired key is gone.
-fn columns(kind: StoreKind, scenery: &Scenery, frame: &Frame) -> Vec<Column> {
+fn columns(kind: StoreKind, scenery: &StageConfig, frame: &Frame) -> Vec<TableColumn> {
     let store = &frame.store;
     let or_else = |word: &'static str, value: Option<AnyView>| {
         value.unwrap_or_else(|| view! { <span class="muted">{word}</span> }.into_any())
@@ -135,7 +137,7 @@ fn columns(kind: StoreKind, scenery: &Scenery, frame: &Frame) -> Vec<Column> {
             return vec![text("name", job), text(heading, Some(scenery.cron.clone()))];
         }
         StoreKind::PlainKey | StoreKind::LeaseKey => {
-            let key = if scenery.cast == Cast::Calls { job } else { job.map(|job| format!("lock:{job}")) };
+            let key = if scenery.cast == WorkloadKind::Calls { job } else { job.map(|job| format!("lock:{job}")) };
             let value = holder.map(|holder| (badge(&holder.replica), format!(" {}", holder.token)).into_any());
             let mut columns = vec![text("Redis key", key), ("", "owner token", or_else("nil", value))];
             columns.extend((kind == StoreKind::LeaseKey && !scenery.is_fenced()).then_some(left));
@@ -145,7 +147,7 @@ fn columns(kind: StoreKind, scenery: &Scenery, frame: &Frame) -> Vec<Column> {
             let token = or_else("null", tenant.map(|tenant| tenant.token.clone().into_any()));
             let mut columns = vec![text("name", job), owner(tenant.map(|tenant| &tenant.replica))];
             columns.extend((!scenery.is_fenced()).then_some(("st-detail", "owner token", token)));
-            columns.push(text("expires_at", tenant.and_then(Tenant::end_ms).map(time_of_day)));
+            columns.push(text("expires_at", tenant.and_then(LockHolder::end_ms).map(time_of_day)));
             columns
         }
         StoreKind::Claim => {
@@ -173,8 +175,8 @@ fn columns(kind: StoreKind, scenery: &Scenery, frame: &Frame) -> Vec<Column> {
     columns
 }
 
-fn lock_state(scene: Scene) -> AnyView {
-    let Scenery { store: kind, has_lease, cast, rules, .. } = scene.scenery.get_value();
+fn lock_state(scene: StageContext) -> AnyView {
+    let StageConfig { store: kind, has_lease, cast, rules, .. } = scene.scenery.get_value();
     let marker = memo(move || {
         let Frame { store, change, .. } = &*scene.frame.read();
         let mut replica = store.tenant.as_ref().map(|tenant| tenant.replica.clone());
@@ -189,44 +191,47 @@ fn lock_state(scene: Scene) -> AnyView {
                 .collect();
         }
         path.dedup();
-        if *change == Change::Replied(Verb::Upkeep(CommandName::Renew), Answer::Yes) {
+        if *change == FrameChange::Replied(MessageVerb::Upkeep(CommandName::Renew), MessageAnswer::Yes) {
             path.extend(path.last().copied());
         }
         Marker { replica: replica.unwrap_or_default(), path, has_looped: store.was_renewed, ..Marker::default() }
     });
-    let has_lease = has_lease && (kind != StoreKind::PlainKey || cast == Cast::Calls);
+    let has_lease = has_lease && (kind != StoreKind::PlainKey || cast == WorkloadKind::Calls);
     let machine = memo(move || match kind {
-        StoreKind::Claim => Machine::of_claim(),
-        _ => Machine::of_lock(has_lease || marker.read().path.contains(&LockState::Expired.name()), rules.renews),
+        StoreKind::Claim => MachineDefinition::of_claim(),
+        _ => MachineDefinition::of_lock(
+            has_lease || marker.read().path.contains(&LockState::Expired.name()),
+            rules.renews,
+        ),
     });
     machine::small(scene, if kind == StoreKind::Claim { "Claim state" } else { "Lock state" }, machine, marker)
 }
 
-fn node(scene: Scene, number: u8) -> AnyView {
+fn node(scene: StageContext, number: u8) -> AnyView {
     let node = memo(move || scene.frame.read().store.nodes.get(usize::from(number) - 1).cloned().unwrap_or_default());
     let is_down = move || scene.frame.read().is_down(Endpoint::Redis(number));
     let is_frozen = move || scene.frame.read().is_frozen(Endpoint::Redis(number));
     let class = move || {
-        let Node { tenant, has_voted_twice, .. } = node.get();
+        let NodeSnapshot { tenant, has_voted_twice, .. } = node.get();
         let states = [
             ("set", tenant.is_some()),
             ("crashed", is_down()),
             ("paused", is_frozen()),
             ("wrong", has_voted_twice),
-            ("look", scene.is_looked_at(Part::Node(number))),
+            ("look", scene.is_looked_at(StageElement::Node(number))),
         ];
         classes(&format!("st-card st-node {}", colour(&tenant.unwrap_or_default().replica)), states)
     };
     let content = move || match node.get() {
         _ if is_down() => "Crashed".into_any(),
         _ if is_frozen() => "Paused".into_any(),
-        Node { has_voted_twice: true, .. } => alarm("Voted twice"),
-        Node { tenant: Some(tenant), .. } => {
+        NodeSnapshot { has_voted_twice: true, .. } => alarm("Voted twice"),
+        NodeSnapshot { tenant: Some(tenant), .. } => {
             let left = tenant.left_ms(scene.frame.read().time_ms).map(|ms| format!(", {} left", seconds(ms)));
             format!("owner token {}{}", tenant.token, left.unwrap_or_default()).into_any()
         }
-        Node { forgot: Some(_), .. } => "Restarted, with no keys".into_any(),
-        Node { .. } => "No key".into_any(),
+        NodeSnapshot { forgot: Some(_), .. } => "Restarted, with no keys".into_any(),
+        NodeSnapshot { .. } => "No key".into_any(),
     };
     let owner = move || match &node.read().tenant {
         Some(tenant) => badge(&tenant.replica),

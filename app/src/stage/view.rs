@@ -1,34 +1,34 @@
 //! The two views of the stage, and the switch between them.
 
-use film::{Cast, FLEET};
+use film::{FLEET, WorkloadKind};
 use leptos::prelude::*;
 
 use super::player::Player;
 use crate::ui::{client, memo, reactive};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum View {
+pub enum StageView {
     Code,
     Machine,
 }
 
-impl View {
-    const ALL: [View; 2] = [View::Code, View::Machine];
+impl StageView {
+    const ALL: [StageView; 2] = [StageView::Code, StageView::Machine];
 
     /// The name in `?view=`, and the title.
     fn words(self) -> (&'static str, &'static str) {
         match self {
-            View::Code => ("code", "Code"),
-            View::Machine => ("machine", "State machine"),
+            StageView::Code => ("code", "Code"),
+            StageView::Machine => ("machine", "State machine"),
         }
     }
 
-    pub fn named(name: &str) -> Option<View> {
-        View::ALL.into_iter().find(|view| view.words().0.eq_ignore_ascii_case(name))
+    pub fn named(name: &str) -> Option<StageView> {
+        StageView::ALL.into_iter().find(|view| view.words().0.eq_ignore_ascii_case(name))
     }
 
     /// Adds the view to an address, if one was chosen.
-    pub fn link(chosen: Option<View>, address: &str) -> String {
+    pub fn link(chosen: Option<StageView>, address: &str) -> String {
         let Some(view) = chosen else { return address.to_owned() };
         format!("{address}{}view={}", if address.contains('?') { '&' } else { '?' }, view.words().0)
     }
@@ -44,8 +44,8 @@ pub(crate) enum MachineKind {
 #[derive(Clone, Copy)]
 pub(crate) struct ViewChoice {
     /// `None` leaves the choice to the number of replicas.
-    pub chosen: RwSignal<Option<View>>,
-    pub shown: Memo<View>,
+    pub chosen: RwSignal<Option<StageView>>,
+    pub shown: Memo<StageView>,
     pub kind: RwSignal<MachineKind>,
     /// The lab knows no machine of a user's application, nor of single calls to a lock.
     has_machine: Memo<bool>,
@@ -54,7 +54,8 @@ pub(crate) struct ViewChoice {
 impl ViewChoice {
     pub(crate) fn new(player: Player) -> ViewChoice {
         let chosen = RwSignal::new(None);
-        let has_machine = memo(move || player.show.read().reels.iter().all(|reel| reel.scenery.cast == Cast::Jobs));
+        let has_machine =
+            memo(move || player.show.read().reels.iter().all(|reel| reel.scenery.cast == WorkloadKind::Jobs));
         let is_fleet = move || {
             player
                 .show
@@ -65,27 +66,27 @@ impl ViewChoice {
                 .any(|frame| frame.replicas.len() >= FLEET)
         };
         let shown = memo(move || match chosen.get() {
-            _ if !has_machine.get() => View::Code,
+            _ if !has_machine.get() => StageView::Code,
             Some(view) => view,
-            None if is_fleet() => View::Machine,
-            None => View::Code,
+            None if is_fleet() => StageView::Machine,
+            None => StageView::Code,
         });
         ViewChoice { chosen, shown, kind: RwSignal::new(MachineKind::Strategy), has_machine }
     }
 
     /// Takes the view from the page's address, and keeps that up to date. Call this in the browser only.
     pub(crate) fn keep_in_address(self) {
-        self.chosen.set(client::query_parameter("view").and_then(|name| View::named(&name)));
+        self.chosen.set(client::query_parameter("view").and_then(|name| StageView::named(&name)));
         let name = move || self.chosen.get().map(|view| view.words().0);
         Effect::watch(name, |name, _, _| client::set_query_parameter("view", *name), false);
     }
 
     pub(crate) fn switch(self) -> AnyView {
-        let button = move |view: View| {
+        let button = move |view: StageView| {
             let is_shown = move || (self.shown.get() == view).to_string();
             view! { <button type="button" aria-pressed=is_shown on:click=move |_| self.chosen.set(Some(view))>{view.words().1}</button> }
         };
-        let switch = move || view! { <span class="seg st-views with-scripts" role="group" aria-label="View">{View::ALL.map(button)}</span> };
+        let switch = move || view! { <span class="seg st-views with-scripts" role="group" aria-label="View">{StageView::ALL.map(button)}</span> };
         reactive(move || self.has_machine.get().then(switch))
     }
 }

@@ -4,10 +4,12 @@
 use domain::action::Direction;
 use domain::event::Fault;
 use domain::ids::Endpoint;
-use film::{Cast, Fate, Frame, Message, Part, Replica, Scenery, StoreKind, link_of, span};
+use film::{
+    Frame, KeepReason, ReplicaSnapshot, StageConfig, StageElement, StoreKind, WireMessage, WorkloadKind, link_of, span,
+};
 use leptos::prelude::*;
 
-use super::layout::{Scene, WireTo};
+use super::layout::{StageContext, WireTo};
 use super::marks::{classes, colour};
 use super::message::{Pill, as_one};
 use crate::ui::icons::Icon;
@@ -16,7 +18,7 @@ use crate::ui::{memo, reactive};
 
 /// Where a wire leads.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Target {
+enum WireTarget {
     /// For a quorum lock, all its nodes as one.
     Store,
     Node(u8),
@@ -24,10 +26,10 @@ enum Target {
 }
 
 #[derive(Clone, Default, PartialEq, Eq)]
-struct Wire {
+struct WireState {
     /// The wire carries a message, or the target has something of this replica.
     is_live: bool,
-    obstacle: Option<Obstacle>,
+    obstacle: Option<WireObstacle>,
     /// Names the latest fault on the wire.
     fault: Option<String>,
     /// The message that is on its way, or else the reply that has kept the replica out.
@@ -38,61 +40,61 @@ struct Wire {
 
 /// What is drawn into a wire.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Obstacle {
+enum WireObstacle {
     Cut,
     Hold,
     Loss,
 }
 
-pub(super) fn of_replica(scene: Scene, side: usize, replica: Memo<Replica>) -> AnyView {
+pub(super) fn of_replica(scene: StageContext, side: usize, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let fan = match scene.scenery.with_value(|scenery| scenery.store) {
         StoreKind::Nodes(count) => {
-            let wires = (1..=count).map(|number| wire(scene, side, replica, Target::Node(number)));
+            let wires = (1..=count).map(|number| wire(scene, side, replica, WireTarget::Node(number)));
             Some(view! { <div class=format!("st-fan from-{side}") aria-hidden="true">{wires.collect_view()}</div> })
         }
         _ => None,
     };
-    let to_bank = (scene.cast() != Cast::Calls).then(|| wire(scene, side, replica, Target::Bank));
-    (wire(scene, side, replica, Target::Store), to_bank, fan).into_any()
+    let to_bank = (scene.cast() != WorkloadKind::Calls).then(|| wire(scene, side, replica, WireTarget::Bank));
+    (wire(scene, side, replica, WireTarget::Store), to_bank, fan).into_any()
 }
 
-fn wire(scene: Scene, side: usize, replica: Memo<Replica>, target: Target) -> AnyView {
+fn wire(scene: StageContext, side: usize, replica: Memo<ReplicaSnapshot>, target: WireTarget) -> AnyView {
     let name = replica.read_untracked().name.clone();
     let wire = memo(move || {
         let replica = replica.read();
-        Wire::of(scene.scenery.read_value().of_replica(&replica.name), &scene.frame.read(), &replica, target)
+        WireState::of(scene.scenery.read_value().of_replica(&replica.name), &scene.frame.read(), &replica, target)
     });
     let knob = |to| {
         scene.slots.wire.map(|slot| view! { <span class="st-knob">{slot.run((name.clone(), to))}</span> }).into_any()
     };
     let (kind, fitting) = match target {
-        Target::Store => ("to-store", knob(WireTo::Store)),
-        Target::Bank => ("to-bank", knob(WireTo::Bank)),
-        Target::Node(_) => ("to-node", ().into_any()),
+        WireTarget::Store => ("to-store", knob(WireTo::Store)),
+        WireTarget::Bank => ("to-bank", knob(WireTo::Bank)),
+        WireTarget::Node(_) => ("to-node", ().into_any()),
     };
     let base = format!("st-wire {kind} from-{side} {}", colour(&name));
     let class = move || {
         let wire = wire.read();
-        let is_looked_at = side == 0 && target == Target::Store && scene.is_looked_at(Part::Wire);
+        let is_looked_at = side == 0 && target == WireTarget::Store && scene.is_looked_at(StageElement::Wire);
         classes(
             &base,
             [
                 ("live", wire.is_live),
                 ("broken", wire.obstacle.is_some()),
-                ("cut", wire.obstacle == Some(Obstacle::Cut)),
+                ("cut", wire.obstacle == Some(WireObstacle::Cut)),
                 ("look", is_looked_at),
             ],
         )
     };
     let obstacle = move || {
         let icon = match wire.read().obstacle? {
-            Obstacle::Cut => None,
-            Obstacle::Hold => Some("pause"),
-            Obstacle::Loss => Some("x"),
+            WireObstacle::Cut => None,
+            WireObstacle::Hold => Some("pause"),
+            WireObstacle::Loss => Some("x"),
         };
         Some(view! { <i class="st-break">{icon.map(|name| view! { <Icon name /> })}</i> })
     };
-    let pill = move |of: fn(Wire) -> Option<Pill>| {
+    let pill = move |of: fn(WireState) -> Option<Pill>| {
         view! { <Keyed each=move || of(wire.get()) key=Clone::clone children=Pill::view /> }.into_any()
     };
     view! {
@@ -129,24 +131,24 @@ fn label(fault: &Fault) -> Option<String> {
     })
 }
 
-impl Target {
+impl WireTarget {
     fn includes(self, endpoint: Endpoint) -> bool {
         match self {
-            Target::Store => endpoint != Endpoint::Bank,
-            Target::Node(number) => endpoint == Endpoint::Redis(number),
-            Target::Bank => endpoint == Endpoint::Bank,
+            WireTarget::Store => endpoint != Endpoint::Bank,
+            WireTarget::Node(number) => endpoint == Endpoint::Redis(number),
+            WireTarget::Bank => endpoint == Endpoint::Bank,
         }
     }
 }
 
-impl Wire {
-    fn of(scenery: &Scenery, frame: &Frame, replica: &Replica, target: Target) -> Wire {
+impl WireState {
+    fn of(scenery: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot, target: WireTarget) -> WireState {
         let name = &replica.name;
         let (passing, stopped) = pills(frame, replica, target);
         let has_something = match target {
-            Target::Bank => frame.bank.has_paid(name),
-            Target::Store => frame.store.is_held_by(name),
-            Target::Node(number) => {
+            WireTarget::Bank => frame.bank.has_paid(name),
+            WireTarget::Store => frame.store.is_held_by(name),
+            WireTarget::Node(number) => {
                 let tenant = frame.store.nodes.get(usize::from(number) - 1).and_then(|node| node.tenant.as_ref());
                 tenant.is_some_and(|tenant| tenant.replica == *name)
             }
@@ -158,39 +160,46 @@ impl Wire {
         let is_cut = |fault: &&Fault| is_on_wire(fault) && matches!(fault, Fault::Cut { .. });
         let fault = frame.faults.iter().find(is_cut).or(frame.faults.iter().rfind(is_on_wire));
         let obstacle = match (fault, &stopped) {
-            (Some(Fault::Cut { .. }), _) => Some(Obstacle::Cut),
-            (Some(Fault::Hold { .. }), _) | (_, Some(Pill { fate: None, .. })) => Some(Obstacle::Hold),
-            (_, Some(Pill { fate: Some(Fate::Lost), .. })) => Some(Obstacle::Loss),
+            (Some(Fault::Cut { .. }), _) => Some(WireObstacle::Cut),
+            (Some(Fault::Hold { .. }), _) | (_, Some(Pill { fate: None, .. })) => Some(WireObstacle::Hold),
+            (_, Some(Pill { fate: Some(KeepReason::Lost), .. })) => Some(WireObstacle::Loss),
             _ => None,
         };
         let cut_nodes = frame.faults.iter().filter(is_cut).count();
         let fault = match (fault, obstacle) {
-            (_, Some(Obstacle::Cut)) if target == Target::Store && cut_nodes < frame.store.nodes.len() => {
+            (_, Some(WireObstacle::Cut)) if target == WireTarget::Store && cut_nodes < frame.store.nodes.len() => {
                 Some(format!("{cut_nodes} of {} cut off", frame.store.nodes.len()))
             }
             // The message says so itself.
-            (_, Some(Obstacle::Hold | Obstacle::Loss)) if stopped.is_some() => None,
+            (_, Some(WireObstacle::Hold | WireObstacle::Loss)) if stopped.is_some() => None,
             (Some(fault), _) => label(fault),
             (None, _) => frame.past_faults.iter().find(is_cut).map(|_| "was cut off".to_owned()),
         };
-        Wire { is_live: has_something || passing.is_some() || stopped.is_some(), obstacle, fault, passing, stopped }
+        WireState {
+            is_live: has_something || passing.is_some() || stopped.is_some(),
+            obstacle,
+            fault,
+            passing,
+            stopped,
+        }
     }
 }
 
 /// The message that passes on a wire, and the one that has been stopped there.
-fn pills(frame: &Frame, replica: &Replica, target: Target) -> (Option<Pill>, Option<Pill>) {
-    let pill = |fate: Option<Fate>, is_stuck: bool| {
+fn pills(frame: &Frame, replica: &ReplicaSnapshot, target: WireTarget) -> (Option<Pill>, Option<Pill>) {
+    let pill = |fate: Option<KeepReason>, is_stuck: bool| {
         let kept = frame.kept.iter().map(|(fate, message)| (Some(*fate), message));
         let all = frame.messages.iter().map(|message| (None, message)).chain(kept);
         let alike = all.filter(|(of, one)| *of == fate && one.is_stuck == is_stuck).map(|(_, one)| one);
-        let own: Vec<&Message> = alike.filter(|one| one.replica == replica.name && target.includes(one.to)).collect();
+        let own: Vec<&WireMessage> =
+            alike.filter(|one| one.replica == replica.name && target.includes(one.to)).collect();
         let seq = if fate.is_none() && !is_stuck { frame.seq } else { 0 };
         Some(Pill { seq, message: as_one(&own)?, fate, has_grant: replica.has_grant })
     };
     let moving = pill(None, false);
-    let refused = pill(Some(Fate::Decisive), false);
-    let late = pill(Some(Fate::Late), false).filter(|late| !frame.messages.contains(&late.message));
+    let refused = pill(Some(KeepReason::Decisive), false);
+    let late = pill(Some(KeepReason::Late), false).filter(|late| !frame.messages.contains(&late.message));
     // The reason for an ending matters more than the reply to the tidying up that followed it.
     let passing = if replica.state().is_final() { refused.or(moving) } else { moving.or(refused) };
-    (passing, pill(None, true).or(pill(Some(Fate::Lost), false)).or(late))
+    (passing, pill(None, true).or(pill(Some(KeepReason::Lost), false)).or(late))
 }

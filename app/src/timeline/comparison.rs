@@ -1,9 +1,9 @@
 //! Runs that advance together, as a stack of timelines. Selecting one puts its stage above them, at the same moment.
 
-use film::Part;
+use film::StageElement;
 use leptos::prelude::*;
 
-use super::{Control, Row, Timelines, of_reels};
+use super::{TimelineControl, TimelineRow, Timelines, of_reels};
 use crate::stage::player::Player;
 use crate::stage::{Stage, ViewChoice};
 use crate::ui::icons::Icon;
@@ -13,23 +13,28 @@ use crate::ui::{client, rebuilt};
 const BELOW_STAGE: usize = 2;
 
 /// What a page says about one of the runs.
-pub(crate) struct Run {
+pub(crate) struct RunDescription {
     pub title: String,
     pub why: AnyView,
     pub result: AnyView,
-    /// As in [`Row`].
+    /// As in [`TimelineRow`].
     pub class: Signal<&'static str>,
     /// The part of its stage that a question points at.
-    pub look: Signal<Option<Part>>,
+    pub look: Signal<Option<StageElement>>,
 }
 
 /// Takes one run for each of the player's reels. `opened` is the one on the stage.
-pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Option<usize>>, runs: Vec<Run>) -> AnyView {
+pub(crate) fn comparison(
+    player: Player,
+    view: ViewChoice,
+    opened: RwSignal<Option<usize>>,
+    runs: Vec<RunDescription>,
+) -> AnyView {
     let stages: Vec<_> = runs.iter().map(|run| (run.title.clone(), run.look)).collect();
     // The nodes of a quorum lock leave room for no second timeline.
     let has_nodes = player.show.read_untracked().reels.iter().any(|reel| reel.scenery.stores.len() > 1);
     let is_crowded = runs.len() > BELOW_STAGE || has_nodes;
-    let row = |(reel, run): (usize, Run)| {
+    let row = |(reel, run): (usize, RunDescription)| {
         let is_open = move || (opened.get() == Some(reel)).to_string();
         let title = view! {
             <button type="button" class="link" title="Show this run on the stage" data-run=reel aria-pressed=is_open on:click=move |_| opened.set(Some(reel))>
@@ -42,7 +47,11 @@ pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Opti
             Some(_) if is_crowded => "left-out",
             Some(_) => "",
         };
-        Row { head: view! { <h2>{title}</h2>{run.why} }.into_any(), result: run.result, class: Signal::derive(class) }
+        TimelineRow {
+            head: view! { <h2>{title}</h2>{run.why} }.into_any(),
+            result: run.result,
+            class: Signal::derive(class),
+        }
     };
     let rows = runs.into_iter().enumerate().map(row).collect();
     let stage = move |reel: Option<usize>| {
@@ -62,7 +71,7 @@ pub(crate) fn comparison(player: Player, view: ViewChoice, opened: RwSignal<Opti
     view! {
         <div class="tl-runs">
             {rebuilt(move || opened.get(), move |reel| stage(reel).into_any())}
-            <Timelines timelines=of_reels(player) rows control=Control::of_reels(player, true) hint=rebuilt(move || opened.get(), hint) />
+            <Timelines timelines=of_reels(player) rows control=TimelineControl::of_reels(player, true) hint=rebuilt(move || opened.get(), hint) />
         </div>
     }
     .into_any()

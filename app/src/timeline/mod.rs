@@ -7,13 +7,13 @@
 pub(crate) mod comparison;
 mod svg;
 
-use film::timeline::{Alignment, Position, Stack, Timeline};
-use film::{Cast, seconds, time_of_day};
+use film::timeline::{Alignment, Timeline, TimelinePosition, TimelineStack};
+use film::{WorkloadKind, seconds, time_of_day};
 use leptos::prelude::*;
 
-use crate::stage::player::{Pace, Player};
+use crate::stage::player::{PlayMode, Player};
 use crate::ui::client;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::html::Html;
 use crate::ui::{memo, reactive};
 
@@ -21,7 +21,7 @@ use crate::ui::{memo, reactive};
 const WIDTHS: [(&str, i32); 3] = [("tl-narrow", 290), ("tl-medium", 600), ("tl-wide", 900)];
 
 /// What stands beside the lanes of one of several runs.
-pub(crate) struct Row {
+pub(crate) struct TimelineRow {
     pub head: AnyView,
     pub result: AnyView,
     /// More classes, by which a page points at the run.
@@ -30,10 +30,10 @@ pub(crate) struct Row {
 
 /// Ties timelines to a film.
 #[derive(Clone, Copy)]
-pub(crate) struct Control {
+pub(crate) struct TimelineControl {
     pub player: Player,
     /// How far the film of a run has come. `None` if it is outside of the timeline.
-    pub position: Callback<usize, Option<Position>>,
+    pub position: Callback<usize, Option<TimelinePosition>>,
     /// Moves the film to a moment, given as its run, its event and its frame.
     pub go_to: Callback<(usize, u64, usize)>,
     /// Moves the film by one change, back or forward.
@@ -42,15 +42,15 @@ pub(crate) struct Control {
     pub has_clock: bool,
 }
 
-impl Control {
+impl TimelineControl {
     /// For the timelines of a player's reels. They grow with the film. Unless they `keep_secret` what follows, they are
     /// whole while it is paused, so that any moment can be clicked.
-    pub(crate) fn of_reels(player: Player, keep_secret: bool) -> Control {
+    pub(crate) fn of_reels(player: Player, keep_secret: bool) -> TimelineControl {
         let position = move |reel| {
             let position = player.show.read().position(reel, player.at.get())?;
-            Some(Position { hides_rest: keep_secret || player.pace.get() != Pace::Paused, ..position })
+            Some(TimelinePosition { hides_rest: keep_secret || player.pace.get() != PlayMode::Paused, ..position })
         };
-        Control {
+        TimelineControl {
             player,
             position: Callback::new(position),
             go_to: Callback::new(move |(reel, _, frame)| {
@@ -69,7 +69,11 @@ pub(crate) fn of_reels(player: Player) -> Memo<Vec<Timeline>> {
 }
 
 /// The timeline of a stage that shows a single run.
-pub(crate) fn below_stage(timelines: Memo<Vec<Timeline>>, alignment: Signal<Alignment>, control: Control) -> AnyView {
+pub(crate) fn below_stage(
+    timelines: Memo<Vec<Timeline>>,
+    alignment: Signal<Alignment>,
+    control: TimelineControl,
+) -> AnyView {
     view! { <div class="tl-below"><Timelines timelines alignment control /></div> }.into_any()
 }
 
@@ -78,9 +82,9 @@ pub(crate) fn Timelines(
     timelines: Memo<Vec<Timeline>>,
     /// One for each timeline. A single timeline needs none.
     #[prop(optional)]
-    rows: Vec<Row>,
+    rows: Vec<TimelineRow>,
     #[prop(optional, into)] alignment: Signal<Alignment>,
-    #[prop(optional)] control: Option<Control>,
+    #[prop(optional)] control: Option<TimelineControl>,
     /// The page of each timeline's run. Without a `control`, each moment is a link to it.
     #[prop(optional)]
     addresses: Vec<String>,
@@ -95,13 +99,15 @@ pub(crate) fn Timelines(
     let width = memo(move || size.get().0);
     let stacks = memo(move || {
         let widths = if width.get() > 0 { vec![("", width.get())] } else { WIDTHS.to_vec() };
-        let stack =
-            |width: i32| Stack::aligned(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0), alignment.get());
+        let stack = |width: i32| {
+            TimelineStack::aligned(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0), alignment.get())
+        };
         widths.into_iter().map(|(class, width)| (class, stack(width))).collect::<Vec<_>>()
     });
-    let picture = Picture { timelines, stacks, control, shows_list, axis };
+    let picture = TimelineView { timelines, stacks, control, shows_list, axis };
     let class = if rows.is_empty() { "tl" } else { "tl tl-compares" };
-    let rows: Vec<Option<Row>> = if rows.is_empty() { vec![None] } else { rows.into_iter().map(Some).collect() };
+    let rows: Vec<Option<TimelineRow>> =
+        if rows.is_empty() { vec![None] } else { rows.into_iter().map(Some).collect() };
     let rows = rows.into_iter().enumerate().map(|(run, row)| picture.row(run, row, addresses.get(run).cloned()));
     view! {
         <div class=class>
@@ -124,7 +130,7 @@ pub(crate) fn fetched(path: String, address: Option<String>) -> AnyView {
     Effect::new(move |_| {
         let path = path.clone();
         leptos::task::spawn_local(async move {
-            let fetched = http::json("GET", &path, Body::Empty).await;
+            let fetched = http::json("GET", &path, RequestBody::Empty).await;
             // The reader may have selected something else by now.
             answer.try_set(Some(fetched.map_err(|notice| format!("{}. {}", notice.title, notice.detail))));
         });
@@ -139,18 +145,18 @@ pub(crate) fn fetched(path: String, address: Option<String>) -> AnyView {
 }
 
 #[derive(Clone, Copy)]
-struct Picture {
+struct TimelineView {
     timelines: Memo<Vec<Timeline>>,
     /// The layouts, each with the class of its width.
-    stacks: Memo<Vec<(&'static str, Stack)>>,
-    control: Option<Control>,
+    stacks: Memo<Vec<(&'static str, TimelineStack)>>,
+    control: Option<TimelineControl>,
     shows_list: Signal<bool>,
     axis: NodeRef<leptos::html::Div>,
 }
 
-impl Picture {
+impl TimelineView {
     /// The markup of one part, for each width.
-    fn markup(self, draw: impl Fn(&Stack) -> String) -> String {
+    fn markup(self, draw: impl Fn(&TimelineStack) -> String) -> String {
         let mut html = Html::new();
         for (class, stack) in self.stacks.read().iter() {
             html.class("div", class).raw(&draw(stack)).close();
@@ -159,12 +165,13 @@ impl Picture {
     }
 
     /// The place and the reading of the stage's clock. Of several runs, it follows the one that has come furthest.
-    fn clock(self, stack: &Stack) -> Option<(f32, String)> {
-        let Control { player, position, .. } = self.control.filter(|control| control.has_clock)?;
+    fn clock(self, stack: &TimelineStack) -> Option<(f32, String)> {
+        let TimelineControl { player, position, .. } = self.control.filter(|control| control.has_clock)?;
         let (show, at) = (player.show.read(), player.at.get());
         let reel = show.latest_reel(at)?;
         let time_ms = show.reels[reel].frames.get(show.cuts[at].frames[reel])?.time_ms;
-        let time = if show.reels[reel].scenery.cast == Cast::Calls { seconds(time_ms) } else { time_of_day(time_ms) };
+        let time =
+            if show.reels[reel].scenery.cast == WorkloadKind::Calls { seconds(time_ms) } else { time_of_day(time_ms) };
         Some((stack.now(reel, position.run(reel)?)?, format!("now {time}")))
     }
 
@@ -172,7 +179,7 @@ impl Picture {
     fn axis(self) -> AnyView {
         let element = self.axis;
         let markup = move || self.markup(|stack| svg::axis(stack, self.control.is_some(), self.clock(stack)));
-        let Some(Control { player, step, .. }) = self.control else {
+        let Some(TimelineControl { player, step, .. }) = self.control else {
             return view! { <div class="tl-axis" node_ref=element inner_html=markup></div> }.into_any();
         };
         let press = move |event: web_sys::KeyboardEvent| {
@@ -228,7 +235,7 @@ impl Picture {
         (!notes.is_empty()).then(|| notes.join(" "))
     }
 
-    fn row(self, run: usize, row: Option<Row>, address: Option<String>) -> AnyView {
+    fn row(self, run: usize, row: Option<TimelineRow>, address: Option<String>) -> AnyView {
         let position = memo(move || self.control.and_then(|control| control.position.run(run)));
         let shows_now = memo(move || {
             let is_whole = position.get().is_some_and(|position| !position.hides_rest);

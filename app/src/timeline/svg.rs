@@ -2,7 +2,8 @@
 //! its text keeps its size. The names of the lanes stand in the margin to the left of the box.
 
 use film::timeline::{
-    Drawing, LANE_HEIGHT, Label, LaneName, NAME_CHARS, Place, Shape, Side, Sign, Stack, ZOOM, text_width,
+    Drawing, LANE_HEIGHT, LabelPlacement, LaneName, MarkKind, NAME_CHARS, Shape, TextAnchor, TimelineLabel,
+    TimelineStack, ZOOM, text_width,
 };
 
 use crate::ui::html::Html;
@@ -18,7 +19,7 @@ struct Svg {
 }
 
 /// A click on the axis means the moment of the first run that lies below it. Other words give way to the `clock`.
-pub(super) fn axis(stack: &Stack, takes_clicks: bool, clock: Option<(f32, String)>) -> String {
+pub(super) fn axis(stack: &TimelineStack, takes_clicks: bool, clock: Option<(f32, String)>) -> String {
     let mut svg = Svg::new(stack, AXIS_HEIGHT);
     let half = |text: &str| text_width(text) / 2.0 + 4.0;
     let clock = clock.map(|(x, text)| (x.min(stack.width() - half(&text)), text));
@@ -44,7 +45,7 @@ pub(super) fn axis(stack: &Stack, takes_clicks: bool, clock: Option<(f32, String
 }
 
 /// Each moment carries its event and its frame, for a click. With the address of a run, it is also a link.
-pub(super) fn run(stack: &Stack, drawing: &Drawing, shows_now: bool, address: Option<&str>) -> String {
+pub(super) fn run(stack: &TimelineStack, drawing: &Drawing, shows_now: bool, address: Option<&str>) -> String {
     let mut svg = Svg::new(stack, drawing.height);
     for (x, _) in stack.times() {
         svg.line("tl-grid", (x, 0.0), (x, drawing.height));
@@ -55,7 +56,7 @@ pub(super) fn run(stack: &Stack, drawing: &Drawing, shows_now: bool, address: Op
         svg.line("tl-now", (x, 0.0), (x, drawing.height));
     }
     for label in &drawing.labels {
-        if let Place::Beside(Some(y)) = label.place {
+        if let LabelPlacement::Beside(Some(y)) = label.place {
             svg.line("tl-leader", (label.x, label.y), (label.x, y));
         }
     }
@@ -81,27 +82,27 @@ fn number(value: f32) -> String {
     format!("{}{}.{}", if tenths < 0 { "-" } else { "" }, tenths.abs() / 10, tenths.abs() % 10)
 }
 
-fn class(kind: &str, sign: Sign, replica: Option<&String>) -> String {
+fn class(kind: &str, sign: MarkKind, replica: Option<&String>) -> String {
     let colour = replica.map(|name| format!(" c-{}", hue(name))).unwrap_or_default();
     format!("{kind} is-{}{colour}", <&str>::from(sign))
 }
 
 /// The icon that stands for a point.
-fn icon(sign: Sign) -> Option<&'static str> {
+fn icon(sign: MarkKind) -> Option<&'static str> {
     Some(match sign {
-        Sign::Paid => "check",
-        Sign::PaidAgain => "oct",
-        Sign::Refused => "x",
-        Sign::Crash => "power",
-        Sign::Renewal => "redo",
-        Sign::Late => "clock",
-        Sign::Pause => "snow",
+        MarkKind::Paid => "check",
+        MarkKind::PaidAgain => "oct",
+        MarkKind::Refused => "x",
+        MarkKind::Crash => "power",
+        MarkKind::Renewal => "redo",
+        MarkKind::Late => "clock",
+        MarkKind::Pause => "snow",
         _ => return None,
     })
 }
 
 impl Svg {
-    fn new(stack: &Stack, height: f32) -> Svg {
+    fn new(stack: &TimelineStack, height: f32) -> Svg {
         let mut html = Html::new();
         html.open("svg").attr("height", &number(height)).attr("aria-hidden", "true");
         Svg { html, width: stack.width() }
@@ -190,25 +191,29 @@ impl Svg {
         let class = class(if is_ahead { "tl-shape tl-ahead" } else { "tl-shape" }, sign, replica.as_ref());
         let middle = y + height / 2.0;
         match sign {
-            Sign::Fault | Sign::Down => self.line(&class, (x.start, middle), (x.end.max(x.start + 4.0), middle)),
-            Sign::Tick | Sign::Unpaid | Sign::Breach => self.line(&class, (x.start, y), (x.start, y + height)),
-            Sign::Expiry | Sign::Loss => self.line(&class, (x.start, y - 2.0), (x.start, y + height + 2.0)),
-            Sign::Release => {}
-            Sign::ClockSet => {
+            MarkKind::Fault | MarkKind::Down => {
+                self.line(&class, (x.start, middle), (x.end.max(x.start + 4.0), middle))
+            }
+            MarkKind::Tick | MarkKind::Unpaid | MarkKind::Breach => {
+                self.line(&class, (x.start, y), (x.start, y + height))
+            }
+            MarkKind::Expiry | MarkKind::Loss => self.line(&class, (x.start, y - 2.0), (x.start, y + height + 2.0)),
+            MarkKind::Release => {}
+            MarkKind::ClockSet => {
                 let zigzag = "l4 5l-4 5".repeat((height / 10.0) as usize);
                 self.at(&class, x.start, y);
                 self.html.open("path").attr("d", &format!("M-5 0{zigzag}M-1 0{zigzag}")).close().close();
             }
-            Sign::Pause => _ = self.rect(&class, x.clone(), y + 2.0, height - 4.0),
+            MarkKind::Pause => _ = self.rect(&class, x.clone(), y + 2.0, height - 4.0),
             _ if sign.is_bar() => _ = self.rect(&class, x.clone(), y, height),
             _ => {
-                self.at(&class, if sign == Sign::Renewal { (x.start - 7.0).max(0.0) } else { x.start }, middle);
+                self.at(&class, if sign == MarkKind::Renewal { (x.start - 7.0).max(0.0) } else { x.start }, middle);
                 match icon(sign) {
                     Some(name) => {
                         self.plate("", 0.0, 14.0, 16.0);
                         self.icon(name, 1.0);
                     }
-                    None if sign == Sign::Blow => {
+                    None if sign == MarkKind::Blow => {
                         _ = self.html.open("path").attr("d", "M9-8 2 1h4l-1 7 7-9H8z").close()
                     }
                     None => _ = self.html.open("circle").attr("cx", "7").attr("r", "4.5").close(),
@@ -231,12 +236,12 @@ impl Svg {
         }
     }
 
-    fn label(&mut self, label: &Label) {
-        let is_in_lane = label.place == Place::InLane;
+    fn label(&mut self, label: &TimelineLabel) {
+        let is_in_lane = label.place == LabelPlacement::InLane;
         let kind = if is_in_lane { "tl-label tl-within" } else { "tl-label tl-beside" };
         let (anchor, x) = match label.edge() {
-            Some((Side::Left, x)) => (" tl-start", x),
-            Some((Side::Right, x)) => (" tl-end", x),
+            Some((TextAnchor::Left, x)) => (" tl-start", x),
+            Some((TextAnchor::Right, x)) => (" tl-end", x),
             None => ("", label.offset + label.width / 2.0),
         };
         self.at(&(class(kind, label.sign, label.replica.as_ref()) + anchor), label.x, label.y);

@@ -2,7 +2,8 @@
 
 use leptos::prelude::*;
 
-use super::client::http::{self, Body};
+use super::client::http::{self, RequestBody};
+use super::root::Root;
 
 #[island]
 pub(crate) fn ProgressFile() -> impl IntoView {
@@ -30,7 +31,8 @@ pub fn import_button(
         let input: web_sys::HtmlInputElement = event_target(&event);
         let Some(file) = input.files().and_then(|files| files.get(0)) else { return };
         leptos::task::spawn_local(async move {
-            let failure = http::send("POST", path, Body::File(&file)).await.map(|_| on_success.try_run(())).err();
+            let failure =
+                http::send("POST", path, RequestBody::File(&file)).await.map(|_| on_success.try_run(())).err();
             error.set(failure.map(|why| format!("{} was not imported. {}. {}", file.name(), why.title, why.detail)));
             // Allow the same file to be chosen again.
             input.set_value("");

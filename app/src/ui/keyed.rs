@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use leptos::prelude::*;
 
-struct Row {
+struct KeyedRow {
     key_hash: u64,
     build: Box<dyn FnOnce() -> AnyView + Send>,
 }
@@ -27,11 +27,11 @@ where
     let row = move |item| {
         let children = children.clone();
         let key_hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(key(&item));
-        Row { key_hash, build: Box::new(move || children(item).into_any()) }
+        KeyedRow { key_hash, build: Box::new(move || children(item).into_any()) }
     };
     list(Box::new(move || each().into_iter().map(&row).collect()))
 }
 
-fn list(rows: Box<dyn Fn() -> Vec<Row> + Send>) -> AnyView {
+fn list(rows: Box<dyn Fn() -> Vec<KeyedRow> + Send>) -> AnyView {
     view! { <For each=rows key=|row| row.key_hash children=|row| (row.build)() /> }.into_any()
 }

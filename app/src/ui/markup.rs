@@ -14,7 +14,7 @@ pub(crate) struct Markup<'a> {
 
 /// A claim in the lesson text about the outcome of a matrix cell, with Retry on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Claim {
+pub struct MatrixClaim {
     pub strategy: String,
     pub fault: String,
     pub guard: Option<String>,
@@ -34,7 +34,7 @@ pub(crate) fn inline(html: &str) -> String {
 }
 
 impl Markup<'_> {
-    pub(crate) fn html(&self, text: &str, problems: &mut Vec<String>, claims: &mut Vec<Claim>) -> String {
+    pub(crate) fn html(&self, text: &str, problems: &mut Vec<String>, claims: &mut Vec<MatrixClaim>) -> String {
         let options = Options::ENABLE_WIKILINKS | Options::ENABLE_TABLES | Options::ENABLE_SMART_PUNCTUATION;
         let mut events: Vec<Event> = Parser::new_ext(text, options).collect();
         let mut is_in_term = false;
@@ -107,20 +107,20 @@ fn marked(events: Vec<Event>) -> Vec<Event> {
     out
 }
 
-fn claim(cell: &str, words: &str) -> Option<Claim> {
+fn claim(cell: &str, words: &str) -> Option<MatrixClaim> {
     let outcome = TickOutcome::OF_A_TICK.into_iter().find(|outcome| outcome.to_string() == words)?;
     let (cell, guard) = match cell.split_once('+') {
         Some((cell, guard)) => (cell, Some(guard.to_owned())),
         None => (cell, None),
     };
     let (strategy, fault) = cell.split_once('/')?;
-    Some(Claim { strategy: strategy.to_owned(), fault: fault.to_owned(), guard, outcome })
+    Some(MatrixClaim { strategy: strategy.to_owned(), fault: fault.to_owned(), guard, outcome })
 }
 
-impl Claim {
+impl MatrixClaim {
     /// Returns the URL of the failure matrix cell that this claim is about.
     fn href(&self) -> String {
-        let Claim { strategy, fault, .. } = self;
+        let MatrixClaim { strategy, fault, .. } = self;
         let guard = self.guard.as_ref().map_or(String::new(), |guard| format!("guard={guard}&"));
         format!("/matrix?{guard}cell={strategy}/{fault}")
     }

@@ -5,14 +5,14 @@ use std::ops::RangeInclusive;
 use domain::action::Action;
 use domain::event::{Event, Kind};
 
-use crate::excerpt::Excerpt;
+use crate::excerpt::LogExcerpt;
 use crate::focus::slot_of;
 
 /// How long before its first tick a film opens.
 pub(crate) const OPENING_MS: i64 = 1000;
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Clock {
+pub struct StageClock {
     /// A moment of the log: the first tick or call, if there is one.
     origin_us: u64,
     /// What the clock reads at that moment.
@@ -23,18 +23,18 @@ pub struct Clock {
     skips: Vec<(u64, u64)>,
 }
 
-impl Clock {
+impl StageClock {
     /// A clock that waits for a tick at `tick_ms`.
-    pub(crate) fn before(tick_ms: i64) -> Clock {
-        Clock { origin_us: u64::MAX, origin_ms: tick_ms, is_scripted: true, skips: Vec::new() }
+    pub(crate) fn before(tick_ms: i64) -> StageClock {
+        StageClock { origin_us: u64::MAX, origin_ms: tick_ms, is_scripted: true, skips: Vec::new() }
     }
 
     /// `None` if the log does not begin with its run's set-up.
-    pub(crate) fn of_log(log: &[&Event], excerpt: &Excerpt) -> Option<Clock> {
+    pub(crate) fn of_log(log: &[&Event], excerpt: &LogExcerpt) -> Option<StageClock> {
         let Event { at_us, kind: Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. }, .. } = log.first()? else {
             return None;
         };
-        let wall = Clock { origin_us: *at_us, origin_ms: *wall_ms, ..Clock::default() };
+        let wall = StageClock { origin_us: *at_us, origin_ms: *wall_ms, ..StageClock::default() };
         let setup = &excerpt.setup;
         let is_on_timers = setup.application.is_some() || (setup.cron && setup.start_time.is_none());
         let before_first = excerpt.events.iter().take_while(|event| slot_of(&event.kind).is_none());
@@ -46,16 +46,16 @@ impl Clock {
                 (_, Some(_)) if is_on_timers => (wall.ms(event.at_us), false),
                 (_, slot) => (slot?.fire_ms.saturating_add(earlier_ms), true),
             };
-            Some(Clock { origin_us: event.at_us, origin_ms, is_scripted, skips: Vec::new() })
+            Some(StageClock { origin_us: event.at_us, origin_ms, is_scripted, skips: Vec::new() })
         });
         let of_script = || {
             excerpt.events.iter().find_map(|event| match event.kind {
-                Kind::TimeSet { time_ms } => Some(Clock::before(time_ms)),
+                Kind::TimeSet { time_ms } => Some(StageClock::before(time_ms)),
                 _ => None,
             })
         };
         let skips = skips(excerpt.lead_in.iter().chain(&excerpt.events).copied());
-        Some(Clock { skips, ..of_first_move.or_else(of_script).unwrap_or(wall) })
+        Some(StageClock { skips, ..of_first_move.or_else(of_script).unwrap_or(wall) })
     }
 
     /// What the clock reads at a time of the log.
@@ -71,13 +71,13 @@ impl Clock {
     }
 
     /// Of the clocks of several jobs in one run, the one that the others can follow.
-    pub fn earliest<'a>(clocks: impl Iterator<Item = &'a Clock>) -> Option<&'a Clock> {
+    pub fn earliest<'a>(clocks: impl Iterator<Item = &'a StageClock>) -> Option<&'a StageClock> {
         clocks.min_by_key(|clock| clock.origin_us)
     }
 
     /// On timers, a clock counts only the skips since its own first tick. This makes it count from an earlier job's.
-    pub(crate) fn set_by(self, earliest: &Clock) -> Clock {
-        if self.is_scripted || earliest.is_scripted { self } else { Clock { skips: self.skips, ..*earliest } }
+    pub(crate) fn set_by(self, earliest: &StageClock) -> StageClock {
+        if self.is_scripted || earliest.is_scripted { self } else { StageClock { skips: self.skips, ..*earliest } }
     }
 
     pub(crate) fn skips_within(&self, times_us: RangeInclusive<u64>) -> bool {

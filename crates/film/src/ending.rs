@@ -5,9 +5,9 @@ use domain::outcome::{Payment, TickOutcome, TickResult};
 
 use crate::caption::{listed, lock_left_behind};
 use crate::pills::span;
-use crate::{Blow, Cast, Change, ClaimState, Film, Frame, Refusal, Replica, Verb};
+use crate::{AppFault, BankRefusal, ClaimState, Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, WorkloadKind};
 
-struct Ending<'a> {
+struct OutcomeExplainer<'a> {
     film: &'a Film,
     last: &'a Frame,
     /// `None` if the film does not show the tick.
@@ -19,7 +19,8 @@ impl Film {
     pub fn outcome_sentence(&self, result: &TickResult) -> String {
         let Some(last) = self.frames.last() else { return String::new() };
         let tick = last.ticks.iter().position(|ms| *ms == result.slot.fire_ms);
-        let ending = Ending { film: self, last, tick: tick.filter(|_| result.slot.schedule == self.scenery.schedule) };
+        let ending =
+            OutcomeExplainer { film: self, last, tick: tick.filter(|_| result.slot.schedule == self.scenery.schedule) };
         let sentence = match (result.payments.as_slice(), result.outcome) {
             ([], None) if result.is_over => "The run ended before this tick was decided.".into(),
             ([], None) => "Nobody has paid this tick yet.".into(),
@@ -40,7 +41,7 @@ impl Film {
     }
 }
 
-impl Ending<'_> {
+impl OutcomeExplainer<'_> {
     /// The index of the frame in which the bank accepts a payment.
     fn frame_of(&self, payment: &Payment) -> Option<usize> {
         self.film.first(|frame| frame.bank.payments.iter().any(|shown| shown.seq == payment.event))
@@ -57,12 +58,12 @@ impl Ending<'_> {
     /// Whether the payer crashed before it could finish its attempt.
     fn has_crashed_after(&self, payment: &Payment) -> bool {
         let name = &payment.attempt.replica;
-        let is_unfinished = |payer: &Replica| self.is_of_tick(payer) && !payer.state().is_final();
+        let is_unfinished = |payer: &ReplicaSnapshot| self.is_of_tick(payer) && !payer.state().is_final();
         let mut later = self.film.frames.iter().skip(self.frame_of(payment).unwrap_or(usize::MAX));
-        later.any(|frame| frame.shows(Change::Crashed, name) && frame.replica(name).is_some_and(is_unfinished))
+        later.any(|frame| frame.shows(FrameChange::Crashed, name) && frame.replica(name).is_some_and(is_unfinished))
     }
 
-    fn is_of_tick(&self, replica: &Replica) -> bool {
+    fn is_of_tick(&self, replica: &ReplicaSnapshot) -> bool {
         self.tick.is_some() && replica.tick == self.tick
     }
 
@@ -71,7 +72,7 @@ impl Ending<'_> {
     fn setback(&self, frames: &[Frame]) -> Option<String> {
         let setbacks = frames.iter().enumerate().filter_map(|(index, frame)| {
             let has_given_up = |name: &&String| {
-                frame.change == Change::Together && frame.replica(name).is_some_and(|one| one.has_lost_lock)
+                frame.change == FrameChange::Together && frame.replica(name).is_some_and(|one| one.has_lost_lock)
             };
             let replica = frame
                 .replica(frame.who.iter().find(has_given_up).or(frame.who.first())?)
@@ -79,28 +80,32 @@ impl Ending<'_> {
             let was_its_turn =
                 !replica.state().is_final() && (replica.has_grant || replica.path.contains(&TaskState::Running));
             let what = match frame.change {
-                Change::Crashed if was_its_turn => "crashed",
-                Change::Paused if was_its_turn => "was paused",
-                Change::Exited if was_its_turn && self.film.scenery.cast == Cast::Application => "shut down in its job",
-                Change::Struck(Blow::BankFails) => "got an error from the bank",
-                Change::Struck(Blow::RowLost) => "wrote a row that the failover lost",
-                Change::GivesUp => "gave up",
-                Change::Together if replica.has_lost_lock => "gave up",
-                Change::TimedOut(Verb::Acquire) if !replica.has_grant => "never heard whether it had the lock",
+                FrameChange::Crashed if was_its_turn => "crashed",
+                FrameChange::Paused if was_its_turn => "was paused",
+                FrameChange::Exited if was_its_turn && self.film.scenery.cast == WorkloadKind::Application => {
+                    "shut down in its job"
+                }
+                FrameChange::Struck(AppFault::BankFails) => "got an error from the bank",
+                FrameChange::Struck(AppFault::RowLost) => "wrote a row that the failover lost",
+                FrameChange::GivesUp => "gave up",
+                FrameChange::Together if replica.has_lost_lock => "gave up",
+                FrameChange::TimedOut(MessageVerb::Acquire) if !replica.has_grant => {
+                    "never heard whether it had the lock"
+                }
                 _ => return None,
             };
-            let has_recovered = frame.change == Change::Paused && self.recovers(&replica.name, &frames[index..]);
+            let has_recovered = frame.change == FrameChange::Paused && self.recovers(&replica.name, &frames[index..]);
             Some((has_recovered, format!("{} {what}", replica.name)))
         });
         setbacks.min_by_key(|(has_recovered, _)| *has_recovered).map(|(_, text)| text)
     }
 
     fn recovers(&self, name: &str, frames: &[Frame]) -> bool {
-        let resumed = frames.iter().find(|frame| frame.shows(Change::Resumed, name));
+        let resumed = frames.iter().find(|frame| frame.shows(FrameChange::Resumed, name));
         match resumed {
             Some(frame) => frame.store.is_held_by(name) || !self.film.scenery.has_lock(),
             // It might have, had it not crashed first.
-            None => frames.iter().any(|frame| frame.shows(Change::Crashed, name) && frame.store.is_held_by(name)),
+            None => frames.iter().any(|frame| frame.shows(FrameChange::Crashed, name) && frame.store.is_held_by(name)),
         }
     }
 
@@ -108,19 +113,19 @@ impl Ending<'_> {
     fn turned_down(&self) -> Option<String> {
         let mut own = self.last.bank.payments.iter().rev().filter(|payment| Some(payment.tick) == self.tick);
         let (name, refusal) = own.find_map(|payment| Some((&payment.replica, payment.nth.err()?)))?;
-        let repeats = 1 + own.filter(|payment| payment.nth == Err(Refusal::Repeat)).count();
+        let repeats = 1 + own.filter(|payment| payment.nth == Err(BankRefusal::Repeat)).count();
         Some(match refusal {
-            Refusal::Repeat if repeats > 1 => {
+            BankRefusal::Repeat if repeats > 1 => {
                 format!("The bank knew the idempotency key, and ignored {repeats} repeats.")
             }
-            Refusal::Repeat => format!("The bank knew the idempotency key, and ignored {name}’s repeat."),
-            Refusal::OlderToken | Refusal::NotCurrent => format!("The bank refused {name}’s fencing token."),
-            Refusal::CannotCheck => format!("The bank could not check {name}’s fencing token, and refused it."),
+            BankRefusal::Repeat => format!("The bank knew the idempotency key, and ignored {name}’s repeat."),
+            BankRefusal::OlderToken | BankRefusal::NotCurrent => format!("The bank refused {name}’s fencing token."),
+            BankRefusal::CannotCheck => format!("The bank could not check {name}’s fencing token, and refused it."),
         })
     }
 
     fn skippers(&self) -> Vec<String> {
-        let has_skipped = |replica: &&Replica| {
+        let has_skipped = |replica: &&ReplicaSnapshot| {
             let row = self.last.audit.iter().rfind(|row| row.replica == replica.name && Some(row.tick) == self.tick);
             let state =
                 if self.is_of_tick(replica) { Some(replica.state()) } else { row.and_then(|row| row.outcome.state()) };
@@ -162,10 +167,12 @@ impl Ending<'_> {
         let span = self.frame_of(first).zip(self.frame_of(second));
         let between = span.and_then(|(from, to)| self.film.frames.get(from..to)).unwrap_or_default();
         let shows = |change, of: &Payment| between.iter().any(|frame| frame.shows(change, &of.attempt.replica));
-        let causes =
-            [(Change::Crashed, ", and crashed"), (Change::Struck(Blow::BankPaysAndFails), ", but got an error back")];
+        let causes = [
+            (FrameChange::Crashed, ", and crashed"),
+            (FrameChange::Struck(AppFault::BankPaysAndFails), ", but got an error back"),
+        ];
         let cause = causes.into_iter().find(|(change, _)| shows(*change, first)).map_or("", |(_, text)| text);
-        let repeat = match shows(Change::Resumed, second) {
+        let repeat = match shows(FrameChange::Resumed, second) {
             true => format!("{} woke up and paid, too", second.attempt.replica),
             false => format!("{} again", self.paid(second)),
         };
@@ -185,7 +192,7 @@ impl Ending<'_> {
             _ if self.tick.is_none() => "No payment for this tick reached the bank.".into(),
             _ if has_run(self.last) => "The run ended in the middle of the job, before anybody had paid.".into(),
             _ if self.film.first(has_run).is_some() => "The job ran, but the bank has no payment from it.".into(),
-            _ if skippers.is_empty() || self.film.scenery.cast != Cast::Jobs => "No replica ran this tick.".into(),
+            _ if skippers.is_empty() || self.film.scenery.cast != WorkloadKind::Jobs => "No replica ran this tick.".into(),
             _ => format!("{} skipped the tick, and nobody ran it.", listed(&skippers)),
         }
     }

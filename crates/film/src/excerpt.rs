@@ -13,9 +13,9 @@ use domain::strategy::own;
 
 use crate::focus::{era, first_events, job_of, slot_of};
 use crate::order::MAX_LAG_US;
-use crate::{Cast, Focus};
+use crate::{Focus, WorkloadKind};
 
-pub(crate) struct Excerpt<'a> {
+pub(crate) struct LogExcerpt<'a> {
     pub job: &'a str,
     /// The set-up under which the film's first tick fired.
     pub first_setup: Setup,
@@ -29,7 +29,7 @@ pub(crate) struct Excerpt<'a> {
 }
 
 /// Tells the events of a film from those of other jobs and ticks.
-struct Subject<'a> {
+struct EventFilter<'a> {
     job: &'a str,
     /// Successive ticks of the job. Empty for all of them.
     ticks: &'a [Slot],
@@ -41,15 +41,15 @@ struct Subject<'a> {
     alive_seq: u64,
 }
 
-impl<'a> Excerpt<'a> {
+impl<'a> LogExcerpt<'a> {
     /// The excerpt of a run that has not begun.
-    pub fn before(setup: &Setup, job: &'a str) -> Excerpt<'a> {
+    pub fn before(setup: &Setup, job: &'a str) -> LogExcerpt<'a> {
         let (first_setup, setup) = (setup.clone(), setup.clone());
-        Excerpt { job, first_setup, setup, lead_in: Vec::new(), events: Vec::new(), is_sequel: false }
+        LogExcerpt { job, first_setup, setup, lead_in: Vec::new(), events: Vec::new(), is_sequel: false }
     }
 
     /// Picks the events of successive ticks of a job. Without any, picks those of all its ticks since the last reset.
-    pub fn of_ticks(log: &[&'a Event], job: &'a str, wanted: &'a [Slot]) -> Option<Excerpt<'a>> {
+    pub fn of_ticks(log: &[&'a Event], job: &'a str, wanted: &'a [Slot]) -> Option<LogExcerpt<'a>> {
         let position = |slot: &Slot| log.iter().position(|event| slot_of(&event.kind) == Some(slot));
         let (first, last) = (wanted.first().and_then(position), wanted.last().and_then(position));
         let era = era(log, first.unwrap_or(log.len()));
@@ -58,12 +58,12 @@ impl<'a> Excerpt<'a> {
             setup_after(&log[..wanted.or(tick.map(|(index, _)| *index)).unwrap_or(log.len())])
         };
         let setup = setup_at(last, ticks.last())?;
-        let mut subject = Subject::new(log, era.clone(), job, wanted, &setup);
+        let mut subject = EventFilter::new(log, era.clone(), job, wanted, &setup);
         let window = first.zip(last).map_or(era.clone(), |ends| subject.window(log, era.clone(), ends, &ticks));
         let earlier = &log[era.start..window.start];
         subject.attempts.extend(unfinished(earlier, job).into_iter().map(|id| (id.n, id)));
         let lasting = log[..era.start].iter().copied().filter(|event| outlasts_a_reset(&event.kind));
-        Some(Excerpt {
+        Some(LogExcerpt {
             lead_in: lasting.chain(subject.traces(earlier)).collect(),
             events: log[window].iter().copied().filter(|event| subject.has(event)).collect(),
             is_sequel: !earlier.is_empty(),
@@ -73,19 +73,19 @@ impl<'a> Excerpt<'a> {
         })
     }
 
-    pub fn cast(&self) -> Cast {
+    pub fn cast(&self) -> WorkloadKind {
         let is_call = |event: &&Event| matches!(event.kind, Kind::StepBegan { action: Action::Call(_), .. });
         let has_ticks = self.events.iter().any(|event| slot_of(&event.kind).is_some());
         match self.setup.application {
-            Some(_) => Cast::Application,
-            None if !has_ticks && self.events.iter().any(is_call) => Cast::Calls,
-            None => Cast::Jobs,
+            Some(_) => WorkloadKind::Application,
+            None if !has_ticks && self.events.iter().any(is_call) => WorkloadKind::Calls,
+            None => WorkloadKind::Jobs,
         }
     }
 }
 
-impl<'a> Subject<'a> {
-    fn new(log: &[&'a Event], era: Range<usize>, job: &'a str, ticks: &'a [Slot], setup: &Setup) -> Subject<'a> {
+impl<'a> EventFilter<'a> {
+    fn new(log: &[&'a Event], era: Range<usize>, job: &'a str, ticks: &'a [Slot], setup: &Setup) -> EventFilter<'a> {
         let own = log[era].iter().filter(|event| slot_of(&event.kind).is_some_and(|slot| is_among(job, ticks, slot)));
         let goes_on = |event: &&&Event| {
             matches!(
@@ -94,7 +94,7 @@ impl<'a> Subject<'a> {
             )
         };
         let own_key = setup.profile(&setup.strategy).and_then(|profile| profile.key_of(job));
-        Subject {
+        EventFilter {
             job,
             ticks,
             attempts: own.filter_map(|event| event.kind.attempt()).map(|id| (id.n, id)).collect(),

@@ -9,14 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use domain::machine::TaskState;
 
-use crate::{Change, Frame, Message, Replica, Scenery, Verb, caption};
+use crate::{Frame, FrameChange, MessageVerb, ReplicaSnapshot, StageConfig, WireMessage, caption};
 
 /// This many replicas are a fleet.
 pub const FLEET: usize = 4;
 
 /// How a step moves the replicas. A move by hand shares no frame with the move before, however soon it follows.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stride {
+pub(crate) enum StepScope {
     /// One move of one replica.
     Single,
     /// One move each of several replicas.
@@ -25,7 +25,7 @@ pub(crate) enum Stride {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Phase {
+enum FleetPhase {
     Waking,
     Asking,
     Working,
@@ -35,7 +35,7 @@ enum Phase {
 }
 
 /// The frames with an index in `breaks` are not joined with earlier ones.
-pub(crate) fn gather(scenery: &Scenery, frames: Vec<Frame>, breaks: &BTreeMap<usize, Stride>) -> Vec<Frame> {
+pub(crate) fn gather(scenery: &StageConfig, frames: Vec<Frame>, breaks: &BTreeMap<usize, StepScope>) -> Vec<Frame> {
     let ends = ends_of_groups(&frames, breaks);
     let mut gathered: Vec<Frame> = Vec::new();
     let mut group = Vec::new();
@@ -51,19 +51,19 @@ pub(crate) fn gather(scenery: &Scenery, frames: Vec<Frame>, breaks: &BTreeMap<us
     gathered
 }
 
-fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, Stride>) -> BTreeSet<usize> {
+fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, StepScope>) -> BTreeSet<usize> {
     let mut ends = BTreeSet::from([0]);
-    let mut stretch = Stretch::default();
+    let mut stretch = FrameSegment::default();
     for (index, (before, frame)) in (1..).zip(frames.iter().zip(frames.iter().skip(1))) {
-        let is_next_holder = stretch.last_of.contains_key(&Phase::Paying) && has_new_grant(before, frame);
+        let is_next_holder = stretch.last_of.contains_key(&FleetPhase::Paying) && has_new_grant(before, frame);
         if breaks.contains_key(&index) || before.ticks.len() != frame.ticks.len() || is_next_holder {
             ends.extend(stretch.end());
         }
         let running = [before, frame].map(Frame::running);
-        let is_round = breaks.range(..=index).next_back().is_some_and(|(_, stride)| *stride == Stride::Round);
+        let is_round = breaks.range(..=index).next_back().is_some_and(|(_, stride)| *stride == StepScope::Round);
         match phase_of(frame, stretch.phase) {
-            Some(_) if is_round => stretch.add(index, Phase::Round, running),
-            None if is_round && frame.change == Change::GivesUp => stretch.add(index, Phase::Round, running),
+            Some(_) if is_round => stretch.add(index, FleetPhase::Round, running),
+            None if is_round && frame.change == FrameChange::GivesUp => stretch.add(index, FleetPhase::Round, running),
             Some(phase) => stretch.add(index, phase, running),
             None => ends.extend(stretch.end().chain([index])),
         }
@@ -73,19 +73,19 @@ fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, Stride>) -> BTreeSe
 }
 
 #[derive(Default)]
-struct Stretch {
+struct FrameSegment {
     /// The phase of the latest frame.
-    phase: Option<Phase>,
-    last_of: BTreeMap<Phase, usize>,
+    phase: Option<FleetPhase>,
+    last_of: BTreeMap<FleetPhase, usize>,
     most_running: usize,
     /// The frame in which the jobs rose to that number, if they overlap.
     peak: Option<usize>,
 }
 
-impl Stretch {
+impl FrameSegment {
     /// Takes the number of running jobs before the frame, and in it.
-    fn add(&mut self, index: usize, phase: Phase, [before, running]: [usize; 2]) {
-        let is_still_at_peak = phase == Phase::Round && self.peak.is_some() && running == self.most_running;
+    fn add(&mut self, index: usize, phase: FleetPhase, [before, running]: [usize; 2]) {
+        let is_still_at_peak = phase == FleetPhase::Round && self.peak.is_some() && running == self.most_running;
         if running > self.most_running.max(before).max(1) || is_still_at_peak {
             self.most_running = running;
             self.peak = Some(index);
@@ -96,7 +96,7 @@ impl Stretch {
 
     /// Returns the indices of the frames to keep, and begins the next stretch.
     fn end(&mut self) -> impl Iterator<Item = usize> + use<> {
-        let Stretch { last_of, peak, .. } = std::mem::take(self);
+        let FrameSegment { last_of, peak, .. } = std::mem::take(self);
         last_of.into_values().chain(peak)
     }
 }
@@ -106,40 +106,43 @@ fn has_new_grant(before: &Frame, frame: &Frame) -> bool {
 }
 
 /// `None` if the frame must stand by itself.
-fn phase_of(frame: &Frame, previous: Option<Phase>) -> Option<Phase> {
+fn phase_of(frame: &Frame, previous: Option<FleetPhase>) -> Option<FleetPhase> {
     let replica = frame.who.first().and_then(|name| frame.replica(name));
-    let was_inside = |replica: &Replica| replica.has_grant || replica.path.contains(&TaskState::Running);
-    let on_the_way_out = if replica.is_some_and(was_inside) { Phase::Leaving } else { Phase::Asking };
+    let was_inside = |replica: &ReplicaSnapshot| replica.has_grant || replica.path.contains(&TaskState::Running);
+    let on_the_way_out = if replica.is_some_and(was_inside) { FleetPhase::Leaving } else { FleetPhase::Asking };
     Some(match frame.change {
-        Change::Due if previous.is_none() && !replica?.is_retry => Phase::Waking,
-        Change::Due | Change::Together => Phase::Asking,
-        Change::Sent(verb) | Change::Replied(verb, _) | Change::TimedOut(verb) => match verb {
-            Verb::Upkeep(_) if verb.anchor().is_none() => return None,
-            Verb::Look | Verb::Acquire | Verb::Rescue | Verb::Upkeep(_) => Phase::Asking,
-            Verb::MarkSending => Phase::Working,
-            Verb::Pay => Phase::Paying,
-            Verb::Complete | Verb::Release => on_the_way_out,
+        FrameChange::Due if previous.is_none() && !replica?.is_retry => FleetPhase::Waking,
+        FrameChange::Due | FrameChange::Together => FleetPhase::Asking,
+        FrameChange::Sent(verb) | FrameChange::Replied(verb, _) | FrameChange::TimedOut(verb) => match verb {
+            MessageVerb::Upkeep(_) if verb.anchor().is_none() => return None,
+            MessageVerb::Look | MessageVerb::Acquire | MessageVerb::Rescue | MessageVerb::Upkeep(_) => {
+                FleetPhase::Asking
+            }
+            MessageVerb::MarkSending => FleetPhase::Working,
+            MessageVerb::Pay => FleetPhase::Paying,
+            MessageVerb::Complete | MessageVerb::Release => on_the_way_out,
         },
-        Change::Starts | Change::Checked => Phase::Working,
-        Change::MarksDone | Change::Ends => on_the_way_out,
-        Change::StoreChanged => previous?,
+        FrameChange::Starts | FrameChange::Checked => FleetPhase::Working,
+        FrameChange::MarksDone | FrameChange::Ends => on_the_way_out,
+        FrameChange::StoreChanged => previous?,
         _ => return None,
     })
 }
 
 /// One frame for the whole group. `None` if its frames tell it better, as they do for a single replica.
-fn joined(scenery: &Scenery, before: &Frame, group: &[Frame]) -> Option<Frame> {
+fn joined(scenery: &StageConfig, before: &Frame, group: &[Frame]) -> Option<Frame> {
     let last = group.last()?;
     let movers: BTreeSet<&String> = group.iter().flat_map(|frame| &frame.who).collect();
-    if (movers.len() < 2 || group.len() < 2) && group.iter().all(|frame| frame.change != Change::Together) {
+    if (movers.len() < 2 || group.len() < 2) && group.iter().all(|frame| frame.change != FrameChange::Together) {
         return None;
     }
     let travelling = group.iter().flat_map(|frame| &frame.messages).filter(|message| !message.is_stuck);
-    let latest: BTreeMap<_, &Message> = travelling.map(|message| ((&message.replica, message.to), message)).collect();
+    let latest: BTreeMap<_, &WireMessage> =
+        travelling.map(|message| ((&message.replica, message.to), message)).collect();
     let stuck = last.messages.iter().filter(|message| message.is_stuck);
     let mut frame = Frame {
         seq: group.first()?.seq,
-        change: Change::Together,
+        change: FrameChange::Together,
         who: movers.into_iter().cloned().collect(),
         messages: latest.into_values().chain(stuck).cloned().collect(),
         ..last.clone()

@@ -10,7 +10,7 @@ use domain::judge::Job;
 use domain::outcome::TickResult;
 use serde::{Deserialize, Serialize};
 
-use crate::Index;
+use crate::LogIndex;
 use crate::excerpt::attempt_of;
 
 /// A script with more ticks than this opens at one of them.
@@ -49,7 +49,7 @@ impl Focus {
     /// The focus that shows the event `seq`. Stays as close to `current` as it can.
     pub fn at(log: &[Event], seq: u64, current: &Focus) -> Focus {
         let job = Focus::job_of_event(log, seq).unwrap_or(current.job());
-        Focus::of_job_at(log, &Index::of(log), seq, job, current)
+        Focus::of_job_at(log, &LogIndex::of(log), seq, job, current)
     }
 
     pub fn job_of_event(log: &[Event], seq: u64) -> Option<&str> {
@@ -59,7 +59,7 @@ impl Focus {
     }
 
     /// The focus that shows what `job` was doing at the event `seq`, which may belong to another job.
-    pub fn of_job_at(log: &[Event], index: &Index, seq: u64, job: &str, current: &Focus) -> Focus {
+    pub fn of_job_at(log: &[Event], index: &LogIndex, seq: u64, job: &str, current: &Focus) -> Focus {
         let Ok(at) = log.binary_search_by_key(&seq, |event| event.seq) else { return current.clone() };
         if matches!(current, Focus::Job(_)) && !log[at..].iter().any(is_reset) {
             return Focus::Job(job.to_owned());

@@ -8,7 +8,7 @@ use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Fate, Journal, Message, StoreKind, Tally, Verb};
+use crate::{KeepReason, MessageAnswer, MessageVerb, ProgramJournal, StoreKind, Tally, WireMessage};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Frame {
@@ -18,18 +18,18 @@ pub struct Frame {
     /// How much of the time since the first tick the run has skipped.
     #[serde(default)]
     pub skipped_ms: u64,
-    pub change: Change,
+    pub change: FrameChange,
     /// The replicas that the change is about.
     pub who: Vec<String>,
     /// One sentence about the change.
     pub caption: String,
-    pub replicas: Vec<Replica>,
-    pub store: Store,
-    pub messages: Vec<Message>,
+    pub replicas: Vec<ReplicaSnapshot>,
+    pub store: StoreSnapshot,
+    pub messages: Vec<WireMessage>,
     /// The messages that stay on their wires until the next attempt.
     #[serde(default)]
-    pub kept: Vec<(Fate, Message)>,
-    pub bank: Bank,
+    pub kept: Vec<(KeepReason, WireMessage)>,
+    pub bank: BankSnapshot,
     pub audit: Vec<AuditRow>,
     /// The planned times of the ticks that have fired, in order. Everything else names a tick by its index here.
     pub ticks: Vec<i64>,
@@ -50,17 +50,17 @@ pub struct Frame {
 
 /// What is new in a frame.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Change {
+pub enum FrameChange {
     #[default]
     Opening,
     /// Opens a film whose tick is not a second away.
     Waiting,
     Due,
-    Sent(Verb),
-    Replied(Verb, Answer),
-    TimedOut(Verb),
+    Sent(MessageVerb),
+    Replied(MessageVerb, MessageAnswer),
+    TimedOut(MessageVerb),
     /// The command has arrived, and a link holds its reply back.
-    ReplyStuck(Verb),
+    ReplyStuck(MessageVerb),
     /// A link lets go of a request that it held back.
     ArrivesLate,
     Starts,
@@ -108,17 +108,17 @@ pub enum Change {
     SetupChanged,
     /// A script calls a user's lock.
     Calls(CommandName),
-    Returns(CommandName, Answer),
+    Returns(CommandName, MessageAnswer),
     /// A store answers a command of a user's lock.
     Traffic,
     TrafficStuck,
     ReportsLoss,
     AdapterFailed,
-    Struck(crate::Blow),
+    Struck(crate::AppFault),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Replica {
+pub struct ReplicaSnapshot {
     pub name: String,
     /// The states of the current attempt, in order. Empty before the first tick.
     pub path: Vec<TaskState>,
@@ -148,7 +148,7 @@ pub struct Replica {
     #[serde(default)]
     pub is_fired_again: bool,
     #[serde(default)]
-    pub wait: Wait,
+    pub wait: LockWait,
     /// It got the lock, and found the tick's done mark.
     #[serde(default)]
     pub has_found_mark: bool,
@@ -171,15 +171,15 @@ pub struct Replica {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_draining: bool,
     #[serde(default, skip_serializing_if = "Journal::is_empty")]
-    pub journal: Journal,
+    pub journal: ProgramJournal,
     /// The latest call of a script that the learner has written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub script: Option<ScriptCall>,
+    pub script: Option<LearnerScriptCall>,
 }
 
 /// Whether an attempt has waited for a busy lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Wait {
+pub enum LockWait {
     #[default]
     None,
     GoesOn,
@@ -187,7 +187,7 @@ pub enum Wait {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ScriptCall {
+pub struct LearnerScriptCall {
     /// Such as `your renew`.
     pub name: String,
     pub text: String,
@@ -208,19 +208,19 @@ pub enum Health {
 
 /// The lock as the store reports it, whatever the replicas believe.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Store {
+pub struct StoreSnapshot {
     /// The states that the lock has gone through after the initial `Free`.
     pub path: Vec<LockState>,
     /// The latest holder. It stays after its lease has expired, and goes when the lock is released.
-    pub tenant: Option<Tenant>,
+    pub tenant: Option<LockHolder>,
     /// The last lease that ran out, as its owner and its end.
     pub expired: Option<(String, i64)>,
     #[serde(default)]
     pub was_renewed: bool,
     /// The holder whose token was overwritten by the current one.
-    pub overwritten: Option<Tenant>,
+    pub overwritten: Option<LockHolder>,
     /// The last holder, while the lock is free.
-    pub deleted: Option<Tenant>,
+    pub deleted: Option<LockHolder>,
     /// The holder whose lock went with its Postgres session, without a release.
     #[serde(default)]
     pub lost_session: Option<String>,
@@ -230,8 +230,8 @@ pub struct Store {
     /// The highest fencing token that the store has given out.
     pub fencing_token: Option<u64>,
     /// The rows of the ticks. The one that changed last is at the end.
-    pub claims: Vec<Claim>,
-    pub nodes: Vec<Node>,
+    pub claims: Vec<ClaimSnapshot>,
+    pub nodes: Vec<NodeSnapshot>,
     /// The ticks that are marked as done, each with the replica that marked it first. No fault reaches these marks.
     #[serde(default)]
     pub done_marks: Vec<(usize, String)>,
@@ -239,7 +239,7 @@ pub struct Store {
 
 /// A replica that a store names as the owner of a lock or key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tenant {
+pub struct LockHolder {
     pub replica: String,
     /// The first characters of its token.
     pub token: String,
@@ -251,7 +251,7 @@ pub struct Tenant {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Claim {
+pub struct ClaimSnapshot {
     pub tick: usize,
     /// The values that the column `state` has had, in order.
     pub path: Vec<ClaimState>,
@@ -274,8 +274,8 @@ pub enum ClaimState {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Node {
-    pub tenant: Option<Tenant>,
+pub struct NodeSnapshot {
+    pub tenant: Option<LockHolder>,
     /// The replica whose key the node lost when it crashed.
     pub forgot: Option<String>,
     /// The node counts towards two grants at once.
@@ -283,9 +283,9 @@ pub struct Node {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Bank {
+pub struct BankSnapshot {
     /// Accepted and refused payments, in order of arrival.
-    pub payments: Vec<Payment>,
+    pub payments: Vec<PaymentSnapshot>,
     /// The highest fencing token among the accepted payments, also those of other ticks.
     pub highest_token: Option<u64>,
     /// The judge's outcome of the film's worst tick, once it cannot change any more.
@@ -296,7 +296,7 @@ pub struct Bank {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Payment {
+pub struct PaymentSnapshot {
     /// The event in which the bank decided.
     pub seq: u64,
     pub time_ms: i64,
@@ -304,11 +304,11 @@ pub struct Payment {
     pub tick: usize,
     pub fencing_token: Option<u64>,
     /// How many payments of this tick the bank had accepted with this one, or why it did not.
-    pub nth: Result<u32, Refusal>,
+    pub nth: Result<u32, BankRefusal>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Refusal {
+pub enum BankRefusal {
     /// The bank knew the idempotency key. For the job, that is a success.
     Repeat,
     OlderToken,
@@ -326,21 +326,21 @@ pub struct AuditRow {
 }
 
 impl Frame {
-    pub fn replica(&self, name: &str) -> Option<&Replica> {
+    pub fn replica(&self, name: &str) -> Option<&ReplicaSnapshot> {
         self.replicas.iter().find(|replica| replica.name == name)
     }
 
     /// Whether this frame shows `change`, and the change is about the replica `name`.
-    pub fn shows(&self, change: Change, name: &str) -> bool {
+    pub fn shows(&self, change: FrameChange, name: &str) -> bool {
         self.change == change && self.who.iter().any(|who| who == name)
     }
 
     /// The commands to the lock's store that are on their way, and their replies. A rollback is left out, because the
     /// refused command before it says more.
-    pub fn commands(&self) -> impl DoubleEndedIterator<Item = &Message> {
+    pub fn commands(&self) -> impl DoubleEndedIterator<Item = &WireMessage> {
         let has_left =
-            |message: &&Message| !message.is_stuck && message.reply.as_deref() != Some(crate::pills::NOT_SENT);
-        let is_rollback = |message: &Message| message.verb == Some(Verb::Upkeep(CommandName::Rollback));
+            |message: &&WireMessage| !message.is_stuck && message.reply.as_deref() != Some(crate::pills::NOT_SENT);
+        let is_rollback = |message: &WireMessage| message.verb == Some(MessageVerb::Upkeep(CommandName::Rollback));
         self.messages
             .iter()
             .filter(has_left)
@@ -377,7 +377,7 @@ impl Frame {
     }
 }
 
-impl Replica {
+impl ReplicaSnapshot {
     pub fn is_alive(&self) -> bool {
         !matches!(self.health, Health::Crashed | Health::Exited)
     }
@@ -436,13 +436,13 @@ impl Replica {
     }
 }
 
-impl Store {
+impl StoreSnapshot {
     pub fn state(&self) -> LockState {
         self.path.last().copied().unwrap_or_default()
     }
 
     /// The tenant, for as long as it holds the lock.
-    pub fn holder(&self) -> Option<&Tenant> {
+    pub fn holder(&self) -> Option<&LockHolder> {
         self.tenant.as_ref().filter(|_| self.state() == LockState::Held)
     }
 
@@ -456,7 +456,7 @@ impl Store {
     }
 }
 
-impl Tenant {
+impl LockHolder {
     pub fn left_ms(&self, now_ms: i64) -> Option<i64> {
         Some(self.until_ms?.saturating_sub(now_ms).max(0))
     }
@@ -467,7 +467,7 @@ impl Tenant {
     }
 }
 
-impl Claim {
+impl ClaimSnapshot {
     pub fn state(&self) -> ClaimState {
         self.path.last().copied().unwrap_or_default()
     }
@@ -479,8 +479,8 @@ impl ClaimState {
     }
 }
 
-impl Bank {
-    pub fn accepted(&self) -> impl Iterator<Item = &Payment> {
+impl BankSnapshot {
+    pub fn accepted(&self) -> impl Iterator<Item = &PaymentSnapshot> {
         self.payments.iter().filter(|payment| payment.nth.is_ok())
     }
 

@@ -11,7 +11,7 @@ use crate::focus::slot_of;
 
 /// Grows with its log, one event at a time.
 #[derive(Clone, Debug, Default)]
-pub struct Index {
+pub struct LogIndex {
     /// For each event that is a detail, the number of its attempt. Replicas count alike, so this may let a few events too
     /// many through, which the film then drops.
     attempts: Vec<Option<u32>>,
@@ -23,9 +23,9 @@ pub struct Index {
     fired: Vec<(i64, u64)>,
 }
 
-impl Index {
-    pub fn of(log: &[Event]) -> Index {
-        let mut index = Index::default();
+impl LogIndex {
+    pub fn of(log: &[Event]) -> LogIndex {
+        let mut index = LogIndex::default();
         log.iter().for_each(|event| index.push(event));
         index
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Journal {
+pub struct ProgramJournal {
     /// The commands to the store. Under a lock test, also the calls that sent them.
     pub traffic: Tail,
     pub output: Tail,
@@ -16,17 +16,17 @@ pub struct Journal {
 /// The latest entries of a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tail {
-    pub entries: Vec<Entry>,
+    pub entries: Vec<JournalEntry>,
     /// How many entries came before these.
     pub earlier: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Entry {
+pub struct JournalEntry {
     /// The event that made the entry.
     pub seq: u64,
     pub time_ms: i64,
-    pub kind: EntryKind,
+    pub kind: JournalEntryKind,
     pub text: String,
     pub result: Option<String>,
     /// How often a call has sent this command.
@@ -34,7 +34,7 @@ pub struct Entry {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum EntryKind {
+pub enum JournalEntryKind {
     Call,
     Line,
     Stuck,
@@ -42,9 +42,9 @@ pub enum EntryKind {
     Crash,
 }
 
-impl Journal {
+impl ProgramJournal {
     pub(crate) fn is_empty(&self) -> bool {
-        *self == Journal::default()
+        *self == ProgramJournal::default()
     }
 }
 
@@ -54,17 +54,17 @@ impl Tail {
     }
 
     /// Adds an entry, and keeps at most `room` of them.
-    pub(crate) fn push(&mut self, entry: Entry, room: usize) {
+    pub(crate) fn push(&mut self, entry: JournalEntry, room: usize) {
         self.entries.push(entry);
         if self.entries.len() > room {
             // The latest call stays, because the commands below it are its own.
-            let latest_call = self.entries.iter().rposition(|entry| entry.kind == EntryKind::Call);
+            let latest_call = self.entries.iter().rposition(|entry| entry.kind == JournalEntryKind::Call);
             self.entries.remove(usize::from(latest_call == Some(0)));
             self.earlier += 1;
         }
     }
 
-    pub(crate) fn latest(&mut self, is: impl Fn(&Entry) -> bool) -> Option<&mut Entry> {
+    pub(crate) fn latest(&mut self, is: impl Fn(&JournalEntry) -> bool) -> Option<&mut JournalEntry> {
         self.entries.iter_mut().rfind(|entry| is(entry))
     }
 }

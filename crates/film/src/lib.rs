@@ -56,30 +56,30 @@ mod wires;
 
 use std::collections::BTreeMap;
 
-pub use blow::Blow;
-pub use clock::Clock;
-use director::Director;
+pub use blow::AppFault;
+pub use clock::StageClock;
+use director::FilmBuilder;
 use domain::event::{Event, Kind, in_force};
 use domain::judge::Judge;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
-use excerpt::Excerpt;
+use excerpt::LogExcerpt;
 pub use fleet::FLEET;
 pub use focus::Focus;
 pub use frame::{
-    AuditRow, Bank, Change, Claim, ClaimState, Frame, Health, Node, Payment, Refusal, Replica, ScriptCall, Store,
-    Tenant, Wait,
+    AuditRow, BankRefusal, BankSnapshot, ClaimSnapshot, ClaimState, Frame, FrameChange, Health, LearnerScriptCall,
+    LockHolder, LockWait, NodeSnapshot, PaymentSnapshot, ReplicaSnapshot, StoreSnapshot,
 };
-pub use index::Index;
-pub use journal::{Entry, EntryKind, Journal, Tail};
-pub use message::{Answer, Fate, Message, Verb};
+pub use index::LogIndex;
+pub use journal::{JournalEntry, JournalEntryKind, ProgramJournal, Tail};
+pub use message::{KeepReason, MessageAnswer, MessageVerb, WireMessage};
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
-pub use outline::Outline;
+pub use outline::MachineOutline;
 pub use pills::{AMOUNT, euros, exact_span, pause_span, seconds, span, time_of_day};
-pub use scenery::{Cast, Line, Rules, Scenery, StoreKind};
+pub use scenery::{JobBehaviour, ListingLine, StageConfig, StoreKind, WorkloadKind};
 pub use short_names::short_name;
-pub use show::{Beat, Cut, Moment, Part, Picture, Reel, Show};
-pub use summary::{Cost, RunResult};
+pub use show::{Animation, AnimationStep, PictureKind, StageElement, SyncMoment, SyncPoint, Track};
+pub use summary::{SceneResult, StrategyCost};
 pub use tally::Tally;
 use timeline::Timeline;
 pub use wires::link_of;
@@ -87,7 +87,7 @@ pub use wires::link_of;
 /// The frames of one job or one tick of a run, up to its latest event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Film {
-    pub scenery: Scenery,
+    pub scenery: StageConfig,
     /// Never empty: the first frame shows the moment before the tick.
     pub frames: Vec<Frame>,
     pub timeline: Timeline,
@@ -96,15 +96,15 @@ pub struct Film {
     /// How many steps of the scenario's script have ended.
     pub steps: u32,
     pub is_over: bool,
-    clock: Clock,
+    clock: StageClock,
 }
 
 impl Film {
     /// The opening frame of a run that has not begun. `tick_ms` is the time at which its first tick will fire.
     pub fn before(setup: &Setup, tick_ms: i64) -> Film {
-        let scenery = Scenery::of(setup);
+        let scenery = StageConfig::of(setup);
         let focus = Focus::Job(scenery.schedule.clone());
-        Director::direct(Excerpt::before(setup, &scenery.schedule), focus, Clock::before(tick_ms), &[])
+        FilmBuilder::direct(LogExcerpt::before(setup, &scenery.schedule), focus, StageClock::before(tick_ms), &[])
     }
 
     /// Judges a short run, and films its first job. Returns `None` if the log does not begin with its run's set-up.
@@ -118,18 +118,18 @@ impl Film {
 
     /// Films a part of a log of any length. `results` are the judge's.
     pub fn focused(log: &[Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        Film::indexed(log, &Index::of(log), focus, results)
+        Film::indexed(log, &LogIndex::of(log), focus, results)
     }
 
     /// Like [`Film::focused`], for a caller that films one log many times.
-    pub fn indexed(log: &[Event], index: &Index, focus: &Focus, results: &[TickResult]) -> Option<Film> {
+    pub fn indexed(log: &[Event], index: &LogIndex, focus: &Focus, results: &[TickResult]) -> Option<Film> {
         Film::of_part(&index.part_with(log, focus.ticks()), focus, results)
     }
 
     fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
-        let excerpt = Excerpt::of_ticks(log, focus.job(), focus.ticks())?;
-        let clock = Clock::of_log(log, &excerpt)?;
-        Some(Director::direct(excerpt, focus.clone(), clock, results))
+        let excerpt = LogExcerpt::of_ticks(log, focus.job(), focus.ticks())?;
+        let clock = StageClock::of_log(log, &excerpt)?;
+        Some(FilmBuilder::direct(excerpt, focus.clone(), clock, results))
     }
 
     /// The index of the frame that the event `seq` began, or else of the one that was shown when it happened.

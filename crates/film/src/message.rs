@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 pub(crate) const UNREAD: &str = "reply";
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Message {
+pub struct WireMessage {
     pub replica: String,
     pub to: Endpoint,
     /// `None` for the traffic of a user's program.
     #[serde(default)]
-    pub verb: Option<Verb>,
+    pub verb: Option<MessageVerb>,
     /// The gist of the real command, with its values.
     pub command: String,
     /// The whole command, with its values. Only the commands of the lab's own replicas to a store have it.
@@ -28,7 +28,7 @@ pub struct Message {
 
 /// Why a message stays on its wire after its trip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Fate {
+pub enum KeepReason {
     /// The reply explains how the attempt went on. Mostly it has kept the replica out.
     Decisive,
     Lost,
@@ -38,7 +38,7 @@ pub enum Fate {
 
 /// What a message is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Verb {
+pub enum MessageVerb {
     Look,
     Acquire,
     /// Takes over a claim whose owner has gone silent.
@@ -55,22 +55,22 @@ pub enum Verb {
 
 /// Whether a command did what it asked for. For `Look`, `Yes` means that something was found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Answer {
+pub enum MessageAnswer {
     Error,
     No,
     Yes,
 }
 
-impl Verb {
+impl MessageVerb {
     /// The verb of a strategy's command, or `None` if the stage shows it by its result alone.
-    pub fn of(command: CommandName) -> Option<Verb> {
+    pub fn of(command: CommandName) -> Option<MessageVerb> {
         Some(match command {
-            CommandName::Look => Verb::Look,
-            CommandName::Acquire => Verb::Acquire,
-            CommandName::Rescue => Verb::Rescue,
-            CommandName::Key => Verb::MarkSending,
-            CommandName::Complete => Verb::Complete,
-            CommandName::Release => Verb::Release,
+            CommandName::Look => MessageVerb::Look,
+            CommandName::Acquire => MessageVerb::Acquire,
+            CommandName::Rescue => MessageVerb::Rescue,
+            CommandName::Key => MessageVerb::MarkSending,
+            CommandName::Complete => MessageVerb::Complete,
+            CommandName::Release => MessageVerb::Release,
             CommandName::Renew
             | CommandName::Mint
             | CommandName::Publish
@@ -80,7 +80,7 @@ impl Verb {
             | CommandName::Expire
             | CommandName::Confirm
             | CommandName::Reap
-            | CommandName::Wait => Verb::Upkeep(command),
+            | CommandName::Wait => MessageVerb::Upkeep(command),
             CommandName::Cancel | CommandName::Audit | CommandName::Effect => return None,
         })
     }
@@ -88,15 +88,15 @@ impl Verb {
     /// What a message is for, in the words of the move that sends it. A replica without a grant releases only just in case.
     pub fn purpose(self, has_grant: bool) -> &'static str {
         let next = match self {
-            Verb::Look => NextMove::Send(CommandName::Look),
-            Verb::Acquire => NextMove::Send(CommandName::Acquire),
-            Verb::Rescue => NextMove::Send(CommandName::Rescue),
-            Verb::MarkSending => NextMove::Send(CommandName::Key),
-            Verb::Pay => NextMove::Pay,
-            Verb::Complete => NextMove::Send(CommandName::Complete),
-            Verb::Release if has_grant => NextMove::Release,
-            Verb::Release => NextMove::CleanUp,
-            Verb::Upkeep(command) => NextMove::Send(command),
+            MessageVerb::Look => NextMove::Send(CommandName::Look),
+            MessageVerb::Acquire => NextMove::Send(CommandName::Acquire),
+            MessageVerb::Rescue => NextMove::Send(CommandName::Rescue),
+            MessageVerb::MarkSending => NextMove::Send(CommandName::Key),
+            MessageVerb::Pay => NextMove::Pay,
+            MessageVerb::Complete => NextMove::Send(CommandName::Complete),
+            MessageVerb::Release if has_grant => NextMove::Release,
+            MessageVerb::Release => NextMove::CleanUp,
+            MessageVerb::Upkeep(command) => NextMove::Send(command),
         };
         next.label()
     }
@@ -104,21 +104,21 @@ impl Verb {
     /// The line that sends the command. `None` if it is sent in the background.
     pub fn anchor(self) -> Option<Anchor> {
         Some(match self {
-            Verb::Look => Anchor::Look,
-            Verb::Acquire | Verb::Rescue => Anchor::Acquire,
-            Verb::MarkSending => Anchor::Check,
-            Verb::Pay => Anchor::Pay,
-            Verb::Complete | Verb::Release => Anchor::Release,
-            Verb::Upkeep(CommandName::Renew | CommandName::Confirm | CommandName::Reap) => return None,
-            Verb::Upkeep(_) => Anchor::Acquire,
+            MessageVerb::Look => Anchor::Look,
+            MessageVerb::Acquire | MessageVerb::Rescue => Anchor::Acquire,
+            MessageVerb::MarkSending => Anchor::Check,
+            MessageVerb::Pay => Anchor::Pay,
+            MessageVerb::Complete | MessageVerb::Release => Anchor::Release,
+            MessageVerb::Upkeep(CommandName::Renew | CommandName::Confirm | CommandName::Reap) => return None,
+            MessageVerb::Upkeep(_) => Anchor::Acquire,
         })
     }
 }
 
-impl Message {
-    pub(crate) fn request(replica: &str, to: Endpoint, command: String) -> Message {
-        let verb = (to == Endpoint::Bank).then_some(Verb::Pay);
-        Message {
+impl WireMessage {
+    pub(crate) fn request(replica: &str, to: Endpoint, command: String) -> WireMessage {
+        let verb = (to == Endpoint::Bank).then_some(MessageVerb::Pay);
+        WireMessage {
             replica: replica.to_owned(),
             to,
             verb,

@@ -7,10 +7,10 @@ use domain::machine::TaskState;
 use domain::strategy::Anchor;
 
 use crate::caption::capitalized;
-use crate::timeline::{Edge, Lane, Mark, Sign, Timeline};
-use crate::{Change, Film, Frame, Reel, Replica, Verb, endpoint_title, exact_span};
+use crate::timeline::{ItemEdge, Lane, Mark, MarkKind, Timeline};
+use crate::{Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, Track, endpoint_title, exact_span};
 
-impl Reel {
+impl Track {
     /// The timeline with a mark for each move, which is given as its first event, its replica and its label. The mark
     /// stands just before the first of those that the move has caused.
     pub fn timeline_with(&self, moves: impl Iterator<Item = (u64, Option<String>, String)>) -> Timeline {
@@ -30,9 +30,9 @@ impl Reel {
                 frame: frame.unwrap_or(self.frames.len().saturating_sub(1)),
                 time_ms,
                 item: first_item + number,
-                edge: Edge::Begins,
+                edge: ItemEdge::Begins,
                 lane: Lane::Top,
-                sign: Sign::Move,
+                sign: MarkKind::Move,
                 words: vec![format!("{}. {who}{label}", number + 1)],
                 until_ms: None,
                 holder,
@@ -60,24 +60,29 @@ impl Film {
         let name = main.who.first().map_or("", String::as_str);
         let replica = last.replica(name).cloned().unwrap_or_default();
         let clause = main.caption.trim_end_matches('.');
-        let has_dropped_retry =
-            |other: &&Replica| other.plans_retry && last.replica(&other.name).is_some_and(|now| !now.plans_retry);
-        if let (Change::Expired, Some(other)) = (main.change, frames[0].replicas.iter().find(has_dropped_retry)) {
+        let has_dropped_retry = |other: &&ReplicaSnapshot| {
+            other.plans_retry && last.replica(&other.name).is_some_and(|now| !now.plans_retry)
+        };
+        if let (FrameChange::Expired, Some(other)) = (main.change, frames[0].replicas.iter().find(has_dropped_retry)) {
             return format!(
                 "{name}’s lease runs out, but {name} has paid and finishes the job, so {} drops its retry.",
                 other.name
             );
         }
         match main.change {
-            Change::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", exact_span(ms)),
-            Change::Starts if last.running() > 1 => format!("{name} starts the job too, so now both are running it."),
-            Change::Starts if replica.marker == Some(Anchor::Pay) => {
+            FrameChange::TimeSkips(ms) => format!("The clock moves on by {}, but no lease runs out.", exact_span(ms)),
+            FrameChange::Starts if last.running() > 1 => {
+                format!("{name} starts the job too, so now both are running it.")
+            }
+            FrameChange::Starts if replica.marker == Some(Anchor::Pay) => {
                 format!("{name} adds up the invoices, and is ready to pay.")
             }
-            Change::Replied(Verb::Look | Verb::Acquire, _) if replica.plans_retry => {
+            FrameChange::Replied(MessageVerb::Look | MessageVerb::Acquire, _) if replica.plans_retry => {
                 format!("{clause}, and {name} will retry later.")
             }
-            Change::Replied(Verb::Look | Verb::Acquire, _) if replica.state() == TaskState::Skipped => {
+            FrameChange::Replied(MessageVerb::Look | MessageVerb::Acquire, _)
+                if replica.state() == TaskState::Skipped =>
+            {
                 format!("{clause}, and {name} skips the tick.")
             }
             _ => main.caption.clone(),
@@ -86,14 +91,14 @@ impl Film {
 }
 
 /// How much a change says about the result of its move. Among equals, the later frame counts.
-fn weight(change: Change) -> u8 {
+fn weight(change: FrameChange) -> u8 {
     match change {
-        Change::Replied(Verb::Pay, _) => 6,
-        Change::Expired | Change::GivesUp | Change::StoreBack(_) => 5,
-        Change::Replied(Verb::Upkeep(_), _) => 2,
-        Change::Replied(..) | Change::HasWorked | Change::Checked => 4,
-        Change::Ends | Change::Sent(_) | Change::Due => 1,
-        Change::TimeSkips(_) | Change::TimePasses | Change::StoreChanged => 0,
+        FrameChange::Replied(MessageVerb::Pay, _) => 6,
+        FrameChange::Expired | FrameChange::GivesUp | FrameChange::StoreBack(_) => 5,
+        FrameChange::Replied(MessageVerb::Upkeep(_), _) => 2,
+        FrameChange::Replied(..) | FrameChange::HasWorked | FrameChange::Checked => 4,
+        FrameChange::Ends | FrameChange::Sent(_) | FrameChange::Due => 1,
+        FrameChange::TimeSkips(_) | FrameChange::TimePasses | FrameChange::StoreChanged => 0,
         _ => 3,
     }
 }
@@ -101,11 +106,11 @@ fn weight(change: Change) -> u8 {
 /// The sentence of a move that sends a message and loses it, or its reply.
 fn lost_message(frames: &[Frame]) -> Option<String> {
     let verb = frames.iter().find_map(|frame| match frame.change {
-        Change::Sent(verb) => Some(verb),
+        FrameChange::Sent(verb) => Some(verb),
         _ => None,
     })?;
     let last = frames.last()?;
-    let is_repeated = frames.iter().any(|frame| matches!(frame.change, Change::Replied(Verb::Release, _)));
+    let is_repeated = frames.iter().any(|frame| matches!(frame.change, FrameChange::Replied(MessageVerb::Release, _)));
     match frames.first()?.news.first()? {
         Fault::Cut { replica, .. } | Fault::LoseReply { replica, .. } if is_repeated => {
             Some(format!("{replica} gets no answer to its release, so it sends it again, and that one gets through."))
@@ -116,8 +121,8 @@ fn lost_message(frames: &[Frame]) -> Option<String> {
         }
         Fault::LoseReply { replica, endpoint } => {
             let done = match verb {
-                Verb::Acquire if last.store.is_held_by(replica) => format!("gives {replica} the lock"),
-                Verb::Acquire => "says no".to_owned(),
+                MessageVerb::Acquire if last.store.is_held_by(replica) => format!("gives {replica} the lock"),
+                MessageVerb::Acquire => "says no".to_owned(),
                 _ if *endpoint == Endpoint::Bank => "gets the payment".to_owned(),
                 _ => "runs the command".to_owned(),
             };

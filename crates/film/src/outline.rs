@@ -4,21 +4,21 @@
 //! A real machine also moves on when a command gets no answer. So a label either allows for that, or its arrow waits for
 //! the store's answer, as the one to "Done" does.
 
-use crate::{Replica, Scenery, StoreKind};
+use crate::{ReplicaSnapshot, StageConfig, StoreKind};
 
-pub struct Outline {
+pub struct MachineOutline {
     strategy: &'static str,
     pub note: &'static str,
     /// An attempt begins in the first.
-    pub states: &'static [State],
+    pub states: &'static [OutlineState],
     /// If a real state fits the ends of two arrows, the earlier one is taken.
-    pub arrows: &'static [Row],
+    pub arrows: &'static [OutlineArrow],
 }
 
 /// The name, and the real states that it stands for. A state that the task's machine has too bears the same name.
-type State = (&'static str, &'static [&'static str]);
+type OutlineState = (&'static str, &'static [&'static str]);
 /// An arrow: where it begins, its label, and where it ends.
-type Row = (&'static str, &'static str, &'static str);
+type OutlineArrow = (&'static str, &'static str, &'static str);
 
 const READING: &str = "Reading";
 const OPENING: &str = "Opening";
@@ -36,7 +36,7 @@ const WITH_LOCK: &[&str] = &["entering", "working", "effecting"];
 const WITHOUT_PAYMENT: &[&str] = &["stopping", "leaving", "releasing", "settling", "completing", "idle"];
 const AFTER_PAYMENT: &[&str] = &["effect sent", "leaving", "releasing", "settling"];
 
-const LEASE: &[State] = &[
+const LEASE: &[OutlineState] = &[
     (ACQUIRING, &["minting", "acquiring", "publishing"]),
     (SKIPPED, WITHOUT_LOCK),
     (RUNNING, WITH_LOCK),
@@ -44,12 +44,12 @@ const LEASE: &[State] = &[
     (SENT, AFTER_PAYMENT),
     (DONE, &["idle"]),
 ];
-const ASKS_AGAIN: Row = (SKIPPED, "may ask again", ACQUIRING);
-const STOPS: Row = (RUNNING, "sees its lease is over, or the job fails", GAVE_UP);
-const PAYS: Row = (RUNNING, "pays, without asking the store", SENT);
+const ASKS_AGAIN: OutlineArrow = (SKIPPED, "may ask again", ACQUIRING);
+const STOPS: OutlineArrow = (RUNNING, "sees its lease is over, or the job fails", GAVE_UP);
+const PAYS: OutlineArrow = (RUNNING, "pays, without asking the store", SENT);
 
-const ALL: [Outline; 5] = [
-    Outline {
+const ALL: [MachineOutline; 5] = [
+    MachineOutline {
         strategy: "pg-lease",
         note: "The row outlasts its lease, so the next replica’s statement has to notice the expiry.",
         states: LEASE,
@@ -62,7 +62,7 @@ const ALL: [Outline; 5] = [
             (SENT, "clears the row, if it still has its owner token", DONE),
         ],
     },
-    Outline {
+    MachineOutline {
         strategy: "redis-set-nx",
         note: "Redis deletes an expired key by itself, and tells nobody.",
         states: LEASE,
@@ -75,7 +75,7 @@ const ALL: [Outline; 5] = [
             (SENT, "deletes the key, if it still has its owner token", DONE),
         ],
     },
-    Outline {
+    MachineOutline {
         strategy: "redlock",
         note: "No node knows who holds the lock. Each replica counts its own votes.",
         states: LEASE,
@@ -88,7 +88,7 @@ const ALL: [Outline; 5] = [
             (SENT, "deletes its keys, and at least 3 nodes answer", DONE),
         ],
     },
-    Outline {
+    MachineOutline {
         strategy: "pg-claim",
         note: "If its owner goes silent in “sending”, the row becomes “doubtful”, and waits for a person.",
         states: &[
@@ -111,7 +111,7 @@ const ALL: [Outline; 5] = [
             (SENDING, "pays if there’s time, and writes down the result", DONE),
         ],
     },
-    Outline {
+    MachineOutline {
         strategy: "pg-row-lock",
         note: "There is no lease. The lock lasts as long as the transaction.",
         states: &[
@@ -136,18 +136,18 @@ const ALL: [Outline; 5] = [
     },
 ];
 
-impl Outline {
-    pub fn of(strategy: &str) -> Option<&'static Outline> {
+impl MachineOutline {
+    pub fn of(strategy: &str) -> Option<&'static MachineOutline> {
         ALL.iter().find(|outline| outline.strategy == strategy)
     }
 
     /// The states that a replica has gone through since it last began to ask.
-    pub fn path(&self, replica: &Replica) -> Vec<&'static str> {
+    pub fn path(&self, replica: &ReplicaSnapshot) -> Vec<&'static str> {
         replica.route.iter().filter_map(|index| Some(self.states.get(*index)?.0)).collect()
     }
 
     /// Moves a replica whose real machine has entered the state `real`. Returns its new state, unless it stays put.
-    pub(crate) fn follow(&self, replica: &mut Replica, real: &str, store: StoreKind) -> Option<&'static str> {
+    pub(crate) fn follow(&self, replica: &mut ReplicaSnapshot, real: &str, store: StoreKind) -> Option<&'static str> {
         let (state, ..) = *self.states.get(*replica.route.last()?)?;
         let next = self.next(state, real).filter(|next| *next != state)?;
         if next == DONE && !replica.is_release_confirmed(store) {
@@ -177,10 +177,10 @@ impl Outline {
     }
 }
 
-impl Scenery {
+impl StageConfig {
     /// `None` if the lock has no outline, or if a replica may not do what its arrows say.
-    pub fn outline(&self) -> Option<&'static Outline> {
-        Outline::of(self.strategy.split('/').next()?).filter(|_| self.has_one_sound_lock)
+    pub fn outline(&self) -> Option<&'static MachineOutline> {
+        MachineOutline::of(self.strategy.split('/').next()?).filter(|_| self.has_one_sound_lock)
     }
 }
 
@@ -196,10 +196,10 @@ mod tests {
     #[test]
     fn each_real_transition_follows_an_arrow_or_stays_put() {
         for strategy in &FIRST_VIEW[1..] {
-            let outline = Outline::of(strategy).unwrap();
+            let outline = MachineOutline::of(strategy).unwrap();
             let transitions = info(strategy).unwrap().transitions;
             assert!(outline.states.len() <= 7, "{strategy}");
-            let mut unmapped: BTreeSet<&Row> = transitions.iter().collect();
+            let mut unmapped: BTreeSet<&OutlineArrow> = transitions.iter().collect();
             let mut unused: BTreeSet<_> = outline.arrows.iter().map(|&(from, _, to)| (from, to)).collect();
             let mut seen = BTreeSet::new();
             let mut open = vec![("idle", outline.first())];

@@ -5,7 +5,7 @@ use domain::log_model::token_in;
 use domain::strategy::own::protocol::AdapterReply;
 use domain::strategy::{Commands, listing};
 
-use crate::{Answer, Verb};
+use crate::{MessageAnswer, MessageVerb};
 
 /// The amount of every payment, in euros. It is dressing: the replicas send no amount.
 pub const AMOUNT: u64 = 48_200;
@@ -165,52 +165,56 @@ pub(crate) fn two_lines(text: &str) -> String {
 }
 
 /// Like [`reply`], but knows that a commit counts no rows.
-pub(crate) fn reply_to(verb: Verb, command: &str, answer: &Reply) -> Option<(String, Answer)> {
+pub(crate) fn reply_to(verb: MessageVerb, command: &str, answer: &Reply) -> Option<(String, MessageAnswer)> {
     if command.eq_ignore_ascii_case("commit") && matches!(answer, Reply::Rows { .. }) {
-        return Some(("ok".to_owned(), Answer::Yes));
+        return Some(("ok".to_owned(), MessageAnswer::Yes));
     }
     reply(verb, answer)
 }
 
 /// The text of a reply, and what it means. `None` for a timeout.
-pub(crate) fn reply(verb: Verb, reply: &Reply) -> Option<(String, Answer)> {
-    let answer = |is_yes| if is_yes { Answer::Yes } else { Answer::No };
+pub(crate) fn reply(verb: MessageVerb, reply: &Reply) -> Option<(String, MessageAnswer)> {
+    let answer = |is_yes| if is_yes { MessageAnswer::Yes } else { MessageAnswer::No };
     Some(match reply {
-        Reply::Redis(Param::Null) => ("nil".to_owned(), Answer::No),
+        Reply::Redis(Param::Null) => ("nil".to_owned(), MessageAnswer::No),
         Reply::Redis(Param::Int(number)) => (number.to_string(), answer(*number != 0)),
-        Reply::Redis(Param::Text(text)) if verb == Verb::Look => (format!("\"{}\"", token(text)), Answer::Yes),
-        Reply::Redis(Param::Text(text)) => (token(text), Answer::Yes),
-        Reply::Redis(_) => ("…".to_owned(), Answer::Yes),
+        Reply::Redis(Param::Text(text)) if verb == MessageVerb::Look => {
+            (format!("\"{}\"", token(text)), MessageAnswer::Yes)
+        }
+        Reply::Redis(Param::Text(text)) => (token(text), MessageAnswer::Yes),
+        Reply::Redis(_) => ("…".to_owned(), MessageAnswer::Yes),
         Reply::Rows { affected, row } => match (verb, row.as_slice()) {
-            (Verb::Look, [Param::Text(state), Param::Int(version), ..]) if state.len() <= 8 => {
-                (format!("{state}, {version}"), Answer::Yes)
+            (MessageVerb::Look, [Param::Text(state), Param::Int(version), ..]) if state.len() <= 8 => {
+                (format!("{state}, {version}"), MessageAnswer::Yes)
             }
-            (Verb::Rescue, [_, Param::Text(state)]) => (state.clone(), Answer::Yes),
-            (Verb::Upkeep(CommandName::Begin | CommandName::Rollback), _) => ("ok".to_owned(), Answer::Yes),
+            (MessageVerb::Rescue, [_, Param::Text(state)]) => (state.clone(), MessageAnswer::Yes),
+            (MessageVerb::Upkeep(CommandName::Begin | CommandName::Rollback), _) => {
+                ("ok".to_owned(), MessageAnswer::Yes)
+            }
             (_, [Param::Bool(flag)]) => (flag.to_string(), answer(*flag)),
-            _ if *affected == 1 => ("1 row".to_owned(), Answer::Yes),
+            _ if *affected == 1 => ("1 row".to_owned(), MessageAnswer::Yes),
             _ => (format!("{affected} rows"), answer(*affected > 0)),
         },
-        Reply::Busy => ("busy".to_owned(), Answer::No),
-        Reply::Refused { .. } => ("error".to_owned(), Answer::Error),
-        Reply::NotSent => (NOT_SENT.to_owned(), Answer::Error),
+        Reply::Busy => ("busy".to_owned(), MessageAnswer::No),
+        Reply::Refused { .. } => ("error".to_owned(), MessageAnswer::Error),
+        Reply::NotSent => (NOT_SENT.to_owned(), MessageAnswer::Error),
         Reply::Adapter { line, .. } => adapter_reply(verb, line),
         Reply::Unknown => return None,
     })
 }
 
-fn adapter_reply(verb: Verb, line: &str) -> (String, Answer) {
+fn adapter_reply(verb: MessageVerb, line: &str) -> (String, MessageAnswer) {
     let (call, yes, no) = match verb {
-        Verb::Acquire => (CommandName::Acquire, "got it", "busy"),
-        Verb::Release => (CommandName::Release, "released", "not mine"),
+        MessageVerb::Acquire => (CommandName::Acquire, "got it", "busy"),
+        MessageVerb::Release => (CommandName::Release, "released", "not mine"),
         _ => (CommandName::Renew, "held", "lost"),
     };
     let (text, answer) = match AdapterReply::parse(call.as_str(), line) {
-        Ok(AdapterReply { success: Some(true), .. }) => (yes, Answer::Yes),
-        Ok(AdapterReply { success: Some(false), .. }) => (no, Answer::No),
-        Ok(AdapterReply { is_unsupported: true, .. }) => ("unsupported", Answer::Error),
-        Ok(AdapterReply { is_error: false, .. }) => ("returned", Answer::Yes),
-        Ok(_) | Err(_) => ("error", Answer::Error),
+        Ok(AdapterReply { success: Some(true), .. }) => (yes, MessageAnswer::Yes),
+        Ok(AdapterReply { success: Some(false), .. }) => (no, MessageAnswer::No),
+        Ok(AdapterReply { is_unsupported: true, .. }) => ("unsupported", MessageAnswer::Error),
+        Ok(AdapterReply { is_error: false, .. }) => ("returned", MessageAnswer::Yes),
+        Ok(_) | Err(_) => ("error", MessageAnswer::Error),
     };
     (text.to_owned(), answer)
 }

@@ -8,13 +8,13 @@ use domain::log_model::Attempt;
 use domain::machine::{Outcome, TaskState};
 use domain::strategy::{Anchor, Commands};
 
-use crate::{AMOUNT, Answer, Replica, Scenery, StoreKind, Verb, Wait, euros, pills};
+use crate::{AMOUNT, LockWait, MessageAnswer, MessageVerb, ReplicaSnapshot, StageConfig, StoreKind, euros, pills};
 
-impl Replica {
+impl ReplicaSnapshot {
     /// Clears what the previous attempt has left on the card.
     pub(crate) fn clear(&mut self) {
-        let Replica { name, health, journal, tries, .. } = std::mem::take(self);
-        *self = Replica { name, health, journal, tries, ..Replica::default() };
+        let ReplicaSnapshot { name, health, journal, tries, .. } = std::mem::take(self);
+        *self = ReplicaSnapshot { name, health, journal, tries, ..ReplicaSnapshot::default() };
     }
 
     pub(crate) fn begin(&mut self, tick: usize, is_retry: bool) {
@@ -37,12 +37,12 @@ impl Replica {
     }
 
     pub(crate) fn keep_waiting(&mut self) {
-        self.wait = Wait::GoesOn;
+        self.wait = LockWait::GoesOn;
         self.set_note(Anchor::Acquire, "waiting".to_owned());
     }
 
     /// Applies an event of the replica's current attempt, which the tracker has already seen.
-    pub(crate) fn apply(&mut self, kind: &Kind, attempt: &Attempt, scenery: &Scenery, short_commands: Commands) {
+    pub(crate) fn apply(&mut self, kind: &Kind, attempt: &Attempt, scenery: &StageConfig, short_commands: Commands) {
         self.has_grant = attempt.granted.is_some();
         self.fencing_token = attempt.epoch();
         self.is_running = attempt.is_inside() && self.is_alive();
@@ -71,7 +71,7 @@ impl Replica {
             }
             Kind::Task { to, .. } => {
                 self.path.push(*to);
-                if to.is_final() && self.wait != Wait::None && !self.has_grant {
+                if to.is_final() && self.wait != LockWait::None && !self.has_grant {
                     self.set_note(Anchor::Acquire, "gave up".to_owned());
                 }
                 // A replica that was granted the lock has passed the line that skips. Its lease was over before it could
@@ -83,14 +83,14 @@ impl Replica {
                 self.marker = match to {
                     TaskState::Skipped if is_too_late => Some(Anchor::Release),
                     TaskState::Skipped => Some(Anchor::Skip),
-                    TaskState::Releasing if scenery.has_lock() => self.line_of(Verb::Release),
+                    TaskState::Releasing if scenery.has_lock() => self.line_of(MessageVerb::Release),
                     TaskState::Releasing => Some(Anchor::Audit),
                     _ => self.marker,
                 };
             }
             Kind::GateReached { gate, text, params, .. } => match gate {
                 Gate::Send(Some(name)) => {
-                    if let Some(anchor) = Verb::of(*name).and_then(|verb| self.line_of(verb)) {
+                    if let Some(anchor) = MessageVerb::of(*name).and_then(|verb| self.line_of(verb)) {
                         self.marker = Some(anchor);
                         self.next = Some(pills::command(Some(*name), text, params, short_commands));
                     }
@@ -105,13 +105,14 @@ impl Replica {
             },
             Kind::GatePassed { .. } => self.next = None,
             Kind::Sent { command, .. } => {
-                if let Some(anchor) = command.name.known().and_then(Verb::of).and_then(|verb| self.line_of(verb)) {
+                if let Some(anchor) = command.name.known().and_then(MessageVerb::of).and_then(|verb| self.line_of(verb))
+                {
                     self.marker = Some(anchor);
                     self.port = self.marker;
                 }
             }
             Kind::Answered { name, reply, .. } => {
-                if let Some(verb) = name.known().and_then(Verb::of) {
+                if let Some(verb) = name.known().and_then(MessageVerb::of) {
                     let reply = pills::reply(verb, reply);
                     self.count_release_answer(verb, reply.as_ref().map(|(_, answer)| *answer), scenery.store);
                     self.note_reply(verb, reply, scenery.store);
@@ -121,7 +122,7 @@ impl Replica {
                 let note = match (scenery.store, epoch) {
                     (_, Some(token)) if scenery.is_fenced() => format!("fencing token {token}"),
                     (StoreKind::Nodes(all), _) => format!("{} of {all}", nodes.len()),
-                    _ if self.wait != Wait::None => "waited".to_owned(),
+                    _ if self.wait != LockWait::None => "waited".to_owned(),
                     _ => "got it".to_owned(),
                 };
                 self.set_note(Anchor::Acquire, note);
@@ -160,11 +161,11 @@ impl Replica {
     }
 
     /// The line that sends a command. A replica that never got the lock releases just in case, within the call that asked.
-    fn line_of(&self, verb: Verb) -> Option<Anchor> {
-        if verb == Verb::Release && !self.has_grant { Some(Anchor::Acquire) } else { verb.anchor() }
+    fn line_of(&self, verb: MessageVerb) -> Option<Anchor> {
+        if verb == MessageVerb::Release && !self.has_grant { Some(Anchor::Acquire) } else { verb.anchor() }
     }
 
-    fn reach_work(&mut self, scenery: &Scenery) {
+    fn reach_work(&mut self, scenery: &StageConfig) {
         self.marker = Some(Anchor::Work);
         if scenery.has_line(Anchor::ReadMark) {
             self.set_note(Anchor::ReadMark, "no mark".to_owned());
@@ -172,7 +173,7 @@ impl Replica {
     }
 
     /// The payment lies behind the last check, so that check has passed.
-    fn reach_payment(&mut self, scenery: &Scenery) {
+    fn reach_payment(&mut self, scenery: &StageConfig) {
         self.marker = Some(Anchor::Pay);
         if scenery.has_line(Anchor::Check) {
             self.set_note(Anchor::Check, true.to_string());
@@ -181,39 +182,41 @@ impl Replica {
 
     /// A quorum lock asks each node until it has answered. With any other lock, the last command decides. For a claim
     /// that can be the look that follows a lost reply.
-    fn count_release_answer(&mut self, verb: Verb, answer: Option<Answer>, store: StoreKind) {
-        if !self.has_grant || !matches!(verb, Verb::Release | Verb::Complete | Verb::Look) {
+    fn count_release_answer(&mut self, verb: MessageVerb, answer: Option<MessageAnswer>, store: StoreKind) {
+        if !self.has_grant || !matches!(verb, MessageVerb::Release | MessageVerb::Complete | MessageVerb::Look) {
             return;
         }
-        let count = u8::from(matches!(answer, Some(Answer::Yes | Answer::No)));
+        let count = u8::from(matches!(answer, Some(MessageAnswer::Yes | MessageAnswer::No)));
         self.release_answers = match store {
             StoreKind::Nodes(_) => self.release_answers.saturating_add(count),
             _ => count,
         };
     }
 
-    fn note_reply(&mut self, verb: Verb, reply: Option<(String, Answer)>, store: StoreKind) {
-        if verb == Verb::Acquire && self.wait == Wait::GoesOn {
-            self.wait = Wait::Over;
+    fn note_reply(&mut self, verb: MessageVerb, reply: Option<(String, MessageAnswer)>, store: StoreKind) {
+        if verb == MessageVerb::Acquire && self.wait == LockWait::GoesOn {
+            self.wait = LockWait::Over;
         }
         let is_lease = matches!(store, StoreKind::LeaseKey | StoreKind::LeaseRow);
-        if verb == Verb::Acquire && is_lease {
+        if verb == MessageVerb::Acquire && is_lease {
             self.cleans_up = reply.is_none();
         }
-        let Some(anchor) = verb.anchor().filter(|_| !matches!(verb, Verb::Upkeep(_))) else { return };
+        let Some(anchor) = verb.anchor().filter(|_| !matches!(verb, MessageVerb::Upkeep(_))) else { return };
         let note = match (verb, reply) {
             // One node's reply decides nothing.
             _ if matches!(store, StoreKind::Nodes(_)) => return,
-            (Verb::Release, _) if !self.has_grant => return,
+            (MessageVerb::Release, _) if !self.has_grant => return,
             (_, None) => "timeout".to_owned(),
-            (Verb::Acquire, Some((_, Answer::No))) => "busy".to_owned(),
-            (Verb::Release, Some((_, Answer::Yes))) => "released".to_owned(),
+            (MessageVerb::Acquire, Some((_, MessageAnswer::No))) => "busy".to_owned(),
+            (MessageVerb::Release, Some((_, MessageAnswer::Yes))) => "released".to_owned(),
             // A commit, which ends a row lock, counts no rows.
-            (Verb::Release, Some((_, Answer::No))) if store == StoreKind::Holder => "done".to_owned(),
+            (MessageVerb::Release, Some((_, MessageAnswer::No))) if store == StoreKind::Holder => "done".to_owned(),
             // The row may still have the token, because a release leaves an expired lease alone.
-            (Verb::Release, Some((_, Answer::No))) if store == StoreKind::LeaseRow => "too late".to_owned(),
-            (Verb::Release, Some((_, Answer::No))) => "not mine".to_owned(),
-            (Verb::MarkSending, Some((_, answer))) => (answer == Answer::Yes).to_string(),
+            (MessageVerb::Release, Some((_, MessageAnswer::No))) if store == StoreKind::LeaseRow => {
+                "too late".to_owned()
+            }
+            (MessageVerb::Release, Some((_, MessageAnswer::No))) => "not mine".to_owned(),
+            (MessageVerb::MarkSending, Some((_, answer))) => (answer == MessageAnswer::Yes).to_string(),
             (_, Some((text, _))) => text,
         };
         self.set_note(anchor, note);

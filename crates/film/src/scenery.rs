@@ -8,7 +8,7 @@ use domain::strategy::{Anchor, LockAt, listing};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Scenery {
+pub struct StageConfig {
     /// The strategy's name, with its variant.
     pub strategy: String,
     /// The name of the job that the stage follows.
@@ -17,7 +17,7 @@ pub struct Scenery {
     /// Whether the ticks are fired by hand, at times that `cron` does not name.
     pub ignores_cron: bool,
     pub replicas: Vec<String>,
-    pub lines: Vec<Line>,
+    pub lines: Vec<ListingLine>,
     pub store: StoreKind,
     /// The product that keeps the lock, such as `Postgres`.
     pub store_name: String,
@@ -31,19 +31,19 @@ pub struct Scenery {
     pub wait_ms: u64,
     pub guards: Vec<Guard>,
     #[serde(default)]
-    pub rules: Rules,
-    pub cast: Cast,
+    pub rules: JobBehaviour,
+    pub cast: WorkloadKind,
     pub is_on_timers: bool,
     /// Whether all replicas use the same lock, which is not broken on purpose.
     #[serde(default)]
     pub(crate) has_one_sound_lock: bool,
     /// The replicas whose code differs from the run's.
-    exceptions: Vec<(String, Scenery)>,
+    exceptions: Vec<(String, StageConfig)>,
 }
 
 /// The three habits of a job that decide how a fault ends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Rules {
+pub struct JobBehaviour {
     pub checks: bool,
     pub renews: bool,
     pub retries: bool,
@@ -51,7 +51,7 @@ pub struct Rules {
 
 /// What the replicas are.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Cast {
+pub enum WorkloadKind {
     /// The lab's own replicas, which run the job of the listing.
     #[default]
     Jobs,
@@ -62,15 +62,15 @@ pub enum Cast {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Line {
+pub struct ListingLine {
     /// `None` for a line at which no replica waits, such as the method's signature.
     pub anchor: Option<Anchor>,
     pub text: String,
 }
 
-impl Line {
-    fn brace(depth: usize) -> Line {
-        Line { anchor: None, text: format!("{}}}", "  ".repeat(depth)) }
+impl ListingLine {
+    fn brace(depth: usize) -> ListingLine {
+        ListingLine { anchor: None, text: format!("{}}}", "  ".repeat(depth)) }
     }
 
     /// Whether the line only closes a block.
@@ -99,33 +99,34 @@ pub enum StoreKind {
     Hidden,
 }
 
-impl Scenery {
+impl StageConfig {
     /// The scenery of the first job in the catalog.
-    pub fn of(setup: &Setup) -> Scenery {
-        Scenery::of_job(setup, setup.catalog().first().map_or("", |job| &job.name), Cast::Jobs)
+    pub fn of(setup: &Setup) -> StageConfig {
+        StageConfig::of_job(setup, setup.catalog().first().map_or("", |job| &job.name), WorkloadKind::Jobs)
     }
 
-    pub(crate) fn of_job(setup: &Setup, job: &str, cast: Cast) -> Scenery {
+    pub(crate) fn of_job(setup: &Setup, job: &str, cast: WorkloadKind) -> StageConfig {
         let job =
             setup.catalog().into_iter().find(|listed| listed.name == job).unwrap_or_else(|| Schedule::new(job, ""));
-        let common = Scenery::common(setup, &job, cast);
-        let own = setup.replica.keys().map(|name| (name.clone(), Scenery::common(&setup.of_replica(name), &job, cast)));
-        Scenery { exceptions: own.filter(|(_, own)| own.lines != common.lines).collect(), ..common }
+        let common = StageConfig::common(setup, &job, cast);
+        let own =
+            setup.replica.keys().map(|name| (name.clone(), StageConfig::common(&setup.of_replica(name), &job, cast)));
+        StageConfig { exceptions: own.filter(|(_, own)| own.lines != common.lines).collect(), ..common }
     }
 
     /// The scenery with the listing of this replica.
-    pub fn of_replica(&self, name: &str) -> &Scenery {
+    pub fn of_replica(&self, name: &str) -> &StageConfig {
         self.exceptions.iter().find(|(of, _)| of == name).map_or(self, |(_, own)| own)
     }
 
-    fn common(setup: &Setup, job: &Schedule, cast: Cast) -> Scenery {
+    fn common(setup: &Setup, job: &Schedule, cast: WorkloadKind) -> StageConfig {
         let info = setup.info(&setup.strategy);
         let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
         // What goes wrong with a key that is read before it is written has nothing to do with its expiry.
         let looks_first = body.iter().any(|(anchor, _)| *anchor == Anchor::Look);
         let store = match info.map_or(LockAt::Hidden, |info| info.lock_at) {
             LockAt::Nowhere => StoreKind::Catalog,
-            LockAt::Keys { nodes: 1, .. } if looks_first || cast == Cast::Calls => StoreKind::PlainKey,
+            LockAt::Keys { nodes: 1, .. } if looks_first || cast == WorkloadKind::Calls => StoreKind::PlainKey,
             LockAt::Keys { nodes: 1, .. } => StoreKind::LeaseKey,
             LockAt::Keys { nodes, .. } => StoreKind::Nodes(nodes),
             LockAt::LocksRow => StoreKind::LeaseRow,
@@ -134,7 +135,7 @@ impl Scenery {
             _ => StoreKind::Holder,
         };
 
-        let rules = Rules {
+        let rules = JobBehaviour {
             checks: !setup.handler.is_stubborn() && body.iter().any(|(anchor, _)| *anchor == Anchor::Check),
             renews: setup.renew,
             retries: setup.retry,
@@ -142,7 +143,7 @@ impl Scenery {
         let checks = store != StoreKind::PlainKey && !setup.handler.is_stubborn();
         let variant = setup.strategy.variant.as_ref().and_then(|name| info?.variant(name));
         let stores = info.map_or(&[][..], |info| info.uses);
-        Scenery {
+        StageConfig {
             strategy: setup.strategy.to_string(),
             lines: lines(job, setup, body, checks, &setup.guard),
             schedule: job.name.clone(),
@@ -202,7 +203,7 @@ fn ignores_cron(job: &Schedule, setup: &Setup) -> bool {
 }
 
 /// Puts the annotation and the signature before `body`. Without `checks`, the payment is unconditional.
-fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<Line> {
+fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, guards: &[Guard]) -> Vec<ListingLine> {
     // If no timer keeps the period, the listing names none.
     let cron = if ignores_cron(job, setup) { "${job.cron}".to_owned() } else { expression(job, setup) };
     let annotation = match (cron.strip_prefix("@every "), job.time_zone.as_str()) {
@@ -211,20 +212,20 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
         (None, zone) => format!("@Scheduled(cron = \"{cron}\", zone = \"{zone}\")"),
     };
     let head = [
-        Line { anchor: Some(Anchor::Tick), text: annotation },
-        Line { anchor: None, text: format!("void {}() {{", method(&job.name)) },
+        ListingLine { anchor: Some(Anchor::Tick), text: annotation },
+        ListingLine { anchor: None, text: format!("void {}() {{", method(&job.name)) },
     ];
     let taken = body.iter().filter(|(anchor, _)| matches!(anchor, Anchor::Look | Anchor::Acquire));
     let lock = taken.filter_map(|(_, text)| text.strip_prefix("var ")?.split(' ').next()).next_back().unwrap_or("lock");
     let body = body.iter().filter(|(anchor, _)| checks || *anchor != Anchor::Check).map(|(anchor, text)| {
         let text = if checks { text } else { text.trim_start() };
-        Line { anchor: Some(*anchor), text: format!("  {}", text.replace("pay(total)", &payment(lock, guards))) }
+        ListingLine { anchor: Some(*anchor), text: format!("  {}", text.replace("pay(total)", &payment(lock, guards))) }
     });
-    let mut lines: Vec<Line> = head.into_iter().chain(body).collect();
+    let mut lines: Vec<ListingLine> = head.into_iter().chain(body).collect();
     let renews = setup.renew && setup.info(&setup.strategy).is_some_and(|info| info.has_lease);
     let work = lines.iter().position(|line| line.anchor == Some(Anchor::Work));
     if let Some(work) = work.filter(|_| renews) {
-        lines.insert(work, Line { anchor: None, text: format!("  {lock}.renewInBackground();") });
+        lines.insert(work, ListingLine { anchor: None, text: format!("  {lock}.renewInBackground();") });
     }
     if setup.acquire_timeout_ms > 0 {
         let call = format!("waitFor(JOB, \"{}\")", crate::span(setup.acquire_timeout_ms));
@@ -237,23 +238,23 @@ fn lines(job: &Schedule, setup: &Setup, body: listing::Listing, checks: bool, gu
 }
 
 /// Puts `call` on a line of its own, where the job gives up the tick.
-fn with_retry(mut lines: Vec<Line>, call: &str) -> Vec<Line> {
+fn with_retry(mut lines: Vec<ListingLine>, call: &str) -> Vec<ListingLine> {
     if let Some(index) = lines.iter().position(|line| line.text.ends_with(") return;")) {
-        let Line { anchor, text } = &lines[index];
+        let ListingLine { anchor, text } = &lines[index];
         let condition =
-            Line { anchor: anchor.filter(|anchor| *anchor != Anchor::Skip), text: text.replace("return;", "{") };
-        let retry = Line { anchor: Some(Anchor::Skip), text: format!("    {call}; return;") };
-        lines.splice(index..=index, [condition, retry, Line::brace(1)]);
+            ListingLine { anchor: anchor.filter(|anchor| *anchor != Anchor::Skip), text: text.replace("return;", "{") };
+        let retry = ListingLine { anchor: Some(Anchor::Skip), text: format!("    {call}; return;") };
+        lines.splice(index..=index, [condition, retry, ListingLine::brace(1)]);
     }
     lines
 }
 
 /// Sets the done mark after the payment. Unless the job `reads` it before the work, only a retry does.
-fn with_done_mark(plain: Vec<Line>, reads: bool) -> Vec<Line> {
+fn with_done_mark(plain: Vec<ListingLine>, reads: bool) -> Vec<ListingLine> {
     let mut lines = Vec::new();
     let mut open_blocks = 0;
-    for Line { anchor, text } in plain {
-        let mut add = |anchor, text: String| lines.push(Line { anchor, text });
+    for ListingLine { anchor, text } in plain {
+        let mut add = |anchor, text: String| lines.push(ListingLine { anchor, text });
         if reads && anchor == Some(Anchor::Work) {
             add(Some(Anchor::ReadMark), "  if (!isDone(tick)) {".to_owned());
             open_blocks += 1;
@@ -268,7 +269,7 @@ fn with_done_mark(plain: Vec<Line>, reads: bool) -> Vec<Line> {
             Some(Anchor::Pay) => {
                 add(anchor, format!("{indent}{}", text.trim_start()));
                 add(Some(Anchor::Mark), format!("{indent}markDone(tick);"));
-                lines.extend((1..=open_blocks).rev().map(Line::brace));
+                lines.extend((1..=open_blocks).rev().map(ListingLine::brace));
             }
             _ => add(anchor, text),
         }
@@ -303,9 +304,9 @@ fn method(job: &str) -> String {
 }
 
 /// An application may have several stores, which share one card.
-fn store_name(stores: &[Endpoint], cast: Cast) -> String {
+fn store_name(stores: &[Endpoint], cast: WorkloadKind) -> String {
     match stores {
-        [_, ..] if cast == Cast::Application => {
+        [_, ..] if cast == WorkloadKind::Application => {
             let titles: Vec<String> = stores.iter().map(|store| crate::endpoint_title(*store).to_owned()).collect();
             crate::caption::capitalized(&crate::caption::listed(&titles))
         }
@@ -320,7 +321,7 @@ mod tests {
     #[test]
     fn only_the_code_of_a_run_on_timers_shows_the_built_in_period() {
         for cron in [true, false] {
-            let scenery = Scenery::of(&Setup { cron, ..Setup::by_hand() });
+            let scenery = StageConfig::of(&Setup { cron, ..Setup::by_hand() });
             assert_eq!(scenery.lines.iter().any(|line| line.text.contains("*/5 * * * * *")), cron);
             assert_eq!(scenery.cron, "*/5 * * * * *", "the row in Postgres never holds a placeholder");
             assert_eq!(scenery.ignores_cron, !cron);
@@ -333,7 +334,7 @@ mod tests {
             for switches in 0..8 {
                 let [renew, retry, done_mark] = [1, 2, 4].map(|bit| switches & bit != 0);
                 let setup = Setup { strategy: info.name.into(), renew, retry, done_mark, ..Setup::by_hand() };
-                let code: String = Scenery::of(&setup).lines.into_iter().map(|line| line.text + "\n").collect();
+                let code: String = StageConfig::of(&setup).lines.into_iter().map(|line| line.text + "\n").collect();
                 let has =
                     ["renewInBackground", "retryUntilDone", "isDone", "markDone(tick)"].map(|call| code.contains(call));
                 let reads = setup.has_done_mark();
@@ -347,7 +348,7 @@ mod tests {
     #[test]
     fn the_retry_of_a_script_gets_a_line_unless_the_job_has_its_own() {
         for retry in [false, true] {
-            let mut scenery = Scenery::of(&Setup { retry, ..Setup::by_hand() });
+            let mut scenery = StageConfig::of(&Setup { retry, ..Setup::by_hand() });
             scenery.add_retry();
             assert_eq!(scenery.lines.iter().filter(|line| line.text.contains("retry")).count(), 1);
             assert_eq!(scenery.has_line(Anchor::Mark), retry);
@@ -366,7 +367,7 @@ mod tests {
         for info in domain::strategy::ALL {
             for (guard, call) in [(Guard::UniqueSlot, "pay(total, tickTime())"), (Guard::MaxSeen, ".fence)")] {
                 let scenery =
-                    Scenery::of(&Setup { strategy: info.name.into(), guard: vec![guard], ..Setup::default() });
+                    StageConfig::of(&Setup { strategy: info.name.into(), guard: vec![guard], ..Setup::default() });
                 assert!(scenery.lines[scenery.line_of(Anchor::Pay)].text.contains(call), "{}", info.name);
             }
         }

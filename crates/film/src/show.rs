@@ -9,19 +9,19 @@ use domain::strategy::Anchor;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
 
-use crate::timeline::{Position, Timeline, Until};
-use crate::{Answer, Change, Film, Frame, Health, Scenery, Verb};
+use crate::timeline::{Timeline, TimelinePosition, Until};
+use crate::{Film, Frame, FrameChange, Health, MessageAnswer, MessageVerb, StageConfig};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Show {
-    pub reels: Vec<Reel>,
-    pub cuts: Vec<Cut>,
+pub struct Animation {
+    pub reels: Vec<Track>,
+    pub cuts: Vec<AnimationStep>,
 }
 
 /// The frames of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reel {
-    pub scenery: Scenery,
+pub struct Track {
+    pub scenery: StageConfig,
     pub frames: Vec<Frame>,
     #[serde(default)]
     pub timeline: Timeline,
@@ -32,7 +32,7 @@ pub struct Reel {
 
 /// One position of the scrubber.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cut {
+pub struct AnimationStep {
     /// The index of the frame that each reel shows.
     pub frames: Vec<usize>,
     pub caption: String,
@@ -45,8 +45,8 @@ pub struct Cut {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Beat {
-    pub moment: Moment,
+pub struct SyncPoint {
+    pub moment: SyncMoment,
     /// The replica that the moment is about. Empty if it is about none.
     pub replica: String,
     /// The index of the only run that moves. `None` if all move together.
@@ -59,7 +59,7 @@ pub struct Beat {
 /// Something that happens in a run, whatever its strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Moment {
+pub enum SyncMoment {
     /// Nothing moves, and only the caption is new.
     Start,
     Due,
@@ -100,7 +100,7 @@ pub enum Moment {
 
 /// How a scene draws its runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Picture {
+pub enum PictureKind {
     /// One stage for a single run, and a stack of timelines for several.
     #[default]
     Stages,
@@ -130,12 +130,12 @@ pub enum Picture {
     Lease,
 }
 
-impl Picture {
+impl PictureKind {
     /// How many runs the learner starts with one setting of the switches. `None` if all runs start together.
     pub fn runs_per_setting(self) -> Option<usize> {
         match self {
-            Picture::Switches | Picture::Fleet | Picture::Flow | Picture::Crash => Some(1),
-            Picture::Lease => Some(2),
+            PictureKind::Switches | PictureKind::Fleet | PictureKind::Flow | PictureKind::Crash => Some(1),
+            PictureKind::Lease => Some(2),
             _ => None,
         }
     }
@@ -148,7 +148,7 @@ impl Picture {
 
 /// A part of the stage that a question points at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Part {
+pub enum StageElement {
     /// The replica with this index.
     Replica(usize),
     Store,
@@ -158,37 +158,37 @@ pub enum Part {
     Bank,
 }
 
-impl Moment {
+impl SyncMoment {
     /// Reads a moment's name, such as `pays`.
-    pub fn named(name: &str) -> Option<Moment> {
-        Moment::deserialize(StrDeserializer::<serde::de::value::Error>::new(name)).ok()
+    pub fn named(name: &str) -> Option<SyncMoment> {
+        SyncMoment::deserialize(StrDeserializer::<serde::de::value::Error>::new(name)).ok()
     }
 }
 
-impl From<Film> for Reel {
-    fn from(film: Film) -> Reel {
+impl From<Film> for Track {
+    fn from(film: Film) -> Track {
         let Film { scenery, frames, timeline, audit_statements, .. } = film;
-        Reel { scenery, frames, timeline, audit_statements }
+        Track { scenery, frames, timeline, audit_statements }
     }
 }
 
-impl Show {
+impl Animation {
     /// Shows one run frame by frame.
-    pub fn of(film: Film) -> Show {
-        let cut = |(index, frame): (usize, &Frame)| Cut {
+    pub fn of(film: Film) -> Animation {
+        let cut = |(index, frame): (usize, &Frame)| AnimationStep {
             frames: vec![index],
             caption: frame.caption.clone(),
-            ..Cut::default()
+            ..AnimationStep::default()
         };
         let cuts = film.frames.iter().enumerate().map(cut).collect();
-        Show { reels: vec![film.into()], cuts }
+        Animation { reels: vec![film.into()], cuts }
     }
 
     /// Shows the opening of one run, jumps to a beat, and goes on frame by frame. The beat's caption sums up what was
     /// left out. If the beat never happens, nothing is left out.
-    pub fn starting_at(film: Film, beat: &Beat) -> Show {
+    pub fn starting_at(film: Film, beat: &SyncPoint) -> Animation {
         let start = beat.frame_in(&film, 0);
-        let mut show = Show::of(film);
+        let mut show = Animation::of(film);
         match start {
             None => show.end_at(0),
             Some(0) => {}
@@ -202,8 +202,8 @@ impl Show {
 
     /// Shows runs beat by beat. A run in which a beat never happens stands still during that beat, and a
     /// beat in which all runs stand still is left out, unless it is a start or an end. The show ends at the first beat that a run may still reach.
-    pub fn together(films: Vec<Film>, beats: &[Beat]) -> Show {
-        let mut cuts: Vec<Cut> = Vec::new();
+    pub fn together(films: Vec<Film>, beats: &[SyncPoint]) -> Animation {
+        let mut cuts: Vec<AnimationStep> = Vec::new();
         for (index, beat) in beats.iter().enumerate() {
             let from = |reel: usize| cuts.last().map_or(0, |cut| cut.frames[reel]);
             let moves = |reel: usize| beat.run.is_none_or(|run| run == reel);
@@ -211,16 +211,17 @@ impl Show {
             let frames = films.iter().enumerate().map(frame);
             let Some(frames) = frames.collect::<Option<Vec<_>>>() else { break };
             let happens = (0..films.len()).any(|reel| moves(reel) && beat.is_in(&films[reel].frames[frames[reel]]));
-            if beat.moment == Moment::Expired && !happens {
+            if beat.moment == SyncMoment::Expired && !happens {
                 continue;
             }
-            if matches!(beat.moment, Moment::Start | Moment::End) || cuts.last().is_none_or(|cut| cut.frames != frames)
+            if matches!(beat.moment, SyncMoment::Start | SyncMoment::End)
+                || cuts.last().is_none_or(|cut| cut.frames != frames)
             {
-                cuts.push(Cut { frames, caption: beat.caption.clone(), beat: index, turn: beat.run });
+                cuts.push(AnimationStep { frames, caption: beat.caption.clone(), beat: index, turn: beat.run });
             }
         }
-        let reels = films.into_iter().map(Reel::from).collect();
-        let mut show = Show { reels, cuts };
+        let reels = films.into_iter().map(Track::from).collect();
+        let mut show = Animation { reels, cuts };
         show.end_at(show.last_cut());
         show
     }
@@ -241,12 +242,12 @@ impl Show {
     }
 
     /// How far a reel's timeline has come at a cut.
-    pub fn position(&self, reel: usize, cut: usize) -> Option<Position> {
+    pub fn position(&self, reel: usize, cut: usize) -> Option<TimelinePosition> {
         let frame = *self.cuts.get(cut.min(self.last_cut()))?.frames.get(reel)?;
-        let Reel { frames, timeline, .. } = self.reels.get(reel)?;
+        let Track { frames, timeline, .. } = self.reels.get(reel)?;
         let time_ms = frames.get(frame)?.time_ms.saturating_sub(timeline.zero_ms.unwrap_or(0));
         let time_ms = if frame + 1 == frames.len() { timeline.end_ms } else { time_ms };
-        Some(Position { until: Until::Frame(frame), time_ms, hides_rest: true })
+        Some(TimelinePosition { until: Until::Frame(frame), time_ms, hides_rest: true })
     }
 
     /// The reel whose clock has come furthest at a cut.
@@ -279,18 +280,20 @@ impl Show {
     }
 }
 
-impl Beat {
+impl SyncPoint {
     /// Finds the beat's frame, from index `from` on. `None` while the run may still get there.
     fn frame_in(&self, film: &Film, from: usize) -> Option<usize> {
         let last = film.frames.len().saturating_sub(1);
-        let first = if self.moment == Moment::Reply { from + 1 } else { from };
+        let first = if self.moment == SyncMoment::Reply { from + 1 } else { from };
         match (first..=last).find(|index| self.is_in(&film.frames[*index])) {
-            _ if self.moment == Moment::End => film.is_over.then_some(last),
+            _ if self.moment == SyncMoment::End => film.is_over.then_some(last),
             // The last frame of a live run may still be completed.
             Some(index) => (index < last || index == 0 || film.is_over).then_some(index),
             // Time also passes for a lock that does not expire, beside one that does.
-            None if self.moment == Moment::Expired => {
-                let waits = |change| matches!(change, Change::TimeSkips(_) | Change::Replied(Verb::Upkeep(_), _));
+            None if self.moment == SyncMoment::Expired => {
+                let waits = |change| {
+                    matches!(change, FrameChange::TimeSkips(_) | FrameChange::Replied(MessageVerb::Upkeep(_), _))
+                };
                 let later = film.frames.iter().skip(from + 1);
                 film.is_over.then(|| from + later.take_while(|frame| waits(frame.change)).count())
             }
@@ -302,38 +305,46 @@ impl Beat {
         let is_about = frame.who.contains(&self.replica);
         let replica = frame.replica(&self.replica);
         match self.moment {
-            Moment::Start => true,
-            Moment::Due => is_about && frame.change == Change::Due,
-            Moment::Reply => matches!(frame.change, Change::Replied(..)),
-            Moment::Asks => is_about && matches!(frame.change, Change::Sent(Verb::Acquire | Verb::Rescue)),
-            Moment::Answered => is_about && matches!(frame.change, Change::Replied(Verb::Acquire | Verb::Rescue, _)),
-            Moment::HasNodes => {
+            SyncMoment::Start => true,
+            SyncMoment::Due => is_about && frame.change == FrameChange::Due,
+            SyncMoment::Reply => matches!(frame.change, FrameChange::Replied(..)),
+            SyncMoment::Asks => {
+                is_about && matches!(frame.change, FrameChange::Sent(MessageVerb::Acquire | MessageVerb::Rescue))
+            }
+            SyncMoment::Answered => {
+                is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Acquire | MessageVerb::Rescue, _))
+            }
+            SyncMoment::HasNodes => {
                 let stuck = frame.messages.iter().filter(|message| message.is_stuck && message.replica == self.replica);
                 frame.store.votes(&self.replica) + stuck.count() == frame.store.nodes.len()
             }
-            Moment::Runs => replica.is_some_and(|replica| replica.is_running),
-            Moment::StaysOut => replica.is_some_and(|replica| replica.state() == TaskState::Skipped),
-            Moment::Renews => is_about && matches!(frame.change, Change::Replied(Verb::Upkeep(CommandName::Renew), _)),
-            Moment::Unheard => is_about && frame.change == Change::Sent(Verb::Upkeep(CommandName::Renew)),
-            Moment::RetriesInVain => {
+            SyncMoment::Runs => replica.is_some_and(|replica| replica.is_running),
+            SyncMoment::StaysOut => replica.is_some_and(|replica| replica.state() == TaskState::Skipped),
+            SyncMoment::Renews => {
+                is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Upkeep(CommandName::Renew), _))
+            }
+            SyncMoment::Unheard => {
+                is_about && frame.change == FrameChange::Sent(MessageVerb::Upkeep(CommandName::Renew))
+            }
+            SyncMoment::RetriesInVain => {
                 is_about
-                    && frame.change == Change::Replied(Verb::Acquire, Answer::No)
+                    && frame.change == FrameChange::Replied(MessageVerb::Acquire, MessageAnswer::No)
                     && replica.is_some_and(|replica| replica.is_retry)
             }
-            Moment::Down => matches!(frame.change, Change::StoreDown(_)),
-            Moment::Restarted => matches!(frame.change, Change::StoreBack(_)),
-            Moment::Drains => is_about && frame.change == Change::Drains,
-            Moment::Ready => replica.is_some_and(|replica| replica.note(Anchor::Check).is_some()),
-            Moment::Pays => is_about && frame.change == Change::Sent(Verb::Pay),
-            Moment::Settled => is_about && matches!(frame.change, Change::Replied(Verb::Pay, _)),
-            Moment::Ends => replica.is_some_and(|replica| replica.state().is_final()),
-            Moment::Paused => replica.is_some_and(|replica| replica.is_paused()),
-            Moment::Resumed => is_about && frame.change == Change::Resumed,
-            Moment::Crashed => replica.is_some_and(|replica| replica.health == Health::Crashed),
-            Moment::CutOff => is_about && matches!(frame.news.first(), Some(Fault::Cut { .. })),
-            Moment::TimeSkips => matches!(frame.change, Change::TimeSkips(_)),
-            Moment::Expired => frame.change == Change::Expired,
-            Moment::End => false,
+            SyncMoment::Down => matches!(frame.change, FrameChange::StoreDown(_)),
+            SyncMoment::Restarted => matches!(frame.change, FrameChange::StoreBack(_)),
+            SyncMoment::Drains => is_about && frame.change == FrameChange::Drains,
+            SyncMoment::Ready => replica.is_some_and(|replica| replica.note(Anchor::Check).is_some()),
+            SyncMoment::Pays => is_about && frame.change == FrameChange::Sent(MessageVerb::Pay),
+            SyncMoment::Settled => is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Pay, _)),
+            SyncMoment::Ends => replica.is_some_and(|replica| replica.state().is_final()),
+            SyncMoment::Paused => replica.is_some_and(|replica| replica.is_paused()),
+            SyncMoment::Resumed => is_about && frame.change == FrameChange::Resumed,
+            SyncMoment::Crashed => replica.is_some_and(|replica| replica.health == Health::Crashed),
+            SyncMoment::CutOff => is_about && matches!(frame.news.first(), Some(Fault::Cut { .. })),
+            SyncMoment::TimeSkips => matches!(frame.change, FrameChange::TimeSkips(_)),
+            SyncMoment::Expired => frame.change == FrameChange::Expired,
+            SyncMoment::End => false,
         }
     }
 }

@@ -7,8 +7,8 @@ use domain::ids::{AttemptId, Endpoint};
 use domain::machine::LockState;
 use serde::Deserialize;
 
-use crate::clock::Clock;
-use crate::{Claim, ClaimState, Frame, Node, Store, Tenant, pills};
+use crate::clock::StageClock;
+use crate::{ClaimSnapshot, ClaimState, Frame, LockHolder, NodeSnapshot, StoreSnapshot, pills};
 
 /// A key that disappears this close to the end of its lease has expired, and was not deleted.
 const EXPIRY_MARGIN_MS: i64 = 100;
@@ -17,7 +17,7 @@ const SKIP_LAG_US: u64 = 10_000_000;
 
 /// What a reading has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shift {
+pub(crate) enum StoreChange {
     LockExpired,
     /// One node's key has expired. The lock as a whole expires with the majority.
     KeyExpired,
@@ -61,7 +61,7 @@ impl StoreReader {
     }
 
     /// Applies a reading. Returns `None` if nothing visible has changed.
-    pub fn apply(&mut self, frame: &mut Frame, event: &Event, clock: &Clock) -> Option<Shift> {
+    pub fn apply(&mut self, frame: &mut Frame, event: &Event, clock: &StageClock) -> Option<StoreChange> {
         let read_ms = clock.ms(event.at_us);
         // The time left is rounded down, so one millisecond is added.
         let margin_ms = event.until_us.map_or(0, |until_us| until_us.saturating_sub(event.at_us).div_ceil(1000) + 1);
@@ -77,7 +77,7 @@ impl StoreReader {
                 }
                 self.lock.clone_from(lock);
                 frame.store.fencing_token = epoch.or(frame.store.fencing_token);
-                let tenant = owner.as_ref().map(|owner| Tenant {
+                let tenant = owner.as_ref().map(|owner| LockHolder {
                     replica: owner.replica.clone(),
                     token: token.as_ref().map(|token| pills::token(&token.to_string())).unwrap_or_default(),
                     since_ms: read_ms,
@@ -93,7 +93,7 @@ impl StoreReader {
             }
             (Kind::Key { value, pttl_ms, .. }, Source::Store(Endpoint::Redis(number))) => {
                 let tenant = value.as_ref().and_then(|token| {
-                    Some(Tenant {
+                    Some(LockHolder {
                         replica: self.senders.get(token)?.clone(),
                         token: pills::token(token),
                         since_ms: read_ms,
@@ -113,14 +113,14 @@ impl StoreReader {
                 let mut path = before.as_ref().map(|claim| claim.path.clone()).unwrap_or_default();
                 path.push(state);
                 path.dedup();
-                let claim = Claim { tick, path, owner: owner.map(|owner| owner.replica), version };
+                let claim = ClaimSnapshot { tick, path, owner: owner.map(|owner| owner.replica), version };
                 // A skip of time touches every row, which must not bring an old tick's row back on the stage.
                 if before.as_ref() == Some(&claim) {
                     return None;
                 }
                 frame.store.claims.retain(|other| other.tick != tick);
                 frame.store.claims.push(claim);
-                Some(Shift::Other)
+                Some(StoreChange::Other)
             }
             _ => None,
         }
@@ -137,7 +137,12 @@ pub(crate) fn claim_state(kind: &Kind) -> Option<ClaimState> {
     }
 }
 
-fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_ms: i64) -> Option<Shift> {
+fn read_lock(
+    store: &mut StoreSnapshot,
+    state: LockState,
+    tenant: Option<LockHolder>,
+    read_ms: i64,
+) -> Option<StoreChange> {
     match (state, store.holder().cloned()) {
         (LockState::Held, Some(holder)) if is_same(tenant.as_ref(), Some(&holder)) => {
             renew(store.tenant.as_mut()?, tenant?)
@@ -154,37 +159,37 @@ fn read_lock(store: &mut Store, state: LockState, tenant: Option<Tenant>, read_m
             store.deleted = None;
             store.path.push(LockState::Held);
             store.path.dedup();
-            Some(Shift::Other)
+            Some(StoreChange::Other)
         }
         (state, _) if state == store.state() => None,
         (LockState::Expired, _) => {
             expire(store, read_ms);
-            Some(Shift::LockExpired)
+            Some(StoreChange::LockExpired)
         }
         (LockState::Free, holder) => {
             store.deleted = holder;
             store.tenant = None;
             store.overwritten = None;
             store.path.push(LockState::Free);
-            Some(Shift::Other)
+            Some(StoreChange::Other)
         }
     }
 }
 
 /// Takes a new reading of the same tenant. If its lease has grown, the ring is full again.
-fn renew(known: &mut Tenant, read: Tenant) -> Option<Shift> {
+fn renew(known: &mut LockHolder, read: LockHolder) -> Option<StoreChange> {
     let has_grown = read.until_ms > known.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS));
-    *known = Tenant { since_ms: if has_grown { read.since_ms } else { known.since_ms }, ..read };
-    has_grown.then_some(Shift::Renewed)
+    *known = LockHolder { since_ms: if has_grown { read.since_ms } else { known.since_ms }, ..read };
+    has_grown.then_some(StoreChange::Renewed)
 }
 
-fn expire(store: &mut Store, read_ms: i64) {
-    let end_ms = |tenant: &Tenant| tenant.end_ms().map_or(read_ms, |end_ms| end_ms.min(read_ms));
+fn expire(store: &mut StoreSnapshot, read_ms: i64) {
+    let end_ms = |tenant: &LockHolder| tenant.end_ms().map_or(read_ms, |end_ms| end_ms.min(read_ms));
     store.expired = store.tenant.as_ref().map(|tenant| (tenant.replica.clone(), end_ms(tenant)));
     store.path.push(LockState::Expired);
 }
 
-fn read_key(node: &mut Node, tenant: Option<Tenant>, read_ms: i64) -> Option<Shift> {
+fn read_key(node: &mut NodeSnapshot, tenant: Option<LockHolder>, read_ms: i64) -> Option<StoreChange> {
     if is_same(tenant.as_ref(), node.tenant.as_ref()) {
         return renew(node.tenant.as_mut()?, tenant?);
     }
@@ -192,10 +197,10 @@ fn read_key(node: &mut Node, tenant: Option<Tenant>, read_ms: i64) -> Option<Shi
     let has_expired = tenant.is_none() && left_ms.is_some_and(|ms| ms < EXPIRY_MARGIN_MS);
     node.has_voted_twice &= tenant.is_some();
     node.tenant = tenant;
-    Some(if has_expired { Shift::KeyExpired } else { Shift::Other })
+    Some(if has_expired { StoreChange::KeyExpired } else { StoreChange::Other })
 }
 
-fn is_same(one: Option<&Tenant>, other: Option<&Tenant>) -> bool {
-    let identity = |tenant: &Tenant| (tenant.replica.clone(), tenant.token.clone());
+fn is_same(one: Option<&LockHolder>, other: Option<&LockHolder>) -> bool {
+    let identity = |tenant: &LockHolder| (tenant.replica.clone(), tenant.token.clone());
     one.map(identity) == other.map(identity)
 }

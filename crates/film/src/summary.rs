@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 ///
 /// It is stored as JSON with the learner's progress, hence the fixed field names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RunResult {
+pub struct SceneResult {
     pub words: String,
     /// An addition to the summary in `words`, for example that a payment was refused.
     #[serde(default)]
@@ -25,7 +25,7 @@ pub struct RunResult {
 
 /// The measured cost of a strategy. A field is `None` if the run provided no measurement for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cost {
+pub struct StrategyCost {
     /// The latency of the fastest lock acquisition, from the first request to the reply that grants the lock.
     pub grant_us: Option<u64>,
     /// Commands that replicas sent to stores, per slot.
@@ -34,10 +34,10 @@ pub struct Cost {
     pub takeover_ms: Option<u64>,
 }
 
-impl Cost {
+impl StrategyCost {
     /// Merges the costs of two runs. Keeps the lower `grant_us`, and prefers `self` for the other fields.
-    pub fn or(self, other: Cost) -> Cost {
-        Cost {
+    pub fn or(self, other: StrategyCost) -> StrategyCost {
+        StrategyCost {
             grant_us: [self.grant_us, other.grant_us].into_iter().flatten().min(),
             commands: self.commands.or(other.commands),
             takeover_ms: self.takeover_ms.or(other.takeover_ms),

@@ -3,7 +3,7 @@
 use domain::event::Kind;
 use serde::{Deserialize, Serialize};
 
-use crate::Verb;
+use crate::MessageVerb;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
@@ -21,7 +21,9 @@ impl Tally {
         match kind {
             Kind::Entered { .. } => self.jobs += 1,
             Kind::EffectSent { .. } => self.bank_calls += 1,
-            Kind::Sent { command, .. } if command.name.known().and_then(Verb::of).is_some() => self.commands += 1,
+            Kind::Sent { command, .. } if command.name.known().and_then(MessageVerb::of).is_some() => {
+                self.commands += 1
+            }
             _ => {}
         }
     }

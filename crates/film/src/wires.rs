@@ -6,49 +6,55 @@ use domain::action::Direction;
 use domain::event::Fault;
 use domain::ids::{CommandId, Endpoint};
 
-use crate::{Message, Verb};
+use crate::{MessageVerb, WireMessage};
 
 /// Identifies a command by its sender. A payment has no number.
-pub(crate) type Key = (String, Option<CommandId>);
+pub(crate) type CommandKey = (String, Option<CommandId>);
 
 #[derive(Debug, Default)]
-pub(crate) struct Wires {
-    unanswered: BTreeMap<Key, (Verb, Message)>,
+pub(crate) struct InFlightMessages {
+    unanswered: BTreeMap<CommandKey, (MessageVerb, WireMessage)>,
     /// At most one message for each link. A message stays here after its sender has given up.
-    stuck: Vec<Message>,
+    stuck: Vec<WireMessage>,
     /// The unanswered commands whose reply a link has thrown away.
-    lost: Vec<Key>,
+    lost: Vec<CommandKey>,
 }
 
-impl Wires {
+impl InFlightMessages {
     /// Returns the message that a link had held back, unless one of the remaining `faults` still does.
-    pub fn let_go(&mut self, replica: &str, endpoint: Endpoint, faults: &[Fault]) -> Option<Message> {
-        let is_free = |message: &Message| message.is_on(replica, endpoint) && !is_blocked(message, faults);
+    pub fn let_go(&mut self, replica: &str, endpoint: Endpoint, faults: &[Fault]) -> Option<WireMessage> {
+        let is_free = |message: &WireMessage| message.is_on(replica, endpoint) && !is_blocked(message, faults);
         let index = self.stuck.iter().position(is_free)?;
-        Some(Message { is_stuck: false, ..self.stuck.remove(index) })
+        Some(WireMessage { is_stuck: false, ..self.stuck.remove(index) })
     }
 
     /// Returns the message if it travels, and `None` if it gets stuck.
-    pub fn send(&mut self, key: Key, verb: Verb, message: Message, faults: &[Fault]) -> Option<Message> {
-        let message = Message { verb: Some(verb), ..message };
+    pub fn send(
+        &mut self,
+        key: CommandKey,
+        verb: MessageVerb,
+        message: WireMessage,
+        faults: &[Fault],
+    ) -> Option<WireMessage> {
+        let message = WireMessage { verb: Some(verb), ..message };
         self.lost.retain(|lost| *lost != key);
         self.unanswered.insert(key, (verb, message.clone()));
         self.pass(message, faults)
     }
 
     /// Holds back the reply to a command if its link says so, and then returns the command's verb.
-    pub fn holds_reply(&mut self, key: &Key, reply: &str, faults: &[Fault]) -> Option<Verb> {
+    pub fn holds_reply(&mut self, key: &CommandKey, reply: &str, faults: &[Fault]) -> Option<MessageVerb> {
         let (verb, message) = self.unanswered.get(key)?.clone();
-        self.pass(Message { reply: Some(reply.to_owned()), ..message }, faults).is_none().then_some(verb)
+        self.pass(WireMessage { reply: Some(reply.to_owned()), ..message }, faults).is_none().then_some(verb)
     }
 
     /// Returns the command that a reply or a timeout belongs to.
-    pub fn answer(&mut self, key: &Key) -> Option<(Verb, Message)> {
+    pub fn answer(&mut self, key: &CommandKey) -> Option<(MessageVerb, WireMessage)> {
         self.unanswered.remove(key)
     }
 
     /// Returns the command that waits for a reply on this link, unless that reply is already known to be lost.
-    pub fn lose_reply(&mut self, replica: &str, to: Endpoint) -> Option<Message> {
+    pub fn lose_reply(&mut self, replica: &str, to: Endpoint) -> Option<WireMessage> {
         let (key, (_, message)) = self.unanswered.iter().rfind(|(_, (_, message))| message.is_on(replica, to))?;
         if self.is_lost(key) || self.is_stuck(replica, to) {
             return None;
@@ -57,12 +63,12 @@ impl Wires {
         Some(message.clone())
     }
 
-    pub fn is_lost(&self, key: &Key) -> bool {
+    pub fn is_lost(&self, key: &CommandKey) -> bool {
         self.lost.contains(key)
     }
 
     /// Whether the sender of a message still waits for its reply.
-    pub fn is_awaited(&self, message: &Message) -> bool {
+    pub fn is_awaited(&self, message: &WireMessage) -> bool {
         self.unanswered.values().any(|(_, command)| is_same_link(command, message))
     }
 
@@ -72,13 +78,13 @@ impl Wires {
 
     /// Whether a store is about to answer a command.
     pub fn is_reply_due(&self) -> bool {
-        let is_stuck = |message: &Message| self.stuck.iter().any(|stuck| is_same_link(stuck, message));
+        let is_stuck = |message: &WireMessage| self.stuck.iter().any(|stuck| is_same_link(stuck, message));
         self.unanswered
             .iter()
             .any(|(key, (_, message))| message.to != Endpoint::Bank && !self.is_lost(key) && !is_stuck(message))
     }
 
-    pub fn stuck(&self) -> &[Message] {
+    pub fn stuck(&self) -> &[WireMessage] {
         &self.stuck
     }
 
@@ -86,12 +92,12 @@ impl Wires {
         self.stuck.iter().any(|stuck| stuck.is_on(replica, to))
     }
 
-    pub fn stick(&mut self, message: Message) {
+    pub fn stick(&mut self, message: WireMessage) {
         self.stuck.retain(|stuck| !is_same_link(stuck, &message));
-        self.stuck.push(Message { is_stuck: true, ..message });
+        self.stuck.push(WireMessage { is_stuck: true, ..message });
     }
 
-    fn pass(&mut self, message: Message, faults: &[Fault]) -> Option<Message> {
+    fn pass(&mut self, message: WireMessage, faults: &[Fault]) -> Option<WireMessage> {
         if !is_blocked(&message, faults) {
             return Some(message);
         }
@@ -125,11 +131,11 @@ pub(crate) fn blocks(faults: &[Fault], replica: &str, to: Endpoint, way: Directi
     })
 }
 
-fn is_blocked(message: &Message, faults: &[Fault]) -> bool {
+fn is_blocked(message: &WireMessage, faults: &[Fault]) -> bool {
     let way = if message.reply.is_some() { Direction::Reply } else { Direction::Request };
     blocks(faults, &message.replica, message.to, way)
 }
 
-fn is_same_link(one: &Message, other: &Message) -> bool {
+fn is_same_link(one: &WireMessage, other: &WireMessage) -> bool {
     one.replica == other.replica && one.to == other.to
 }

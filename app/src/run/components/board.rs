@@ -9,17 +9,17 @@ use domain::tool::Tool;
 use film::timeline::Alignment;
 use leptos::prelude::*;
 
-use self::state::Board;
+use self::state::PuzzleBoard;
 use super::{controls, menu};
 use crate::run::puzzle::PuzzleState;
 use crate::stage::controls::is_shortcut;
-use crate::stage::{MachineKind, Slots, Stage, View};
-use crate::timeline::{Control, below_stage};
+use crate::stage::{ControlSlots, MachineKind, Stage, StageView};
+use crate::timeline::{TimelineControl, below_stage};
 use crate::ui::{memo, rebuilt};
 
 /// How the page around a board takes part.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Hooks {
+pub(crate) struct BoardHooks {
     /// Draws the story that stands beside the goal.
     pub intro: Option<Callback<(), AnyView>>,
     /// Called when the stage shows a run that has reached the goal. The progress is stored by then.
@@ -28,13 +28,13 @@ pub(crate) struct Hooks {
     pub onward: Option<Callback<(), AnyView>>,
 }
 
-pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
-    let board = Board::new(id);
+pub(crate) fn board(id: &str, hooks: BoardHooks) -> AnyView {
+    let board = PuzzleBoard::new(id);
     let state = board.stage;
     Effect::new(move |_| untrack(|| connect(board, hooks)));
     let has_run = move || state.log_complete.get();
     let stage = move |has_run| {
-        let slots = if has_run { controls::slots(state) } else { Slots::default() };
+        let slots = if has_run { controls::slots(state) } else { ControlSlots::default() };
         view! { <Stage player=state.player view=state.view selected=state.selected slots /> }.into_any()
     };
     view! {
@@ -56,7 +56,7 @@ pub(crate) fn board(id: &str, hooks: Hooks) -> AnyView {
 }
 
 /// The timeline names each move. It is to scale only once time has been skipped, because the rest is the learner's thinking.
-fn timeline(board: Board) -> AnyView {
+fn timeline(board: PuzzleBoard) -> AnyView {
     let player = board.stage.player;
     let timelines = memo(move || {
         let latest = board.latest.read();
@@ -68,18 +68,18 @@ fn timeline(board: Board) -> AnyView {
         let has_skip = player.show.read().reels.iter().flat_map(|reel| &reel.frames).any(|frame| frame.skipped_ms > 0);
         if has_skip { Alignment::Moments } else { Alignment::Order }
     });
-    below_stage(timelines, alignment.into(), Control::of_reels(player, true))
+    below_stage(timelines, alignment.into(), TimelineControl::of_reels(player, true))
 }
 
 /// Brings the board to life in the browser.
-fn connect(board: Board, hooks: Hooks) {
+fn connect(board: PuzzleBoard, hooks: BoardHooks) {
     board.connect();
     let shows_machine = memo(move || board.latest.read().shows_machine);
     Effect::new(move |_| {
         let view = board.stage.view;
         view.kind.set(if shows_machine.get() { MachineKind::Strategy } else { MachineKind::Task });
         // A puzzle about single nodes needs their wires.
-        view.chosen.set((shows_machine.get() && !board.stage.offers(Tool::RestartNode)).then_some(View::Machine));
+        view.chosen.set((shows_machine.get() && !board.stage.offers(Tool::RestartNode)).then_some(StageView::Machine));
     });
     let is_solved = memo(move || board.shown.read().is_won());
     Effect::new(move |_| {
@@ -95,7 +95,7 @@ fn connect(board: Board, hooks: Hooks) {
     on_cleanup(move || keys.remove());
 }
 
-fn press(board: Board, key: &str) {
+fn press(board: PuzzleBoard, key: &str) {
     let state = board.stage;
     match key {
         _ if state.menu.read().is_some() || state.is_replaying() => {}

@@ -7,7 +7,7 @@ use crate::ui::{memo, reactive};
 
 /// How a button looks at present.
 #[derive(Clone, PartialEq)]
-pub(super) struct Face {
+pub(super) struct Appearance {
     /// Empty for a button without an icon.
     icon: &'static str,
     label: &'static str,
@@ -18,41 +18,41 @@ pub(super) struct Face {
     why: Option<String>,
 }
 
-pub(super) fn face(icon: &'static str, label: &'static str) -> Face {
-    Face { icon, label, is_enabled: true, can_wait: false, why: None }
+pub(super) fn face(icon: &'static str, label: &'static str) -> Appearance {
+    Appearance { icon, label, is_enabled: true, can_wait: false, why: None }
 }
 
-impl Face {
-    pub(super) fn enabled_if(self, is_enabled: bool) -> Face {
-        Face { is_enabled, ..self }
+impl Appearance {
+    pub(super) fn enabled_if(self, is_enabled: bool) -> Appearance {
+        Appearance { is_enabled, ..self }
     }
 
-    pub(super) fn waiting_if(self, can_wait: bool) -> Face {
-        Face { can_wait, ..self }
+    pub(super) fn waiting_if(self, can_wait: bool) -> Appearance {
+        Appearance { can_wait, ..self }
     }
 
-    pub(super) fn unless(self, why: Option<String>) -> Face {
-        Face { is_enabled: why.is_none(), why, ..self }
+    pub(super) fn unless(self, why: Option<String>) -> Appearance {
+        Appearance { is_enabled: why.is_none(), why, ..self }
     }
 }
 
 pub(super) fn button(
     class: &'static str,
-    face: impl Fn() -> Face + Send + Sync + 'static,
+    face: impl Fn() -> Appearance + Send + Sync + 'static,
     press: impl Fn() + Send + Sync + 'static,
 ) -> AnyView {
     draw(class, memo(face), Callback::new(move |()| untrack(&press)))
 }
 
-fn draw(class: &'static str, face: Memo<Face>, press: Callback<()>) -> AnyView {
+fn draw(class: &'static str, face: Memo<Appearance>, press: Callback<()>) -> AnyView {
     let has_icon = !face.get_untracked().icon.is_empty();
     let icon = has_icon.then(
         || view! { <svg class="ic" aria-hidden="true"><use href=move || format!("#i-{}", face.get().icon) /></svg> },
     );
     let state = use_context::<ViewState>();
     let click = move |_| match face.get_untracked() {
-        Face { is_enabled: true, .. } | Face { can_wait: true, .. } => press.run(()),
-        Face { why, .. } => state.into_iter().for_each(|state| state.why_not.set(why.clone())),
+        Appearance { is_enabled: true, .. } | Appearance { can_wait: true, .. } => press.run(()),
+        Appearance { why, .. } => state.into_iter().for_each(|state| state.why_not.set(why.clone())),
     };
     view! {
         <button

@@ -7,10 +7,10 @@ use super::controls::control_button;
 use super::view_state::{ViewState, view_state};
 use crate::run::state::controls;
 use crate::run::state::menu::Start;
-use crate::run::story::{Conclusion, Ending};
-use crate::stage::View;
+use crate::run::story::{Conclusion, OutcomeLine};
+use crate::stage::StageView;
 use crate::stage::controls::scrubber;
-use crate::stage::player::Pace;
+use crate::stage::player::PlayMode;
 use crate::ui::outcome::{self, Chip};
 use crate::ui::{memo, reactive};
 
@@ -29,7 +29,8 @@ pub(super) fn CaptionLine() -> impl IntoView {
     });
     let result = memo(move || ending.get().map(|ending| ending.result));
     // A screen reader hears what the learner's own move has caused, and is not interrupted during playback.
-    let is_read_out = move || player.pace.get() == Pace::Paused || (state.is_by_hand.get() && !state.is_replaying());
+    let is_read_out =
+        move || player.pace.get() == PlayMode::Paused || (state.is_by_hand.get() && !state.is_replaying());
     view! {
         <div class="lab-line">
             {state.view.switch()}
@@ -65,8 +66,8 @@ fn invitation(state: ViewState) -> &'static str {
         state.with_live(|run| run.is_gated() && run.incident.is_none() && run.steps <= 1 && !run.slots.is_empty());
     match state.view.shown.get() {
         _ if !state.owner || !is_untouched => "",
-        View::Code => " Step one of them, or play an incident.",
-        View::Machine => " Step all of them, or play an incident.",
+        StageView::Code => " Step one of them, or play an incident.",
+        StageView::Machine => " Step all of them, or play an incident.",
     }
 }
 
@@ -80,13 +81,13 @@ pub(super) fn chip(result: Conclusion, replicas: usize) -> AnyView {
     }
 }
 
-fn by_hand(state: ViewState, ending: Memo<Option<Ending>>) -> AnyView {
+fn by_hand(state: ViewState, ending: Memo<Option<OutcomeLine>>) -> AnyView {
     let is_over = move || ending.read().is_some();
     let replay = move || {
         button(
             "btn-quiet lab-replay",
             move || if state.is_behind() { face("last", "Skip to the end") } else { face("play", "Replay") },
-            move || if state.is_behind() { state.follow() } else { state.player.rewind(Pace::Reading) },
+            move || if state.is_behind() { state.follow() } else { state.player.rewind(PlayMode::Reading) },
         )
     };
     let replay = when(move || is_over() || state.is_behind(), replay);

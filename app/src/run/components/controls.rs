@@ -5,36 +5,36 @@ use domain::strategy::Anchor;
 use domain::tool::Tool;
 use leptos::prelude::*;
 
-use super::button::{Face, button, face, when};
+use super::button::{Appearance, button, face, when};
 use super::menu::{Menu, opener};
 use super::view_state::ViewState;
-use crate::run::puzzle::{Click, sends_message};
+use crate::run::puzzle::{PuzzleMove, sends_message};
 use crate::run::state::RunState;
-use crate::run::state::controls::{self, Control};
-use crate::run::state::menu::Target;
-use crate::run::state::replica::{Process, Replica};
+use crate::run::state::controls::{self, ActionOrReason};
+use crate::run::state::menu::MenuTarget;
+use crate::run::state::replica::{LabReplica, ProcessStatus};
 use crate::stage::marks::capitalized;
-use crate::stage::{Slots, WireTo};
+use crate::stage::{ControlSlots, WireTo};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
-pub(super) fn slots(state: ViewState) -> Slots {
+pub(super) fn slots(state: ViewState) -> ControlSlots {
     if !state.owner {
-        return Slots::default();
+        return ControlSlots::default();
     }
     let wire = move |(name, to): (String, WireTo)| {
         let target = match to {
-            WireTo::Store => Target::StoreWire(name.clone()),
-            WireTo::Bank => Target::BankWire(name.clone()),
+            WireTo::Store => MenuTarget::StoreWire(name.clone()),
+            WireTo::Bank => MenuTarget::BankWire(name.clone()),
         };
         when(move || state.with_live(|run| run.replicas.contains_key(&name)), move || more(state, "", target.clone()))
     };
     let add = move |()| control_button(state, "btn-quiet", || face("plus", "Add"), controls::add_replica);
-    Slots {
+    ControlSlots {
         replica: Some(Callback::new(move |name| of_replica(state, name))),
         store: Some(Callback::new(move |()| of_store(state))),
         node: Some(Callback::new(move |node| of_node(state, node))),
-        compact: Some(Callback::new(move |name| more(state, "btn btn-quiet lab-more", Target::Replica(name)))),
+        compact: Some(Callback::new(move |name| more(state, "btn btn-quiet lab-more", MenuTarget::Replica(name)))),
         add: Some(Callback::new(add)),
         wire: state.offers(Tool::Menus).then(|| Callback::new(wire)),
     }
@@ -50,7 +50,7 @@ fn can_act(state: ViewState) -> bool {
 }
 
 /// Why a control is disabled, as a sentence.
-fn why_not(state: ViewState, control: impl FnOnce(&RunState) -> Control) -> Option<String> {
+fn why_not(state: ViewState, control: impl FnOnce(&RunState) -> ActionOrReason) -> Option<String> {
     if !state.is_live() {
         return Some("This run has ended.".to_owned());
     }
@@ -63,8 +63,8 @@ fn why_not(state: ViewState, control: impl FnOnce(&RunState) -> Control) -> Opti
 pub(super) fn control_button(
     state: ViewState,
     class: &'static str,
-    look: impl Fn() -> Face + Send + Sync + 'static,
-    control: impl Fn(&RunState) -> Control + Clone + Send + Sync + 'static,
+    look: impl Fn() -> Appearance + Send + Sync + 'static,
+    control: impl Fn(&RunState) -> ActionOrReason + Clone + Send + Sync + 'static,
 ) -> AnyView {
     let shown = control.clone();
     let press = move || {
@@ -88,16 +88,16 @@ pub(super) fn step(state: ViewState, name: &str) {
 }
 
 fn of_replica(state: ViewState, name: String) -> AnyView {
-    let menu = more(state, "btn lab-more", Target::Replica(name.clone()));
+    let menu = more(state, "btn lab-more", MenuTarget::Replica(name.clone()));
     // A click may wait in the queue for longer than this card exists.
-    let of_card = |control: fn(&RunState, &str) -> Control| {
+    let of_card = |control: fn(&RunState, &str) -> ActionOrReason| {
         let name = name.clone();
         move |run: &RunState| control(run, &name)
     };
     let name = StoredValue::new(name.clone());
     let process = memo(move || with_shown(state, |run| run.replicas.get(&*name.read_value()).map(|one| one.process)));
-    let is_paused = move || process.get() == Some(Process::Stopped);
-    let is_dead = move || process.get() == Some(Process::Dead);
+    let is_paused = move || process.get() == Some(ProcessStatus::Stopped);
+    let is_dead = move || process.get() == Some(ProcessStatus::Dead);
     let pause = control_button(
         state,
         "lab-pause",
@@ -118,27 +118,27 @@ fn of_replica(state: ViewState, name: String) -> AnyView {
 
 fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
     let has_message = move |run: &RunState| {
-        run.replicas.get(&*name.read_value()).and_then(Replica::next_move).is_some_and(sends_message)
+        run.replicas.get(&*name.read_value()).and_then(LabReplica::next_move).is_some_and(sends_message)
     };
     let lose = move |label, what| {
         let look = move || {
             face("", label).enabled_if(can_act(state) && with_shown(state, has_message)).waiting_if(state.is_busy())
         };
-        button("pz-lose", look, move || state.click(Click::Lose { replica: name.get_value(), what }))
+        button("pz-lose", look, move || state.click(PuzzleMove::Lose { replica: name.get_value(), what }))
     };
     (lose("Lose request", Direction::Request), lose("Lose reply", Direction::Reply)).into_any()
 }
 
 fn of_node(state: ViewState, node: u8) -> AnyView {
     if !state.offers(Tool::RestartNode) {
-        return more(state, "btn btn-quiet lab-more", Target::Node(node));
+        return more(state, "btn btn-quiet lab-more", MenuTarget::Node(node));
     }
     view! {
         <button
             class="btn pz-restart"
             aria-label=format!("Restart node {node}")
             aria-disabled=move || (!can_act(state)).then_some("true")
-            on:click=move |_| if can_act(state) { state.click(Click::RestartNode(node)) }
+            on:click=move |_| if can_act(state) { state.click(PuzzleMove::RestartNode(node)) }
         >
             "Restart"
         </button>
@@ -170,10 +170,11 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
 fn of_store(state: ViewState) -> AnyView {
     let pass = move || control_button(state, "lab-lease", || face("ff", "Let the lease run out"), controls::pass_lease);
     let has_lease = move || state.player.show.read().reels.iter().any(|reel| reel.scenery.has_lease);
-    (state.offers(Tool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", Target::Store)).into_any()
+    (state.offers(Tool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", MenuTarget::Store))
+        .into_any()
 }
 
-fn more(state: ViewState, class: &'static str, target: Target) -> AnyView {
+fn more(state: ViewState, class: &'static str, target: MenuTarget) -> AnyView {
     if !state.offers(Tool::Menus) {
         return ().into_any();
     }

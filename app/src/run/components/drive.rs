@@ -6,7 +6,7 @@ use domain::action::Action;
 use domain::event::{Event, Kind};
 use leptos::prelude::*;
 
-use super::stream::Listener;
+use super::stream::StreamListener;
 use super::view_state::ViewState;
 use crate::ui::client::performance_ms;
 use crate::ui::memo;
@@ -21,7 +21,7 @@ const ROUND_LIMIT_MS: f64 = 1200.0;
 /// Times in milliseconds are on the page's clock.
 struct FrameLoop {
     state: ViewState,
-    listener: StoredValue<Option<Listener>, LocalStorage>,
+    listener: StoredValue<Option<StreamListener>, LocalStorage>,
     batch_ms: f64,
     film_ms: f64,
     /// When the film last had all events.
@@ -30,17 +30,17 @@ struct FrameLoop {
 
 /// Listens to the run that the page shows, and starts the animation loop. Call this in the browser only.
 pub(super) fn drive(state: ViewState) {
-    let listener = StoredValue::new_local(None::<Listener>);
+    let listener = StoredValue::new_local(None::<StreamListener>);
     // Starting again ends the run, and the browser would try to reconnect to it.
     let live_run = memo(move || (state.is_live() && !state.is_starting()).then(|| state.id.get()));
     Effect::new(move |_| {
-        let new = live_run.get().map(|id| Listener::new(id, state.stream, Rc::new(move || state.last_seq())));
+        let new = live_run.get().map(|id| StreamListener::new(id, state.stream, Rc::new(move || state.last_seq())));
         if let Some(old) = std::mem::replace(&mut *listener.write_value(), new) {
             old.close();
         }
     });
     let visibility = window_event_listener_untyped("visibilitychange", move |_| {
-        listener.read_value().iter().for_each(Listener::open_or_close);
+        listener.read_value().iter().for_each(StreamListener::open_or_close);
     });
     on_cleanup(move || visibility.remove());
     FrameLoop { state, listener, batch_ms: 0.0, film_ms: 0.0, current_ms: 0.0 }.run();
@@ -67,7 +67,7 @@ impl FrameLoop {
             return;
         }
         if now - self.batch_ms >= BATCH_MS_PER_REPLICA * state.peek(|run| run.replicas.len()) as f64 {
-            let events = self.listener.read_value().as_ref().map(Listener::take).unwrap_or_default();
+            let events = self.listener.read_value().as_ref().map(StreamListener::take).unwrap_or_default();
             if !events.is_empty() {
                 self.batch_ms = now;
                 state.extend(events);

@@ -7,16 +7,16 @@ use super::app_result::{AppSentences, AppSummary};
 use super::button::{button, face};
 use super::menu::{Menu, picker};
 use super::view_state::ViewState;
-use crate::run::heading::{Heading, NightFinding, Subject};
+use crate::run::heading::{NightFinding, RunHeading, Subject};
 use crate::ui::icons::Icon;
 use crate::ui::{advice_text, with_code};
 
-pub(super) fn title(heading: &Heading, title: AnyView) -> AnyView {
+pub(super) fn title(heading: &RunHeading, title: AnyView) -> AnyView {
     let (href, text) = heading.back.clone();
     view! { <div class="run-title"><a href=href><Icon name="right" />{text}</a><h1>{title}</h1></div> }.into_any()
 }
 
-pub(super) fn header(state: ViewState, heading: &Heading) -> AnyView {
+pub(super) fn header(state: ViewState, heading: &RunHeading) -> AnyView {
     let facts = heading.facts.iter().cloned().map(|(name, value)| view! { <div><dt>{name}</dt><dd>{value}</dd></div> });
     view! {
         <header class="run-head">
@@ -29,7 +29,7 @@ pub(super) fn header(state: ViewState, heading: &Heading) -> AnyView {
 }
 
 /// The verdict on an application's whole run or on a night, and what helps against a finding.
-pub(super) fn findings(state: ViewState, heading: Heading) -> AnyView {
+pub(super) fn findings(state: ViewState, heading: RunHeading) -> AnyView {
     let row = |title: &'static str, content: AnyView| {
         view! { <div class="run-finding"><h2 class="lab-kicker">{title}</h2>{content}</div> }
     };

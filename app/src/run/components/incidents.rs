@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::menu::{Menu, opener, picker};
 use super::view_state::ViewState;
-use crate::run::state::menu::{Start, Target};
+use crate::run::state::menu::{MenuTarget, Start};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
@@ -42,7 +42,7 @@ pub(super) fn incidents(state: ViewState) -> AnyView {
             <span class="lab-kicker lab-wide">"Play an incident"</span>
             {reactive(fleet)}
             {Incident::ALL.map(pill)}
-            {picker(state, Menu::Of(Target::Incidents), "btn lab-pick lab-narrow", "Play an incident".into_any())}
+            {picker(state, Menu::Of(MenuTarget::Incidents), "btn lab-pick lab-narrow", "Play an incident".into_any())}
             {opener(state, Menu::Search, "btn lab-search with-scripts", view! { <Icon name="find" />"How can this break?" }.into_any())}
         </form>
     }

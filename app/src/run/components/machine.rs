@@ -7,7 +7,7 @@ use leptos::prelude::*;
 
 use super::event_link::EventLink;
 use super::view_state::ViewState;
-use crate::run::machine::{Arrow, Drawing, Orientation, Positions, Row, StateBox, Trace};
+use crate::run::machine::{DrawnArrow, MachineDrawing, MachineTrace, Orientation, Positions, StateBox, TransitionRow};
 use crate::stage::marks::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{hue, memo, reactive};
@@ -20,11 +20,11 @@ const BADGES_WIDTH: f64 = 44.0;
 struct TraceCache {
     schedule: String,
     events_read: usize,
-    trace: Trace,
+    trace: MachineTrace,
 }
 
 impl TraceCache {
-    fn trace(&mut self, events: &[Event], schedule: String) -> Trace {
+    fn trace(&mut self, events: &[Event], schedule: String) -> MachineTrace {
         if schedule != self.schedule || events.len() < self.events_read {
             *self = TraceCache { schedule, ..TraceCache::default() };
         }
@@ -64,7 +64,7 @@ pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option
 /// replica or its strategy is unknown.
 #[cfg(feature = "ssr")]
 pub fn html<'a>(events: impl IntoIterator<Item = &'a Event>, schedule: &str, chosen: &str) -> String {
-    let positions = Positions::new(Trace::of(events, schedule), chosen);
+    let positions = Positions::new(MachineTrace::of(events, schedule), chosen);
     if positions.strategy.is_none() {
         return String::new();
     }
@@ -107,7 +107,7 @@ fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) ->
 /// hovered transitions, so grey lines never cover them.
 #[component]
 fn Diagram(info: &'static Info, orientation: Orientation, positions: Memo<Positions>) -> impl IntoView {
-    let Drawing { width, height, arrows, states } = Drawing::new(info.transitions, orientation);
+    let MachineDrawing { width, height, arrows, states } = MachineDrawing::new(info.transitions, orientation);
     let lines: String = arrows.iter().map(|arrow| arrow.line.as_str()).collect();
     let heads: String = arrows.iter().map(|arrow| arrow.head.as_str()).collect();
     let label = format!("State machine of {strategy}; its transitions are listed below", strategy = info.name);
@@ -123,7 +123,7 @@ fn Diagram(info: &'static Info, orientation: Orientation, positions: Memo<Positi
 }
 
 #[component]
-fn TransitionArrow(arrow: Arrow, positions: Memo<Positions>) -> impl IntoView {
+fn TransitionArrow(arrow: DrawnArrow, positions: Memo<Positions>) -> impl IntoView {
     let (from, on, to) = arrow.transition;
     view! {
         <g class=move || positions.read().transition_class(from, to)>
@@ -173,7 +173,7 @@ fn StateBadge(name: String, x: f64) -> impl IntoView {
 
 /// Renders a transition as a list item. A taken transition also shows a count and links to its latest event.
 #[component]
-fn TransitionItem(transition: Row, positions: Memo<Positions>) -> impl IntoView {
+fn TransitionItem(transition: TransitionRow, positions: Memo<Positions>) -> impl IntoView {
     let (from, on, to) = transition;
     let taken = memo(move || positions.read().taken(from, to).map(|taken| (taken.seq, taken.times)));
     let link = move || taken.get().map(|(seq, _)| view! { <EventLink seq /> });

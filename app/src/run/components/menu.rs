@@ -10,7 +10,7 @@ use web_sys::{Element, HtmlElement};
 use super::tools::search::Searches;
 use super::view_state::ViewState;
 use super::{setup, tools};
-use crate::run::state::menu::{Entry, EntryKind, Target, allowed};
+use crate::run::state::menu::{MenuItem, MenuItemKind, MenuTarget, allowed};
 use crate::ui::icons::Icon;
 use crate::ui::{rebuilt, with_code};
 
@@ -20,7 +20,7 @@ const FOCUSABLE: &str = ".pop :is(button, a, input, summary, pre)";
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Menu {
-    Of(Target),
+    Of(MenuTarget),
     Setup,
     ThisRun,
     Share,
@@ -48,7 +48,7 @@ pub(super) fn opener(state: ViewState, menu: Menu, class: &'static str, content:
     let menu = StoredValue::new(menu);
     let is_open = move || state.menu.read().as_ref() == Some(&*menu.read_value());
     let toggle = move |_| {
-        if let Menu::Of(Target::Replica(name)) = menu.get_value() {
+        if let Menu::Of(MenuTarget::Replica(name)) = menu.get_value() {
             state.selected.set(Some(name));
         }
         state.menu.set((!is_open()).then(|| menu.get_value()));
@@ -130,22 +130,22 @@ fn popover(state: ViewState, menu: Menu, searches: Searches) -> AnyView {
     .into_any()
 }
 
-fn list(state: ViewState, target: &Target) -> AnyView {
+fn list(state: ViewState, target: &MenuTarget) -> AnyView {
     let entries = state.peek(|run| target.entries(run, &state.schedule.get_untracked()));
     let root = StoredValue::new(match state.rules {
         Some(rules) => allowed(entries, &rules.latest.read_untracked().tools),
         None => entries,
     });
     // The submenus that are open, each with its title. Only the last one is visible.
-    let path = RwSignal::new(Vec::<(String, Vec<Entry>)>::new());
+    let path = RwSignal::new(Vec::<(String, Vec<MenuItem>)>::new());
     let back = move || drop(path.write().pop());
-    let choose = Callback::new(move |entry: Entry| {
+    let choose = Callback::new(move |entry: MenuItem| {
         match entry.kind {
-            EntryKind::Action(action) => state.make(&action),
-            EntryKind::Start(start) => state.start(*start),
-            EntryKind::FireAgain => state.act_on_job("fire-again"),
-            EntryKind::Submenu(entries) => return path.write().push((entry.label, entries)),
-            EntryKind::Unavailable | EntryKind::Divider => return,
+            MenuItemKind::Action(action) => state.make(&action),
+            MenuItemKind::Start(start) => state.start(*start),
+            MenuItemKind::FireAgain => state.act_on_job("fire-again"),
+            MenuItemKind::Submenu(entries) => return path.write().push((entry.label, entries)),
+            MenuItemKind::Unavailable | MenuItemKind::Divider => return,
         }
         close(state);
     });
@@ -177,24 +177,24 @@ fn list(state: ViewState, target: &Target) -> AnyView {
 }
 
 /// A choice that needs a missing store can still be clicked, because the server's refusal has the whole remedy.
-fn item(state: ViewState, entry: Entry, choose: Callback<Entry>) -> AnyView {
-    let Entry { label, mut how, mut kind } = entry.clone();
-    if kind == EntryKind::Divider {
+fn item(state: ViewState, entry: MenuItem, choose: Callback<MenuItem>) -> AnyView {
+    let MenuItem { label, mut how, mut kind } = entry.clone();
+    if kind == MenuItemKind::Divider {
         return view! { <hr /> }.into_any();
     }
-    if let EntryKind::Start(start) = &kind
+    if let MenuItemKind::Start(start) = &kind
         && let Some(lack) = untrack(|| state.lack_of(start))
     {
         how = format!("{}: {}", lack.label(), lack.hint());
-        kind = EntryKind::Unavailable;
+        kind = MenuItemKind::Unavailable;
     }
-    let has_submenu = matches!(kind, EntryKind::Submenu(_));
+    let has_submenu = matches!(kind, MenuItemKind::Submenu(_));
     view! {
         <button
             class="pop-row"
             role="menuitem"
             aria-haspopup=has_submenu.then_some("menu")
-            aria-disabled=(kind == EntryKind::Unavailable).then_some("true")
+            aria-disabled=(kind == MenuItemKind::Unavailable).then_some("true")
             on:click=move |_| choose.run(entry.clone())
         >
             <span>{with_code(&label)}</span>

@@ -7,7 +7,7 @@ use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 use serde_json::json;
 
-use super::view_state::{Notice, Stream, ViewState, view_state};
+use super::view_state::{Notice, StreamStatus, ViewState, view_state};
 use crate::run::data::{IdleEnd, IdleReason, PreviousRun};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, words};
@@ -16,7 +16,7 @@ use crate::ui::{memo, reactive, words};
 pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) -> impl IntoView {
     let previous_run = RwSignal::new(previous_run);
     let state = view_state();
-    let tells_end = RwSignal::new(has_successor || state.stream.get_untracked() != Stream::None);
+    let tells_end = RwSignal::new(has_successor || state.stream.get_untracked() != StreamStatus::None);
     let closed_seq = RwSignal::new(0_u64);
     Effect::watch(
         move || state.id.track(),
@@ -55,7 +55,7 @@ pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) ->
                     })
             })}
             {reactive(move || {
-                (state.stream.get() == Stream::Lost)
+                (state.stream.get() == StreamStatus::Lost)
                     .then(|| {
                         let title = "The connection to the lab was lost".to_owned();
                         let detail = "Reconnecting. If this message stays, reload the page.";

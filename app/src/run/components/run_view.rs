@@ -9,9 +9,7 @@ use super::view_state::ViewState;
 use super::{controls, drive, heading, incidents, keys, menu, setup, strip, tools};
 use crate::run::data::RunPage;
 use crate::stage::Stage;
-use crate::timeline::{Control, below_stage, of_reels};
-#[cfg(feature = "ssr")]
-use crate::ui::frame::IslandRoot;
+use crate::timeline::{TimelineControl, below_stage, of_reels};
 use crate::ui::memo;
 
 #[cfg(feature = "ssr")]
@@ -48,7 +46,7 @@ pub(crate) fn RunView(page: RunPage) -> impl IntoView {
                 {strip::job_tabs(state)}
                 {strip::strip(state)}
                 <Stage player=state.player slots=controls::slots(state) view=state.view selected=state.selected breach />
-                {below_stage(of_reels(state.player), Signal::default(), Control::of_reels(state.player, false))}
+                {below_stage(of_reels(state.player), Signal::default(), TimelineControl::of_reels(state.player, false))}
                 <CaptionLine />
             </section>
             {below}

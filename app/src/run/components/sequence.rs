@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use leptos::prelude::*;
 
-use crate::run::test_case::{Record, StepKind, StepLine, StoreLane};
+use crate::run::test_case::{StepKind, StepLine, StoreLane, StoreRecord};
 use crate::stage::marks::badge;
 use crate::ui::icons::Icon;
 use crate::ui::{hue, with_code};
@@ -88,7 +88,7 @@ fn store(StoreLane { name, records, notes }: StoreLane) -> AnyView {
         .into_any()
 }
 
-fn record(record: Record) -> AnyView {
+fn record(record: StoreRecord) -> AnyView {
     let owner = record.owner.map(|name| format!(" seq-{}", hue(&name))).unwrap_or_default();
     let class = format!("seq-record{owner}{}", if record.is_changed { " changed" } else { "" });
     let gone = record.fields.is_empty().then_some(" is gone");

@@ -13,7 +13,7 @@ use super::button::{button, face};
 use super::menu::{Menu, link_to, opener, picker};
 use super::view_state::{Notice, ViewState};
 use crate::run::state::menu::setup::{SIZES, Ticks};
-use crate::run::state::menu::{Start, Target};
+use crate::run::state::menu::{MenuTarget, Start};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive, words};
@@ -26,10 +26,10 @@ pub(super) fn bar(state: ViewState) -> AnyView {
         <h1 class="sr">"The lab"</h1>
         <section class="lab-setup" aria-label="Set-up">
             {field("lab-wide", "Lock", locks(state))}
-            {field("lab-narrow grow", "Lock", picker(state, Menu::Of(Target::AllLocks), "btn lab-pick", lock))}
+            {field("lab-narrow grow", "Lock", picker(state, Menu::Of(MenuTarget::AllLocks), "btn lab-pick", lock))}
             {field("lab-wide", "Replicas", sizes(state))}
-            {field("lab-narrow", "Replicas", picker(state, Menu::Of(Target::Sizes), "btn lab-pick", count))}
-            {field("lab-check", "Bank’s check", picker(state, Menu::Of(Target::Checks), "btn lab-pick", check))}
+            {field("lab-narrow", "Replicas", picker(state, Menu::Of(MenuTarget::Sizes), "btn lab-pick", count))}
+            {field("lab-check", "Bank’s check", picker(state, Menu::Of(MenuTarget::Checks), "btn lab-pick", check))}
             {retry(state)}
             {opener(state, Menu::Setup, "btn lab-tune", view! { <Icon name="sliders" /><span>"Set-up"</span> }.into_any())}
             {field("lab-ticks hide-s", "Ticks", ticks(state))}
@@ -79,7 +79,7 @@ fn locks(state: ViewState) -> AnyView {
     let title = move || if is_other() { lock_title(&state.setup.read().strategy) } else { "More".to_owned() };
     view! {
         <form class="seg" class:lab-other=is_other method="post" action="/lab">
-            {first}{picker(state, Menu::Of(Target::MoreLocks), "lab-pick", title.into_any())}
+            {first}{picker(state, Menu::Of(MenuTarget::MoreLocks), "lab-pick", title.into_any())}
         </form>
     }
     .into_any()

@@ -19,7 +19,7 @@ const LOST_AFTER_MS: u64 = 3000;
 
 /// The state of a live run's event stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stream {
+pub(crate) enum StreamStatus {
     /// The stream is connected.
     Open,
     /// The stream is disconnected, and the browser tries to reconnect.
@@ -44,9 +44,9 @@ impl Drop for OpenStream {
 
 /// Buffers a run's streamed events until the animation loop consumes them.
 #[derive(Clone)]
-pub(crate) struct Listener {
+pub(crate) struct StreamListener {
     run: String,
-    stream: RwSignal<Stream>,
+    stream: RwSignal<StreamStatus>,
     /// Returns the sequence number of the last applied event.
     last_seq: Rc<dyn Fn() -> u64>,
     open: Rc<RefCell<Option<OpenStream>>>,
@@ -55,11 +55,11 @@ pub(crate) struct Listener {
     last_response_ms: Rc<Cell<f64>>,
 }
 
-impl Listener {
+impl StreamListener {
     /// Opens a run's event stream. The connection status is written to the `stream` signal.
-    pub(crate) fn new(run: String, stream: RwSignal<Stream>, last_seq: Rc<dyn Fn() -> u64>) -> Listener {
+    pub(crate) fn new(run: String, stream: RwSignal<StreamStatus>, last_seq: Rc<dyn Fn() -> u64>) -> StreamListener {
         let (open, inbox, last_response_ms) = (Rc::default(), Rc::default(), Rc::default());
-        let listener = Listener { run, stream, last_seq, open, inbox, last_response_ms };
+        let listener = StreamListener { run, stream, last_seq, open, inbox, last_response_ms };
         listener.open();
         listener
     }
@@ -73,7 +73,7 @@ impl Listener {
     pub(crate) fn open_or_close(&self) {
         if document().hidden() {
             self.close();
-        } else if self.open.borrow().is_none() && self.stream.get_untracked() != Stream::None {
+        } else if self.open.borrow().is_none() && self.stream.get_untracked() != StreamStatus::None {
             self.open();
         }
     }
@@ -86,11 +86,11 @@ impl Listener {
     /// new stream if the browser gave up, which it does when the server answers with an error.
     fn recover(&self) {
         let ready_state = self.open.borrow().as_ref().map(|open| open.source.ready_state());
-        if ready_state.is_none() || self.stream.get_untracked() == Stream::None {
+        if ready_state.is_none() || self.stream.get_untracked() == StreamStatus::None {
             return;
         }
         if performance_ms() - self.last_response_ms.get() >= LOST_AFTER_MS as f64 {
-            self.stream.set(Stream::Lost);
+            self.stream.set(StreamStatus::Lost);
         }
         if ready_state == Some(web_sys::EventSource::CLOSED) {
             self.close();
@@ -113,8 +113,8 @@ impl Listener {
         });
         let on_open = Closure::<dyn FnMut(_)>::new(move |_: web_sys::Event| {
             last_response_ms.set(performance_ms());
-            if stream.get_untracked() == Stream::Lost {
-                stream.set(Stream::Open);
+            if stream.get_untracked() == StreamStatus::Lost {
+                stream.set(StreamStatus::Open);
             }
         });
         let listener = self.clone();

@@ -8,10 +8,10 @@ use leptos::prelude::*;
 
 use super::button::{button, face, when};
 use super::view_state::ViewState;
-use crate::run::heading::{Breach, Subject};
+use crate::run::heading::{BreachSummary, Subject};
 use crate::run::state::view::catalog;
 use crate::run::story::final_outcome;
-use crate::stage::player::Pace;
+use crate::stage::player::PlayMode;
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::{self, Chip};
 use crate::ui::{memo, reactive, words};
@@ -99,7 +99,7 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
             })
         });
         let so_far = memo(move || {
-            let is_replayed = state.player.pace.get() != Pace::Live && !state.player.is_at_end();
+            let is_replayed = state.player.pace.get() != PlayMode::Live && !state.player.is_at_end();
             let is_on_stage = match &*state.focus.read() {
                 Focus::Tick(shown) => shown.fire_ms == fire_ms,
                 Focus::Job(_) => true,
@@ -191,7 +191,7 @@ fn scroll_to_current() {
     }
 }
 
-fn promises(state: ViewState, breaches: &[Breach]) -> AnyView {
+fn promises(state: ViewState, breaches: &[BreachSummary]) -> AnyView {
     let cell = |promise: Promise| {
         match breaches.iter().position(|breach| breach.promise == promise) {
         Some(index) => {

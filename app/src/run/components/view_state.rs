@@ -16,20 +16,20 @@ use domain::lack::Lacks;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
 use domain::tool::Tool;
-use film::{Film, Focus, Show};
+use film::{Animation, Film, Focus};
 use leptos::prelude::*;
 
 use super::drawer::Tab;
 use super::menu::Menu;
-pub(super) use super::stream::Stream;
+pub(super) use super::stream::StreamStatus;
 use crate::run::data::{MoveHistory, RunPage};
-use crate::run::heading::{Heading, Subject};
+use crate::run::heading::{RunHeading, Subject};
 use crate::run::puzzle::PuzzleState;
 use crate::run::state::RunState;
-use crate::run::state::history::History;
-use crate::run::story::{Ending, Poster};
+use crate::run::state::history::SeekableLog;
+use crate::run::story::{InitialFrame, OutcomeLine};
 use crate::stage::ViewChoice;
-use crate::stage::player::{Pace, Player};
+use crate::stage::player::{PlayMode, Player};
 pub(crate) use crate::ui::client::http::Notice;
 use crate::ui::memo;
 
@@ -40,8 +40,8 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
-use queue::Queue;
-pub(super) use queue::Request;
+pub(super) use queue::QueuedRequest;
+use queue::RequestQueue;
 
 /// The moment of the run that the drawer shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,13 +52,13 @@ pub(super) enum Playhead {
     At(u64),
 }
 
-pub(super) type Sending = Pin<Box<dyn Future<Output = Result<(), Notice>>>>;
+pub(super) type PendingRequest = Pin<Box<dyn Future<Output = Result<(), Notice>>>>;
 
 /// How a puzzle stands, and who sends its requests.
 #[derive(Clone, Copy)]
-pub(super) struct Rules {
+pub(super) struct PuzzleConnection {
     pub latest: RwSignal<PuzzleState>,
-    pub send: Callback<Request, Sending>,
+    pub send: Callback<QueuedRequest, PendingRequest>,
 }
 
 /// Holds only handles, so it is `Copy`.
@@ -76,10 +76,10 @@ pub(super) struct ViewState {
     live: RwSignal<RunState>,
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
     scrubbed: RwSignal<Option<RunState>>,
-    history: StoredValue<History>,
+    history: StoredValue<SeekableLog>,
     /// Whether the whole log is in memory.
     pub log_complete: RwSignal<bool>,
-    pub stream: RwSignal<Stream>,
+    pub stream: RwSignal<StreamStatus>,
 
     pub player: Player,
     pub view: ViewChoice,
@@ -91,7 +91,7 @@ pub(super) struct ViewState {
     filmed_seq: StoredValue<u64>,
     /// The frame that belongs to the playhead.
     frame_of_head: StoredValue<Option<usize>>,
-    pub ending: RwSignal<Option<Ending>>,
+    pub ending: RwSignal<Option<OutcomeLine>>,
 
     /// `None` while the drawer is closed.
     pub tab: RwSignal<Option<Tab>>,
@@ -105,24 +105,24 @@ pub(super) struct ViewState {
     pub notice: RwSignal<Option<Notice>>,
     /// Why the button that was pressed last is disabled. A finger cannot hover to find that out.
     pub why_not: RwSignal<Option<String>>,
-    pub requests: RwSignal<Queue>,
+    pub requests: RwSignal<RequestQueue>,
     /// The run's set-up, with the choices that are still on their way to the server.
     pub setup: Memo<Setup>,
     pub is_by_hand: Memo<bool>,
     pub moves: RwSignal<MoveHistory>,
     /// `None` unless the stage belongs to a puzzle.
-    pub rules: Option<Rules>,
+    pub rules: Option<PuzzleConnection>,
 }
 
 impl ViewState {
-    pub(super) fn new(page: RunPage, poster: Poster) -> ViewState {
+    pub(super) fn new(page: RunPage, poster: InitialFrame) -> ViewState {
         let run = page.state;
-        let history = StoredValue::new(History::with_capacity(run.seq as usize));
+        let history = StoredValue::new(SeekableLog::with_capacity(run.seq as usize));
         let title = RwSignal::new(run.title.clone());
         let live = RwSignal::new(run);
         let focus = RwSignal::new(poster.focus);
-        let requests = RwSignal::new(Queue::default());
-        let player = Player::new(poster.show, if page.live { Pace::Live } else { Pace::Paused });
+        let requests = RwSignal::new(RequestQueue::default());
+        let player = Player::new(poster.show, if page.live { PlayMode::Live } else { PlayMode::Paused });
         ViewState {
             id: RwSignal::new(page.id),
             title,
@@ -134,7 +134,7 @@ impl ViewState {
             scrubbed: RwSignal::new(None),
             history,
             log_complete: RwSignal::new(false),
-            stream: RwSignal::new(if page.live { Stream::Open } else { Stream::None }),
+            stream: RwSignal::new(if page.live { StreamStatus::Open } else { StreamStatus::None }),
             player,
             view: ViewChoice::new(player),
             focus,
@@ -159,19 +159,19 @@ impl ViewState {
     }
 
     /// An empty stage. Its board gives it a run with [`ViewState::replace_run`].
-    pub(super) fn of_puzzle(rules: Rules) -> ViewState {
+    pub(super) fn of_puzzle(rules: PuzzleConnection) -> ViewState {
         let page = RunPage {
             id: String::new(),
             state: RunState::default(),
             live: true,
             owner: true,
-            heading: Heading { back: Default::default(), facts: Vec::new(), subject: Subject::Jobs, advice: None },
+            heading: RunHeading { back: Default::default(), facts: Vec::new(), subject: Subject::Jobs, advice: None },
             poster: String::new(),
             previous_run: None,
             has_successor: false,
             lacks: Lacks::default(),
         };
-        let poster = Poster { focus: Focus::Job(String::new()), show: Show::default(), ending: None };
+        let poster = InitialFrame { focus: Focus::Job(String::new()), show: Animation::default(), ending: None };
         ViewState { rules: Some(rules), ..ViewState::new(page, poster) }
     }
 
@@ -223,7 +223,7 @@ impl ViewState {
     }
 
     pub(super) fn is_live(self) -> bool {
-        self.stream.get() != Stream::None
+        self.stream.get() != StreamStatus::None
     }
 
     /// Appends events to the log. Those that it has already are ignored.
@@ -232,7 +232,7 @@ impl ViewState {
         if events.last().is_some_and(|event| event.seq > self.last_seq()) {
             self.live.write().extend(&events);
             if self.peek(|run| run.ended.is_some()) {
-                self.stream.set(Stream::None);
+                self.stream.set(StreamStatus::None);
             }
         }
         self.history.update_value(|history| events.into_iter().for_each(|event| history.push(event)));

@@ -9,17 +9,17 @@ use lock_rules::transcript::Transcript;
 use scheduler_rules::history::History;
 use scheduler_rules::verdict::Verdict;
 
-use super::{Breach, Heading, NightFinding, Subject};
+use super::{BreachSummary, NightFinding, RunHeading, Subject};
 use crate::homework::forms::duration_label;
 use crate::run::data::AppResult;
 use crate::run::state::RunState;
 use crate::run::test_case;
 use crate::ui::words;
 
-impl Heading {
-    pub fn of(log: &[Event], run: &RunState) -> Heading {
+impl RunHeading {
+    pub fn of(log: &[Event], run: &RunState) -> RunHeading {
         let back = log.first().and_then(origin).unwrap_or_else(|| pair("/runs", "All runs"));
-        let plain = Heading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None };
+        let plain = RunHeading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None };
         if let Some(night) = log.first().and_then(night_of).filter(|_| your_lock::nights::is_current(&run.setup)) {
             return plain.of_night(log, run, night);
         }
@@ -27,15 +27,15 @@ impl Heading {
             return plain.of_application(log, run, &history);
         }
         if let Some(steps) = test_case::steps(log.iter()) {
-            return Heading { subject: Subject::Steps(steps), ..plain };
+            return RunHeading { subject: Subject::Steps(steps), ..plain };
         }
         match run.slots.is_empty().then(|| Transcript::of(log)).filter(Transcript::has_calls) {
             Some(transcript) => plain.of_calls(run, &transcript),
-            None => Heading { facts: facts_of_jobs(log, run), ..plain },
+            None => RunHeading { facts: facts_of_jobs(log, run), ..plain },
         }
     }
 
-    fn of_night(self, log: &[Event], run: &RunState, night: Night) -> Heading {
+    fn of_night(self, log: &[Event], run: &RunState, night: Night) -> RunHeading {
         let setup = &run.setup;
         let mut facts = vec![
             pair("Lease", &duration_label(setup.lease_ms)),
@@ -46,14 +46,14 @@ impl Heading {
             facts.push(pair("Bank’s check", &words::checks(&setup.guard)));
         }
         let Finding { is_passed, what, causes, at, .. } = judge(night, setup, log, run.verdict());
-        Heading {
+        RunHeading {
             facts,
             subject: Subject::Night(NightFinding { night, is_passed, what, why: causes.join(" "), at }),
             ..self
         }
     }
 
-    fn of_application(self, log: &[Event], run: &RunState, history: &History) -> Heading {
+    fn of_application(self, log: &[Event], run: &RunState, history: &History) -> RunHeading {
         let verdict = Verdict::of(history);
         let check = if verdict.sends_idempotency_key { "Idempotency key" } else { "None: no key was sent" };
         let name = run.setup.strategy.variant.as_deref().unwrap_or_default();
@@ -84,10 +84,10 @@ impl Heading {
             headline: verdict.sentences.first().cloned(),
             ticks: verdict.ticks,
         };
-        Heading { back, facts, subject, advice }
+        RunHeading { back, facts, subject, advice }
     }
 
-    fn of_calls(self, run: &RunState, transcript: &Transcript) -> Heading {
+    fn of_calls(self, run: &RunState, transcript: &Transcript) -> RunHeading {
         let all = lock_rules::judge::scenario(transcript).breaches;
         let first = lock_rules::judge::first_breach(transcript).or_else(|| all.first().cloned());
         let advice = first
@@ -96,11 +96,11 @@ impl Heading {
         let breaches = first.into_iter().chain(all).map(|breach| {
             let mut sentence = breach.consequence() + ".";
             sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
-            Breach { promise: breach.symptom.promise(), seq: breach.seq, sentence }
+            BreachSummary { promise: breach.symptom.promise(), seq: breach.seq, sentence }
         });
         let lease = words::about(run.setup.lease_ms.saturating_mul(1000));
         let facts = vec![pair("Lock", &film::lock_title(&run.setup.strategy)), pair("Lease", &lease)];
-        Heading { facts, subject: Subject::Calls(breaches.collect()), advice, ..self }
+        RunHeading { facts, subject: Subject::Calls(breaches.collect()), advice, ..self }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::Row;
+use super::TransitionRow;
 use super::graph::Graph;
 use super::layout::{Layout, Orientation};
 
@@ -15,15 +15,15 @@ const BOX_HEIGHT: f64 = 36.0;
 const MIN_WIDTH: f64 = 46.0;
 const CORNER_RADIUS: f64 = 5.0;
 
-pub(crate) struct Drawing {
+pub(crate) struct MachineDrawing {
     pub width: f64,
     pub height: f64,
-    pub arrows: Vec<Arrow>,
+    pub arrows: Vec<DrawnArrow>,
     pub states: Vec<StateBox>,
 }
 
-pub(crate) struct Arrow {
-    pub transition: Row,
+pub(crate) struct DrawnArrow {
+    pub transition: TransitionRow,
     /// The SVG path of the line.
     pub line: String,
     /// The SVG path of the arrow head.
@@ -39,8 +39,8 @@ pub(crate) struct StateBox {
     pub size: (f64, f64),
 }
 
-impl Drawing {
-    pub(crate) fn new(transitions: &'static [Row], orientation: Orientation) -> Drawing {
+impl MachineDrawing {
+    pub(crate) fn new(transitions: &'static [TransitionRow], orientation: Orientation) -> MachineDrawing {
         let graph = Graph::new(transitions);
         let width_of = |state: usize| {
             (domain::strategy::label_in_words(graph.states[state]).chars().count() as f64 * LETTER_WIDTH + PADDING)
@@ -58,7 +58,7 @@ impl Drawing {
         let arrows = graph.edges.iter().zip(&layout.routes).map(|(edge, corners)| {
             let corners: Vec<_> = corners.iter().copied().map(turn).collect();
             let transition = (graph.states[edge.from], edge.on, graph.states[edge.to]);
-            Arrow { transition, line: path(&corners), head: head(&corners) }
+            DrawnArrow { transition, line: path(&corners), head: head(&corners) }
         });
         let states = layout.boxes.iter().enumerate().map(|(state, placed)| StateBox {
             name: graph.states[state],
@@ -67,7 +67,12 @@ impl Drawing {
             size: turn((placed.length, placed.breadth)),
         });
         let (width, height) = turn(layout.size);
-        Drawing { width: width.round(), height: height.round(), arrows: arrows.collect(), states: states.collect() }
+        MachineDrawing {
+            width: width.round(),
+            height: height.round(),
+            arrows: arrows.collect(),
+            states: states.collect(),
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 //! The spine is the longest path from start to end that repeats no state. It represents a complete attempt. Each state
 //! of the spine has its own column. The other states go beside the spine, close to their neighbours.
 
-use super::Row;
+use super::TransitionRow;
 
 /// The lookup key of the end state. It cannot collide with the name of a real state.
 pub(super) const END: &str = ".";
@@ -37,7 +37,7 @@ pub(super) struct Graph {
 
 impl Graph {
     /// Builds the graph of a transition table. An empty table gives an empty graph.
-    pub fn new(rows: &[Row]) -> Graph {
+    pub fn new(rows: &[TransitionRow]) -> Graph {
         let mut states: Vec<&'static str> = Vec::new();
         for name in rows.iter().flat_map(|(from, _, to)| [*from, *to]) {
             if !states.contains(&name) {
@@ -46,7 +46,7 @@ impl Graph {
         }
         let end = states.len();
         let number = |name: &str| states.iter().position(|state| *state == name).unwrap_or(end);
-        let edge = |(from, on, to): &Row| {
+        let edge = |(from, on, to): &TransitionRow| {
             let to = number(to);
             Edge { from: number(from), to: if to == 0 { end } else { to }, on }
         };
@@ -75,7 +75,7 @@ impl Graph {
 
 fn grid_positions(edges: &[Edge], states: usize) -> Vec<GridPosition> {
     let Some(end) = states.checked_sub(1) else { return Vec::new() };
-    let spine = Search::new(edges, end).longest();
+    let spine = LongestPathSearch::new(edges, end).longest();
     let mut columns: Vec<Option<usize>> = vec![None; states];
     for (column, state) in spine.iter().enumerate() {
         columns[*state] = Some(column);
@@ -106,7 +106,7 @@ fn grid_positions(edges: &[Edge], states: usize) -> Vec<GridPosition> {
 
 /// A depth-first search for the longest path. Ties go to the path with the fewest backward transitions, then to table
 /// order.
-struct Search<'a> {
+struct LongestPathSearch<'a> {
     edges: &'a [Edge],
     end: usize,
     way: Vec<usize>,
@@ -114,9 +114,9 @@ struct Search<'a> {
     left: u32,
 }
 
-impl Search<'_> {
-    fn new(edges: &[Edge], end: usize) -> Search<'_> {
-        Search { edges, end, way: vec![0], best: Vec::new(), left: MAX_SEARCH_STEPS }
+impl LongestPathSearch<'_> {
+    fn new(edges: &[Edge], end: usize) -> LongestPathSearch<'_> {
+        LongestPathSearch { edges, end, way: vec![0], best: Vec::new(), left: MAX_SEARCH_STEPS }
     }
 
     fn longest(mut self) -> Vec<usize> {

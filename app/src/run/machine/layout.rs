@@ -36,14 +36,14 @@ pub(crate) enum Orientation {
 
 /// The position and size of a state's box.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct StateBox {
+pub(super) struct PlacedBox {
     pub along: f64,
     pub across: f64,
     pub length: f64,
     pub breadth: f64,
 }
 
-impl StateBox {
+impl PlacedBox {
     fn middle(self) -> f64 {
         self.along + self.length / 2.0
     }
@@ -52,7 +52,7 @@ impl StateBox {
 /// The positions of all boxes and lines.
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
-    pub boxes: Vec<StateBox>,
+    pub boxes: Vec<PlacedBox>,
     /// The corner points of each transition's line, as coordinates along and across the diagram's main path.
     pub routes: Vec<Vec<(f64, f64)>>,
     /// The diagram's size, parallel and perpendicular to its main path.
@@ -82,7 +82,7 @@ fn routing(from: GridPosition, to: GridPosition) -> Routing {
 }
 
 /// A routing track that is shared by transitions with the same target state.
-struct Lane {
+struct RoutingLane {
     routing: Routing,
     to: usize,
     from: f64,
@@ -91,7 +91,7 @@ struct Lane {
 }
 
 /// The point where a transition's line attaches to a state's box.
-struct Port {
+struct BoxPort {
     state: usize,
     /// Whether the port is on the box's outer edge, which faces away from the second row of states.
     outer: bool,
@@ -118,18 +118,18 @@ impl Layout {
         let spine = MARGIN + depth(Routing::Outer);
         let is_two = graph.grid_positions.iter().any(|grid_position| !grid_position.spine);
         let beside = spine + breadth + depth(Routing::Inner) + LANE_MARGIN;
-        let place = |(state, one): (usize, &StateBox)| StateBox {
+        let place = |(state, one): (usize, &PlacedBox)| PlacedBox {
             across: if graph.grid_positions[state].spine { spine } else { beside },
             ..*one
         };
-        let boxes: Vec<StateBox> = boxes.iter().enumerate().map(place).collect();
+        let boxes: Vec<PlacedBox> = boxes.iter().enumerate().map(place).collect();
         let ports = ports(graph, &boxes, &routings, &lanes);
-        let lane_at = |lane: &Lane| match lane.routing {
+        let lane_at = |lane: &RoutingLane| match lane.routing {
             Routing::Outer => spine - LANE_MARGIN - lane.level as f64 * LANE_SPACING,
             _ => spine + breadth + LANE_MARGIN + lane.level as f64 * LANE_SPACING,
         };
         let port = |state: usize, lane: usize, enters: bool| {
-            let own = |port: &&(Port, f64)| (port.0.state, port.0.lane, port.0.enters) == (state, lane, enters);
+            let own = |port: &&(BoxPort, f64)| (port.0.state, port.0.lane, port.0.enters) == (state, lane, enters);
             ports.iter().find(own).map_or(boxes[state].middle(), |(_, along)| *along)
         };
         // Returns the position, perpendicular to the main path, of the box edge where a transition's line attaches.
@@ -151,7 +151,7 @@ impl Layout {
                     vec![(along, side(edge.from, Routing::Inner)), (along, side(edge.to, Routing::Inner))]
                 }
                 _ => {
-                    let is_its = |lane: &Lane| lane.routing == *routing && lane.to == edge.to;
+                    let is_its = |lane: &RoutingLane| lane.routing == *routing && lane.to == edge.to;
                     let at = lanes.iter().position(is_its).unwrap_or(0);
                     let level = lanes.get(at).map_or(0.0, lane_at);
                     let (a, b) = (port(edge.from, at, false), port(edge.to, at, true));
@@ -166,7 +166,7 @@ impl Layout {
     }
 }
 
-fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<StateBox> {
+fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<PlacedBox> {
     let mut widest = vec![0.0_f64; graph.columns()];
     for (state, grid_position) in graph.grid_positions.iter().enumerate() {
         widest[grid_position.column] = widest[grid_position.column].max(length(state));
@@ -179,7 +179,7 @@ fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<Stat
     }
     let place = |(state, grid_position): (usize, &GridPosition)| {
         let length = length(state);
-        StateBox {
+        PlacedBox {
             along: starts[grid_position.column] + (widest[grid_position.column] - length) / 2.0,
             across: 0.0,
             length,
@@ -191,8 +191,8 @@ fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<Stat
 
 /// Builds the routing lanes for transition lines. Shorter lanes are placed first, each as close to the state boxes as
 /// possible without overlapping another lane.
-fn lanes(graph: &Graph, boxes: &[StateBox], routings: &[Routing]) -> Vec<Lane> {
-    let mut lanes: Vec<Lane> = Vec::new();
+fn lanes(graph: &Graph, boxes: &[PlacedBox], routings: &[Routing]) -> Vec<RoutingLane> {
+    let mut lanes: Vec<RoutingLane> = Vec::new();
     for (edge, routing) in graph.edges.iter().zip(routings) {
         if !matches!(routing, Routing::Outer | Routing::Inner) {
             continue;
@@ -200,7 +200,9 @@ fn lanes(graph: &Graph, boxes: &[StateBox], routings: &[Routing]) -> Vec<Lane> {
         let (a, b) = (boxes[edge.from].middle(), boxes[edge.to].middle());
         match lanes.iter_mut().find(|lane| lane.routing == *routing && lane.to == edge.to) {
             Some(lane) => (lane.from, lane.until) = (lane.from.min(a).min(b), lane.until.max(a).max(b)),
-            None => lanes.push(Lane { routing: *routing, to: edge.to, from: a.min(b), until: a.max(b), level: 0 }),
+            None => {
+                lanes.push(RoutingLane { routing: *routing, to: edge.to, from: a.min(b), until: a.max(b), level: 0 })
+            }
         }
     }
     lanes.sort_by(|a, b| (a.until - a.from).total_cmp(&(b.until - b.from)));
@@ -209,7 +211,7 @@ fn lanes(graph: &Graph, boxes: &[StateBox], routings: &[Routing]) -> Vec<Lane> {
         let lane = &mut rest[0];
         // A lane is measured between box centres, but its line may attach anywhere on the target box. So extend the
         // other lane by half a box at each end before testing for overlap.
-        let meets = |other: &&Lane| {
+        let meets = |other: &&RoutingLane| {
             let reach = LANE_END_GAP + boxes[other.to].length / 2.0;
             other.routing == lane.routing && other.from - reach < lane.until && lane.from < other.until + reach
         };
@@ -221,8 +223,8 @@ fn lanes(graph: &Graph, boxes: &[StateBox], routings: &[Routing]) -> Vec<Lane> {
 
 /// Places the ports, where lines attach to state boxes. On each box edge, ports of backward lines come before ports of
 /// forward lines. Within each group, they are ordered so that their lines do not cross.
-fn ports(graph: &Graph, boxes: &[StateBox], routings: &[Routing], lanes: &[Lane]) -> Vec<(Port, f64)> {
-    let mut ports: Vec<Port> = Vec::new();
+fn ports(graph: &Graph, boxes: &[PlacedBox], routings: &[Routing], lanes: &[RoutingLane]) -> Vec<(BoxPort, f64)> {
+    let mut ports: Vec<BoxPort> = Vec::new();
     for (edge, routing) in graph.edges.iter().zip(routings) {
         let Some(lane) = lanes.iter().position(|lane| lane.routing == *routing && lane.to == edge.to) else { continue };
         let mut add = |state: usize, other: usize, enters: bool| {
@@ -235,7 +237,7 @@ fn ports(graph: &Graph, boxes: &[StateBox], routings: &[Routing], lanes: &[Lane]
             // different lanes from crossing.
             let towards = if is_forward { 1.0 / level } else { -1.0 / level };
             let outer = *routing == Routing::Outer;
-            ports.push(Port { state, outer, lane, enters, towards });
+            ports.push(BoxPort { state, outer, lane, enters, towards });
         };
         add(edge.from, edge.to, false);
         add(edge.to, edge.from, true);
@@ -249,8 +251,8 @@ fn ports(graph: &Graph, boxes: &[StateBox], routings: &[Routing], lanes: &[Lane]
     let mut placed = Vec::with_capacity(ports.len());
     for (state, one) in boxes.iter().enumerate() {
         for outer in [true, false] {
-            let here = |port: &Port| port.state == state && port.outer == outer;
-            let (mut own, rest): (Vec<Port>, Vec<Port>) = ports.into_iter().partition(here);
+            let here = |port: &BoxPort| port.state == state && port.outer == outer;
+            let (mut own, rest): (Vec<BoxPort>, Vec<BoxPort>) = ports.into_iter().partition(here);
             ports = rest;
             own.sort_by(|a, b| a.towards.total_cmp(&b.towards));
             let back = own.iter().filter(|port| port.towards < 0.0).count();

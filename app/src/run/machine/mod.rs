@@ -20,10 +20,10 @@ mod tests;
 
 #[cfg(feature = "ssr")]
 pub use super::components::machine::html;
-pub(crate) use draw::{Arrow, Drawing, StateBox};
+pub(crate) use draw::{DrawnArrow, MachineDrawing, StateBox};
 pub(crate) use layout::Orientation;
 pub use positions::Positions;
-pub use trace::{AttemptPath, ReplicaTrace, TakenTransition, Trace};
+pub use trace::{AttemptPath, MachineTrace, ReplicaTrace, TakenTransition};
 
 /// A row of the transition table: from state, event, to state.
-pub type Row = (&'static str, &'static str, &'static str);
+pub type TransitionRow = (&'static str, &'static str, &'static str);

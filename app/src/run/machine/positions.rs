@@ -4,12 +4,12 @@ use domain::event::ProcessState;
 use domain::strategy::{self, Info, Variant};
 
 use super::graph::END;
-use super::trace::{AttemptPath, TakenTransition, Trace};
+use super::trace::{AttemptPath, MachineTrace, TakenTransition};
 use crate::ui::{hue, words};
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Positions {
-    trace: Trace,
+    trace: MachineTrace,
     /// The replica whose path is highlighted. Empty if the run has no replica.
     pub selected: String,
     /// The strategy of the selected replica. `None` without a replica, or if this build does not contain the strategy.
@@ -18,7 +18,7 @@ pub struct Positions {
 
 impl Positions {
     /// Selects the replica named `chosen`. Falls back to the replica that most recently entered its critical section.
-    pub fn new(trace: Trace, chosen: &str) -> Positions {
+    pub fn new(trace: MachineTrace, chosen: &str) -> Positions {
         let selected = trace.highlighted_replica(chosen);
         let strategy = selected.and_then(|name| strategy::info(&trace.strategy(name).strategy)).map(|info| info.name);
         Positions { selected: selected.unwrap_or_default().to_owned(), strategy, trace }

@@ -2,9 +2,9 @@
 
 use domain::strategy::ALL;
 
-use super::draw::Drawing;
+use super::draw::MachineDrawing;
 use super::graph::Graph;
-use super::layout::{Layout, Orientation, StateBox};
+use super::layout::{Layout, Orientation, PlacedBox};
 
 fn laid_out(graph: &Graph) -> [Layout; 2] {
     [
@@ -13,7 +13,7 @@ fn laid_out(graph: &Graph) -> [Layout; 2] {
     ]
 }
 
-fn inside(point: (f64, f64), one: &StateBox) -> bool {
+fn inside(point: (f64, f64), one: &PlacedBox) -> bool {
     let (along, across) = (point.0 - one.along, point.1 - one.across);
     along > 0.5 && along < one.length - 0.5 && across > 0.5 && across < one.breadth - 0.5
 }
@@ -119,7 +119,7 @@ fn transitions_to_different_states_do_not_overlap() {
 fn the_horizontal_picture_fits_a_wide_screen_and_the_vertical_one_a_phone() {
     for info in ALL {
         let size = |orientation| {
-            let drawing = Drawing::new(info.transitions, orientation);
+            let drawing = MachineDrawing::new(info.transitions, orientation);
             (drawing.width, drawing.height)
         };
         let (across, down) = (size(Orientation::Across), size(Orientation::Down));

@@ -42,7 +42,7 @@ pub struct ReplicaTrace {
 
 /// Each replica's position in its strategy's state machine, for one cron schedule.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Trace {
+pub struct MachineTrace {
     setup: Setup,
     /// Replicas by name.
     pub by_replica: BTreeMap<String, ReplicaTrace>,
@@ -50,10 +50,10 @@ pub struct Trace {
     entered: Option<String>,
 }
 
-impl Trace {
+impl MachineTrace {
     /// Replays `events` to find each replica's position in its state machine, for the cron schedule `schedule`.
-    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>, schedule: &str) -> Trace {
-        let mut trace = Trace::default();
+    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>, schedule: &str) -> MachineTrace {
+        let mut trace = MachineTrace::default();
         for event in events {
             trace.push(event, schedule);
         }

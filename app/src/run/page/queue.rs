@@ -4,7 +4,7 @@ use leptos::html::Form;
 use leptos::prelude::*;
 
 use crate::run::data::QueuePage;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::sleep;
 use crate::ui::reactive;
 
@@ -20,7 +20,7 @@ pub(crate) fn QueueView(page: QueuePage) -> impl IntoView {
         leptos::task::spawn_local(async move {
             while position.get_untracked() != Some(0) {
                 sleep(POLL_MS).await;
-                position.set(http::json("POST", "/api/lab/line", Body::Empty).await.ok());
+                position.set(http::json("POST", "/api/lab/line", RequestBody::Empty).await.ok());
             }
             _ = if is_post { form.submit() } else { window().location().reload() };
         });

@@ -9,13 +9,13 @@ use domain::strategy::LockAt;
 use serde_json::{Value, json};
 
 use super::RunState;
-use super::replica::Process;
+use super::replica::ProcessStatus;
 use crate::run::story::final_outcome;
 
 /// The action of an enabled control, or the reason why it is disabled.
-pub type Control = Result<Action, String>;
+pub type ActionOrReason = Result<Action, String>;
 
-pub fn of(run: &RunState, action: Action) -> Control {
+pub fn of(run: &RunState, action: Action) -> ActionOrReason {
     match run.situation.obstacles(&action, &run.setup).first() {
         Some(obstacle) => Err(obstacle.to_string()),
         None => Ok(action),
@@ -34,9 +34,9 @@ pub fn request(action: &Action) -> Value {
     }
 }
 
-pub fn step(run: &RunState, name: &str) -> Control {
+pub fn step(run: &RunState, name: &str) -> ActionOrReason {
     let action = of(run, Action::Step { replica: name.to_owned(), until: None })?;
-    let Some(replica) = run.replicas.get(name).filter(|replica| replica.process == Process::Running) else {
+    let Some(replica) = run.replicas.get(name).filter(|replica| replica.process == ProcessStatus::Running) else {
         return Err(format!("{name} is still connecting to its stores"));
     };
     let waits_for_timer = replica.attempts.values().any(|attempt| attempt.machine == "waiting");
@@ -53,7 +53,7 @@ pub fn step(run: &RunState, name: &str) -> Control {
 }
 
 /// One move of each replica that has one, in order of name.
-pub fn step_all(run: &RunState) -> Control {
+pub fn step_all(run: &RunState) -> ActionOrReason {
     let movers: Vec<String> = run.replicas.keys().filter(|name| step(run, name).is_ok()).cloned().collect();
     if movers.is_empty() {
         return Err("no replica can move at present; fire the next tick, or end a fault".to_owned());
@@ -66,7 +66,7 @@ pub fn step_label(run: &RunState, name: &str) -> &'static str {
     let Some(replica) = run.replicas.get(name) else { return "has left" };
     match replica.next_move() {
         Some(next) => as_named(run, next).label(),
-        None if replica.process == Process::Dead => "crashed",
+        None if replica.process == ProcessStatus::Dead => "crashed",
         None if replica.attempts.is_empty() => "no tick",
         None => "finished",
     }
@@ -78,24 +78,24 @@ pub fn as_named(run: &RunState, next: NextMove) -> NextMove {
     if is_claim && next == NextMove::Release { NextMove::Send(CommandName::Complete) } else { next }
 }
 
-pub fn pause_or_resume(run: &RunState, name: &str) -> Control {
+pub fn pause_or_resume(run: &RunState, name: &str) -> ActionOrReason {
     let action = if run.situation.replica(name) == Some(Status::Paused) { Action::Resume } else { Action::Pause };
     of(run, action(vec![name.to_owned()]))
 }
 
-pub fn crash_or_start(run: &RunState, name: &str) -> Control {
+pub fn crash_or_start(run: &RunState, name: &str) -> ActionOrReason {
     let action = if run.situation.replica(name) == Some(Status::Killed) { Action::Start } else { Action::Kill };
     of(run, action(vec![name.to_owned()]))
 }
 
-pub fn pass_lease(run: &RunState) -> Control {
+pub fn pass_lease(run: &RunState) -> ActionOrReason {
     if !run.may_have_lease() {
         return Err("nobody has a lease at present".to_owned());
     }
     of(run, Action::PassLease)
 }
 
-pub fn add_replica(run: &RunState) -> Control {
+pub fn add_replica(run: &RunState) -> ActionOrReason {
     match ('A'..='Z').map(String::from).find(|name| run.situation.replica(name).is_none()) {
         Some(name) if run.situation.names().count() < Setup::MAX_LIVE_REPLICAS => of(run, Action::Add(vec![name])),
         _ => Err(format!("a lab has {} replicas at most", Setup::MAX_LIVE_REPLICAS)),

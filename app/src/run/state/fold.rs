@@ -9,9 +9,9 @@ use domain::setup::{Setup, StrategyName};
 use domain::strategy::LockAt;
 
 use super::RunState;
-use super::replica::{AttemptView, Process, Replica};
+use super::replica::{AttemptView, LabReplica, ProcessStatus};
 use super::setup_period::SetupPeriod;
-use super::track::{Cause, DoneMark, Effect};
+use super::track::{DoneMark, LoggedAction, RecordedPayment};
 
 impl RunState {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
@@ -122,7 +122,7 @@ impl RunState {
                         }
                     }
                 }
-                if let Some(cause) = Cause::of_action(event.seq, at, action) {
+                if let Some(cause) = LoggedAction::of_action(event.seq, at, action) {
                     self.track.add_cause(cause);
                 }
             }
@@ -152,11 +152,11 @@ impl RunState {
     fn push_process(&mut self, event: &Event, name: &str, state: ProcessState) {
         let replica = self.replicas.entry(name.to_owned()).or_default();
         match state {
-            ProcessState::Started => *replica = Replica::default(),
-            ProcessState::Stopped => replica.process = Process::Stopped,
-            ProcessState::Continued => replica.process = Process::Running,
+            ProcessState::Started => *replica = LabReplica::default(),
+            ProcessState::Stopped => replica.process = ProcessStatus::Stopped,
+            ProcessState::Continued => replica.process = ProcessStatus::Running,
             ProcessState::Gone => {
-                replica.process = Process::Dead;
+                replica.process = ProcessStatus::Dead;
                 replica.end_attempts(Moment::of(event));
                 if replica.leaving {
                     self.replicas.remove(name);
@@ -200,8 +200,8 @@ impl RunState {
             Kind::Ready => {
                 let replica = self.replicas.entry(name.to_owned()).or_default();
 
-                if replica.process == Process::Starting {
-                    replica.process = Process::Running;
+                if replica.process == ProcessStatus::Starting {
+                    replica.process = ProcessStatus::Running;
                 }
             }
             Kind::SlotDue { attempt, slot, lock, .. } => {
@@ -240,7 +240,7 @@ impl RunState {
                 self.late_repeat = Some((event.seq, slot.clone()));
             }
             let (attempt, slot, answer) = (attempt.clone(), slot.clone(), answer.clone());
-            self.track.add_effect(Effect { seq: event.seq, attempt, slot, epoch: *epoch, answer, nth: *nth });
+            self.track.add_effect(RecordedPayment { seq: event.seq, attempt, slot, epoch: *epoch, answer, nth: *nth });
         }
     }
 

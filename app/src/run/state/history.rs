@@ -2,7 +2,7 @@
 //! events from the preceding checkpoint.
 
 use domain::event::{Event, Kind, in_force};
-use film::Index;
+use film::LogIndex;
 
 use super::RunState;
 
@@ -11,17 +11,17 @@ const CHECKPOINT_INTERVAL: u64 = 1000;
 
 /// A run's complete event log, with periodic checkpoints of the run's state.
 #[derive(Clone, Debug, Default)]
-pub struct History {
+pub struct SeekableLog {
     events: Vec<Event>,
-    index: Index,
+    index: LogIndex,
     checkpoints: Vec<RunState>,
     /// The run's state after the last event.
     end: RunState,
 }
 
-impl History {
-    pub fn with_capacity(events: usize) -> History {
-        History { events: Vec::with_capacity(events), ..History::default() }
+impl SeekableLog {
+    pub fn with_capacity(events: usize) -> SeekableLog {
+        SeekableLog { events: Vec::with_capacity(events), ..SeekableLog::default() }
     }
 
     /// Append an event. Duplicate and out-of-order events are ignored.
@@ -50,7 +50,7 @@ impl History {
         &self.events
     }
 
-    pub fn index(&self) -> &Index {
+    pub fn index(&self) -> &LogIndex {
         &self.index
     }
 
@@ -59,7 +59,7 @@ impl History {
         self.move_to(seq, None)
     }
 
-    /// Like [`History::at`], but goes on from an `earlier` state of this log if that is closer than a checkpoint.
+    /// Like [`SeekableLog::at`], but goes on from an `earlier` state of this log if that is closer than a checkpoint.
     pub fn move_to(&self, seq: u64, earlier: Option<RunState>) -> RunState {
         let seq = seq.min(self.len());
         let index = seq.saturating_sub(1) / CHECKPOINT_INTERVAL;

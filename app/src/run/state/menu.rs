@@ -10,7 +10,7 @@ use domain::tool::Tool;
 use film::endpoint_title;
 
 use super::RunState;
-use super::controls::{self, Control};
+use super::controls::{self, ActionOrReason};
 use crate::ui::words;
 
 pub mod setup;
@@ -21,7 +21,7 @@ pub use setup::Start;
 
 /// What a menu is about.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Target {
+pub enum MenuTarget {
     Replica(String),
     /// The wire from this replica to the lock's store.
     StoreWire(String),
@@ -39,97 +39,99 @@ pub enum Target {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum EntryKind {
+pub enum MenuItemKind {
     Action(Box<Action>),
     Start(Box<Start>),
     /// Gives all running replicas the tick of the paused holder, or else the latest tick.
     FireAgain,
-    Submenu(Vec<Entry>),
+    Submenu(Vec<MenuItem>),
     Unavailable,
     Divider,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Entry {
+pub struct MenuItem {
     pub label: String,
     /// A short note beside the label.
     pub how: String,
-    pub kind: EntryKind,
+    pub kind: MenuItemKind,
 }
 
-const DIVIDER: Entry = Entry { label: String::new(), how: String::new(), kind: EntryKind::Divider };
+const DIVIDER: MenuItem = MenuItem { label: String::new(), how: String::new(), kind: MenuItemKind::Divider };
 
-fn entry(label: &str, how: &str, kind: EntryKind) -> Entry {
-    Entry { label: label.to_owned(), how: how.to_owned(), kind }
+fn entry(label: &str, how: &str, kind: MenuItemKind) -> MenuItem {
+    MenuItem { label: label.to_owned(), how: how.to_owned(), kind }
 }
 
-fn action(run: &RunState, label: &str, how: &str, action: Action) -> Entry {
+fn action(run: &RunState, label: &str, how: &str, action: Action) -> MenuItem {
     of_control(label, how, controls::of(run, action))
 }
 
-fn of_control(label: &str, how: &str, control: Control) -> Entry {
+fn of_control(label: &str, how: &str, control: ActionOrReason) -> MenuItem {
     match control {
-        Ok(action) => entry(label, how, EntryKind::Action(Box::new(action))),
-        Err(why) => entry(label, &why, EntryKind::Unavailable),
+        Ok(action) => entry(label, how, MenuItemKind::Action(Box::new(action))),
+        Err(why) => entry(label, &why, MenuItemKind::Unavailable),
     }
 }
 
 /// If none of the entries is possible, the submenu gives the first one's reason instead of opening.
-fn submenu(label: &str, entries: impl IntoIterator<Item = Entry>) -> Entry {
-    let entries: Vec<Entry> = entries.into_iter().collect();
+fn submenu(label: &str, entries: impl IntoIterator<Item = MenuItem>) -> MenuItem {
+    let entries: Vec<MenuItem> = entries.into_iter().collect();
     match entries.first() {
-        None => entry(label, "no replica is left", EntryKind::Unavailable),
-        Some(first) if entries.iter().all(|one| one.kind == EntryKind::Unavailable) => {
-            entry(label, &first.how, EntryKind::Unavailable)
+        None => entry(label, "no replica is left", MenuItemKind::Unavailable),
+        Some(first) if entries.iter().all(|one| one.kind == MenuItemKind::Unavailable) => {
+            entry(label, &first.how, MenuItemKind::Unavailable)
         }
-        _ => entry(label, "", EntryKind::Submenu(entries)),
+        _ => entry(label, "", MenuItemKind::Submenu(entries)),
     }
 }
 
-impl Target {
+impl MenuTarget {
     pub fn title(&self, run: &RunState) -> String {
         let store = || stores_title(run.lock_stores());
         match self {
-            Target::Replica(name) => format!("Replica {name}"),
-            Target::StoreWire(name) => format!("The wire from {name} to {}", store()),
-            Target::BankWire(name) => format!("The wire from {name} to the bank"),
-            Target::Store => store(),
-            Target::Node(node) => format!("Node {node}"),
-            Target::MoreLocks => "More locks".to_owned(),
-            Target::AllLocks => "Lock".to_owned(),
-            Target::Sizes => "Replicas".to_owned(),
-            Target::Checks => "Bank’s check".to_owned(),
-            Target::Incidents => "Play an incident".to_owned(),
+            MenuTarget::Replica(name) => format!("Replica {name}"),
+            MenuTarget::StoreWire(name) => format!("The wire from {name} to {}", store()),
+            MenuTarget::BankWire(name) => format!("The wire from {name} to the bank"),
+            MenuTarget::Store => store(),
+            MenuTarget::Node(node) => format!("Node {node}"),
+            MenuTarget::MoreLocks => "More locks".to_owned(),
+            MenuTarget::AllLocks => "Lock".to_owned(),
+            MenuTarget::Sizes => "Replicas".to_owned(),
+            MenuTarget::Checks => "Bank’s check".to_owned(),
+            MenuTarget::Incidents => "Play an incident".to_owned(),
         }
     }
 
     /// `job` is the job on the stage.
-    pub fn entries(&self, run: &RunState, job: &str) -> Vec<Entry> {
+    pub fn entries(&self, run: &RunState, job: &str) -> Vec<MenuItem> {
         match self {
-            Target::Replica(name) => replica_entries(run, name, job),
-            Target::StoreWire(name) => wire::to_lock(run, name),
-            Target::BankWire(name) => wire::link_entries(run, name, &[bank(run)]),
-            Target::Store => store::of_lock(run),
-            Target::Node(node) => store::entries(run, Endpoint::Redis(*node)),
-            Target::MoreLocks => setup::more_locks(&run.setup),
-            Target::AllLocks => setup::all_locks(&run.setup),
-            Target::Sizes => setup::sizes(),
-            Target::Checks => setup::checks(),
-            Target::Incidents => setup::incidents(&run.setup, run.replicas.len()),
+            MenuTarget::Replica(name) => replica_entries(run, name, job),
+            MenuTarget::StoreWire(name) => wire::to_lock(run, name),
+            MenuTarget::BankWire(name) => wire::link_entries(run, name, &[bank(run)]),
+            MenuTarget::Store => store::of_lock(run),
+            MenuTarget::Node(node) => store::entries(run, Endpoint::Redis(*node)),
+            MenuTarget::MoreLocks => setup::more_locks(&run.setup),
+            MenuTarget::AllLocks => setup::all_locks(&run.setup),
+            MenuTarget::Sizes => setup::sizes(),
+            MenuTarget::Checks => setup::checks(),
+            MenuTarget::Incidents => setup::incidents(&run.setup, run.replicas.len()),
         }
     }
 }
 
 /// The entries that a puzzle with these tools keeps.
-pub fn allowed(entries: Vec<Entry>, tools: &[Tool]) -> Vec<Entry> {
-    let keep = |mut entry: Entry| {
+pub fn allowed(entries: Vec<MenuItem>, tools: &[Tool]) -> Vec<MenuItem> {
+    let keep = |mut entry: MenuItem| {
         let is_kept = match &mut entry.kind {
-            EntryKind::Action(action) => Tool::any_allows(tools, action.name()),
-            EntryKind::Submenu(entries) => {
+            MenuItemKind::Action(action) => Tool::any_allows(tools, action.name()),
+            MenuItemKind::Submenu(entries) => {
                 *entries = allowed(std::mem::take(entries), tools);
                 !entries.is_empty()
             }
-            EntryKind::Start(_) | EntryKind::FireAgain | EntryKind::Unavailable | EntryKind::Divider => false,
+            MenuItemKind::Start(_) | MenuItemKind::FireAgain | MenuItemKind::Unavailable | MenuItemKind::Divider => {
+                false
+            }
         };
         is_kept.then_some(entry)
     };
@@ -191,7 +193,7 @@ pub fn action_of_key(run: &RunState, name: &str, key: &str) -> Option<Action> {
     replica_actions(run, name).find(|action| action.describe().menu.is_some_and(|menu| menu.key == key))
 }
 
-fn replica_entries(run: &RunState, name: &str, job: &str) -> Vec<Entry> {
+fn replica_entries(run: &RunState, name: &str, job: &str) -> Vec<MenuItem> {
     let Some(replica) = run.replicas.get(name) else { return vec![submenu("All replicas", all_replicas(run, job))] };
     let names = || vec![name.to_owned()];
     let mut list = Vec::new();
@@ -224,12 +226,12 @@ fn replica_entries(run: &RunState, name: &str, job: &str) -> Vec<Entry> {
     list
 }
 
-fn all_replicas(run: &RunState, job: &str) -> Vec<Entry> {
+fn all_replicas(run: &RunState, job: &str) -> Vec<MenuItem> {
     let fire = |again| Action::Fire(Fire { schedule: job.to_owned(), to: None, again });
     let mut again = action(run, "Give them the same tick again", "", fire(true));
     let has_running = run.situation.names().any(|name| run.situation.replica(name) == Some(Status::Running));
-    if !run.is_gated() && has_running && again.kind != EntryKind::Unavailable {
-        again.kind = EntryKind::FireAgain;
+    if !run.is_gated() && has_running && again.kind != MenuItemKind::Unavailable {
+        again.kind = MenuItemKind::FireAgain;
     }
     vec![
         action(run, "Give them the next tick now", "", fire(false)),

@@ -42,12 +42,12 @@ pub mod track;
 pub mod view;
 pub mod wire;
 
-use lock::Lock;
-use replica::Replica;
+use lock::LockStatus;
+use replica::LabReplica;
 use setup_period::SetupPeriod;
-use tables::Tables;
-use track::Track;
-use wire::Wire;
+use tables::StoreTables;
+use track::RecentActivity;
+use wire::CommandLog;
 
 /// The state of a run as of one event in its log. Times are in microseconds on the server's monotonic clock.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -74,16 +74,16 @@ pub struct RunState {
     /// The strategies and guards so far, in order. The last entry is the current one.
     pub history: Vec<SetupPeriod>,
     pub catalog: Vec<Schedule>,
-    pub replicas: BTreeMap<String, Replica>,
+    pub replicas: BTreeMap<String, LabReplica>,
     /// Locks as their stores report them.
-    pub locks: BTreeMap<LockName, Lock>,
+    pub locks: BTreeMap<LockName, LockStatus>,
     /// Whether a lease has passed since a replica last asked a store for anything but a release.
     has_lease_passed: bool,
     /// The latest slot of each cron schedule, by the schedule's name.
     pub slots: BTreeMap<String, Slot>,
-    pub track: Track,
-    pub wire: Wire,
-    pub tables: Tables,
+    pub track: RecentActivity,
+    pub wire: CommandLog,
+    pub tables: StoreTables,
     pub situation: Situation,
     /// The latest tick that was paid again after a newer one had fired, with the event of that payment.
     pub late_repeat: Option<(u64, Slot)>,

@@ -15,7 +15,7 @@ use domain::log_model::{Attempt, Moment};
 
 /// The state of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Process {
+pub enum ProcessStatus {
     /// Started, but not ready.
     #[default]
     Starting,
@@ -26,8 +26,8 @@ pub enum Process {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct Replica {
-    pub process: Process,
+pub struct LabReplica {
+    pub process: ProcessStatus,
     /// The cron schedules for which the replica has set timers. `None` if the log has not reported them.
     pub catalog: Option<Vec<Schedule>>,
     /// Whether the replica is being removed from the run.
@@ -38,20 +38,20 @@ pub struct Replica {
     retries: BTreeSet<Slot>,
 }
 
-impl Replica {
+impl LabReplica {
     /// What a click on Step does once the process runs. `None` if the replica has nothing left to do.
     pub fn next_move(&self) -> Option<NextMove> {
         let open = self.attempts.values().filter(|attempt| attempt.finished.is_none() || attempt.gate.is_some());
         let attempt = open.min_by_key(|attempt| (attempt.finished.is_some(), attempt.began_us))?;
         match NextMove::of(attempt, attempt.gate.as_ref(), !self.retries.is_empty())? {
-            _ if self.process == Process::Dead => None,
+            _ if self.process == ProcessStatus::Dead => None,
             NextMove::Send(CommandName::Release) if attempt.granted.is_none() => Some(NextMove::CleanUp),
             next => Some(next),
         }
     }
 
     pub fn can_step(&self) -> bool {
-        self.process == Process::Running && self.next_move().is_some()
+        self.process == ProcessStatus::Running && self.next_move().is_some()
     }
 
     pub(super) fn track_retries(&mut self, kind: &Kind) {

@@ -13,7 +13,7 @@ use serde_json::Value;
 const MAX_ROWS: usize = 24;
 
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct Row {
+pub struct StoreRow {
     pub seq: u64,
     pub key: String,
     /// Values by column.
@@ -23,7 +23,7 @@ pub struct Row {
 
 /// A key of a Redis node.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Key {
+pub struct RedisKey {
     pub seq: u64,
     pub value: String,
     /// The time to live in milliseconds, as returned by `PTTL`. -1 means no expiry.
@@ -34,7 +34,7 @@ pub struct Key {
 
 /// A row of the audit table, which records the outcome of an attempt.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Audit {
+pub struct AuditRecord {
     pub seq: u64,
     pub attempt: AttemptId,
     pub slot: Slot,
@@ -44,23 +44,23 @@ pub struct Audit {
 
 /// The stores' contents: the most recently changed rows of each Postgres table, and all Redis keys.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct Tables {
+pub struct StoreTables {
     /// Rows by table, in order of their last change.
-    pub rows: BTreeMap<String, Vec<Row>>,
+    pub rows: BTreeMap<String, Vec<StoreRow>>,
     /// Keys by Redis node.
-    pub keys: BTreeMap<Endpoint, BTreeMap<String, Key>>,
+    pub keys: BTreeMap<Endpoint, BTreeMap<String, RedisKey>>,
     /// Audit rows, in order of their commit.
-    pub audit: Vec<Audit>,
+    pub audit: Vec<AuditRecord>,
 }
 
-impl Tables {
+impl StoreTables {
     pub(super) fn push(&mut self, event: &Event, store: Endpoint) {
         match &event.kind {
             Kind::Row { table, key, row } => {
                 let rows = self.rows.entry(table.clone()).or_default();
                 rows.retain(|old| old.key != *key);
                 if let Some(cells) = row {
-                    rows.push(Row { seq: event.seq, key: key.clone(), cells: cells.clone() });
+                    rows.push(StoreRow { seq: event.seq, key: key.clone(), cells: cells.clone() });
                     if rows.len() > MAX_ROWS {
                         rows.remove(0);
                     }
@@ -71,13 +71,14 @@ impl Tables {
                 match value {
                     None => _ = keys.remove(key),
                     Some(value) => {
-                        let read = Key { seq: event.seq, value: value.clone(), pttl_ms: *pttl_ms, at_us: event.at_us };
+                        let read =
+                            RedisKey { seq: event.seq, value: value.clone(), pttl_ms: *pttl_ms, at_us: event.at_us };
                         keys.insert(key.clone(), read);
                     }
                 }
             }
             Kind::Audited { attempt, slot, outcome, epoch } => {
-                self.audit.push(Audit {
+                self.audit.push(AuditRecord {
                     seq: event.seq,
                     attempt: attempt.clone(),
                     slot: slot.clone(),

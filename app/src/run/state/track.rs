@@ -13,7 +13,7 @@ const DROP_BATCH: usize = 120;
 
 /// A job's side effect that has reached its sink, which accepted or rejected it.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Effect {
+pub struct RecordedPayment {
     pub seq: u64,
     pub attempt: AttemptId,
     pub slot: Slot,
@@ -33,15 +33,15 @@ pub struct DoneMark {
 
 /// An action that changes something from outside, such as a fault.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Cause {
+pub struct LoggedAction {
     pub seq: u64,
     pub at_us: u64,
     pub text: String,
 }
 
-impl Cause {
+impl LoggedAction {
     /// `None` for actions that are not listed, such as `wait`.
-    pub(super) fn of_action(seq: u64, at_us: u64, action: &Action) -> Option<Cause> {
+    pub(super) fn of_action(seq: u64, at_us: u64, action: &Action) -> Option<LoggedAction> {
         let text = match action {
             Action::Set(change) => crate::ui::words::change(change),
             Action::Clock { replica, shift_ms } => shifted_clock(&replica.join(", "), *shift_ms),
@@ -50,7 +50,7 @@ impl Cause {
             }
             _ => action.describe().mark?,
         };
-        Some(Cause { seq, at_us, text })
+        Some(LoggedAction { seq, at_us, text })
     }
 }
 
@@ -64,10 +64,10 @@ fn shifted_clock(owner: &str, shift_ms: i64) -> String {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Track {
-    pub effects: Vec<Effect>,
+pub struct RecentActivity {
+    pub effects: Vec<RecordedPayment>,
     pub done_marks: Vec<DoneMark>,
-    pub causes: Vec<Cause>,
+    pub causes: Vec<LoggedAction>,
     /// The event at which the latest tick of any job fired.
     pub tick_seq: u64,
 }
@@ -79,8 +79,8 @@ fn push<T>(list: &mut Vec<T>, item: T) {
     list.push(item);
 }
 
-impl Track {
-    pub(super) fn add_cause(&mut self, cause: Cause) {
+impl RecentActivity {
+    pub(super) fn add_cause(&mut self, cause: LoggedAction) {
         push(&mut self.causes, cause);
     }
 
@@ -91,7 +91,7 @@ impl Track {
         }
     }
 
-    pub(super) fn add_effect(&mut self, effect: Effect) {
+    pub(super) fn add_effect(&mut self, effect: RecordedPayment) {
         push(&mut self.effects, effect);
     }
 }

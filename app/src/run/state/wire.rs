@@ -14,14 +14,14 @@ const MAX_ROWS: usize = 80;
 
 /// The reply of a store or sink.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum WireReply {
+pub enum CommandReply {
     Store(Reply),
     Sink(EffectAnswer),
 }
 
 /// The sender and the receiver of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Route {
+pub enum CommandRoute {
     ReplicaToStore,
     ReplicaToAdapter,
     AdapterToStore { connection: u64, nth: u64 },
@@ -29,7 +29,7 @@ pub enum Route {
 
 /// One request (a store command or a job's side effect), with its reply.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct WireRow {
+pub struct CommandRecord {
     /// The `seq` of the event that logged the request.
     pub seq: u64,
     /// When the command or effect was sent, in microseconds.
@@ -43,21 +43,21 @@ pub struct WireRow {
     pub command: Option<CommandId>,
     pub name: String,
     pub to: Endpoint,
-    pub route: Route,
+    pub route: CommandRoute,
     /// The statement or request as it was sent.
     pub text: String,
     pub params: Vec<Param>,
     /// The reply and its latency in microseconds. `None` while the reply is pending.
-    pub answer: Option<(WireReply, u64)>,
+    pub answer: Option<(CommandReply, u64)>,
     /// The state of the strategy's state machine when the message was sent.
     pub machine: String,
     /// How the attempt's `TaskState` changed between this request and the attempt's next request, as `(from, to)`.
     pub task: Option<(TaskState, TaskState)>,
 }
 
-impl WireRow {
-    fn new(event: &Event, replica: &str, about: &str) -> WireRow {
-        WireRow {
+impl CommandRecord {
+    fn new(event: &Event, replica: &str, about: &str) -> CommandRecord {
+        CommandRecord {
             seq: event.seq,
             at_us: event.at_us,
             replica: replica.to_owned(),
@@ -67,7 +67,7 @@ impl WireRow {
             command: None,
             name: String::new(),
             to: Endpoint::Bank,
-            route: Route::ReplicaToStore,
+            route: CommandRoute::ReplicaToStore,
             text: String::new(),
             params: Vec::new(),
             answer: None,
@@ -79,16 +79,16 @@ impl WireRow {
 
 /// The most recent requests that replicas sent to stores and sinks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Wire {
+pub struct CommandLog {
     /// The commands and effects, in the order in which they were sent.
-    pub rows: VecDeque<WireRow>,
+    pub rows: VecDeque<CommandRecord>,
     /// How many commands and effects were sent, including those that are no longer kept.
     pub total: u32,
     pub unanswered: u32,
 }
 
-impl Wire {
-    fn push(&mut self, row: WireRow) {
+impl CommandLog {
+    fn push(&mut self, row: CommandRecord) {
         if self.rows.len() >= MAX_ROWS {
             self.rows.pop_front();
         }
@@ -97,7 +97,7 @@ impl Wire {
         self.unanswered += 1;
     }
 
-    fn answer(&mut self, is_it: impl Fn(&WireRow) -> bool, answer: WireReply, took_us: u64) {
+    fn answer(&mut self, is_it: impl Fn(&CommandRecord) -> bool, answer: CommandReply, took_us: u64) {
         self.unanswered = self.unanswered.saturating_sub(1);
         if let Some(row) = self.rows.iter_mut().rev().find(|row| row.answer.is_none() && is_it(row)) {
             row.answer = Some((answer, took_us));
@@ -108,34 +108,38 @@ impl Wire {
     /// new request.
     pub(super) fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32, machine: Option<String>) {
         let machine = machine.unwrap_or_default();
-        let row = |about: &str, attempt: Option<&AttemptId>| WireRow {
+        let row = |about: &str, attempt: Option<&AttemptId>| CommandRecord {
             incarnation,
             attempt: attempt.cloned(),
             machine: machine.clone(),
-            ..WireRow::new(event, name, about)
+            ..CommandRecord::new(event, name, about)
         };
         match &event.kind {
-            Kind::Sent { attempt, lock, command } => self.push(WireRow {
+            Kind::Sent { attempt, lock, command } => self.push(CommandRecord {
                 command: Some(command.command),
                 name: command.name.to_string(),
                 to: command.to,
-                route: if own::is_session(&command.session) { Route::ReplicaToAdapter } else { Route::ReplicaToStore },
+                route: if own::is_session(&command.session) {
+                    CommandRoute::ReplicaToAdapter
+                } else {
+                    CommandRoute::ReplicaToStore
+                },
                 text: command.text.clone(),
                 params: command.params.clone(),
                 ..row(lock, attempt.as_ref())
             }),
             Kind::Answered { lock, command, reply, took_us, .. } => {
-                let is_it = |row: &WireRow| {
+                let is_it = |row: &CommandRecord| {
                     row.command == Some(*command)
                         && row.replica == name
                         && row.incarnation == incarnation
                         && row.about == *lock
                 };
-                self.answer(is_it, WireReply::Store(reply.clone()), *took_us);
+                self.answer(is_it, CommandReply::Store(reply.clone()), *took_us);
             }
             Kind::EffectSent { attempt, slot, sink, text, .. } => {
                 let to = if *sink == SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres };
-                self.push(WireRow {
+                self.push(CommandRecord {
                     to,
                     name: "pay".to_owned(),
                     text: text.clone(),
@@ -143,11 +147,11 @@ impl Wire {
                 });
             }
             Kind::EffectAnswered { attempt, answer, took_us } => {
-                let is_it = |row: &WireRow| row.command.is_none() && row.attempt.as_ref() == Some(attempt);
-                self.answer(is_it, WireReply::Sink(answer.clone()), *took_us);
+                let is_it = |row: &CommandRecord| row.command.is_none() && row.attempt.as_ref() == Some(attempt);
+                self.answer(is_it, CommandReply::Sink(answer.clone()), *took_us);
             }
             Kind::Task { attempt, from, to } => {
-                let is_its = |row: &&mut WireRow| row.attempt.as_ref() == Some(attempt);
+                let is_its = |row: &&mut CommandRecord| row.attempt.as_ref() == Some(attempt);
                 if let Some(row) = self.rows.iter_mut().rev().find(is_its) {
                     row.task = Some((row.task.map_or(*from, |(first, _)| first), *to));
                 }
@@ -160,18 +164,28 @@ impl Wire {
     /// listed under that schedule.
     pub(super) fn push_adapter_event(&mut self, event: &Event, replica: &str, to: Endpoint, catalog: &[Schedule]) {
         let Kind::AdapterTraffic { connection, nth, direction, text, .. } = &event.kind else { return };
-        let route = Route::AdapterToStore { connection: *connection, nth: *nth };
+        let route = CommandRoute::AdapterToStore { connection: *connection, nth: *nth };
         if *direction == Direction::Request {
             let named = catalog.iter().map(|schedule| schedule.name.as_str()).filter(|name| text.contains(name));
             let about = named.max_by_key(|name| name.len()).unwrap_or_default();
-            return self.push(WireRow { to, route, text: text.clone(), ..WireRow::new(event, replica, about) });
+            return self.push(CommandRecord {
+                to,
+                route,
+                text: text.clone(),
+                ..CommandRecord::new(event, replica, about)
+            });
         }
         // No request has the number 0. It marks the error with which a store ends an idle connection.
         if *nth == 0 {
-            self.push(WireRow { to, route, text: "(no request)".to_owned(), ..WireRow::new(event, replica, "") });
+            self.push(CommandRecord {
+                to,
+                route,
+                text: "(no request)".to_owned(),
+                ..CommandRecord::new(event, replica, "")
+            });
         }
         let sent_us = self.rows.iter().rfind(|row| row.route == route).map_or(event.at_us, |row| row.at_us);
         let reply = Reply::Adapter { line: text.clone(), valid_until: None };
-        self.answer(|row| row.route == route, WireReply::Store(reply), event.at_us.saturating_sub(sent_us));
+        self.answer(|row| row.route == route, CommandReply::Store(reply), event.at_us.saturating_sub(sent_us));
     }
 }

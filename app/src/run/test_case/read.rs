@@ -8,17 +8,17 @@ use domain::event::{Event, Kind, Reply, RunKind, Source};
 use domain::ids::Endpoint;
 
 use super::StepLine;
-use super::store::Store;
-use super::words::{self, Verb};
+use super::store::StoreTracker;
+use super::words::{self, StepVerb};
 
 /// Extracts the steps of a homework test case from its events. Returns `None` for any other kind of run.
 pub fn steps<'a>(mut events: impl Iterator<Item = &'a Event>) -> Option<Vec<StepLine>> {
     let first = events.next()?;
     let Kind::Began { tag, wall_ms, .. } = &first.kind else { return None };
     let settings = course::homework::settings(RunKind::Homework.subject(tag.as_deref())?.split('/').next()?)?;
-    let mut reader = Reader {
+    let mut reader = StepReader {
         settings,
-        store: Store::new(settings),
+        store: StoreTracker::new(settings),
         clock_offset_ms: wall_ms.saturating_sub((first.at_us / 1000).cast_signed()),
         in_transaction: BTreeSet::new(),
         uncommitted: BTreeSet::new(),
@@ -30,9 +30,9 @@ pub fn steps<'a>(mut events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step
     (!steps.is_empty()).then_some(steps)
 }
 
-struct Reader {
+struct StepReader {
     settings: &'static ExerciseSettings,
-    store: Store,
+    store: StoreTracker,
     /// How far the wall clock is ahead of the log's.
     clock_offset_ms: i64,
     in_transaction: BTreeSet<String>,
@@ -40,14 +40,14 @@ struct Reader {
     uncommitted: BTreeSet<String>,
 }
 
-impl Reader {
+impl StepReader {
     fn step(&mut self, events: &[&Event]) -> Option<StepLine> {
         let Kind::StepBegan { action, .. } = &events.first()?.kind else { return None };
         let (verb, mut step) = words::step(action, self.settings);
         let replica = step.replica.clone().unwrap_or_default();
-        if verb == Verb::Begin {
+        if verb == StepVerb::Begin {
             self.in_transaction.insert(replica);
-        } else if verb == Verb::End {
+        } else if verb == StepVerb::End {
             self.in_transaction.remove(&replica);
             self.uncommitted.remove(&replica);
         }
@@ -65,10 +65,10 @@ impl Reader {
         (event.at_us / 1000).cast_signed().saturating_add(self.clock_offset_ms)
     }
 
-    fn add(&mut self, step: &mut StepLine, verb: Verb, event: &Event) {
+    fn add(&mut self, step: &mut StepLine, verb: StepVerb, event: &Event) {
         match &event.kind {
-            Kind::Answered { reply: Reply::Rows { .. }, .. } if matches!(verb, Verb::Begin | Verb::End | Verb::Set) => {
-            }
+            Kind::Answered { reply: Reply::Rows { .. }, .. }
+                if matches!(verb, StepVerb::Begin | StepVerb::End | StepVerb::Set) => {}
             Kind::Answered { reply, .. } => {
                 step.replies.push(words::reply(reply));
                 if matches!(reply, Reply::Rows { affected: 1.., .. }) {

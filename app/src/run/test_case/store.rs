@@ -9,15 +9,15 @@ use domain::ids::Endpoint;
 use serde_json::Value;
 
 use super::words::quoted;
-use super::{Record, StepKind, StepLine, StoreLane};
+use super::{StepKind, StepLine, StoreLane, StoreRecord};
 
 /// The maximum number of rows or keys beside one step. A step can insert thousands.
 const MAX_RECORDS: usize = 3;
 
-pub(super) struct Store {
+pub(super) struct StoreTracker {
     settings: &'static ExerciseSettings,
     /// Each row or key that has existed, by the number of its latest change.
-    records: BTreeMap<usize, Record>,
+    records: BTreeMap<usize, StoreRecord>,
     /// That number for each name.
     latest: BTreeMap<String, usize>,
     changes: usize,
@@ -27,9 +27,9 @@ pub(super) struct Store {
     owners: BTreeMap<String, String>,
 }
 
-impl Store {
-    pub fn new(settings: &'static ExerciseSettings) -> Store {
-        Store {
+impl StoreTracker {
+    pub fn new(settings: &'static ExerciseSettings) -> StoreTracker {
+        StoreTracker {
             settings,
             records: BTreeMap::new(),
             latest: BTreeMap::new(),
@@ -71,21 +71,21 @@ impl Store {
         if let Some(before) = self.latest.insert(name.clone(), self.changes) {
             self.records.remove(&before);
         }
-        self.records.insert(self.changes, Record { name, fields, owner, is_changed: false });
+        self.records.insert(self.changes, StoreRecord { name, fields, owner, is_changed: false });
         self.changes += 1;
     }
 
     /// Fills in the step's lane with what was changed last.
     pub fn end_step(&mut self, step: &mut StepLine, now_ms: i64) {
         let is_redis = self.settings.endpoint != Endpoint::Postgres;
-        let shown = |(number, record): (&usize, &Record)| {
+        let shown = |(number, record): (&usize, &StoreRecord)| {
             let fields = record
                 .fields
                 .iter()
                 .map(|(name, value)| (name.clone(), relative_time(value, now_ms).unwrap_or_else(|| value.clone())));
-            Record { fields: fields.collect(), is_changed: *number >= self.earlier_changes, ..record.clone() }
+            StoreRecord { fields: fields.collect(), is_changed: *number >= self.earlier_changes, ..record.clone() }
         };
-        let mut records: Vec<Record> = self.records.iter().rev().take(MAX_RECORDS).map(shown).collect();
+        let mut records: Vec<StoreRecord> = self.records.iter().rev().take(MAX_RECORDS).map(shown).collect();
         records.sort_by(|a, b| a.name.cmp(&b.name));
         let changed = || records.iter().filter(|record| record.is_changed);
         if step.kind == StepKind::Time && changed().any(|record| record.fields.is_empty()) {
@@ -107,7 +107,7 @@ impl Store {
     }
 }
 
-fn line(record: &Record) -> String {
+fn line(record: &StoreRecord) -> String {
     if record.fields.is_empty() {
         return format!("{} does not exist", record.name);
     }

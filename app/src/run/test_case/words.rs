@@ -14,7 +14,7 @@ use super::{StepKind, StepLine};
 
 /// What a step does, as far as that decides how its events are read.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Verb {
+pub(super) enum StepVerb {
     Begin,
     End,
     Set,
@@ -25,19 +25,19 @@ pub(super) enum Verb {
     Outside,
 }
 
-impl Verb {
+impl StepVerb {
     /// What it means that the grader has found the statement blocked.
     pub fn waiting(self) -> Option<&'static str> {
         match self {
-            Verb::Run => Some("waits for a row that the other replica has locked"),
-            Verb::RunUntilRead => Some("is held up in the middle of the statement"),
-            Verb::RunUntilWrite => Some("is held up before it writes"),
-            Verb::Begin | Verb::End | Verb::Set | Verb::Outside => None,
+            StepVerb::Run => Some("waits for a row that the other replica has locked"),
+            StepVerb::RunUntilRead => Some("is held up in the middle of the statement"),
+            StepVerb::RunUntilWrite => Some("is held up before it writes"),
+            StepVerb::Begin | StepVerb::End | StepVerb::Set | StepVerb::Outside => None,
         }
     }
 }
 
-pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (Verb, StepLine) {
+pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (StepVerb, StepLine) {
     let (kind, action) = match action {
         Action::Session(fields) => return in_session(fields, settings),
         Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => {
@@ -50,29 +50,29 @@ pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (Verb, StepL
         Action::Redis { .. } => (StepKind::Request, "asks for the lock".to_owned()),
         other => (StepKind::Request, scenario::action::to_toml_inline(other)),
     };
-    (Verb::Outside, StepLine { kind, action, ..StepLine::default() })
+    (StepVerb::Outside, StepLine { kind, action, ..StepLine::default() })
 }
 
-fn in_session(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -> (Verb, StepLine) {
+fn in_session(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -> (StepVerb, StepLine) {
     let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
     let is_sql = settings.endpoint == Endpoint::Postgres;
     let runs = if is_sql { "runs your statement" } else { "runs your script" };
     let setting = fields.get("set").and_then(Value::as_object).and_then(|set| set.iter().next());
     let sets = setting.map(|(name, value)| format!("sets {name} to {}", argument(value))).unwrap_or_default();
     let (verb, kind, action) = match (text("do"), text("until")) {
-        ("begin", _) => (Verb::Begin, StepKind::Session, "begins a transaction"),
-        ("commit", _) => (Verb::End, StepKind::Request, "commits"),
-        ("rollback", _) => (Verb::End, StepKind::Crash, "crashes, and its transaction rolls back"),
-        ("answer", _) if is_sql => (Verb::Run, StepKind::Reply, "gets its reply"),
-        ("answer", _) => (Verb::Run, StepKind::Request, "runs the rest of your scripts"),
-        ("pass", _) => (Verb::Run, StepKind::Request, "goes on"),
+        ("begin", _) => (StepVerb::Begin, StepKind::Session, "begins a transaction"),
+        ("commit", _) => (StepVerb::End, StepKind::Request, "commits"),
+        ("rollback", _) => (StepVerb::End, StepKind::Crash, "crashes, and its transaction rolls back"),
+        ("answer", _) if is_sql => (StepVerb::Run, StepKind::Reply, "gets its reply"),
+        ("answer", _) => (StepVerb::Run, StepKind::Request, "runs the rest of your scripts"),
+        ("pass", _) => (StepVerb::Run, StepKind::Request, "goes on"),
         ("send", _) if fields.contains_key("own") => {
-            (Verb::Run, StepKind::Request, trace::note(text("sql")).unwrap_or(text("sql")))
+            (StepVerb::Run, StepKind::Request, trace::note(text("sql")).unwrap_or(text("sql")))
         }
-        ("send", LOOK) => (Verb::RunUntilRead, StepKind::Request, runs),
-        ("send", WRITE) => (Verb::RunUntilWrite, StepKind::Request, runs),
-        ("send" | "submit", _) => (Verb::Run, StepKind::Request, runs),
-        _ => (Verb::Set, StepKind::Session, sets.as_str()),
+        ("send", LOOK) => (StepVerb::RunUntilRead, StepKind::Request, runs),
+        ("send", WRITE) => (StepVerb::RunUntilWrite, StepKind::Request, runs),
+        ("send" | "submit", _) => (StepVerb::Run, StepKind::Request, runs),
+        _ => (StepVerb::Set, StepKind::Session, sets.as_str()),
     };
     let values = fields.get("with").and_then(Value::as_array).into_iter().flatten().map(argument);
     let arguments = settings.arguments.iter().map(|name| (*name).to_owned()).zip(values).collect();

@@ -5,8 +5,8 @@ use leptos::prelude::*;
 
 use super::layout::{self, ROOMY_HEIGHT};
 use super::marker::travelling;
-use super::{Machine, Marker};
-use crate::stage::layout::Scene;
+use super::{MachineDefinition, Marker};
+use crate::stage::layout::StageContext;
 use crate::stage::marks::{classes, colour};
 use crate::ui::{client, memo, reactive, rebuilt};
 
@@ -18,29 +18,29 @@ pub(super) const TEXT_LINE: i32 = 15;
 pub(super) struct Chart {
     /// It exceeds the room only if the machine would not fit with one line of markers in each state.
     pub size: Point,
-    pub states: Vec<State>,
-    pub arrows: Vec<Arrow>,
+    pub states: Vec<ChartState>,
+    pub arrows: Vec<ChartArrow>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct State {
+pub(super) struct ChartState {
     pub name: &'static str,
     /// The top left corner.
     pub corner: Point,
     pub size: Point,
-    pub label: Label,
+    pub label: ChartLabel,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Arrow {
+pub(super) struct ChartArrow {
     pub from: &'static str,
     pub to: &'static str,
     pub points: Vec<Point>,
-    pub label: Label,
+    pub label: ChartLabel,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Label {
+pub(super) struct ChartLabel {
     pub lines: Vec<String>,
     /// The value of SVG's `text-anchor`.
     anchor: &'static str,
@@ -48,9 +48,9 @@ pub(super) struct Label {
     pub at: Point,
 }
 
-impl Label {
-    pub(super) fn new(text: &str, anchor: &'static str, at: Point, width: i32) -> Label {
-        Label { lines: wrapped(text, width), anchor, at }
+impl ChartLabel {
+    pub(super) fn new(text: &str, anchor: &'static str, at: Point, width: i32) -> ChartLabel {
+        ChartLabel { lines: wrapped(text, width), anchor, at }
     }
 
     fn view(self) -> AnyView {
@@ -77,7 +77,7 @@ pub(super) fn wrapped(text: &str, width: i32) -> Vec<String> {
     lines
 }
 
-impl State {
+impl ChartState {
     pub(super) fn centre(&self) -> Point {
         (self.corner.0 + self.size.0 / 2, self.corner.1 + self.size.1 / 2)
     }
@@ -92,21 +92,21 @@ impl Chart {
     /// Adds the arrows between these states. `route` gets the ends of one, its label, and whether another leads back.
     pub(super) fn joined(
         size: Point,
-        states: Vec<State>,
-        machine: &Machine,
-        route: impl Fn(&State, &str, &State, bool) -> (Vec<Point>, Label),
+        states: Vec<ChartState>,
+        machine: &MachineDefinition,
+        route: impl Fn(&ChartState, &str, &ChartState, bool) -> (Vec<Point>, ChartLabel),
     ) -> Chart {
         let mut chart = Chart { size, states, arrows: Vec::new() };
         for &(from, text, to) in &machine.arrows {
             let Some((start, end)) = chart.state(from).zip(chart.state(to)) else { continue };
             let (points, label) =
                 route(start, text, end, machine.arrows.iter().any(|back| (back.2, back.0) == (from, to)));
-            chart.arrows.push(Arrow { from, to, points, label });
+            chart.arrows.push(ChartArrow { from, to, points, label });
         }
         chart
     }
 
-    pub(super) fn state(&self, name: &str) -> Option<&State> {
+    pub(super) fn state(&self, name: &str) -> Option<&ChartState> {
         self.states.iter().find(|state| state.name == name)
     }
 
@@ -123,9 +123,9 @@ impl Chart {
 
 /// The machine on a card, in the colour of its marker's replica.
 pub(in crate::stage) fn small(
-    scene: Scene,
+    scene: StageContext,
     title: &'static str,
-    machine: Memo<Machine>,
+    machine: Memo<MachineDefinition>,
     marker: Memo<Marker>,
 ) -> AnyView {
     let (element, room) = client::measured((340, 24));
@@ -158,7 +158,7 @@ pub(super) fn line(points: impl IntoIterator<Item = Point>) -> String {
     format!("M{}", points.into_iter().map(|(x, y)| format!("{x} {y}")).collect::<Vec<_>>().join("L"))
 }
 
-fn arrow(Arrow { from, to, points, label }: Arrow, markers: Memo<Vec<Marker>>) -> AnyView {
+fn arrow(ChartArrow { from, to, points, label }: ChartArrow, markers: Memo<Vec<Marker>>) -> AnyView {
     let [.., before, (x, y)] = points[..] else { return ().into_any() };
     let dx = (x - before.0).signum();
     let dy = (y - before.1).signum();
@@ -168,7 +168,10 @@ fn arrow(Arrow { from, to, points, label }: Arrow, markers: Memo<Vec<Marker>>) -
     view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=line(points) + &head />{label.view()}</g> }.into_any()
 }
 
-fn state(State { name, corner: (x, y), size: (width, height), label }: State, markers: Memo<Vec<Marker>>) -> AnyView {
+fn state(
+    ChartState { name, corner: (x, y), size: (width, height), label }: ChartState,
+    markers: Memo<Vec<Marker>>,
+) -> AnyView {
     let class = move || {
         let markers = markers.read();
         let here = || markers.iter().filter(|marker| marker.path.last() == Some(&name));

@@ -1,8 +1,8 @@
 //! Places a machine in the room that there is. All lengths are in the units of the drawing, which are pixels unless a
 //! large room enlarges it.
 
-use super::chart::{Arrow, Chart, Label, Point, State, TEXT_LINE, width_of, wrapped};
-use super::{Machine, Transition};
+use super::chart::{Chart, ChartArrow, ChartLabel, ChartState, Point, TEXT_LINE, width_of, wrapped};
+use super::{LabelledTransition, MachineDefinition};
 
 pub(super) const MARKER_HEIGHT: i32 = 24;
 /// The height of a line of markers, and that of a large state with one such line.
@@ -20,12 +20,12 @@ pub(super) const ROOMY_HEIGHT: i32 = 64;
 
 /// The markers that a large state should have room for.
 #[derive(Clone, Copy)]
-pub(super) struct Crowd {
+pub(super) struct MarkerGrid {
     pub count: i32,
     pub marker_width: i32,
 }
 
-impl Crowd {
+impl MarkerGrid {
     /// The inset of the name, and the columns and lines of seats, in a state of this size.
     fn grid(self, (width, height): Point) -> (Point, Point) {
         let grids = INSETS.map(|(left, top)| {
@@ -45,7 +45,7 @@ impl Crowd {
     }
 
     /// The centres of the seats for so many markers. There are fewer if they do not all fit.
-    pub(super) fn seats(self, state: &State, markers: usize) -> Vec<Point> {
+    pub(super) fn seats(self, state: &ChartState, markers: usize) -> Vec<Point> {
         let ((left, top), (columns, lines)) = self.grid(state.size);
         let columns = columns.max(1);
         let count = (markers as i32).min(columns * lines);
@@ -55,14 +55,14 @@ impl Crowd {
         (0..count).map(|seat| (x + seat % columns * (self.marker_width + 2), y + seat / columns * LINE)).collect()
     }
 
-    fn state(self, name: &'static str, corner: Point, size: Point) -> State {
+    fn state(self, name: &'static str, corner: Point, size: Point) -> ChartState {
         let ((_, top), _) = self.grid(size);
         let y = corner.1 + if top > 0 { 16 } else { size.1 / 2 + 5 };
-        State { name, corner, size, label: Label::new(name, "start", (corner.0 + 9, y), size.0) }
+        ChartState { name, corner, size, label: ChartLabel::new(name, "start", (corner.0 + 9, y), size.0) }
     }
 }
 
-pub(super) fn large(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
+pub(super) fn large(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
     if room.0 >= LEAST_WIDTH_ACROSS {
         across(machine, zoomed(room, (900, 220)), crowd)
     } else {
@@ -77,22 +77,22 @@ pub(super) fn zoomed((width, height): Point, usual: Point) -> Point {
 }
 
 /// The way leads from left to right, with its labels above it. The ways out lie below.
-fn across(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
+fn across(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
     let count = machine.way.len() as i32;
     let gap = (room.0 / count / 5).min(56);
     let pitch = (room.0 + gap) / count;
-    let (falls, steps): (Vec<Transition>, Vec<Transition>) =
+    let (falls, steps): (Vec<LabelledTransition>, Vec<LabelledTransition>) =
         machine.arrows.iter().partition(|(from, _, to)| machine.exits.contains(from) || machine.exits.contains(to));
     let label_widths = (pitch - 8, pitch - 44);
-    let height_of = |arrows: &[Transition], width, margin| {
+    let height_of = |arrows: &[LabelledTransition], width, margin| {
         arrows.iter().map(|(_, label, _)| wrapped(label, width).len() as i32 * TEXT_LINE + margin).max().unwrap_or(0)
     };
     let above = height_of(&steps, label_widths.0, 2);
     let between = height_of(&falls, label_widths.1, 8);
 
     // Where each arrow to or from a way out leaves the way. Of two at one state, the first has its label on the left.
-    let source = |(from, _, to): &Transition| machine.way.iter().position(|state| state == from || state == to);
-    let port = |fall: &Transition| {
+    let source = |(from, _, to): &LabelledTransition| machine.way.iter().position(|state| state == from || state == to);
+    let port = |fall: &LabelledTransition| {
         let left = source(fall).unwrap_or(0) as i32 * pitch;
         let mut siblings: Vec<_> = falls.iter().filter(|other| source(other) == source(fall)).collect();
         siblings.sort_by_key(|(from, ..)| machine.way.contains(from));
@@ -126,23 +126,27 @@ fn across(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
         spans.iter().map(|&(name, left, right)| crowd.state(name, (left, exit_top), (right - left, exit_height)));
     let steps = (1..).zip(&steps).map(|(column, &(from, text, to))| {
         let (x, y) = (column * pitch, top + (height / 2).min(20));
-        let mut label = Label::new(text, "middle", (x - gap / 2, top - 5), label_widths.0);
+        let mut label = ChartLabel::new(text, "middle", (x - gap / 2, top - 5), label_widths.0);
         label.at.1 -= (label.lines.len() as i32 - 1) * TEXT_LINE;
-        Arrow { from, to, points: vec![(x - gap, y), (x, y)], label }
+        ChartArrow { from, to, points: vec![(x - gap, y), (x, y)], label }
     });
     let falls = falls.iter().map(|fall @ &(from, text, to)| {
         let (x, anchor) = port(fall);
-        let label =
-            Label::new(text, anchor, (x + if anchor == "end" { -7 } else { 7 }, bottom + TEXT_LINE), label_widths.1);
+        let label = ChartLabel::new(
+            text,
+            anchor,
+            (x + if anchor == "end" { -7 } else { 7 }, bottom + TEXT_LINE),
+            label_widths.1,
+        );
         let ends = if machine.exits.contains(&to) { [bottom, exit_top] } else { [exit_top, bottom] };
-        Arrow { from, to, points: ends.map(|y| (x, y)).into(), label }
+        ChartArrow { from, to, points: ends.map(|y| (x, y)).into(), label }
     });
     let size = (room.0, room.1.max(exit_top + exit_height));
     Chart { size, states: way.chain(exits).collect(), arrows: steps.chain(falls).collect() }
 }
 
 /// The way leads down the first column, and the second has the ways out.
-fn down(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
+fn down(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
     let width = (room.0 - GAPS.0) / 2;
     let rows = machine.way.len() as i32;
     let pitch = ((room.1 + GAPS.1) / rows).max(crowd.height(width, 0) + GAPS.1);
@@ -166,9 +170,12 @@ fn down(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
     }
     Chart::joined(size, states, machine, |from, text, to, is_two_way| {
         let (right, bottom) = from.end();
-        let beside = |y: i32| Label::new(text, "middle", (size.0 / 2, y), GAPS.0 - 4);
+        let beside = |y: i32| ChartLabel::new(text, "middle", (size.0 / 2, y), GAPS.0 - 4);
         if from.corner.0 == to.corner.0 {
-            (vec![(28, bottom), (28, to.corner.1)], Label::new(text, "start", (38, bottom + GAPS.1 / 2 + 4), size.0))
+            (
+                vec![(28, bottom), (28, to.corner.1)],
+                ChartLabel::new(text, "start", (38, bottom + GAPS.1 / 2 + 4), size.0),
+            )
         } else if to.corner.0 == 0 {
             let y = to.centre().1 + 10;
             (vec![(from.corner.0, y), (to.end().0, y)], beside(y + 13))
@@ -184,7 +191,7 @@ fn down(machine: &Machine, room: Point, crowd: Crowd) -> Chart {
 
 /// The machine on a card. A low room has one row, which ends in the way out that `path` has taken. A narrow one shows
 /// the states around the current one.
-pub(super) fn small(machine: &Machine, room: Point, path: &[&'static str]) -> Chart {
+pub(super) fn small(machine: &MachineDefinition, room: Point, path: &[&'static str]) -> Chart {
     let is_roomy = room.1 >= ROOMY_HEIGHT;
     let width = |name: &&str| width_of(name) + 9;
     let spare = |row: &[&str]| room.0 - row.iter().map(width).sum::<i32>() - 8 * (row.len() as i32 - 1);
@@ -214,14 +221,15 @@ pub(super) fn small(machine: &Machine, room: Point, path: &[&'static str]) -> Ch
     let rows = [(&row, margin, top, gap), (&below, spare(&below) - margin, top + ROOMY_HEIGHT - SMALL_HEIGHT, 8)];
     for (names, mut x, y, gap) in rows {
         for name in names {
-            let label = Label::new(name, "middle", (x + width(name) / 2, y + 15), room.0);
-            states.push(State { name, corner: (x, y), size: (width(name), SMALL_HEIGHT), label });
+            let label = ChartLabel::new(name, "middle", (x + width(name) / 2, y + 15), room.0);
+            states.push(ChartState { name, corner: (x, y), size: (width(name), SMALL_HEIGHT), label });
             x += width(name) + gap;
         }
     }
     Chart::joined(room, states, machine, |from, text, to, is_two_way| {
         let ((x, y), (right, bottom)) = (from.centre(), from.end());
-        let label = |at| Label::new(if is_roomy && width_of(text) < gap { text } else { "" }, "middle", at, room.0);
+        let label =
+            |at| ChartLabel::new(if is_roomy && width_of(text) < gap { text } else { "" }, "middle", at, room.0);
         if from == to {
             let points = vec![(x - 8, bottom), (x - 8, bottom + 9), (x + 8, bottom + 9), (x + 8, bottom)];
             (points.into_iter().filter(|_| is_roomy).collect(), label((x, bottom + 20)))
@@ -230,7 +238,7 @@ pub(super) fn small(machine: &Machine, room: Point, path: &[&'static str]) -> Ch
             let lane = ((x - to.centre().0) / 40).clamp(-1, 2);
             let (start, level) = (x + 8 - 10 * lane, bottom + 14 - 4 * lane.abs());
             let end = if (to.corner.0 + 8..to.end().0 - 8).contains(&start) { start } else { to.centre().0 };
-            (vec![(start, bottom), (start, level), (end, level), (end, to.corner.1)], Label::default())
+            (vec![(start, bottom), (start, level), (end, level), (end, to.corner.1)], ChartLabel::default())
         } else if to.corner.0 > x {
             let y = y - if is_two_way { 4 } else { 0 };
             (vec![(right, y), (to.corner.0, y)], label((right + gap / 2, y - 6)))
@@ -243,22 +251,23 @@ pub(super) fn small(machine: &Machine, room: Point, path: &[&'static str]) -> Ch
 #[cfg(test)]
 mod tests {
     use domain::setup::Setup;
-    use film::{Frame, Scenery};
+    use film::{Frame, StageConfig};
 
     use super::*;
 
-    fn machines() -> impl Iterator<Item = Machine> {
+    fn machines() -> impl Iterator<Item = MachineDefinition> {
         let setups = domain::strategy::ALL.iter().map(|info| Setup { strategy: info.name.into(), ..Setup::default() });
         setups
-            .map(|setup| Scenery::of(&setup))
-            .map(|scenery| Machine::of_replicas(scenery.outline(), &scenery, &Frame::default()))
+            .map(|setup| StageConfig::of(&setup))
+            .map(|scenery| MachineDefinition::of_replicas(scenery.outline(), &scenery, &Frame::default()))
     }
 
     fn assert_apart(chart: &Chart) {
-        let is_before = |one: &State, other: &State| one.end().0 < other.corner.0 || one.end().1 < other.corner.1;
+        let is_before =
+            |one: &ChartState, other: &ChartState| one.end().0 < other.corner.0 || one.end().1 < other.corner.1;
         for (index, state) in chart.states.iter().enumerate() {
             assert!(state.corner.0 >= 0 && state.end().0 <= chart.size.0 && state.end().1 <= chart.size.1, "{chart:?}");
-            let is_apart = |other: &State| is_before(other, state) || is_before(state, other);
+            let is_apart = |other: &ChartState| is_before(other, state) || is_before(state, other);
             assert!(chart.states[..index].iter().all(is_apart), "{chart:?}");
         }
     }
@@ -268,7 +277,7 @@ mod tests {
         let rooms = (0..1300).step_by(70).flat_map(|width| (0..700).step_by(83).map(move |height| (width, height)));
         for (machine, room) in rooms.flat_map(|room| machines().map(move |machine| (machine, room))) {
             for (count, marker_width) in [(2, 24), (24, 24), (50, 38), (4, 45), (24, 59)] {
-                let crowd = Crowd { count, marker_width };
+                let crowd = MarkerGrid { count, marker_width };
                 let chart = large(&machine, room, crowd);
                 assert_apart(&chart);
                 assert_eq!(chart.arrows.len(), machine.arrows.len());
@@ -285,7 +294,7 @@ mod tests {
 
     #[test]
     fn twelve_replicas_can_skip_together_in_a_low_window() {
-        let crowd = Crowd { count: 12, marker_width: 24 };
+        let crowd = MarkerGrid { count: 12, marker_width: 24 };
         for machine in machines() {
             let chart = large(&machine, (900, 220), crowd);
             let state = chart.state("Skipped").or(chart.state("Running")).unwrap();
@@ -295,8 +304,8 @@ mod tests {
 
     #[test]
     fn a_small_machine_shows_the_current_state_in_any_room() {
-        let task = Machine::of_replicas(None, &Scenery::of(&Setup::by_hand()), &Frame::default());
-        for machine in [task, Machine::of_claim(), Machine::of_lock(true, true)] {
+        let task = MachineDefinition::of_replicas(None, &StageConfig::of(&Setup::by_hand()), &Frame::default());
+        for machine in [task, MachineDefinition::of_claim(), MachineDefinition::of_lock(true, true)] {
             for room in (120..480).step_by(30).map(|width| (width, 24)).chain([(334, 64), (420, 200)]) {
                 for (from, _, to) in &machine.arrows {
                     let chart = small(&machine, room, &[from, to]);

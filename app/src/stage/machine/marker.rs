@@ -22,7 +22,7 @@ pub(in crate::stage) struct Marker {
 }
 
 /// A marker, and where it rests.
-type Placed = Option<(Marker, Point)>;
+type PlacedMarker = Option<(Marker, Point)>;
 
 impl Marker {
     /// The states that lead here from an earlier position. Empty if the marker has gone back.
@@ -41,7 +41,7 @@ impl Marker {
 }
 
 /// The line that a marker follows, measured from where it ends. `None` if it jumps.
-fn route(chart: &Chart, before: &Placed, now: &Placed) -> Option<String> {
+fn route(chart: &Chart, before: &PlacedMarker, now: &PlacedMarker) -> Option<String> {
     let ((old, start), (new, end)) = before.as_ref().zip(now.as_ref())?;
     let states = new.way_from(old);
     if states.is_empty() || (states.len() == 1 && start == end) {
@@ -53,8 +53,8 @@ fn route(chart: &Chart, before: &Placed, now: &Placed) -> Option<String> {
 }
 
 /// Draws a marker that travels to each new place. `face` draws it around the origin, given its replica's name.
-pub(super) fn travelling(chart: Memo<Chart>, placed: Memo<Placed>, face: Callback<String, AnyView>) -> AnyView {
-    let trip = Memo::new(move |before: Option<&(Placed, Option<String>)>| {
+pub(super) fn travelling(chart: Memo<Chart>, placed: Memo<PlacedMarker>, face: Callback<String, AnyView>) -> AnyView {
+    let trip = Memo::new(move |before: Option<&(PlacedMarker, Option<String>)>| {
         let now = placed.get();
         let route = before.and_then(|(before, _)| route(&chart.read_untracked(), before, &now));
         (now, route)

@@ -18,7 +18,7 @@ use domain::machine::LockState::{Expired, Free, Held};
 use domain::machine::TaskState::{
     self, Acquiring, Due, Executed, Failed, Lost, Releasing, Running, Scheduled, Skipped,
 };
-use film::{ClaimState, Frame, Outline, Replica, Scenery};
+use film::{ClaimState, Frame, MachineOutline, ReplicaSnapshot, StageConfig};
 
 pub(super) use self::chart::small;
 pub(super) use self::marker::Marker;
@@ -47,21 +47,21 @@ const WITHOUT_LOCK: [(TaskState, &str, TaskState); 6] = [
 ];
 
 /// Where an arrow begins, its label, and where it ends.
-type Transition = (&'static str, &'static str, &'static str);
+type LabelledTransition = (&'static str, &'static str, &'static str);
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Machine {
+pub(super) struct MachineDefinition {
     /// The states in the order in which they follow each other if all goes well.
     way: Vec<&'static str>,
     /// The other states, in the order of those that lead to them.
     exits: Vec<&'static str>,
-    arrows: Vec<Transition>,
+    arrows: Vec<LabelledTransition>,
 }
 
-impl Machine {
+impl MachineDefinition {
     /// Takes the states from the arrows, of which the first begins the way.
-    fn new(arrows: Vec<Transition>, is_exit: impl Fn(&str) -> bool) -> Machine {
-        let mut machine = Machine { way: vec![arrows[0].0], exits: Vec::new(), arrows };
+    fn new(arrows: Vec<LabelledTransition>, is_exit: impl Fn(&str) -> bool) -> MachineDefinition {
+        let mut machine = MachineDefinition { way: vec![arrows[0].0], exits: Vec::new(), arrows };
         for (.., state) in machine.arrows.clone() {
             match machine.has(state) {
                 true => {}
@@ -73,11 +73,15 @@ impl Machine {
     }
 
     /// The machine that the replicas move in. Without an `outline`, that is the task's.
-    pub(super) fn of_replicas(outline: Option<&Outline>, scenery: &Scenery, frame: &Frame) -> Machine {
+    pub(super) fn of_replicas(
+        outline: Option<&MachineOutline>,
+        scenery: &StageConfig,
+        frame: &Frame,
+    ) -> MachineDefinition {
         if let Some(outline) = outline {
-            return Machine::new(
+            return MachineDefinition::new(
                 [&[(Scheduled.name(), FIRES, outline.first())], outline.arrows].concat(),
-                Outline::is_exit,
+                MachineOutline::is_exit,
             );
         }
         let exits = [Skipped, Lost, Failed];
@@ -88,23 +92,26 @@ impl Machine {
             arrows.retain(|(.., to)| !exits.contains(to) || frame.replicas.iter().any(|one| one.state() == *to));
         }
         let arrows = arrows.into_iter().map(|(from, label, to)| (from.name(), label, to.name()));
-        Machine::new(arrows.collect(), |state| exits.map(TaskState::name).contains(&state))
+        MachineDefinition::new(arrows.collect(), |state| exits.map(TaskState::name).contains(&state))
     }
 
-    pub(super) fn of_lock(can_expire: bool, is_renewed: bool) -> Machine {
+    pub(super) fn of_lock(can_expire: bool, is_renewed: bool) -> MachineDefinition {
         let mut arrows = vec![(Free, "acquire", Held), (Held, "release", Free)];
         if can_expire {
             arrows.extend([(Held, "time is up", Expired), (Expired, "take over", Held)]);
             arrows.extend(is_renewed.then_some((Held, "renew", Held)));
         }
-        Machine::new(arrows.into_iter().map(|(from, label, to)| (from.name(), label, to.name())).collect(), |_| false)
+        MachineDefinition::new(
+            arrows.into_iter().map(|(from, label, to)| (from.name(), label, to.name())).collect(),
+            |_| false,
+        )
     }
 
-    pub(super) fn of_claim() -> Machine {
+    pub(super) fn of_claim() -> MachineDefinition {
         use ClaimState::{Claimed, Done, Doubtful, Due, Failed, Sending};
         let arrows = [(Due, Claimed), (Claimed, Sending), (Sending, Done), (Sending, Doubtful), (Sending, Failed)];
         let arrows = arrows.map(|(from, to)| (from.name(), "", to.name()));
-        Machine::new(arrows.into(), |state| [Doubtful.name(), Failed.name()].contains(&state))
+        MachineDefinition::new(arrows.into(), |state| [Doubtful.name(), Failed.name()].contains(&state))
     }
 
     fn has(&self, state: &str) -> bool {
@@ -112,7 +119,13 @@ impl Machine {
     }
 
     /// Where a replica is in a machine that was made with the same `outline`.
-    pub(super) fn marker(&self, outline: Option<&Outline>, scenery: &Scenery, frame: &Frame, of: &Replica) -> Marker {
+    pub(super) fn marker(
+        &self,
+        outline: Option<&MachineOutline>,
+        scenery: &StageConfig,
+        frame: &Frame,
+        of: &ReplicaSnapshot,
+    ) -> Marker {
         let mut path: Vec<&'static str> = match outline {
             Some(outline) => [vec![Scheduled.name()], outline.path(of)].concat(),
             None if scenery.has_lock() || of.path.is_empty() => {
@@ -142,11 +155,16 @@ mod tests {
 
     #[test]
     fn a_dead_holder_leaves_its_state_with_the_next_tick() {
-        let scenery = Scenery::of(&domain::setup::Setup::by_hand());
-        let dead = Replica { health: film::Health::Crashed, tick: Some(0), route: vec![0, 2], ..Replica::default() };
+        let scenery = StageConfig::of(&domain::setup::Setup::by_hand());
+        let dead = ReplicaSnapshot {
+            health: film::Health::Crashed,
+            tick: Some(0),
+            route: vec![0, 2],
+            ..ReplicaSnapshot::default()
+        };
         for (ticks, state) in [(vec![1], "Running"), (vec![1, 2], "Scheduled")] {
             let frame = Frame { ticks, ..Frame::default() };
-            let machine = Machine::of_replicas(scenery.outline(), &scenery, &frame);
+            let machine = MachineDefinition::of_replicas(scenery.outline(), &scenery, &frame);
             assert_eq!(machine.marker(scenery.outline(), &scenery, &frame, &dead).path.last(), Some(&state));
         }
     }

@@ -4,15 +4,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use film::Outline;
+use film::MachineOutline;
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 
 use super::chart::{Chart, Point};
-use super::layout::{self, Crowd, MARKER_HEIGHT};
+use super::layout::{self, MARKER_HEIGHT, MarkerGrid};
 use super::marker::travelling;
-use super::{Machine, Marker};
-use crate::stage::layout::Scene;
+use super::{MachineDefinition, Marker};
+use crate::stage::layout::StageContext;
 use crate::stage::marks::classes;
 use crate::stage::replica::standing;
 use crate::ui::keyed::Keyed;
@@ -24,7 +24,7 @@ const USUAL_ROOM: Point = (900, 220);
 const USUAL_MARKER_WIDTH: i32 = 38;
 
 #[derive(Clone, Default, PartialEq)]
-struct Seating {
+struct MarkerLayout {
     /// Each replica's seat, and whether it has that to itself.
     seats: BTreeMap<String, (Point, bool)>,
     /// The seats with a count, and the replicas that each stands for.
@@ -33,14 +33,15 @@ struct Seating {
 
 #[derive(Clone, Copy)]
 struct Plot {
-    scene: Scene,
+    scene: StageContext,
     markers: Memo<Vec<Marker>>,
-    seating: Memo<Seating>,
+    seating: Memo<MarkerLayout>,
     marker_width: Memo<i32>,
 }
 
-pub(in crate::stage) fn plot(scene: Scene, outline: Option<&'static Outline>) -> AnyView {
-    let machine = memo(move || Machine::of_replicas(outline, &scene.scenery.read_value(), &scene.frame.read()));
+pub(in crate::stage) fn plot(scene: StageContext, outline: Option<&'static MachineOutline>) -> AnyView {
+    let machine =
+        memo(move || MachineDefinition::of_replicas(outline, &scene.scenery.read_value(), &scene.frame.read()));
     let markers = memo(move || {
         let (scenery, frame) = (scene.scenery.read_value(), scene.frame.read());
         let marker = |replica| machine.read().marker(outline, &scenery, &frame, replica);
@@ -52,7 +53,7 @@ pub(in crate::stage) fn plot(scene: Scene, outline: Option<&'static Outline>) ->
     });
     let (element, room) = client::measured(USUAL_ROOM);
     let count = memo(move || markers.read().len() as i32);
-    let crowd = move || Crowd { count: count.get(), marker_width: marker_width.get() };
+    let crowd = move || MarkerGrid { count: count.get(), marker_width: marker_width.get() };
     let chart = memo(move || layout::large(&machine.read(), room.get(), crowd()));
     let seating = memo(move || seating(scene, &chart.read(), crowd(), &markers.read()));
     let plot = Plot { scene, markers, seating, marker_width };
@@ -80,7 +81,7 @@ fn names_in(markers: &[Marker], state: &str) -> Vec<String> {
 }
 
 /// The icon and the word of a fault that has struck the replica.
-fn fault(scene: Scene, name: &str) -> Option<(&'static str, &'static str)> {
+fn fault(scene: StageContext, name: &str) -> Option<(&'static str, &'static str)> {
     let frame = scene.frame.read();
     let (icon, word) = standing(frame.replica(name)?, &frame, scene.cast());
     let has_faulty_wire = frame.faults.iter().filter_map(film::link_of).any(|(from, _)| from == name);
@@ -88,8 +89,8 @@ fn fault(scene: Scene, name: &str) -> Option<(&'static str, &'static str)> {
 }
 
 /// The selected replica is the last to disappear in a count, and then those that a fault has struck.
-fn seating(scene: Scene, chart: &Chart, crowd: Crowd, markers: &[Marker]) -> Seating {
-    let mut seating = Seating::default();
+fn seating(scene: StageContext, chart: &Chart, crowd: MarkerGrid, markers: &[Marker]) -> MarkerLayout {
+    let mut seating = MarkerLayout::default();
     for state in &chart.states {
         let mut names = names_in(markers, state.name);
         let seats = crowd.seats(state, names.len());
@@ -115,7 +116,7 @@ impl Plot {
         fault(self.scene, name).map_or_else(|| name.to_owned(), |(_, word)| format!("{name} ({})", word.to_lowercase()))
     }
 
-    fn in_words(self, machine: &Machine) -> AnyView {
+    fn in_words(self, machine: &MachineDefinition) -> AnyView {
         let item = |state: &&str| {
             let names: Vec<String> =
                 names_in(&self.markers.read(), state).iter().map(|name| self.title(name)).collect();
@@ -200,7 +201,7 @@ fn square(class: &'static str, width: i32, margin: i32) -> AnyView {
     view! { <rect class=class x=-width / 2 y=-height / 2 width=width height=height rx=6 + margin /> }.into_any()
 }
 
-fn on_key(scene: Scene, name: &str, event: &KeyboardEvent) {
+fn on_key(scene: StageContext, name: &str, event: &KeyboardEvent) {
     let names = scene.names();
     let Some(at) = names.iter().position(|other| other == name) else { return };
     let to = match event.key().as_str() {

@@ -20,7 +20,7 @@ pub(crate) struct Notice {
 pub(crate) type Fields = Vec<(String, String)>;
 
 #[derive(Clone, Copy)]
-pub(crate) enum Body<'a> {
+pub(crate) enum RequestBody<'a> {
     Empty,
     Json(&'a str),
     Text(&'a str),
@@ -31,20 +31,20 @@ pub(crate) enum Body<'a> {
 
 /// Sends a request and returns the response body. The `Accept` header asks for JSON, because some routes can also
 /// return HTML.
-pub(crate) async fn send(method: &str, path: &str, body: Body<'_>) -> Result<String, Notice> {
+pub(crate) async fn send(method: &str, path: &str, body: RequestBody<'_>) -> Result<String, Notice> {
     text_of(&accepted(fetch(method, path, body)).await?).await
 }
 
 /// Sends a GET request at once, so that the server works on it before the response is awaited.
 pub(crate) fn get_ahead(path: &str) -> impl Future<Output = Result<Vec<u8>, Notice>> + use<> {
-    let sent = fetch("GET", path, Body::Empty);
+    let sent = fetch("GET", path, RequestBody::Empty);
     async {
         let body = accepted(sent).await?.array_buffer().map_err(no_answer)?;
         Ok(js_sys::Uint8Array::new(&JsFuture::from(body).await.map_err(no_answer)?).to_vec())
     }
 }
 
-fn fetch(method: &str, path: &str, body: Body<'_>) -> Result<JsFuture, JsValue> {
+fn fetch(method: &str, path: &str, body: RequestBody<'_>) -> Result<JsFuture, JsValue> {
     Ok(window().fetch_with_request(&request(method, path, body)?).into())
 }
 
@@ -68,7 +68,7 @@ fn no_answer(_: JsValue) -> Notice {
 }
 
 /// Like [`send`], but parses the response as JSON.
-pub(crate) async fn json<T: DeserializeOwned>(method: &str, path: &str, body: Body<'_>) -> Result<T, Notice> {
+pub(crate) async fn json<T: DeserializeOwned>(method: &str, path: &str, body: RequestBody<'_>) -> Result<T, Notice> {
     serde_json::from_str(&send(method, path, body).await?).map_err(|error| Notice {
         title: "The lab's response cannot be parsed".to_owned(),
         detail: format!("{error}. Reload the page."),
@@ -89,17 +89,17 @@ pub(crate) fn form_fields(event: &web_sys::SubmitEvent) -> Fields {
     fields.chain(button).collect()
 }
 
-fn request(method: &str, path: &str, body: Body<'_>) -> Result<web_sys::Request, JsValue> {
+fn request(method: &str, path: &str, body: RequestBody<'_>) -> Result<web_sys::Request, JsValue> {
     let (init, headers) = (web_sys::RequestInit::new(), web_sys::Headers::new()?);
     init.set_method(method);
     headers.set("accept", JSON)?;
     headers.set(crate::PAGE_HEADER, "1")?;
     let content = match body {
-        Body::Empty => None,
-        Body::Json(text) => Some((JSON, JsValue::from_str(text))),
-        Body::Text(text) => Some(("text/plain; charset=utf-8", JsValue::from_str(text))),
-        Body::File(file) => Some((JSON, file.into())),
-        Body::Form(fields) => {
+        RequestBody::Empty => None,
+        RequestBody::Json(text) => Some((JSON, JsValue::from_str(text))),
+        RequestBody::Text(text) => Some(("text/plain; charset=utf-8", JsValue::from_str(text))),
+        RequestBody::File(file) => Some((JSON, file.into())),
+        RequestBody::Form(fields) => {
             let form = web_sys::UrlSearchParams::new()?;
             fields.iter().for_each(|(name, value)| form.append(name, value));
             Some(("application/x-www-form-urlencoded", form.into()))

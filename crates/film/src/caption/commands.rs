@@ -6,47 +6,53 @@ use domain::machine::{LockState, TaskState};
 use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 
-use super::{Context, listed};
-use crate::{Answer, Cast, ClaimState, Payment, Refusal, StoreKind, Verb, Wait, span};
+use super::{CaptionContext, listed};
+use crate::{
+    BankRefusal, ClaimState, LockWait, MessageAnswer, MessageVerb, PaymentSnapshot, StoreKind, WorkloadKind, span,
+};
 
 /// Two readings of one expiry differ by less than this.
 const SAME_EXPIRY_MS: i64 = 1000;
 
-impl Context<'_> {
-    pub(super) fn sent(&self, verb: Verb) -> String {
-        let Context { name, store, frame, .. } = self;
+impl CaptionContext<'_> {
+    pub(super) fn sent(&self, verb: MessageVerb) -> String {
+        let CaptionContext { name, store, frame, .. } = self;
         let stuck = frame.messages.iter().filter(|message| message.is_stuck && message.reply.is_none());
         let stuck = stuck.filter(|message| message.replica == *name).count();
         match verb {
-            Verb::Look if frame.who.len() > 1 && self.is_claim() => {
+            MessageVerb::Look if frame.who.len() > 1 && self.is_claim() => {
                 format!("{} read the row of this tick.", listed(&frame.who))
             }
             _ if frame.who.len() > 1 => format!("{} send the same command to {store}.", listed(&frame.who)),
-            Verb::Upkeep(command) => format!("{name} tries to {}, but the request gets stuck.", purpose(command).0),
-            Verb::Pay if frame.messages.iter().all(|message| message.is_stuck) => {
+            MessageVerb::Upkeep(command) => {
+                format!("{name} tries to {}, but the request gets stuck.", purpose(command).0)
+            }
+            MessageVerb::Pay if frame.messages.iter().all(|message| message.is_stuck) => {
                 format!("{name} sends the payment, but it gets stuck in the network.")
             }
-            Verb::Look if self.is_claim() => format!("{name} reads the row of this tick."),
-            Verb::Look => format!("{name} asks {store} whether anybody holds the lock."),
-            Verb::Acquire if self.is_claim() => {
+            MessageVerb::Look if self.is_claim() => format!("{name} reads the row of this tick."),
+            MessageVerb::Look => format!("{name} asks {store} whether anybody holds the lock."),
+            MessageVerb::Acquire if self.is_claim() => {
                 format!("{name} tries to claim the tick, unless the version has changed.")
             }
-            Verb::Acquire if self.is_quorum() && stuck > 0 => {
+            MessageVerb::Acquire if self.is_quorum() && stuck > 0 => {
                 format!("{name} asks all five nodes, but the network holds back {} of the requests.", number(stuck))
             }
-            Verb::Acquire if self.is_quorum() => format!("{name} asks all five nodes for the lock, and needs three."),
-            Verb::Acquire if stuck > 0 => {
+            MessageVerb::Acquire if self.is_quorum() => {
+                format!("{name} asks all five nodes for the lock, and needs three.")
+            }
+            MessageVerb::Acquire if stuck > 0 => {
                 format!("{name} asks for the lock, but the request gets stuck in the network.")
             }
-            Verb::Acquire if self.scenery.has_line(Anchor::Look) && self.scenery.store != StoreKind::Holder => {
+            MessageVerb::Acquire if self.scenery.has_line(Anchor::Look) && self.scenery.store != StoreKind::Holder => {
                 format!("{name} was told “free”, so it writes its owner token.")
             }
-            Verb::Acquire => format!("{name} asks {store} for the lock."),
-            Verb::Rescue => format!("{name} tries to take the claim over from its silent owner."),
-            Verb::MarkSending => format!("{name} notes in the row that the payment is about to leave."),
-            Verb::Pay => match self.replica.fencing_token.filter(|_| self.scenery.is_fenced()) {
+            MessageVerb::Acquire => format!("{name} asks {store} for the lock."),
+            MessageVerb::Rescue => format!("{name} tries to take the claim over from its silent owner."),
+            MessageVerb::MarkSending => format!("{name} notes in the row that the payment is about to leave."),
+            MessageVerb::Pay => match self.replica.fencing_token.filter(|_| self.scenery.is_fenced()) {
                 Some(token) => format!("{name} sends the payment, together with its fencing token {token}."),
-                None if self.scenery.cast == Cast::Jobs && self.scenery.guards.contains(&Guard::UniqueSlot) => {
+                None if self.scenery.cast == WorkloadKind::Jobs && self.scenery.guards.contains(&Guard::UniqueSlot) => {
                     format!("{name} sends the payment, with the tick’s time as its idempotency key.")
                 }
                 None if self.is_paid() => {
@@ -54,75 +60,85 @@ impl Context<'_> {
                 }
                 None => format!("{name} sends the payment."),
             },
-            Verb::Complete => format!("{name} tells {store} that its job has ended."),
-            Verb::Release if self.replica.script.is_some() => format!("{name} sends its release."),
-            Verb::Release if self.replica.has_grant => format!("{name} releases the lock."),
-            Verb::Release if self.is_quorum() => format!("{name} has no majority, so it hands back whatever it got."),
-            Verb::Release => format!("{name} stays out, and sends a release in case the lock is its own."),
+            MessageVerb::Complete => format!("{name} tells {store} that its job has ended."),
+            MessageVerb::Release if self.replica.script.is_some() => format!("{name} sends its release."),
+            MessageVerb::Release if self.replica.has_grant => format!("{name} releases the lock."),
+            MessageVerb::Release if self.is_quorum() => {
+                format!("{name} has no majority, so it hands back whatever it got.")
+            }
+            MessageVerb::Release => format!("{name} stays out, and sends a release in case the lock is its own."),
         }
     }
 
-    pub(super) fn replied(&self, verb: Verb, answer: Answer) -> String {
-        let Context { name, store, frame, .. } = self;
+    pub(super) fn replied(&self, verb: MessageVerb, answer: MessageAnswer) -> String {
+        let CaptionContext { name, store, frame, .. } = self;
         let claim = frame.store.claims.last().filter(|_| self.is_claim());
         match (verb, answer, claim) {
-            (Verb::Pay, ..) => frame.bank.payments.last().map(|payment| self.settled(payment)).unwrap_or_default(),
-            (Verb::Acquire, ..) if self.is_quorum() => self.votes(),
-            (Verb::Upkeep(command), Answer::Error, _) => {
+            (MessageVerb::Pay, ..) => {
+                frame.bank.payments.last().map(|payment| self.settled(payment)).unwrap_or_default()
+            }
+            (MessageVerb::Acquire, ..) if self.is_quorum() => self.votes(),
+            (MessageVerb::Upkeep(command), MessageAnswer::Error, _) => {
                 format!("{name} tries to {}, and gets an error.", purpose(command).0)
             }
             (
-                Verb::Upkeep(
+                MessageVerb::Upkeep(
                     command @ (CommandName::Renew | CommandName::Publish | CommandName::Confirm | CommandName::Expire),
                 ),
-                Answer::No,
+                MessageAnswer::No,
                 _,
             ) => format!("{name} tries to {}, but {store} says no.", purpose(command).0),
-            (Verb::Upkeep(CommandName::Renew), ..) if self.replica.script.is_some() => self.renewed_by_script(),
-            (Verb::Upkeep(command), ..) if frame.running() > self.before.running() => {
+            (MessageVerb::Upkeep(CommandName::Renew), ..) if self.replica.script.is_some() => self.renewed_by_script(),
+            (MessageVerb::Upkeep(command), ..) if frame.running() > self.before.running() => {
                 format!("{name} {}, and starts the job.", purpose(command).1)
             }
-            (Verb::Upkeep(command), ..) => format!("{name} {}.", purpose(command).1),
-            (_, Answer::Error, _) => format!("{name} gets an error instead of an answer."),
-            (Verb::Look, _, Some(claim)) => {
+            (MessageVerb::Upkeep(command), ..) => format!("{name} {}.", purpose(command).1),
+            (_, MessageAnswer::Error, _) => format!("{name} gets an error instead of an answer."),
+            (MessageVerb::Look, _, Some(claim)) => {
                 format!("{name} reads that the tick is “{}”, at version {}.", claim.state().name(), claim.version)
             }
-            (Verb::Look, ..) if self.replica.has_grant => self.acquired(answer),
-            (Verb::Look, Answer::No, _) if self.scenery.store != StoreKind::Holder => {
+            (MessageVerb::Look, ..) if self.replica.has_grant => self.acquired(answer),
+            (MessageVerb::Look, MessageAnswer::No, _) if self.scenery.store != StoreKind::Holder => {
                 format!("There is no key, so {name} concludes that the lock is free.")
             }
-            (Verb::Look, ..) => match self.rival() {
+            (MessageVerb::Look, ..) => match self.rival() {
                 Some(rival) => format!("{name} finds {rival}’s owner token, so the lock is taken."),
                 None => format!("{name} has read the lock."),
             },
-            (Verb::Rescue, _, Some(claim)) if claim.state() == ClaimState::Doubtful => {
+            (MessageVerb::Rescue, _, Some(claim)) if claim.state() == ClaimState::Doubtful => {
                 format!("The row said “sending”, so the money may have left, and {name} marks the tick “doubtful”.")
             }
-            (Verb::Acquire | Verb::Rescue, Answer::No, Some(_)) => {
+            (MessageVerb::Acquire | MessageVerb::Rescue, MessageAnswer::No, Some(_)) => {
                 format!("The version has moved on, so {name}’s update matches no row.")
             }
-            (Verb::Acquire | Verb::Rescue, _, Some(claim)) => {
+            (MessageVerb::Acquire | MessageVerb::Rescue, _, Some(claim)) => {
                 format!("The update goes through, so the tick is {name}’s and the version is now {}.", claim.version)
             }
-            (Verb::Acquire | Verb::Rescue, ..) => self.acquired(answer),
-            (Verb::MarkSending, Answer::Yes, _) => "The row now says “sending”, whatever happens next.".into(),
-            (Verb::MarkSending, ..) => format!("The claim is no longer {name}’s, so {name} must not pay."),
-            (Verb::Complete, Answer::Yes, Some(_)) => {
+            (MessageVerb::Acquire | MessageVerb::Rescue, ..) => self.acquired(answer),
+            (MessageVerb::MarkSending, MessageAnswer::Yes, _) => {
+                "The row now says “sending”, whatever happens next.".into()
+            }
+            (MessageVerb::MarkSending, ..) => format!("The claim is no longer {name}’s, so {name} must not pay."),
+            (MessageVerb::Complete, MessageAnswer::Yes, Some(_)) => {
                 "The row stays in the table, so nobody runs this tick again.".into()
             }
-            (Verb::Complete, Answer::No, _) => format!("Somebody else has taken over, so {name} changes nothing."),
-            (Verb::Complete, ..) => format!("{store} has recorded that the job is done."),
-            (Verb::Release, Answer::No, _) if self.scenery.store == StoreKind::Hidden => {
+            (MessageVerb::Complete, MessageAnswer::No, _) => {
+                format!("Somebody else has taken over, so {name} changes nothing.")
+            }
+            (MessageVerb::Complete, ..) => format!("{store} has recorded that the job is done."),
+            (MessageVerb::Release, MessageAnswer::No, _) if self.scenery.store == StoreKind::Hidden => {
                 format!("{name} is told that the lock was no longer its own.")
             }
-            (Verb::Release, ..) if self.scenery.store == StoreKind::Hidden => format!("{name}’s release returns."),
-            (Verb::Release, ..) => self.released(answer),
+            (MessageVerb::Release, ..) if self.scenery.store == StoreKind::Hidden => {
+                format!("{name}’s release returns.")
+            }
+            (MessageVerb::Release, ..) => self.released(answer),
         }
     }
 
     /// A learner's script may say yes, whatever it has done.
     fn renewed_by_script(&self) -> String {
-        let Context { name, frame, before, .. } = self;
+        let CaptionContext { name, frame, before, .. } = self;
         let Some(old) = before.store.holder().filter(|holder| holder.replica == *name) else {
             return format!("The lock was no longer {name}’s, but your script tells {name} that it is renewed.");
         };
@@ -136,18 +152,18 @@ impl Context<'_> {
         }
     }
 
-    fn acquired(&self, answer: Answer) -> String {
-        let Context { name, store, frame, .. } = self;
+    fn acquired(&self, answer: MessageAnswer) -> String {
+        let CaptionContext { name, store, frame, .. } = self;
         let is_leased = frame.store.holder().is_some_and(|holder| holder.until_ms.is_some());
         let start = if self.replica.is_running { ", and starts the job" } else { "" };
         match (&frame.store.overwritten, is_leased) {
-            _ if self.replica.wait == Wait::GoesOn => {
+            _ if self.replica.wait == LockWait::GoesOn => {
                 format!(
                     "{store} tells {name} no, so {name} waits. It keeps asking for up to {}.",
                     span(self.scenery.wait_ms)
                 )
             }
-            _ if !self.replica.has_grant && answer == Answer::No => match self.rival() {
+            _ if !self.replica.has_grant && answer == MessageAnswer::No => match self.rival() {
                 Some(rival) => format!("{rival} holds the lock, so {store} tells {name} no."),
                 None => format!("{store} tells {name} no."),
             },
@@ -179,14 +195,14 @@ impl Context<'_> {
             _ if self.before.store.state() == LockState::Expired => {
                 format!("The old lease is over, so {name} gets a new one{start}.")
             }
-            _ if self.replica.wait == Wait::Over => format!("{name} has kept asking, and now it gets the lock."),
+            _ if self.replica.wait == LockWait::Over => format!("{name} has kept asking, and now it gets the lock."),
             (_, true) => format!("{name} gets the lock, with a time limit{start}."),
             _ => format!("{name} gets the lock{start}."),
         }
     }
 
     fn votes(&self) -> String {
-        let Context { name, frame, .. } = self;
+        let CaptionContext { name, frame, .. } = self;
         let start = if self.replica.is_running { "and starts the job" } else { "so the lock is its own" };
         // The lab may read a node only after that node has answered.
         let grants = frame.messages.iter().filter(|one| one.replica == *name && one.reply.as_deref() == Some("OK"));
@@ -200,13 +216,13 @@ impl Context<'_> {
         }
     }
 
-    fn released(&self, answer: Answer) -> String {
-        let Context { name, frame, .. } = self;
+    fn released(&self, answer: MessageAnswer) -> String {
+        let CaptionContext { name, frame, .. } = self;
         let has_key_left = frame.store.nodes.iter().any(|node| node.tenant.is_some());
         match (self.rival(), frame.store.holder()) {
             (Some(rival), None)
                 if !self.is_quorum()
-                    && answer == Answer::Yes
+                    && answer == MessageAnswer::Yes
                     && self.scenery.store != StoreKind::Holder
                     && frame.store.deleted.is_some() =>
             {
@@ -218,7 +234,7 @@ impl Context<'_> {
             (_, None) if !self.replica.has_grant && self.before.store.is_held_by(name) => {
                 format!("{name} releases just in case, and frees a lock that it never knew it had.")
             }
-            _ if !self.replica.has_grant && answer == Answer::No && !self.was_holder() => {
+            _ if !self.replica.has_grant && answer == MessageAnswer::No && !self.was_holder() => {
                 format!("{name} releases just in case, but it never got the lock, so nothing changes.")
             }
             (_, Some(holder)) if holder.replica != *name && self.is_quorum() => {
@@ -236,7 +252,7 @@ impl Context<'_> {
             (_, Some(_)) | (Some(_), None) => format!("{} has answered {name}’s release.", self.store),
             _ if self.is_quorum() && has_key_left => format!("{name} deletes its own keys wherever it can reach them."),
             _ if !self.before.store.is_held_by(name)
-                && answer == Answer::No
+                && answer == MessageAnswer::No
                 && self.scenery.store != StoreKind::Holder =>
             {
                 format!("{name} no longer had the lock, so its release changes nothing.")
@@ -262,45 +278,45 @@ impl Context<'_> {
         has_expired || store.tenant.iter().chain(&store.deleted).any(|tenant| tenant.replica == self.name)
     }
 
-    fn settled(&self, payment: &Payment) -> String {
+    fn settled(&self, payment: &PaymentSnapshot) -> String {
         let name = self.name;
         let token = payment.fencing_token.unwrap_or_default();
         match payment.nth {
             Ok(..=1) => format!("The bank accepts {name}’s payment."),
             Ok(nth @ 3..) => format!("The bank accepts {name}’s payment too, so this tick is now paid {nth} times."),
             Ok(_) => format!("The bank accepts {name}’s payment too, so this tick is now paid twice."),
-            Err(Refusal::Repeat) => {
+            Err(BankRefusal::Repeat) => {
                 format!("The bank has seen this idempotency key before, so it ignores {name}’s repeat.")
             }
-            Err(Refusal::CannotCheck) => {
+            Err(BankRefusal::CannotCheck) => {
                 format!("The bank cannot look up the current fencing token, so it refuses {name}’s payment.")
             }
             Err(_) if payment.fencing_token.is_none() => {
                 format!("{name} has sent no fencing token, so the bank refuses the payment.")
             }
-            Err(Refusal::OlderToken) => {
+            Err(BankRefusal::OlderToken) => {
                 let highest = self.frame.bank.highest_token.unwrap_or_default();
                 format!("The bank has already seen fencing token {highest}, so it refuses the lower {token}.")
             }
-            Err(Refusal::NotCurrent) => {
+            Err(BankRefusal::NotCurrent) => {
                 format!("Fencing token {token} is not the current one, so the bank refuses it.")
             }
         }
     }
 
-    pub(super) fn timed_out(&self, verb: Verb) -> String {
+    pub(super) fn timed_out(&self, verb: MessageVerb) -> String {
         let name = self.name;
         match verb {
-            Verb::Acquire if self.is_quorum() && self.replica.has_grant => {
+            MessageVerb::Acquire if self.is_quorum() && self.replica.has_grant => {
                 format!("{name} stops waiting for the rest, because it has its majority.")
             }
-            Verb::Upkeep(command) => format!("{name} has tried to {}, but hears nothing.", purpose(command).0),
-            Verb::Pay if self.scenery.has_line(Anchor::ReadMark) => {
+            MessageVerb::Upkeep(command) => format!("{name} has tried to {}, but hears nothing.", purpose(command).0),
+            MessageVerb::Pay if self.scenery.has_line(Anchor::ReadMark) => {
                 format!(
                     "{name} never hears from the bank and cannot tell whether it has paid, so it writes no done mark."
                 )
             }
-            Verb::Pay => format!("{name} never hears from the bank, and cannot tell whether it has paid."),
+            MessageVerb::Pay => format!("{name} never hears from the bank, and cannot tell whether it has paid."),
             _ => format!("{name} hears nothing from {}, and cannot tell what became of its command.", self.store),
         }
     }

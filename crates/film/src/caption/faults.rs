@@ -6,12 +6,12 @@ use domain::ids::Endpoint;
 use domain::machine::TaskState;
 use domain::strategy::Anchor;
 
-use super::{Context, capitalized, listed};
+use super::{CaptionContext, capitalized, listed};
 use crate::pills::exact_span;
 use crate::wires::link_of;
-use crate::{Cast, StoreKind, endpoint_title};
+use crate::{StoreKind, WorkloadKind, endpoint_title};
 
-impl Context<'_> {
+impl CaptionContext<'_> {
     pub(super) fn fault_begins(&self, fault: &Fault) -> String {
         let name = self.name;
         let (near, far) = self.link_ends();
@@ -102,7 +102,9 @@ impl Context<'_> {
     /// The name of a store or of the bank within a sentence.
     pub(super) fn title(&self, endpoint: Endpoint) -> String {
         match endpoint {
-            Endpoint::Redis(node) if self.scenery.stores.len() > 1 && self.scenery.cast != Cast::Application => {
+            Endpoint::Redis(node)
+                if self.scenery.stores.len() > 1 && self.scenery.cast != WorkloadKind::Application =>
+            {
                 format!("node {node}")
             }
             Endpoint::Redis(node @ 2..) => format!("Redis node {node}"),
@@ -119,7 +121,7 @@ impl Context<'_> {
             return (self.title(primary), "its standby".to_owned());
         }
         // An application is also cut off from the stores that it does not use.
-        if self.scenery.cast == Cast::Application && ends.iter().any(|end| self.scenery.stores.contains(end)) {
+        if self.scenery.cast == WorkloadKind::Application && ends.iter().any(|end| self.scenery.stores.contains(end)) {
             ends.retain(|end| self.scenery.stores.contains(end));
         }
         let nodes = ends.iter().filter(|end| matches!(end, Endpoint::Redis(_))).count();
@@ -146,7 +148,7 @@ impl Context<'_> {
     fn paused(&self) -> String {
         let name = self.name;
         match self.replica.marker {
-            _ if self.scenery.cast != Cast::Jobs || self.replica.state() == TaskState::Skipped => {
+            _ if self.scenery.cast != WorkloadKind::Jobs || self.replica.state() == TaskState::Skipped => {
                 format!("{name} is paused.")
             }
             _ if self.replica.state().is_final() => format!("{name} is paused now, with its job already behind it."),

@@ -14,121 +14,130 @@ use domain::machine::{LockState, TaskState};
 use domain::strategy::{self, Anchor, LockAt};
 
 use crate::{
-    Cast, Change, ClaimState, Frame, Health, Refusal, Replica, Scenery, StoreKind, Verb, Wait, exact_span, seconds,
+    BankRefusal, ClaimState, Frame, FrameChange, Health, LockWait, MessageVerb, ReplicaSnapshot, StageConfig,
+    StoreKind, WorkloadKind, exact_span, seconds,
 };
 
-struct Context<'a> {
-    scenery: &'a Scenery,
+struct CaptionContext<'a> {
+    scenery: &'a StageConfig,
     before: &'a Frame,
     frame: &'a Frame,
     /// The replica that the change is about. If there are several, the first.
-    replica: &'a Replica,
+    replica: &'a ReplicaSnapshot,
     name: &'a str,
     store: &'a str,
 }
 
-pub(crate) fn of(scenery: &Scenery, before: &Frame, frame: &Frame) -> String {
-    let nobody = Replica::default();
+pub(crate) fn of(scenery: &StageConfig, before: &Frame, frame: &Frame) -> String {
+    let nobody = ReplicaSnapshot::default();
     let replica = frame.who.first().and_then(|name| frame.replica(name)).unwrap_or(&nobody);
     let scenery = scenery.of_replica(&replica.name);
     // After a change of the set-up, a command may go to another store than the one on the stage.
     let command = frame.messages.iter().find(|message| message.replica == replica.name && message.to != Endpoint::Bank);
     let store = command.map_or(scenery.store_name.as_str(), |message| crate::endpoint_title(message.to));
-    let context = Context { scenery, before, frame, replica, name: &replica.name, store };
+    let context = CaptionContext { scenery, before, frame, replica, name: &replica.name, store };
     context.sentence()
 }
 
-impl Context<'_> {
+impl CaptionContext<'_> {
     fn sentence(&self) -> String {
-        let Context { name, store, frame, .. } = self;
+        let CaptionContext { name, store, frame, .. } = self;
         let all = listed(&frame.who);
-        let is_application = self.scenery.cast == Cast::Application;
+        let is_application = self.scenery.cast == WorkloadKind::Application;
         let tick = frame.tick_name(self.replica.tick.unwrap_or(frame.ticks.len().saturating_sub(1)));
         match frame.change {
-            Change::Waiting if self.scenery.cast == Cast::Calls => "Nobody has asked for the lock yet.".into(),
-            Change::Waiting => "The timers are set for the next tick.".into(),
-            Change::Due if is_application => format!("The tick of {tick} is due."),
-            Change::Starts if is_application && self.replica.is_retry => format!("{name} retries the tick of {tick}."),
-            Change::Starts if is_application => format!("{name} begins its job for the tick of {tick}."),
-            Change::Ends if is_application => format!("{name}’s job ends."),
-            Change::GoesBy => "The tick goes by without a payment.".into(),
-            Change::Opening if frame.replicas.len() == 1 => {
+            FrameChange::Waiting if self.scenery.cast == WorkloadKind::Calls => {
+                "Nobody has asked for the lock yet.".into()
+            }
+            FrameChange::Waiting => "The timers are set for the next tick.".into(),
+            FrameChange::Due if is_application => format!("The tick of {tick} is due."),
+            FrameChange::Starts if is_application && self.replica.is_retry => {
+                format!("{name} retries the tick of {tick}.")
+            }
+            FrameChange::Starts if is_application => format!("{name} begins its job for the tick of {tick}."),
+            FrameChange::Ends if is_application => format!("{name}’s job ends."),
+            FrameChange::GoesBy => "The tick goes by without a payment.".into(),
+            FrameChange::Opening if frame.replicas.len() == 1 => {
                 "It is one second before the tick, and the timer is set.".into()
             }
-            Change::Opening => "It is one second before the tick, and every replica has its own timer set.".into(),
-            Change::Due => self.due(&all),
-            Change::Sent(verb) => self.sent(verb),
-            Change::Replied(verb, answer) => self.replied(verb, answer),
-            Change::TimedOut(verb) => self.timed_out(verb),
-            Change::ReplyStuck(Verb::Pay) if frame.bank.payments.last().is_some_and(|last| last.nth.is_err()) => {
+            FrameChange::Opening => "It is one second before the tick, and every replica has its own timer set.".into(),
+            FrameChange::Due => self.due(&all),
+            FrameChange::Sent(verb) => self.sent(verb),
+            FrameChange::Replied(verb, answer) => self.replied(verb, answer),
+            FrameChange::TimedOut(verb) => self.timed_out(verb),
+            FrameChange::ReplyStuck(MessageVerb::Pay)
+                if frame.bank.payments.last().is_some_and(|last| last.nth.is_err()) =>
+            {
                 "The bank takes no money, and its answer gets stuck on the way back.".into()
             }
-            Change::ReplyStuck(Verb::Pay) => {
+            FrameChange::ReplyStuck(MessageVerb::Pay) => {
                 "The bank has taken the money, but its answer gets stuck on the way back.".into()
             }
-            Change::ReplyStuck(Verb::Acquire) if frame.store.is_held_by(name) => {
+            FrameChange::ReplyStuck(MessageVerb::Acquire) if frame.store.is_held_by(name) => {
                 format!("{store} gives {name} the lock, but the reply gets stuck on the way back.")
             }
-            Change::ReplyStuck(_) => "The command has arrived, but the reply gets stuck on the way back.".into(),
-            Change::ArrivesLate if frame.store.is_held_by(name) && !self.before.store.is_held_by(name) => {
+            FrameChange::ReplyStuck(_) => "The command has arrived, but the reply gets stuck on the way back.".into(),
+            FrameChange::ArrivesLate if frame.store.is_held_by(name) && !self.before.store.is_held_by(name) => {
                 format!("The old request arrives after all, and {store} gives the lock to {name}.")
             }
-            Change::ArrivesLate => format!("The request that {name} sent earlier finally arrives."),
-            Change::Starts if frame.who.len() > 1 => format!("{all} start adding up the same invoices."),
-            Change::Starts if self.scenery.has_line(Anchor::ReadMark) => {
+            FrameChange::ArrivesLate => format!("The request that {name} sent earlier finally arrives."),
+            FrameChange::Starts if frame.who.len() > 1 => format!("{all} start adding up the same invoices."),
+            FrameChange::Starts if self.scenery.has_line(Anchor::ReadMark) => {
                 format!("This tick has no done mark, so {name} starts adding up the invoices.")
             }
-            Change::Starts if self.replica.wait == Wait::Over && self.is_paid() => {
+            FrameChange::Starts if self.replica.wait == LockWait::Over && self.is_paid() => {
                 format!("The lock doesn’t say that this tick is already paid, so {name} starts the job.")
             }
-            Change::Starts => format!("{name} starts adding up the invoices."),
-            Change::HasWorked => format!("{name} has added up the invoices, and is about to check its lease."),
-            Change::Checked => self.checked(),
-            Change::GivesUp => self.gives_up(),
-            Change::Ends => match lock_left_behind(self.scenery, frame, self.replica) {
+            FrameChange::Starts => format!("{name} starts adding up the invoices."),
+            FrameChange::HasWorked => format!("{name} has added up the invoices, and is about to check its lease."),
+            FrameChange::Checked => self.checked(),
+            FrameChange::GivesUp => self.gives_up(),
+            FrameChange::Ends => match lock_left_behind(self.scenery, frame, self.replica) {
                 Some(remark) => format!("{} {remark}", self.ends()),
                 None => self.ends(),
             },
-            Change::FindsDone => format!("{name} finds the done mark of this tick, so it doesn’t pay again."),
-            Change::MarksDone => format!("{name} writes the done mark of this tick."),
+            FrameChange::FindsDone => format!("{name} finds the done mark of this tick, so it doesn’t pay again."),
+            FrameChange::MarksDone => format!("{name} writes the done mark of this tick."),
             // This one was written when its frames were joined.
-            Change::Together => frame.caption.clone(),
-            Change::StillBusy => {
+            FrameChange::Together => frame.caption.clone(),
+            FrameChange::StillBusy => {
                 format!("{all} {} still busy with the job, and cannot start it again.", self.verb("is", "are"))
             }
-            Change::Misses => format!("{all} {} up too late for a tick.", self.verb("wakes", "wake")),
-            Change::Resumed => format!("{name} wakes up, with no idea that any time has passed."),
-            Change::Joined => format!("{name} joins the other replicas."),
-            Change::Drains => format!("A deployment asks {all} to finish up and leave."),
-            Change::Exited => format!("{name} has shut down."),
-            Change::Cancelled => format!("The job on {all} is cancelled."),
-            Change::TimeSkips(ms) => format!("The clock moves on by {}.", exact_span(ms)),
-            Change::Restarted => format!("{name} is started again, and remembers nothing."),
-            Change::TimePasses if !self.replica.is_alive() => {
+            FrameChange::Misses => format!("{all} {} up too late for a tick.", self.verb("wakes", "wake")),
+            FrameChange::Resumed => format!("{name} wakes up, with no idea that any time has passed."),
+            FrameChange::Joined => format!("{name} joins the other replicas."),
+            FrameChange::Drains => format!("A deployment asks {all} to finish up and leave."),
+            FrameChange::Exited => format!("{name} has shut down."),
+            FrameChange::Cancelled => format!("The job on {all} is cancelled."),
+            FrameChange::TimeSkips(ms) => format!("The clock moves on by {}.", exact_span(ms)),
+            FrameChange::Restarted => format!("{name} is started again, and remembers nothing."),
+            FrameChange::TimePasses if !self.replica.is_alive() => {
                 format!("{store} cannot tell that {name} is dead, so everybody has to wait.")
             }
-            Change::TimePasses => format!("{name} is frozen, but the clock is not, and its lease keeps running down."),
-            Change::Expired => self.expired(),
-            Change::StoreChanged => self.store_changed(),
-            Change::Paused | Change::Crashed | Change::StoreDown(_) | Change::FaultBegins => {
+            FrameChange::TimePasses => {
+                format!("{name} is frozen, but the clock is not, and its lease keeps running down.")
+            }
+            FrameChange::Expired => self.expired(),
+            FrameChange::StoreChanged => self.store_changed(),
+            FrameChange::Paused | FrameChange::Crashed | FrameChange::StoreDown(_) | FrameChange::FaultBegins => {
                 frame.news.first().map(|fault| self.fault_begins(fault)).unwrap_or_default()
             }
-            Change::StoreBack(_) | Change::FaultEnds => {
+            FrameChange::StoreBack(_) | FrameChange::FaultEnds => {
                 frame.news.first().map(|fault| self.fault_ends(fault)).unwrap_or_default()
             }
-            Change::Dropped => format!("The network works again for {all}, but what was stuck in it is lost."),
-            Change::Outsider(to) => format!("Somebody else sends a command to {}.", self.title(to)),
-            Change::ScriptsLost(node) => format!("The Lua scripts that {} had cached are gone.", self.title(node)),
-            Change::SetupChanged => "The set-up changes. A job that has begun keeps its settings.".into(),
-            Change::Calls(call) => match &self.replica.journal.other_lock {
+            FrameChange::Dropped => format!("The network works again for {all}, but what was stuck in it is lost."),
+            FrameChange::Outsider(to) => format!("Somebody else sends a command to {}.", self.title(to)),
+            FrameChange::ScriptsLost(node) => format!("The Lua scripts that {} had cached are gone.", self.title(node)),
+            FrameChange::SetupChanged => "The set-up changes. A job that has begun keeps its settings.".into(),
+            FrameChange::Calls(call) => match &self.replica.journal.other_lock {
                 Some(lock) => format!("{name} calls {call}() for another lock, “{lock}”."),
                 None => format!("{name} calls {call}()."),
             },
-            Change::Returns(call, answer) => self.returns(call, answer),
-            Change::Traffic | Change::TrafficStuck => self.traffic(),
-            Change::Struck(blow) => blow.caption(name),
-            Change::ReportsLoss => format!("The library tells {name} that its lock is lost."),
-            Change::AdapterFailed => format!("{name}’s lock adapter has failed."),
+            FrameChange::Returns(call, answer) => self.returns(call, answer),
+            FrameChange::Traffic | FrameChange::TrafficStuck => self.traffic(),
+            FrameChange::Struck(blow) => blow.caption(name),
+            FrameChange::ReportsLoss => format!("The library tells {name} that its lock is lost."),
+            FrameChange::AdapterFailed => format!("{name}’s lock adapter has failed."),
         }
     }
 
@@ -173,7 +182,7 @@ impl Context<'_> {
     }
 
     fn checked(&self) -> String {
-        let Context { name, frame, .. } = self;
+        let CaptionContext { name, frame, .. } = self;
         let holder = frame.store.holder().filter(|holder| holder.replica == *name);
         match holder.and_then(|holder| holder.left_ms(frame.time_ms)) {
             Some(ms) => format!("{name} has its total, and its check passes with {} left.", seconds(ms)),
@@ -209,11 +218,11 @@ impl Context<'_> {
             TaskState::Skipped if self.replica.plans_retry => {
                 format!("{name} skips for now, and will retry unless the tick gets done.")
             }
-            TaskState::Executed if payment.is_some_and(|payment| payment.nth == Err(Refusal::Repeat)) => {
+            TaskState::Executed if payment.is_some_and(|payment| payment.nth == Err(BankRefusal::Repeat)) => {
                 format!("The tick is paid, which is all that {name} wanted.")
             }
             TaskState::Skipped if is_doubtful => format!("{name} leaves the tick for a person to look at."),
-            TaskState::Skipped if self.replica.wait == Wait::Over && !self.replica.has_grant => {
+            TaskState::Skipped if self.replica.wait == LockWait::Over && !self.replica.has_grant => {
                 format!("{name} has waited as long as it may, so it gives up, and skips this tick.")
             }
             TaskState::Skipped => format!("{name} skips this tick."),
@@ -255,8 +264,8 @@ impl Context<'_> {
 }
 
 /// Says so if a replica has finished without an answer to its release, and the store still has its lock.
-pub(crate) fn lock_left_behind(scenery: &Scenery, frame: &Frame, replica: &Replica) -> Option<String> {
-    let Replica { name, .. } = replica;
+pub(crate) fn lock_left_behind(scenery: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot) -> Option<String> {
+    let ReplicaSnapshot { name, .. } = replica;
     let has_tried = replica.state().is_final() && replica.port == Some(Anchor::Release);
     // The last reading of a store that is down says nothing about the present.
     let is_held = frame.store.is_held_by(name) && !scenery.stores.iter().all(|store| frame.is_down(*store));

@@ -2,11 +2,11 @@
 
 use domain::event::CommandName;
 
-use super::Context;
-use crate::Answer;
+use super::CaptionContext;
+use crate::MessageAnswer;
 
-impl Context<'_> {
-    pub(super) fn returns(&self, call: CommandName, answer: Answer) -> String {
+impl CaptionContext<'_> {
+    pub(super) fn returns(&self, call: CommandName, answer: MessageAnswer) -> String {
         let name = self.name;
         let other = self.frame.replicas.iter().find(|other| other.has_grant && other.name != name && other.is_alive());
         let (lock, other) = match &self.replica.journal.other_lock {
@@ -14,20 +14,20 @@ impl Context<'_> {
             None => ("the lock".to_owned(), other),
         };
         match (call, answer, other) {
-            (_, Answer::Error, _) => format!("{name}’s {call}() fails."),
-            (CommandName::Acquire, Answer::Yes, Some(other)) => {
+            (_, MessageAnswer::Error, _) => format!("{name}’s {call}() fails."),
+            (CommandName::Acquire, MessageAnswer::Yes, Some(other)) => {
                 format!("{name} is told that it has the lock, which {} has not released yet.", other.name)
             }
-            (CommandName::Acquire, Answer::Yes, None) => format!("{name} is told that it has {lock}."),
-            (CommandName::Acquire, Answer::No, _) => format!("{name} is told that it cannot have {lock}."),
-            (CommandName::Renew, Answer::Yes, _) => format!("{name} is told that it still has {lock}."),
-            (_, Answer::Yes, _) => format!("{name}’s {call}() returns without an error."),
-            (_, Answer::No, _) => format!("{name} is told that {lock} is no longer its own."),
+            (CommandName::Acquire, MessageAnswer::Yes, None) => format!("{name} is told that it has {lock}."),
+            (CommandName::Acquire, MessageAnswer::No, _) => format!("{name} is told that it cannot have {lock}."),
+            (CommandName::Renew, MessageAnswer::Yes, _) => format!("{name} is told that it still has {lock}."),
+            (_, MessageAnswer::Yes, _) => format!("{name}’s {call}() returns without an error."),
+            (_, MessageAnswer::No, _) => format!("{name} is told that {lock} is no longer its own."),
         }
     }
 
     pub(super) fn traffic(&self) -> String {
-        let Context { name, store, frame, .. } = self;
+        let CaptionContext { name, store, frame, .. } = self;
         let Some(message) = frame.messages.iter().find(|message| message.replica == *name) else {
             return format!("{name} talks to {store}.");
         };

@@ -6,14 +6,14 @@ use domain::ids::{AttemptId, Endpoint, Gate};
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::strategy::{Anchor, WAITING};
 
-use super::{Director, Stride};
+use super::{FilmBuilder, StepScope};
 use crate::excerpt::attempt_of;
 use crate::message::UNREAD;
 use crate::outline::{GAVE_UP, SENT};
 use crate::replicas::{is_ignored_repeat, is_retry, is_too_late_to_start};
-use crate::{AuditRow, Change, Fate, Health, StoreKind, Verb, Wait, pills};
+use crate::{AuditRow, FrameChange, Health, KeepReason, LockWait, MessageVerb, StoreKind, pills};
 
-impl Director {
+impl FilmBuilder {
     pub(super) fn follow_attempt(&mut self, event: &Event) {
         let Some(id) = attempt_of(&event.kind) else {
             // A leader election and a queue's heartbeat go on between the ticks.
@@ -40,13 +40,14 @@ impl Director {
             }
             Kind::LinkPassed { command: Some(command), direction: Direction::Request, .. } => {
                 if let Some(verb) = self.wires.holds_reply(&(name.clone(), Some(*command)), UNREAD, &self.now.faults) {
-                    self.join_frame(Change::ReplyStuck(verb), name, None);
+                    self.join_frame(FrameChange::ReplyStuck(verb), name, None);
                 }
             }
             Kind::LinkPassed { .. } => {}
             _ if self.take_card(id) => self.follow_card(id, event),
             Kind::Finished { outcome: Outcome::Skipped, why, .. } => {
-                let change = if *why == LoggedWhy::Known(Why::Missed) { Change::Misses } else { Change::StillBusy };
+                let change =
+                    if *why == LoggedWhy::Known(Why::Missed) { FrameChange::Misses } else { FrameChange::StillBusy };
                 self.join_frame(change, name, None);
             }
             _ => {}
@@ -81,7 +82,9 @@ impl Director {
         self.now.tallies[tick].retries += u32::from(is_retry);
         self.shown.insert(id.replica.clone(), id.clone());
         self.heard.remove(&id.replica);
-        self.now.kept.retain(|(fate, message)| message.replica != id.replica || (is_retry && *fate != Fate::Decisive));
+        self.now
+            .kept
+            .retain(|(fate, message)| message.replica != id.replica || (is_retry && *fate != KeepReason::Decisive));
         true
     }
 
@@ -118,8 +121,8 @@ impl Director {
         replica.apply(&event.kind, attempt, self.film.scenery.of_replica(name), self.short_commands);
         let has_found_mark = replica.has_found_mark;
         // After a wait, or with a done mark, it matters why the job starts.
-        let has_own_start = replica.wait != Wait::None || replica.note(Anchor::ReadMark).is_some();
-        if self.extras.contains(id) && self.stride != Stride::Single {
+        let has_own_start = replica.wait != LockWait::None || replica.note(Anchor::ReadMark).is_some();
+        if self.extras.contains(id) && self.stride != StepScope::Single {
             return self.follow_extra(name, &event.kind);
         }
         // The bank's answer has had its frame, even if the replica leaves a moment before it reads that answer.
@@ -128,46 +131,52 @@ impl Director {
         let is_unanswered =
             attempt.effect_answer.is_none() && (self.wires.is_stuck(name, Endpoint::Bank) || !has_arrived);
         match &event.kind {
-            Kind::Task { to: TaskState::Due, .. } => self.join_frame(Change::Due, name, None),
+            Kind::Task { to: TaskState::Due, .. } => self.join_frame(FrameChange::Due, name, None),
             Kind::Task { to: TaskState::Running, .. }
                 if !has_own_start && self.has_just_heard(name) && self.is_same_move() =>
             {
                 self.complete()
             }
-            Kind::Task { to: TaskState::Running, .. } => self.join_frame(Change::Starts, name, None),
+            Kind::Task { to: TaskState::Running, .. } => self.join_frame(FrameChange::Starts, name, None),
             Kind::Granted { nodes, trusted_until_us, .. } => {
                 let trusted_ms = trusted_until_us.unwrap_or(u64::MAX).saturating_sub(event.at_us) / 1000;
                 let until_ms = self.now.time_ms.saturating_add_unsigned(trusted_ms);
                 self.reader.note_grant(&mut self.now, name, nodes, until_ms);
                 self.heard.remove(name);
-                self.now.kept.retain(|(fate, message)| message.replica != name || *fate != Fate::Decisive);
+                self.now.kept.retain(|(fate, message)| message.replica != name || *fate != KeepReason::Decisive);
                 self.complete_if_about(name);
             }
             kind if is_too_late_to_start(kind, attempt) && !has_found_mark => {
-                self.begin_frame(Change::GivesUp, Some(name), None)
+                self.begin_frame(FrameChange::GivesUp, Some(name), None)
             }
-            Kind::GateReached { gate: Gate::Check, .. } => self.begin_frame(Change::HasWorked, Some(name), None),
+            Kind::GateReached { gate: Gate::Check, .. } => self.begin_frame(FrameChange::HasWorked, Some(name), None),
             Kind::GateReached { gate: Gate::Effect, .. } => self.check(name),
             Kind::EffectSent { epoch, .. } => self.pay(name, *epoch),
             Kind::EffectAnswered { answer, .. } => {
                 self.wires.answer(&(name.to_owned(), None));
                 match answer {
-                    EffectAnswer::Unknown => self.begin_frame(Change::TimedOut(Verb::Pay), Some(name), None),
+                    EffectAnswer::Unknown => {
+                        self.begin_frame(FrameChange::TimedOut(MessageVerb::Pay), Some(name), None)
+                    }
                     _ => self.complete_if_about(name),
                 }
             }
-            Kind::Left { .. } if is_unanswered => self.begin_frame(Change::GivesUp, Some(name), None),
-            Kind::FoundDone { .. } => self.begin_frame(Change::FindsDone, Some(name), None),
+            Kind::Left { .. } if is_unanswered => self.begin_frame(FrameChange::GivesUp, Some(name), None),
+            Kind::FoundDone { .. } => self.begin_frame(FrameChange::FindsDone, Some(name), None),
             Kind::MarkedDone { .. } => {
                 let marks = &mut self.now.store.done_marks;
                 let new = tick.filter(|tick| marks.iter().all(|(marked, _)| marked != tick));
                 marks.extend(new.map(|tick| (tick, name.to_owned())));
-                self.begin_frame(Change::MarksDone, Some(name), None);
+                self.begin_frame(FrameChange::MarksDone, Some(name), None);
             }
-            Kind::Finished { why: LoggedWhy::Known(Why::Missed), .. } => self.join_frame(Change::Misses, name, None),
+            Kind::Finished { why: LoggedWhy::Known(Why::Missed), .. } => {
+                self.join_frame(FrameChange::Misses, name, None)
+            }
             Kind::Finished { .. } => match self.last().change {
-                Change::Replied(Verb::Release | Verb::Complete, _) if self.last().who == [name] => self.complete(),
-                _ => self.begin_frame(Change::Ends, Some(name), None),
+                FrameChange::Replied(MessageVerb::Release | MessageVerb::Complete, _) if self.last().who == [name] => {
+                    self.complete()
+                }
+                _ => self.begin_frame(FrameChange::Ends, Some(name), None),
             },
             kind => self.follow_command(name, kind),
         }
@@ -187,9 +196,9 @@ impl Director {
         let store = self.film.scenery.store;
         let Some(state) = outline.follow(self.replica(name), real, store) else { return };
         let shows_cause = match self.last().change {
-            Change::Replied(..) | Change::TimedOut(_) => ![SENT, GAVE_UP, outline.first()].contains(&state),
-            Change::Sent(Verb::Pay) => state == SENT,
-            Change::GivesUp | Change::Ends => true,
+            FrameChange::Replied(..) | FrameChange::TimedOut(_) => ![SENT, GAVE_UP, outline.first()].contains(&state),
+            FrameChange::Sent(MessageVerb::Pay) => state == SENT,
+            FrameChange::GivesUp | FrameChange::Ends => true,
             _ => false,
         };
         if shows_cause && self.last().who == [name] && self.is_same_move() {
@@ -202,17 +211,18 @@ impl Director {
     fn follow_extra(&mut self, name: &str, kind: &Kind) {
         let is_news = match kind {
             Kind::Task { to: TaskState::Due, .. } if !self.replica(name).is_retry => {
-                return self.join_frame(Change::Due, name, None);
+                return self.join_frame(FrameChange::Due, name, None);
             }
-            Kind::Answered { name: command, .. } => command.known().and_then(Verb::of).is_some(),
+            Kind::Answered { name: command, .. } => command.known().and_then(MessageVerb::of).is_some(),
             kind => matches!(kind, Kind::Finished { .. }),
         };
-        let is_shared = self.last().change == Change::Together && !self.breaks.contains_key(&self.film.frames.len());
+        let is_shared =
+            self.last().change == FrameChange::Together && !self.breaks.contains_key(&self.film.frames.len());
         if is_news {
             self.wires.forget(name);
             match self.film.frames.last_mut().filter(|_| is_shared) {
                 Some(last) => last.who.push(name.to_owned()),
-                None => self.begin_frame(Change::Together, Some(name), None),
+                None => self.begin_frame(FrameChange::Together, Some(name), None),
             }
         }
         if is_shared {
@@ -231,16 +241,16 @@ impl Director {
 
     /// Whether the last frame belongs to the move that is going on. Each move by hand gets a frame of its own.
     pub(super) fn is_same_move(&self) -> bool {
-        self.last().seq > self.step_seq || (self.is_last_recent() && self.stride == Stride::Other)
+        self.last().seq > self.step_seq || (self.is_last_recent() && self.stride == StepScope::Other)
     }
 
     pub(super) fn has_just_heard(&self, name: &str) -> bool {
-        matches!(self.last().change, Change::Replied(..) | Change::TimedOut(_)) && self.last().who == [name]
+        matches!(self.last().change, FrameChange::Replied(..) | FrameChange::TimedOut(_)) && self.last().who == [name]
     }
 
     /// Completes the last frame if it shows a reply to this replica, or the end of its attempt.
     fn complete_if_about(&mut self, name: &str) {
-        if self.has_just_heard(name) || self.last().shows(Change::Ends, name) {
+        if self.has_just_heard(name) || self.last().shows(FrameChange::Ends, name) {
             self.complete();
         }
     }
@@ -250,7 +260,7 @@ impl Director {
         self.replica(name).checked_ms = Some(self.now.time_ms);
         let scenery = self.film.scenery.of_replica(name);
         if scenery.has_line(Anchor::Check) && scenery.store != StoreKind::Claim {
-            self.begin_frame(Change::Checked, Some(name), None);
+            self.begin_frame(FrameChange::Checked, Some(name), None);
         }
     }
 }

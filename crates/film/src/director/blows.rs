@@ -4,30 +4,30 @@ use domain::application::{BankError, Note, Strike, Trial};
 use domain::event::Fault;
 use domain::ids::Endpoint;
 
-use super::Director;
-use crate::{Blow, Change, Health, Message};
+use super::FilmBuilder;
+use crate::{AppFault, FrameChange, Health, WireMessage};
 
 const BANK_ERROR: &str = "error 500";
 
-impl Director {
+impl FilmBuilder {
     pub(super) fn follow_note(&mut self, note: &Note) {
         match note {
             Note::Trial { trial } => self.trial = Some(*trial),
             Note::Strike { strike, replica, .. } => {
                 let blow = match (self.trial, strike) {
-                    (_, Strike::Flush) => Blow::Flushed,
-                    (Some(Trial::LateTimer), _) => Blow::TimerHeld,
-                    (Some(Trial::AllDown), _) => Blow::AllDown,
-                    (Some(Trial::ConnectionReset), _) => Blow::ConnectionsReset,
-                    (Some(Trial::LongJob), _) => Blow::WorksLong,
-                    (Some(Trial::RequestFails), Strike::Request { .. }) => Blow::RequestWillFail,
+                    (_, Strike::Flush) => AppFault::Flushed,
+                    (Some(Trial::LateTimer), _) => AppFault::TimerHeld,
+                    (Some(Trial::AllDown), _) => AppFault::AllDown,
+                    (Some(Trial::ConnectionReset), _) => AppFault::ConnectionsReset,
+                    (Some(Trial::LongJob), _) => AppFault::WorksLong,
+                    (Some(Trial::RequestFails), Strike::Request { .. }) => AppFault::RequestWillFail,
                     _ => return,
                 };
-                self.begin_frame(Change::Struck(blow), replica.as_deref(), None);
+                self.begin_frame(FrameChange::Struck(blow), replica.as_deref(), None);
             }
             Note::TimerLate { replica, late_ms, .. } => {
                 self.replica(replica).health = Health::Up;
-                self.begin_frame(Change::Struck(Blow::TimerLate(late_ms.unsigned_abs())), Some(replica), None);
+                self.begin_frame(FrameChange::Struck(AppFault::TimerLate(late_ms.unsigned_abs())), Some(replica), None);
             }
             Note::BankFailed { attempt, error } => self.fail_payment(&attempt.replica, *error),
             Note::RowLost { attempt, slot } => {
@@ -38,7 +38,7 @@ impl Director {
                 payments.remove(index);
                 let others = payments.iter_mut().filter(|one| Some(one.tick) == tick && one.nth.is_ok());
                 others.zip(1..).for_each(|(one, nth)| one.nth = Ok(nth));
-                self.begin_frame(Change::Struck(Blow::RowLost), Some(&attempt.replica), None);
+                self.begin_frame(FrameChange::Struck(AppFault::RowLost), Some(&attempt.replica), None);
             }
             _ => {}
         }
@@ -46,27 +46,31 @@ impl Director {
 
     fn fail_payment(&mut self, name: &str, error: BankError) {
         let blow = match error {
-            BankError::BeforePaying => Blow::BankFails,
-            BankError::AfterPaying => Blow::BankPaysAndFails,
+            BankError::BeforePaying => AppFault::BankFails,
+            BankError::AfterPaying => AppFault::BankPaysAndFails,
         };
         // The replica never hears that its payment was accepted.
-        if blow == Blow::BankPaysAndFails
+        if blow == AppFault::BankPaysAndFails
             && let Some(accepted) = self.film.frames.iter_mut().rfind(|frame| frame.who == [name])
         {
             accepted.messages.retain(|message| message.to != Endpoint::Bank || message.reply.is_none());
         }
         self.note_job(name, "the bank answered".into(), Some(BANK_ERROR));
-        let reply =
-            Message { reply: Some(BANK_ERROR.to_owned()), ..Message::request(name, Endpoint::Bank, String::new()) };
-        self.begin_frame(Change::Struck(blow), Some(name), Some(reply));
+        let reply = WireMessage {
+            reply: Some(BANK_ERROR.to_owned()),
+            ..WireMessage::request(name, Endpoint::Bank, String::new())
+        };
+        self.begin_frame(FrameChange::Struck(blow), Some(name), Some(reply));
     }
 
     /// In these runs, a hold concerns a single request and not its whole link.
-    pub(super) fn single_hold(&self, change: Change, fault: &Fault) -> Option<Blow> {
+    pub(super) fn single_hold(&self, change: FrameChange, fault: &Fault) -> Option<AppFault> {
         match (self.trial?, fault, change) {
-            (Trial::Race, Fault::Hold { .. }, Change::FaultBegins) => Some(Blow::WaitsForTurn),
-            (Trial::RequestStalls, Fault::Hold { .. }, Change::FaultBegins) => Some(Blow::RequestStalls),
-            (Trial::Race | Trial::RequestStalls, Fault::Hold { .. }, Change::FaultEnds) => Some(Blow::TakesTurn),
+            (Trial::Race, Fault::Hold { .. }, FrameChange::FaultBegins) => Some(AppFault::WaitsForTurn),
+            (Trial::RequestStalls, Fault::Hold { .. }, FrameChange::FaultBegins) => Some(AppFault::RequestStalls),
+            (Trial::Race | Trial::RequestStalls, Fault::Hold { .. }, FrameChange::FaultEnds) => {
+                Some(AppFault::TakesTurn)
+            }
             _ => None,
         }
     }

@@ -5,35 +5,35 @@ use domain::ids::Endpoint;
 use domain::machine::LockState;
 use domain::strategy::Anchor;
 
-use super::Director;
+use super::FilmBuilder;
 use crate::message::UNREAD;
-use crate::{Answer, Fate, Message, Store, StoreKind, Verb};
+use crate::{KeepReason, MessageAnswer, MessageVerb, StoreKind, StoreSnapshot, WireMessage};
 
-impl Director {
+impl FilmBuilder {
     /// A link keeps its latest message of each fate.
-    pub(super) fn keep(&mut self, fate: Fate, message: Message) {
+    pub(super) fn keep(&mut self, fate: KeepReason, message: WireMessage) {
         self.now.kept.retain(|(other, kept)| *other != fate || !kept.is_on(&message.replica, message.to));
         self.now.kept.push((fate, message));
     }
 
     /// Keeps a reply that may be the reason why a replica stays out or gives up. A grant takes it away again.
-    pub(super) fn keep_if_decisive(&mut self, verb: Verb, answer: Answer, reply: &Message) {
+    pub(super) fn keep_if_decisive(&mut self, verb: MessageVerb, answer: MessageAnswer, reply: &WireMessage) {
         let has_grant = self.replica(&reply.replica).has_grant;
-        let is_lost_release = |(fate, kept): &(Fate, Message)| {
-            *fate == Fate::Lost && kept.verb == Some(Verb::Release) && kept.is_on(&reply.replica, reply.to)
+        let is_lost_release = |(fate, kept): &(KeepReason, WireMessage)| {
+            *fate == KeepReason::Lost && kept.verb == Some(MessageVerb::Release) && kept.is_on(&reply.replica, reply.to)
         };
         let is_decisive = match verb {
-            Verb::Acquire if self.now.store.nodes.is_empty() => answer != Answer::Yes,
+            MessageVerb::Acquire if self.now.store.nodes.is_empty() => answer != MessageAnswer::Yes,
             // Without its repeat, a lost release would seem to have left the lock taken.
-            Verb::Release if self.now.kept.iter().any(is_lost_release) => true,
-            Verb::Look | Verb::Acquire | Verb::Rescue => !has_grant,
+            MessageVerb::Release if self.now.kept.iter().any(is_lost_release) => true,
+            MessageVerb::Look | MessageVerb::Acquire | MessageVerb::Rescue => !has_grant,
             // One node's no decides nothing.
             _ if !self.now.store.nodes.is_empty() => false,
-            Verb::Upkeep(command) if command != CommandName::Renew => false,
-            _ => has_grant && answer == Answer::No,
+            MessageVerb::Upkeep(command) if command != CommandName::Renew => false,
+            _ => has_grant && answer == MessageAnswer::No,
         };
         if is_decisive {
-            self.keep(Fate::Decisive, reply.clone());
+            self.keep(KeepReason::Decisive, reply.clone());
         }
     }
 
@@ -41,8 +41,8 @@ impl Director {
         self.now.faults.contains(&Fault::LoseReply { replica: replica.to_owned(), endpoint })
     }
 
-    pub(super) fn lose_reply_to(&mut self, command: Message) {
-        self.keep(Fate::Lost, Message { reply: Some(UNREAD.to_owned()), ..command });
+    pub(super) fn lose_reply_to(&mut self, command: WireMessage) {
+        self.keep(KeepReason::Lost, WireMessage { reply: Some(UNREAD.to_owned()), ..command });
         self.name_lost_grants();
     }
 
@@ -50,7 +50,7 @@ impl Director {
     pub(super) fn name_lost_grants(&mut self) {
         let store = &self.now.store;
         for (_, message) in &mut self.now.kept {
-            if message.verb != Some(Verb::Acquire) || message.reply.as_deref() != Some(UNREAD) {
+            if message.verb != Some(MessageVerb::Acquire) || message.reply.as_deref() != Some(UNREAD) {
                 continue;
             }
             let tenant = match message.to {
@@ -79,13 +79,13 @@ impl Director {
     }
 
     /// Notes if the latest reading has taken the lock from a holder that has not released it.
-    pub(super) fn note_lost_lock(&mut self, before: &Store) {
+    pub(super) fn note_lost_lock(&mut self, before: &StoreSnapshot) {
         let scenery = &self.film.scenery;
         let lives_in_session =
             scenery.store == StoreKind::Holder && !scenery.has_lease && scenery.stores == [Endpoint::Postgres];
         let Some(holder) = before.holder().and_then(|holder| self.now.replica(&holder.replica)) else { return };
-        let is_stuck_release = |message: &Message| {
-            message.replica == holder.name && message.verb == Some(Verb::Release) && message.reply.is_none()
+        let is_stuck_release = |message: &WireMessage| {
+            message.replica == holder.name && message.verb == Some(MessageVerb::Release) && message.reply.is_none()
         };
         let has_released = holder.port == Some(Anchor::Release) && !self.wires.stuck().iter().any(is_stuck_release);
         if !holder.has_grant || has_released || self.now.store.is_held_by(&holder.name) {

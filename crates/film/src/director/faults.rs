@@ -6,34 +6,39 @@ use domain::action::{Action, NodeAction};
 use domain::event::{Fault, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 
-use super::{Director, Stride};
-use crate::{Cast, Change, EntryKind, Fate, Health, Message, Node};
+use super::{FilmBuilder, StepScope};
+use crate::{FrameChange, Health, JournalEntryKind, KeepReason, NodeSnapshot, WireMessage, WorkloadKind};
 
-impl Director {
+impl FilmBuilder {
     pub(super) fn begin_fault(&mut self, fault: &Fault) {
         self.now.faults.push(fault.clone());
         let change = match fault {
             Fault::Pause { process: ProcessName::Replica(name) } => {
                 self.replica(name).health = Health::Paused { since_ms: self.now.time_ms };
-                self.note_interruption(name, EntryKind::Pause, "paused here");
-                Change::Paused
+                self.note_interruption(name, JournalEntryKind::Pause, "paused here");
+                FrameChange::Paused
             }
             // A deployment sends SIGTERM, and the process reports by itself that it has ended.
-            Fault::Restart { process: ProcessName::Replica(name) } if self.film.scenery.cast == Cast::Application => {
-                self.note_interruption(name, EntryKind::Line, "asked to shut down");
-                Change::Drains
+            Fault::Restart { process: ProcessName::Replica(name) }
+                if self.film.scenery.cast == WorkloadKind::Application =>
+            {
+                self.note_interruption(name, JournalEntryKind::Line, "asked to shut down");
+                FrameChange::Drains
             }
             Fault::Kill { process } | Fault::Restart { process } => match process {
                 ProcessName::Replica(name) => {
-                    self.note_interruption(name, EntryKind::Crash, "crashed here");
+                    self.note_interruption(name, JournalEntryKind::Crash, "crashed here");
                     self.stop(name, Health::Crashed);
-                    Change::Crashed
+                    FrameChange::Crashed
                 }
                 ProcessName::Store(store) => {
                     if let Some(node) = self.node(*store) {
-                        *node = Node { forgot: node.tenant.take().map(|tenant| tenant.replica), ..Node::default() };
+                        *node = NodeSnapshot {
+                            forgot: node.tenant.take().map(|tenant| tenant.replica),
+                            ..NodeSnapshot::default()
+                        };
                     }
-                    Change::StoreDown(*store)
+                    FrameChange::StoreDown(*store)
                 }
             },
             Fault::Pause { process: ProcessName::Store(_) }
@@ -45,7 +50,7 @@ impl Director {
             | Fault::NodeClock { .. }
             | Fault::Failover { .. }
             | Fault::ErrorReply { .. }
-            | Fault::Terminate { .. } => Change::FaultBegins,
+            | Fault::Terminate { .. } => FrameChange::FaultBegins,
         };
         self.show_fault(change, fault, None);
     }
@@ -66,44 +71,49 @@ impl Director {
             | Fault::Kill { process: ProcessName::Replica(_) }
             | Fault::Restart { process: ProcessName::Replica(_) } => return,
             // The replica may notice the loss before the link reports it.
-            Fault::LoseReply { .. } if matches!(self.last().change, Change::TimedOut(_)) => return self.complete(),
+            Fault::LoseReply { .. } if matches!(self.last().change, FrameChange::TimedOut(_)) => {
+                return self.complete();
+            }
             // These have no duration.
             Fault::NodeClock { .. } | Fault::Terminate { .. } | Fault::ErrorReply { .. } => return,
             Fault::Pause { process: ProcessName::Store(store) } if self.now.is_down(*store) => return,
             Fault::Kill { process: ProcessName::Store(store) }
-            | Fault::Restart { process: ProcessName::Store(store) } => Change::StoreBack(*store),
+            | Fault::Restart { process: ProcessName::Store(store) } => FrameChange::StoreBack(*store),
             Fault::Cut { replica, endpoint } | Fault::Hold { replica, endpoint, .. } => {
                 match self.wires.let_go(replica, *endpoint, &self.now.faults) {
                     Some(message) if self.is_dropping => {
-                        self.keep(Fate::Lost, message);
-                        Change::Dropped
+                        self.keep(KeepReason::Lost, message);
+                        FrameChange::Dropped
                     }
                     Some(message) => {
                         self.note_arrival(replica);
-                        if self.film.scenery.cast == Cast::Jobs && !self.wires.is_awaited(&message) {
-                            self.keep(if message.reply.is_some() { Fate::Lost } else { Fate::Late }, message.clone());
+                        if self.film.scenery.cast == WorkloadKind::Jobs && !self.wires.is_awaited(&message) {
+                            self.keep(
+                                if message.reply.is_some() { KeepReason::Lost } else { KeepReason::Late },
+                                message.clone(),
+                            );
                         }
                         late = message.reply.is_none().then_some(message);
-                        if late.is_some() { Change::ArrivesLate } else { Change::FaultEnds }
+                        if late.is_some() { FrameChange::ArrivesLate } else { FrameChange::FaultEnds }
                     }
-                    None => Change::FaultEnds,
+                    None => FrameChange::FaultEnds,
                 }
             }
             Fault::Pause { .. }
             | Fault::Delay { .. }
             | Fault::LoseReply { .. }
             | Fault::Clock { .. }
-            | Fault::Failover { .. } => Change::FaultEnds,
+            | Fault::Failover { .. } => FrameChange::FaultEnds,
         };
         self.show_fault(change, fault, late);
     }
 
     /// The faults that one step puts on several links share a frame.
-    fn show_fault(&mut self, change: Change, fault: &Fault, message: Option<Message>) {
+    fn show_fault(&mut self, change: FrameChange, fault: &Fault, message: Option<WireMessage>) {
         // A standby's link has its primary in the place of a replica.
         let who = fault.replica().filter(|name| self.now.replica(name).is_some());
         if let Some(blow) = self.single_hold(change, fault) {
-            return self.begin_frame(Change::Struck(blow), who, message);
+            return self.begin_frame(FrameChange::Struck(blow), who, message);
         }
         let last = self.last();
         let is_alike = last.news.first().is_some_and(|other| discriminant(other) == discriminant(fault));
@@ -122,24 +132,24 @@ impl Director {
         let since_ms = self.now.time_ms;
         let replica = self.replica(name);
         let change = match (state, replica.health) {
-            (ProcessState::Started, _) if is_new => Change::Joined,
+            (ProcessState::Started, _) if is_new => FrameChange::Joined,
             // The fault has the frame.
             (ProcessState::Stopped, Health::Up) => return replica.health = Health::Paused { since_ms },
             (ProcessState::Continued, Health::Paused { since_ms: began_ms }) => {
                 replica.paused_ms = Some(since_ms.saturating_sub(began_ms));
                 replica.health = Health::Up;
-                Change::Resumed
+                FrameChange::Resumed
             }
             (ProcessState::Started, Health::Crashed | Health::Exited) => {
                 replica.clear();
                 replica.health = Health::Up;
                 replica.restarted_ms = Some(since_ms);
                 self.shown.remove(name);
-                Change::Restarted
+                FrameChange::Restarted
             }
             (ProcessState::Gone, Health::Up | Health::Paused { .. }) => {
                 self.stop(name, Health::Exited);
-                Change::Exited
+                FrameChange::Exited
             }
             _ => return,
         };
@@ -149,34 +159,36 @@ impl Director {
     /// Shows the steps that disturb a run without being logged as a fault.
     pub(super) fn begin_step(&mut self, action: &Action, at_us: u64) {
         // A night has read the key by now, so the frame can show what the script has really done to it.
-        if self.has_scripts && matches!(self.last().change, Change::Replied(..)) {
+        if self.has_scripts && matches!(self.last().change, FrameChange::Replied(..)) {
             self.complete();
         }
         self.step_seq = self.now.seq;
         self.stride = match action.as_step() {
-            Some(([_], None)) => Stride::Single,
-            Some((_, None)) => Stride::Round,
-            _ => Stride::Other,
+            Some(([_], None)) => StepScope::Single,
+            Some((_, None)) => StepScope::Round,
+            _ => StepScope::Other,
         };
-        if self.is_in_lockstep || self.stride != Stride::Other || matches!(action, Action::Fire(_)) {
+        if self.is_in_lockstep || self.stride != StepScope::Other || matches!(action, Action::Fire(_)) {
             self.breaks.insert(self.film.frames.len(), self.stride);
         }
         self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
         match action {
             Action::Elapse { ms } if self.film.clock.skips_within(at_us..=at_us) => {
                 self.now.skipped_ms = self.now.skipped_ms.saturating_add(*ms);
-                self.begin_frame(Change::TimeSkips(*ms), None, None)
+                self.begin_frame(FrameChange::TimeSkips(*ms), None, None)
             }
-            Action::Cancel(names) => names.iter().for_each(|name| self.join_frame(Change::Cancelled, name, None)),
+            Action::Cancel(names) => names.iter().for_each(|name| self.join_frame(FrameChange::Cancelled, name, None)),
             Action::Drain(drain) => {
                 for replica in &mut self.now.replicas {
                     replica.is_draining |= drain.replica.contains(&replica.name);
                 }
-                drain.replica.iter().for_each(|name| self.join_frame(Change::Drains, name, None));
+                drain.replica.iter().for_each(|name| self.join_frame(FrameChange::Drains, name, None));
             }
-            Action::Sql(_) => self.begin_frame(Change::Outsider(Endpoint::Postgres), None, None),
-            Action::Redis { node, .. } => self.begin_frame(Change::Outsider(*node), None, None),
-            Action::Node(NodeAction::ScriptFlush(node)) => self.begin_frame(Change::ScriptsLost(*node), None, None),
+            Action::Sql(_) => self.begin_frame(FrameChange::Outsider(Endpoint::Postgres), None, None),
+            Action::Redis { node, .. } => self.begin_frame(FrameChange::Outsider(*node), None, None),
+            Action::Node(NodeAction::ScriptFlush(node)) => {
+                self.begin_frame(FrameChange::ScriptsLost(*node), None, None)
+            }
             Action::Call(call) => self.next_call = Some(call.clone()),
             _ => {}
         }
@@ -192,7 +204,7 @@ impl Director {
     }
 
     /// The node of a quorum lock, or `None` if the lock has a single store.
-    fn node(&mut self, store: Endpoint) -> Option<&mut Node> {
+    fn node(&mut self, store: Endpoint) -> Option<&mut NodeSnapshot> {
         let Endpoint::Redis(number) = store else { return None };
         self.now.store.nodes.get_mut(usize::from(number).checked_sub(1)?)
     }

@@ -6,16 +6,19 @@ use domain::ids::{CommandId, Endpoint};
 use domain::strategy::own::protocol;
 use domain::strategy::your_lock::Script;
 
-use super::Director;
-use crate::ScriptCall;
+use super::FilmBuilder;
+use crate::LearnerScriptCall;
 use crate::replicas::bank_reply;
-use crate::{AMOUNT, Answer, Cast, Change, Fate, Message, Payment, Refusal, StoreKind, Verb, euros, pills};
+use crate::{
+    AMOUNT, BankRefusal, FrameChange, KeepReason, MessageAnswer, MessageVerb, PaymentSnapshot, StoreKind, WireMessage,
+    WorkloadKind, euros, pills,
+};
 
-const RENEW: Verb = Verb::Upkeep(CommandName::Renew);
+const RENEW: MessageVerb = MessageVerb::Upkeep(CommandName::Renew);
 
-impl Director {
+impl FilmBuilder {
     pub(super) fn send(&mut self, name: &str, command: &StoreCommand) {
-        let Some(verb) = command.name.known().and_then(Verb::of) else { return };
+        let Some(verb) = command.name.known().and_then(MessageVerb::of) else { return };
         let mut text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
         let mut statement = pills::statement(&command.text, &command.params);
         if self.has_scripts
@@ -23,28 +26,31 @@ impl Director {
         {
             text = pills::script_call(&command.params);
             statement.clone_from(&command.text);
-            self.replica(name).script =
-                Some(ScriptCall { name: script.placeholder().to_owned(), text: command.text.clone(), reply: None });
+            self.replica(name).script = Some(LearnerScriptCall {
+                name: script.placeholder().to_owned(),
+                text: command.text.clone(),
+                reply: None,
+            });
         }
         // A quorum lock repeats its release on the nodes that have not answered.
-        let is_repeat =
-            self.has_heard(name, |heard, reply| heard == verb && (reply.to == command.to || verb == Verb::Release));
+        let is_repeat = self
+            .has_heard(name, |heard, reply| heard == verb && (reply.to == command.to || verb == MessageVerb::Release));
         let was_stuck = self.wires.is_stuck(name, command.to);
         let key = (name.to_owned(), Some(command.command));
-        let message = Message { statement, ..Message::request(name, command.to, text) };
+        let message = WireMessage { statement, ..WireMessage::request(name, command.to, text) };
         let travelling = self.wires.send(key, verb, message, &self.now.faults);
         let is_shown = match verb {
-            Verb::Upkeep(_) => travelling.is_none() && !was_stuck,
+            MessageVerb::Upkeep(_) => travelling.is_none() && !was_stuck,
             _ => !is_repeat,
         };
         if is_shown {
-            self.join_frame(Change::Sent(verb), name, travelling);
+            self.join_frame(FrameChange::Sent(verb), name, travelling);
         }
     }
 
     pub(super) fn answer(&mut self, name: &str, id: CommandId, reply: &Reply) {
         if matches!(reply, Reply::Adapter { line, .. } if protocol::Loss::parse(line).is_some()) {
-            return self.begin_frame(Change::ReportsLoss, Some(name), None);
+            return self.begin_frame(FrameChange::ReportsLoss, Some(name), None);
         }
         let Some((verb, command)) = self.wires.answer(&(name.to_owned(), Some(id))) else { return };
         let (text, answer) = pills::reply_to(verb, &command.command, reply).unzip();
@@ -56,18 +62,18 @@ impl Director {
             script.reply.clone_from(&text);
         }
         // A quorum lock also releases and renews on nodes that are down.
-        let is_unheard = matches!(answer, None | Some(Answer::Error));
-        if matches!(verb, Verb::Release | RENEW) && is_unheard && !self.now.store.nodes.is_empty() {
+        let is_unheard = matches!(answer, None | Some(MessageAnswer::Error));
+        if matches!(verb, MessageVerb::Release | RENEW) && is_unheard && !self.now.store.nodes.is_empty() {
             return;
         }
-        let message = Message { reply: text, ..command };
+        let message = WireMessage { reply: text, ..command };
         if let Some(answer) = answer {
             self.keep_if_decisive(verb, answer, &message);
         }
-        if verb == Verb::Release && answer == Some(Answer::Yes) {
+        if verb == MessageVerb::Release && answer == Some(MessageAnswer::Yes) {
             self.note_release(name);
         }
-        if verb == RENEW && answer == Some(Answer::Yes) && self.replica(name).is_running {
+        if verb == RENEW && answer == Some(MessageAnswer::Yes) && self.replica(name).is_running {
             return self.renew(name, message);
         }
         // A night gives a waiting replica only a few tries, and a wrong script may change the key in any of them.
@@ -79,16 +85,16 @@ impl Director {
         }
         self.heard.entry(name.to_owned()).or_default().push((verb, message.clone()));
         match answer {
-            None => self.join_frame(Change::TimedOut(verb), name, None),
+            None => self.join_frame(FrameChange::TimedOut(verb), name, None),
             // A claim's first look may only insert the row. The look that follows counts as its repeat.
-            Some(Answer::No) if verb == Verb::Look && self.film.scenery.store == StoreKind::Claim => {}
-            Some(answer) => self.join_frame(Change::Replied(verb, answer), name, Some(message)),
+            Some(MessageAnswer::No) if verb == MessageVerb::Look && self.film.scenery.store == StoreKind::Claim => {}
+            Some(answer) => self.join_frame(FrameChange::Replied(verb, answer), name, Some(message)),
         }
     }
 
     /// Renewals with nothing between them share a frame, which shows the latest.
-    fn renew(&mut self, name: &str, message: Message) {
-        let change = Change::Replied(RENEW, Answer::Yes);
+    fn renew(&mut self, name: &str, message: WireMessage) {
+        let change = FrameChange::Replied(RENEW, MessageAnswer::Yes);
         self.now.store.was_renewed = true;
         let is_next_round = self.last().messages.iter().any(|shown| shown.to == message.to);
         if self.last().shows(change, name) && is_next_round {
@@ -97,7 +103,7 @@ impl Director {
         self.join_frame(change, name, Some(message));
     }
 
-    fn has_heard(&self, name: &str, is: impl Fn(Verb, &Message) -> bool) -> bool {
+    fn has_heard(&self, name: &str, is: impl Fn(MessageVerb, &WireMessage) -> bool) -> bool {
         self.heard.get(name).is_some_and(|heard| heard.iter().any(|(verb, reply)| is(*verb, reply)))
     }
 
@@ -106,26 +112,26 @@ impl Director {
         let scenery = &self.film.scenery;
         let amount = euros(AMOUNT);
         let command = match fencing_token {
-            _ if scenery.cast == Cast::Application => "pay".to_owned(),
+            _ if scenery.cast == WorkloadKind::Application => "pay".to_owned(),
             Some(token) if scenery.is_fenced() => format!("pay {amount}\nfencing token {token}"),
             _ if scenery.guards.contains(&Guard::UniqueSlot) => {
                 format!("pay {amount}\nidempotency key {}", self.now.tick_name(tick))
             }
             _ => format!("pay {amount}"),
         };
-        let message = Message::request(name, Endpoint::Bank, command);
-        let travelling = self.wires.send((name.to_owned(), None), Verb::Pay, message, &self.now.faults);
-        self.begin_frame(Change::Sent(Verb::Pay), Some(name), travelling);
+        let message = WireMessage::request(name, Endpoint::Bank, command);
+        let travelling = self.wires.send((name.to_owned(), None), MessageVerb::Pay, message, &self.now.faults);
+        self.begin_frame(FrameChange::Sent(MessageVerb::Pay), Some(name), travelling);
     }
 
     pub(super) fn settle(&mut self, event: &Event) {
         let Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth } = &event.kind else { return };
         let nth = match answer {
             EffectAnswer::Accepted => Ok(*nth),
-            EffectAnswer::Rejected(Guard::UniqueSlot) => Err(Refusal::Repeat),
-            EffectAnswer::Rejected(Guard::MaxSeen) => Err(Refusal::OlderToken),
-            EffectAnswer::Rejected(Guard::CurrentEpoch) => Err(Refusal::NotCurrent),
-            EffectAnswer::GuardUnreachable(_) => Err(Refusal::CannotCheck),
+            EffectAnswer::Rejected(Guard::UniqueSlot) => Err(BankRefusal::Repeat),
+            EffectAnswer::Rejected(Guard::MaxSeen) => Err(BankRefusal::OlderToken),
+            EffectAnswer::Rejected(Guard::CurrentEpoch) => Err(BankRefusal::NotCurrent),
+            EffectAnswer::GuardUnreachable(_) => Err(BankRefusal::CannotCheck),
             EffectAnswer::Unknown => return,
         };
         let highest = self.highest_tokens.entry(lock.clone()).or_default();
@@ -134,7 +140,7 @@ impl Director {
         let Some(tick) = self.tick_of(slot) else { return };
         let name = &attempt.replica;
         let time_ms = self.now.time_ms;
-        self.now.bank.payments.push(Payment {
+        self.now.bank.payments.push(PaymentSnapshot {
             seq: event.seq,
             time_ms,
             replica: name.clone(),
@@ -145,17 +151,18 @@ impl Director {
         self.note_payment(name, answer);
         let reply = bank_reply(answer);
         if self.wires.holds_reply(&(name.clone(), None), reply, &self.now.faults).is_some() {
-            return self.begin_frame(Change::ReplyStuck(Verb::Pay), Some(name), None);
+            return self.begin_frame(FrameChange::ReplyStuck(MessageVerb::Pay), Some(name), None);
         }
         let message =
-            Message { reply: Some(reply.to_owned()), ..Message::request(name, Endpoint::Bank, String::new()) };
+            WireMessage { reply: Some(reply.to_owned()), ..WireMessage::request(name, Endpoint::Bank, String::new()) };
         let is_lost = self.will_lose_reply(name, Endpoint::Bank) || self.wires.is_lost(&(name.clone(), None));
         if is_lost {
             self.wires.lose_reply(name, Endpoint::Bank);
-            self.keep(Fate::Lost, message.clone());
+            self.keep(KeepReason::Lost, message.clone());
         }
         let message = (self.replica(name).is_alive() && !is_lost).then_some(message);
-        let answer = if matches!(nth, Ok(_) | Err(Refusal::Repeat)) { Answer::Yes } else { Answer::No };
-        self.begin_frame(Change::Replied(Verb::Pay, answer), Some(name), message);
+        let answer =
+            if matches!(nth, Ok(_) | Err(BankRefusal::Repeat)) { MessageAnswer::Yes } else { MessageAnswer::No };
+        self.begin_frame(FrameChange::Replied(MessageVerb::Pay, answer), Some(name), message);
     }
 }

@@ -29,22 +29,22 @@ use domain::machine::Outcome;
 use domain::outcome::{Summary, TickOutcome, TickResult};
 use domain::strategy::Commands;
 
-use crate::clock::{self, Clock, OPENING_MS};
-use crate::excerpt::{Excerpt, covers};
-use crate::fleet::Stride;
+use crate::clock::{self, OPENING_MS, StageClock};
+use crate::excerpt::{LogExcerpt, covers};
+use crate::fleet::StepScope;
 use crate::focus::slot_of;
 use crate::order::{MAX_LAG_US, in_order};
-use crate::store::{Shift, StoreReader};
-use crate::wires::Wires;
+use crate::store::{StoreChange, StoreReader};
+use crate::wires::InFlightMessages;
 use crate::{
-    Cast, Change, FLEET, Film, Focus, Frame, Health, Message, Node, Replica, Scenery, StoreKind, Tail, Tally, Verb,
-    caption, fleet, timeline,
+    FLEET, Film, Focus, Frame, FrameChange, Health, MessageVerb, NodeSnapshot, ReplicaSnapshot, StageConfig, StoreKind,
+    Tail, Tally, WireMessage, WorkloadKind, caption, fleet, timeline,
 };
 
 /// A lease that runs out after this long without a change gets a frame halfway, in which it counts down.
 const LONG_WAIT_MS: i64 = 1000;
 
-pub(crate) struct Director {
+pub(crate) struct FilmBuilder {
     film: Film,
     short_commands: Commands,
     /// Whether the replicas send a learner's scripts.
@@ -69,23 +69,23 @@ pub(crate) struct Director {
     highest_tokens: BTreeMap<LockName, Option<u64>>,
     /// The event with which the latest step began.
     step_seq: u64,
-    stride: Stride,
+    stride: StepScope,
     is_in_lockstep: bool,
     /// The indices of the frames that must not be joined with earlier ones, each with the step that began there.
-    breaks: BTreeMap<usize, Stride>,
+    breaks: BTreeMap<usize, StepScope>,
     /// Whether that step heals links without delivering what they held back.
     is_dropping: bool,
     /// The replies that a waiting replica has heard. A retry gets a frame only if its reply is new.
-    heard: BTreeMap<String, Vec<(Verb, Message)>>,
+    heard: BTreeMap<String, Vec<(MessageVerb, WireMessage)>>,
     /// The fault of an application's run.
     trial: Option<Trial>,
-    wires: Wires,
+    wires: InFlightMessages,
     reader: StoreReader,
 }
 
-impl Director {
-    pub fn direct(excerpt: Excerpt, focus: Focus, clock: Clock, results: &[TickResult]) -> Film {
-        let mut director = Director::new(&excerpt, focus, clock);
+impl FilmBuilder {
+    pub fn direct(excerpt: LogExcerpt, focus: Focus, clock: StageClock, results: &[TickResult]) -> Film {
+        let mut director = FilmBuilder::new(&excerpt, focus, clock);
         for event in excerpt.lead_in.iter().chain(&excerpt.events) {
             director.reader.note_tokens(event);
         }
@@ -101,15 +101,19 @@ impl Director {
         Film { timeline: timeline::read(&excerpt, &events, &film.clock, &film.frames, results), ..film }
     }
 
-    fn new(excerpt: &Excerpt, focus: Focus, clock: Clock) -> Director {
+    fn new(excerpt: &LogExcerpt, focus: Focus, clock: StageClock) -> FilmBuilder {
         let setup = &excerpt.setup;
-        let scenery = Scenery::of_job(setup, focus.job(), excerpt.cast());
-        let replicas = setup.replicas.iter().map(|name| Replica { name: name.clone(), ..Replica::default() }).collect();
+        let scenery = StageConfig::of_job(setup, focus.job(), excerpt.cast());
+        let replicas = setup
+            .replicas
+            .iter()
+            .map(|name| ReplicaSnapshot { name: name.clone(), ..ReplicaSnapshot::default() })
+            .collect();
         let mut now = Frame { replicas, ..Frame::default() };
         if let StoreKind::Nodes(nodes) = scenery.store {
-            now.store.nodes = vec![Node::default(); usize::from(nodes)];
+            now.store.nodes = vec![NodeSnapshot::default(); usize::from(nodes)];
         }
-        Director {
+        FilmBuilder {
             film: Film {
                 scenery,
                 frames: vec![now.clone()],
@@ -133,13 +137,13 @@ impl Director {
             default_lock: setup.catalog().into_iter().next().map(|job| job.name).unwrap_or_default(),
             highest_tokens: BTreeMap::new(),
             step_seq: 0,
-            stride: Stride::Other,
+            stride: StepScope::Other,
             is_in_lockstep: setup.is_in_lockstep(),
             breaks: BTreeMap::new(),
             is_dropping: false,
             heard: BTreeMap::new(),
             trial: None,
-            wires: Wires::default(),
+            wires: InFlightMessages::default(),
             reader: StoreReader::default(),
         }
     }
@@ -154,8 +158,8 @@ impl Director {
         self.now.skipped_ms = 0;
         let clock = &self.film.clock;
         let (change, time_ms) = match clock.is_scripted && !is_sequel {
-            true => (Change::Opening, clock.origin_ms.saturating_sub(OPENING_MS)),
-            false => (Change::Waiting, clock.origin_ms),
+            true => (FrameChange::Opening, clock.origin_ms.saturating_sub(OPENING_MS)),
+            false => (FrameChange::Waiting, clock.origin_ms),
         };
         self.film.frames[0] =
             Frame { seq: 0, time_ms, change, messages: self.wires.stuck().to_vec(), ..self.now.clone() };
@@ -184,17 +188,17 @@ impl Director {
                 self.next_call.take().iter().for_each(|call| self.call(call));
             }
             Kind::Ended { .. } => self.film.is_over = true,
-            Kind::Set { .. } if !self.now.ticks.is_empty() => self.begin_frame(Change::SetupChanged, None, None),
+            Kind::Set { .. } if !self.now.ticks.is_empty() => self.begin_frame(FrameChange::SetupChanged, None, None),
             Kind::FaultBegan { what, .. } => self.begin_fault(what),
             Kind::FaultEnded { what, .. } => self.end_fault(what),
             Kind::Process { process: ProcessName::Replica(name), state, .. } => {
                 self.processes.apply(event);
                 self.change_process(name, *state);
             }
-            Kind::AdapterFailed { name, .. } => self.begin_frame(Change::AdapterFailed, Some(name), None),
+            Kind::AdapterFailed { name, .. } => self.begin_frame(FrameChange::AdapterFailed, Some(name), None),
             Kind::StoreSays { .. } | Kind::Key { .. } | Kind::Row { .. } => self.read_store(event),
             Kind::EffectSettled { .. } => self.settle(event),
-            _ if self.film.scenery.cast == Cast::Jobs => self.follow_attempt(event),
+            _ if self.film.scenery.cast == WorkloadKind::Jobs => self.follow_attempt(event),
             _ => self.follow_program(event),
         }
     }
@@ -204,9 +208,9 @@ impl Director {
         let results: Vec<&TickResult> = results.iter().filter(is_own).collect();
         let is_decided = !results.is_empty() && results.iter().all(|result| result.is_over);
         let is_unpaid = is_decided && results.iter().all(|result| result.payments.is_empty());
-        let is_application = self.film.scenery.cast == Cast::Application;
+        let is_application = self.film.scenery.cast == WorkloadKind::Application;
         if is_unpaid && (is_application || self.last().ticks != self.now.ticks) {
-            self.begin_frame(Change::GoesBy, None, None);
+            self.begin_frame(FrameChange::GoesBy, None, None);
         } else if let ([_, .., last], false) = (self.film.frames.as_mut_slice(), is_application) {
             // Show where the replicas wait. A change in the store still waits for its reply, unless none will come.
             last.replicas.clone_from(&self.now.replicas);
@@ -222,7 +226,7 @@ impl Director {
         if let Some(last) = frames.last_mut().filter(|_| is_decided && !is_unpaid) {
             last.bank.unpaid = unpaid;
         }
-        if scenery.cast == Cast::Jobs && self.now.replicas.len() >= FLEET {
+        if scenery.cast == WorkloadKind::Jobs && self.now.replicas.len() >= FLEET {
             *frames = fleet::gather(scenery, std::mem::take(frames), &self.breaks);
         }
         if let [opening, first, ..] = frames.as_mut_slice() {
@@ -287,36 +291,36 @@ impl Director {
         let is_recent = self.is_last_recent();
         let explains_it = matches!(
             self.last().change,
-            Change::Replied(..)
-                | Change::ReplyStuck(_)
-                | Change::TimedOut(_)
-                | Change::ArrivesLate
-                | Change::StoreChanged
-                | Change::StoreDown(_)
-                | Change::StoreBack(_)
-                | Change::FaultEnds
-                | Change::Traffic
-                | Change::TrafficStuck
-                | Change::Returns(..)
+            FrameChange::Replied(..)
+                | FrameChange::ReplyStuck(_)
+                | FrameChange::TimedOut(_)
+                | FrameChange::ArrivesLate
+                | FrameChange::StoreChanged
+                | FrameChange::StoreDown(_)
+                | FrameChange::StoreBack(_)
+                | FrameChange::FaultEnds
+                | FrameChange::Traffic
+                | FrameChange::TrafficStuck
+                | FrameChange::Returns(..)
         );
         let is_reply_due =
             self.wires.is_reply_due() || self.requests.keys().any(|(name, to, ..)| !self.wires.is_stuck(name, *to));
         // However late the reading is, nothing but the restart has happened to the lock.
-        let is_lost_in_restart = matches!(self.last().change, Change::StoreBack(_))
+        let is_lost_in_restart = matches!(self.last().change, FrameChange::StoreBack(_))
             && before.holder().is_some()
             && self.now.store.holder().is_none();
         match shift {
-            Shift::LockExpired => {
+            StoreChange::LockExpired => {
                 self.let_time_pass();
                 let owner = before.tenant.map(|tenant| tenant.replica);
-                self.begin_frame(Change::Expired, owner.as_deref(), None);
+                self.begin_frame(FrameChange::Expired, owner.as_deref(), None);
             }
-            Shift::KeyExpired if self.last().change == Change::Expired => self.complete(),
-            Shift::Renewed if is_recent && explains_it && !is_reply_due => self.complete(),
-            Shift::KeyExpired | Shift::Renewed => {}
-            Shift::Other if is_reply_due => {}
-            Shift::Other if is_lost_in_restart || (is_recent && explains_it) => self.complete(),
-            Shift::Other => self.begin_frame(Change::StoreChanged, None, None),
+            StoreChange::KeyExpired if self.last().change == FrameChange::Expired => self.complete(),
+            StoreChange::Renewed if is_recent && explains_it && !is_reply_due => self.complete(),
+            StoreChange::KeyExpired | StoreChange::Renewed => {}
+            StoreChange::Other if is_reply_due => {}
+            StoreChange::Other if is_lost_in_restart || (is_recent && explains_it) => self.complete(),
+            StoreChange::Other => self.begin_frame(FrameChange::StoreChanged, None, None),
         }
     }
 
@@ -328,7 +332,7 @@ impl Director {
         if !is_lease_over(last) && self.now.time_ms.saturating_sub(last.time_ms) > LONG_WAIT_MS {
             self.film.frames.push(Frame {
                 time_ms: last.time_ms.midpoint(self.now.time_ms),
-                change: Change::TimePasses,
+                change: FrameChange::TimePasses,
                 who: vec![holder.name.clone()],
                 messages: self.wires.stuck().to_vec(),
                 news: Vec::new(),
@@ -346,15 +350,15 @@ impl Director {
     }
 
     /// Adds the current picture as a new frame, with `message` on its way.
-    fn begin_frame(&mut self, change: Change, who: Option<&str>, message: Option<Message>) {
+    fn begin_frame(&mut self, change: FrameChange, who: Option<&str>, message: Option<WireMessage>) {
         if !self.is_rolling {
             return;
         }
         // The replica of the last frame has run on to its next gate since. That belongs to its own frame.
         if let Some(last) = self.film.frames.last_mut()
             && let [subject] = last.who.as_slice()
-            && last.change != Change::Due
-            && self.film.scenery.cast == Cast::Jobs
+            && last.change != FrameChange::Due
+            && self.film.scenery.cast == WorkloadKind::Jobs
             && who.is_some_and(|who| who != subject)
             && let Some(index) = last.replicas.iter().position(|replica| replica.name == *subject)
         {
@@ -367,19 +371,21 @@ impl Director {
 
     /// Like `begin_frame`, but joins the last frame if that shows the same change a moment earlier. This way, two
     /// replicas get a tick together, and a command goes to five nodes at once.
-    fn join_frame(&mut self, change: Change, who: &str, message: Option<Message>) {
+    fn join_frame(&mut self, change: FrameChange, who: &str, message: Option<WireMessage>) {
         let is_recent = self.now.time_ms.saturating_sub(self.last().time_ms) <= 100;
         let is_same = match (self.last().change, change) {
-            (Change::Replied(before, _), Change::Replied(verb, _)) => before == verb && self.last().who == [who],
+            (FrameChange::Replied(before, _), FrameChange::Replied(verb, _)) => {
+                before == verb && self.last().who == [who]
+            }
             (before, change) => before == change,
         };
-        if !is_same || !is_recent || (change != Change::Due && !self.is_same_move()) {
+        if !is_same || !is_recent || (change != FrameChange::Due && !self.is_same_move()) {
             return self.begin_frame(change, Some(who), message);
         }
         self.complete();
         let Some(last) = self.film.frames.last_mut() else { return };
-        if let (Change::Replied(_, before), Change::Replied(verb, answer)) = (last.change, change) {
-            last.change = Change::Replied(verb, answer.max(before));
+        if let (FrameChange::Replied(_, before), FrameChange::Replied(verb, answer)) = (last.change, change) {
+            last.change = FrameChange::Replied(verb, answer.max(before));
         }
         if !last.who.iter().any(|other| other == who) {
             last.who.push(who.to_owned());
@@ -406,9 +412,9 @@ impl Director {
         };
     }
 
-    fn replica(&mut self, name: &str) -> &mut Replica {
+    fn replica(&mut self, name: &str) -> &mut ReplicaSnapshot {
         let index = self.now.replicas.iter().position(|replica| replica.name == name).unwrap_or_else(|| {
-            self.now.replicas.push(Replica { name: name.to_owned(), ..Replica::default() });
+            self.now.replicas.push(ReplicaSnapshot { name: name.to_owned(), ..ReplicaSnapshot::default() });
             self.now.replicas.len() - 1
         });
         &mut self.now.replicas[index]
@@ -423,14 +429,16 @@ fn is_lease_over(frame: &Frame) -> bool {
 fn expire_with_skips(frames: &mut [Frame]) {
     for index in 1..frames.len() {
         let skip = &frames[index - 1];
-        if matches!(skip.change, Change::TimeSkips(_)) && is_lease_over(skip) && frames[index].change == Change::Expired
+        if matches!(skip.change, FrameChange::TimeSkips(_))
+            && is_lease_over(skip)
+            && frames[index].change == FrameChange::Expired
         {
             frames[index - 1].store = frames[index].store.clone();
         }
     }
 }
 
-fn extras(excerpt: &Excerpt) -> BTreeSet<AttemptId> {
+fn extras(excerpt: &LogExcerpt) -> BTreeSet<AttemptId> {
     let replicas: BTreeSet<&String> =
         excerpt.events.iter().filter_map(|event| Some(&event.kind.attempt()?.replica)).collect();
     let turned_away = excerpt.events.iter().filter_map(|event| match &event.kind {

@@ -7,11 +7,11 @@ use domain::ids::{AttemptId, Endpoint};
 use domain::machine::TaskState;
 use domain::strategy::own::protocol::Loss;
 
-use super::Director;
+use super::FilmBuilder;
 use crate::pills::{self, span};
 use crate::replicas::bank_reply;
 use crate::wires::blocks;
-use crate::{Answer, Cast, Change, Entry, EntryKind, Message, Verb};
+use crate::{FrameChange, JournalEntry, JournalEntryKind, MessageAnswer, MessageVerb, WireMessage, WorkloadKind};
 
 /// How many entries each of the three lists on an application's card has room for.
 const APPLICATION_ROOM: usize = 3;
@@ -20,7 +20,7 @@ const CALLS_ROOM: usize = 9;
 /// Identifies a request by its replica, store, connection and number.
 pub(super) type RequestId = (String, Endpoint, u64, u64);
 
-impl Director {
+impl FilmBuilder {
     pub(super) fn follow_program(&mut self, event: &Event) {
         let name = event.replica().unwrap_or_default();
         match (&event.kind, &event.source) {
@@ -33,7 +33,7 @@ impl Director {
                 }
             }
             (Kind::Application { note: Note::Output { text } }, Source::Replica { .. }) => {
-                let entry = self.entry(EntryKind::Line, pills::clipped(text, pills::ENTRY_CHARS));
+                let entry = self.entry(JournalEntryKind::Line, pills::clipped(text, pills::ENTRY_CHARS));
                 self.replica(name).journal.output.push(entry, APPLICATION_ROOM);
             }
             (Kind::Application { note }, _) => self.follow_note(note),
@@ -46,7 +46,7 @@ impl Director {
                 command.known().into_iter().for_each(|command| self.end_call(name, command, reply));
             }
             (Kind::SlotFired { .. }, _) if self.film.first(|frame| frame.ticks == self.now.ticks).is_none() => {
-                self.begin_frame(Change::Due, None, None);
+                self.begin_frame(FrameChange::Due, None, None);
             }
             (kind, _) => kind.attempt().into_iter().for_each(|attempt| self.follow_job(attempt, kind)),
         }
@@ -54,10 +54,10 @@ impl Director {
 
     fn report_loss(&mut self, name: &str, lock: Option<String>) {
         if let Some(other) = lock.filter(|lock| lock != self.focus.job()) {
-            return self.note_traffic(name, EntryKind::Line, format!("reports {other} as lost"));
+            return self.note_traffic(name, JournalEntryKind::Line, format!("reports {other} as lost"));
         }
-        self.note_traffic(name, EntryKind::Line, "reports the lock as lost".into());
-        self.begin_frame(Change::ReportsLoss, Some(name), None);
+        self.note_traffic(name, JournalEntryKind::Line, "reports the lock as lost".into());
+        self.begin_frame(FrameChange::ReportsLoss, Some(name), None);
     }
 
     /// A replica of an application can run several jobs at once.
@@ -76,14 +76,14 @@ impl Director {
                 replica.is_retry = is_retry;
                 replica.path = vec![TaskState::Running];
                 self.note_job(name, format!("began tick {}", self.now.tick_name(tick)), is_retry.then_some("retry"));
-                self.begin_frame(Change::Starts, Some(name), None);
+                self.begin_frame(FrameChange::Starts, Some(name), None);
             }
             Kind::EffectSent { .. } => self.pay(name, None),
             Kind::Finished { outcome, .. } if replica.is_alive() => {
                 replica.path.extend(outcome.state());
                 match self.has_just_heard(name) {
                     true => self.complete(),
-                    false => self.begin_frame(Change::Ends, Some(name), None),
+                    false => self.begin_frame(FrameChange::Ends, Some(name), None),
                 }
             }
             _ => {}
@@ -91,24 +91,24 @@ impl Director {
     }
 
     pub(super) fn note_payment(&mut self, name: &str, answer: &domain::event::EffectAnswer) {
-        if self.film.scenery.cast == Cast::Application {
+        if self.film.scenery.cast == WorkloadKind::Application {
             self.note_job(name, "paid".into(), Some(bank_reply(answer)));
         }
     }
 
-    pub(super) fn note_interruption(&mut self, name: &str, kind: EntryKind, text: &str) {
+    pub(super) fn note_interruption(&mut self, name: &str, kind: JournalEntryKind, text: &str) {
         let entry = self.entry(kind, text.to_owned());
         match self.film.scenery.cast {
-            Cast::Jobs => {}
-            Cast::Application => self.replica(name).journal.job.push(entry, APPLICATION_ROOM),
-            Cast::Calls => self.replica(name).journal.traffic.push(entry, CALLS_ROOM),
+            WorkloadKind::Jobs => {}
+            WorkloadKind::Application => self.replica(name).journal.job.push(entry, APPLICATION_ROOM),
+            WorkloadKind::Calls => self.replica(name).journal.traffic.push(entry, CALLS_ROOM),
         }
     }
 
     /// Says for how long a message was stuck, now that the link has let go of it.
     pub(super) fn note_arrival(&mut self, name: &str) {
         let now_ms = self.now.time_ms;
-        if let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.kind == EntryKind::Stuck) {
+        if let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.kind == JournalEntryKind::Stuck) {
             entry.text = format!("stuck for {}", span(now_ms.abs_diff(entry.time_ms)));
         }
     }
@@ -130,31 +130,31 @@ impl Director {
             self.replica(replica).journal.other_lock = other_lock;
         }
         // A cancel has no answer of its own: it ends the call above it.
-        let kind = if *request == Request::Cancel { EntryKind::Line } else { EntryKind::Call };
+        let kind = if *request == Request::Cancel { JournalEntryKind::Line } else { JournalEntryKind::Call };
         self.note_traffic(replica, kind, format!("{}({arguments})", request.name()));
-        self.begin_frame(Change::Calls(request.name()), Some(replica), None);
+        self.begin_frame(FrameChange::Calls(request.name()), Some(replica), None);
     }
 
     fn end_call(&mut self, name: &str, command: CommandName, reply: &Reply) {
-        let Some(verb) = Verb::of(command) else { return };
-        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), Answer::Error));
+        let Some(verb) = MessageVerb::of(command) else { return };
+        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
         let replica = self.replica(name);
         if replica.journal.other_lock.is_none() {
-            replica.has_grant =
-                verb != Verb::Release && (answer == Answer::Yes || (answer == Answer::Error && replica.has_grant));
+            replica.has_grant = verb != MessageVerb::Release
+                && (answer == MessageAnswer::Yes || (answer == MessageAnswer::Error && replica.has_grant));
         }
-        if let Some(call) = replica.journal.traffic.latest(|entry| entry.kind == EntryKind::Call) {
+        if let Some(call) = replica.journal.traffic.latest(|entry| entry.kind == JournalEntryKind::Call) {
             call.result = Some(text);
         }
-        self.begin_frame(Change::Returns(command, answer), Some(name), None);
+        self.begin_frame(FrameChange::Returns(command, answer), Some(name), None);
     }
 
     /// A command that a call repeats while it waits is counted, and not listed again.
     fn request(&mut self, id: RequestId, text: String, is_stuck: bool) {
         let name = &id.0;
-        let may_fold = self.film.scenery.cast == Cast::Calls && !is_stuck;
+        let may_fold = self.film.scenery.cast == WorkloadKind::Calls && !is_stuck;
         let entries = self.replica(name).journal.traffic.entries.iter_mut().rev();
-        let mut of_call = entries.take_while(|entry| may_fold && entry.kind == EntryKind::Line);
+        let mut of_call = entries.take_while(|entry| may_fold && entry.kind == JournalEntryKind::Line);
         if let Some(same) = of_call.find(|entry| entry.text == text) {
             same.times += 1;
             let seq = same.seq;
@@ -162,12 +162,12 @@ impl Director {
             return;
         }
         if is_stuck {
-            self.note_traffic(name, EntryKind::Stuck, "stuck in the network".into());
+            self.note_traffic(name, JournalEntryKind::Stuck, "stuck in the network".into());
         }
-        self.note_traffic(name, EntryKind::Line, text.clone());
+        self.note_traffic(name, JournalEntryKind::Line, text.clone());
         if is_stuck {
-            self.wires.stick(Message::request(name, id.1, pills::two_lines(&text)));
-            self.join_frame(Change::TrafficStuck, name, None);
+            self.wires.stick(WireMessage::request(name, id.1, pills::two_lines(&text)));
+            self.join_frame(FrameChange::TrafficStuck, name, None);
         }
         self.requests.insert(id, self.now.seq);
     }
@@ -178,28 +178,29 @@ impl Director {
         let Some(seq) = self.requests.remove(id) else { return };
         let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.seq == seq) else { return };
         let is_news = entry.result.replace(text.clone()).is_none_or(|before| before != text);
-        let message = Message { reply: Some(text), ..Message::request(name, id.1, pills::two_lines(&entry.text)) };
+        let message =
+            WireMessage { reply: Some(text), ..WireMessage::request(name, id.1, pills::two_lines(&entry.text)) };
         if is_stuck {
-            self.note_traffic(name, EntryKind::Stuck, "the reply is stuck".into());
+            self.note_traffic(name, JournalEntryKind::Stuck, "the reply is stuck".into());
             self.wires.stick(message);
-            self.join_frame(Change::TrafficStuck, name, None);
-        } else if is_news && self.film.scenery.cast == Cast::Calls {
-            self.begin_frame(Change::Traffic, Some(name), Some(message));
+            self.join_frame(FrameChange::TrafficStuck, name, None);
+        } else if is_news && self.film.scenery.cast == WorkloadKind::Calls {
+            self.begin_frame(FrameChange::Traffic, Some(name), Some(message));
         }
     }
 
     pub(super) fn note_job(&mut self, name: &str, text: String, result: Option<&str>) {
-        let entry = Entry { result: result.map(str::to_owned), ..self.entry(EntryKind::Line, text) };
+        let entry = JournalEntry { result: result.map(str::to_owned), ..self.entry(JournalEntryKind::Line, text) };
         self.replica(name).journal.job.push(entry, APPLICATION_ROOM);
     }
 
-    fn note_traffic(&mut self, name: &str, kind: EntryKind, text: String) {
-        let room = if self.film.scenery.cast == Cast::Calls { CALLS_ROOM } else { APPLICATION_ROOM };
+    fn note_traffic(&mut self, name: &str, kind: JournalEntryKind, text: String) {
+        let room = if self.film.scenery.cast == WorkloadKind::Calls { CALLS_ROOM } else { APPLICATION_ROOM };
         let entry = self.entry(kind, text);
         self.replica(name).journal.traffic.push(entry, room);
     }
 
-    fn entry(&self, kind: EntryKind, text: String) -> Entry {
-        Entry { seq: self.now.seq, time_ms: self.now.time_ms, kind, text, result: None, times: 1 }
+    fn entry(&self, kind: JournalEntryKind, text: String) -> JournalEntry {
+        JournalEntry { seq: self.now.seq, time_ms: self.now.time_ms, kind, text, result: None, times: 1 }
     }
 }

@@ -70,7 +70,7 @@ struct Replay<'a, S: Strategy> {
     case: &'a Case,
     attempt: &'static str,
     machine: S,
-    store: &'a mut <S::Op as Op>::Store,
+    store: &'a mut <S::Op as Op>::StoreSnapshot,
     now: At,
     log: Log,
     commands: usize,
@@ -85,7 +85,7 @@ struct Replay<'a, S: Strategy> {
 }
 
 impl<'a, S: Strategy> Replay<'a, S> {
-    fn new(case: &'a Case, attempt: &'static str, store: &'a mut <S::Op as Op>::Store) -> Self {
+    fn new(case: &'a Case, attempt: &'static str, store: &'a mut <S::Op as Op>::StoreSnapshot) -> Self {
         let mut log = Log::new(json!(case.setup));
         log.due(1000, attempt, 1).task(1000, attempt, TaskState::Due);
         let token = Token(attempt.to_owned());
@@ -157,7 +157,7 @@ impl<'a, S: Strategy> Replay<'a, S> {
 
     /// The labels of the outline's arrows that the stage shows as taken.
     fn outline_arrows(&self) -> BTreeSet<&'static str> {
-        let Some(outline) = Outline::of(S::info().name).filter(|_| self.is_last_unanswered) else {
+        let Some(outline) = MachineOutline::of(S::info().name).filter(|_| self.is_last_unanswered) else {
             return BTreeSet::new();
         };
         let path = outline.path(&last(&self.log).replicas[0]);
@@ -306,6 +306,6 @@ fn a_row_that_postgres_frees_by_itself_was_not_released() {
     log.fault(30, &json!({ "fault_kind": "cut", "replica": "A", "endpoint": "postgres" }));
     let commit = log.sent(40, "A.1.1", "release", Endpoint::Postgres);
     log.answered(240, "A.1.1", commit, Reply::Unknown).store_reports(9000, LockState::Free, None);
-    let Store { path, lost_session, .. } = last(&log).store;
+    let StoreSnapshot { path, lost_session, .. } = last(&log).store;
     assert_eq!((path, lost_session), (Vec::new(), Some("A".to_owned())));
 }

@@ -10,8 +10,13 @@ fn in_turn(second: EffectAnswer) -> Log {
 
 #[test]
 fn each_visible_change_is_one_frame() {
-    let attempt =
-        [Change::Due, Change::Starts, Change::Sent(Verb::Pay), Change::Replied(Verb::Pay, Answer::Yes), Change::Ends];
+    let attempt = [
+        FrameChange::Due,
+        FrameChange::Starts,
+        FrameChange::Sent(MessageVerb::Pay),
+        FrameChange::Replied(MessageVerb::Pay, MessageAnswer::Yes),
+        FrameChange::Ends,
+    ];
     assert_eq!(changes(&in_turn(EffectAnswer::Accepted)), [attempt, attempt].concat());
 }
 
@@ -22,7 +27,10 @@ fn retries_of_a_waiting_replica_are_not_shown() {
     for ms in [200, 400, 600] {
         log.command(ms, "B.1.1", "acquire", Reply::Redis(Param::Null));
     }
-    assert_eq!(changes(&log), [Change::Sent(Verb::Acquire), Change::Replied(Verb::Acquire, Answer::No)]);
+    assert_eq!(
+        changes(&log),
+        [FrameChange::Sent(MessageVerb::Acquire), FrameChange::Replied(MessageVerb::Acquire, MessageAnswer::No)]
+    );
 }
 
 #[test]
@@ -35,9 +43,9 @@ fn a_rollback_does_not_hide_the_command_that_was_refused() {
             command.text = "a statement".to_owned();
         }
     }
-    let show = Show::of(film(&log));
+    let show = Animation::of(film(&log));
     let last = show.last_command(0, usize::MAX).and_then(|frame| frame.commands().next_back());
-    assert_eq!(last.and_then(|message| message.verb), Some(Verb::Acquire));
+    assert_eq!(last.and_then(|message| message.verb), Some(MessageVerb::Acquire));
 }
 
 #[test]
@@ -87,7 +95,7 @@ fn a_replica_gives_up_only_if_the_bank_has_not_answered() {
         if is_settled {
             log.settled(33, "A.1.1", 1, EffectAnswer::Accepted);
         }
-        assert_eq!(changes(&log).contains(&Change::GivesUp), !is_settled);
+        assert_eq!(changes(&log).contains(&FrameChange::GivesUp), !is_settled);
     }
 }
 
@@ -102,19 +110,23 @@ fn a_holder_that_is_too_late_to_start_ends_at_its_release() {
 
 #[test]
 fn runs_side_by_side_wait_for_each_other() {
-    let beat = |replica: &str, moment| Beat {
+    let beat = |replica: &str, moment| SyncPoint {
         moment,
         replica: replica.to_owned(),
         caption: String::new(),
         code: Vec::new(),
         run: None,
     };
-    let beats =
-        [beat("", Moment::Start), beat("A", Moment::Settled), beat("B", Moment::Settled), beat("", Moment::End)];
+    let beats = [
+        beat("", SyncMoment::Start),
+        beat("A", SyncMoment::Settled),
+        beat("B", SyncMoment::Settled),
+        beat("", SyncMoment::End),
+    ];
     let (whole, mut alone) = (in_turn(EffectAnswer::Accepted), under("none"));
     alone.pays(10, "A.1.1", 1, EffectAnswer::Accepted);
     let cuts = |alone: &Log| -> Vec<Vec<usize>> {
-        let show = Show::together(vec![film(&whole), film(alone)], &beats);
+        let show = Animation::together(vec![film(&whole), film(alone)], &beats);
         assert_eq!(show.reels[0].frames.len(), show.cuts.last().unwrap().frames[0] + 1, "later frames are withheld");
         show.cuts.into_iter().map(|cut| cut.frames).collect()
     };
@@ -130,8 +142,14 @@ fn runs_side_by_side_share_the_clock_that_has_come_furthest() {
         log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100, json!({ "elapse": { "ms": minutes * 60_000 } }));
         film(log.pays(200, "B.1.1", 1, EffectAnswer::Accepted).ended(300))
     };
-    let end = Beat { moment: Moment::End, replica: String::new(), caption: String::new(), code: Vec::new(), run: None };
-    assert_eq!(Show::together([10, 13, 10].map(skipping).into(), &[end]).latest_reel(0), Some(1));
+    let end = SyncPoint {
+        moment: SyncMoment::End,
+        replica: String::new(),
+        caption: String::new(),
+        code: Vec::new(),
+        run: None,
+    };
+    assert_eq!(Animation::together([10, 13, 10].map(skipping).into(), &[end]).latest_reel(0), Some(1));
 }
 
 #[test]
@@ -141,17 +159,25 @@ fn time_passes_for_a_lock_that_does_not_expire_beside_one_that_does() {
         log.holds(10, "A.1.1", 1).strike(50, "pause", "A").step(100, json!({ "elapse": { "ms": 600_000 } }));
         film(log.store_reports(110, state, Some("A.1.1")).due(200, "B.1.1", 1).ended(300))
     };
-    let expired =
-        Beat { moment: Moment::Expired, replica: String::new(), caption: String::new(), code: Vec::new(), run: None };
-    let paused = Beat { moment: Moment::Paused, replica: "A".to_owned(), ..expired.clone() };
-    let turns = [0, 1].map(|run| Beat { run: Some(run), ..paused.clone() });
-    let in_turn = Show::together(vec![skipping(LockState::Held); 2], &turns).cuts;
-    let moved = |cut: &crate::Cut| (cut.turn, cut.frames.iter().map(|frame| *frame > 0).collect::<Vec<_>>());
+    let expired = SyncPoint {
+        moment: SyncMoment::Expired,
+        replica: String::new(),
+        caption: String::new(),
+        code: Vec::new(),
+        run: None,
+    };
+    let paused = SyncPoint { moment: SyncMoment::Paused, replica: "A".to_owned(), ..expired.clone() };
+    let turns = [0, 1].map(|run| SyncPoint { run: Some(run), ..paused.clone() });
+    let in_turn = Animation::together(vec![skipping(LockState::Held); 2], &turns).cuts;
+    let moved = |cut: &crate::AnimationStep| (cut.turn, cut.frames.iter().map(|frame| *frame > 0).collect::<Vec<_>>());
     assert_eq!([moved(&in_turn[0]), moved(&in_turn[1])], [(Some(0), vec![true, false]), (Some(1), vec![true, true])]);
     let beats = [paused, expired];
-    assert_eq!(Show::together(vec![skipping(LockState::Held)], &beats).cuts.len(), 1, "alone, nothing expires");
-    let show = Show::together([LockState::Expired, LockState::Held].map(skipping).into(), &beats);
-    assert_eq!([0, 1].map(|reel| show.frame(reel, 1).unwrap().change), [Change::Expired, Change::TimeSkips(600_000)]);
+    assert_eq!(Animation::together(vec![skipping(LockState::Held)], &beats).cuts.len(), 1, "alone, nothing expires");
+    let show = Animation::together([LockState::Expired, LockState::Held].map(skipping).into(), &beats);
+    assert_eq!(
+        [0, 1].map(|reel| show.frame(reel, 1).unwrap().change),
+        [FrameChange::Expired, FrameChange::TimeSkips(600_000)]
+    );
 }
 
 #[test]
@@ -181,8 +207,8 @@ fn every_part_of_a_log_gives_frames_in_order_of_time() {
 fn the_marker_leaves_a_call_when_it_has_returned() {
     let frames = film(&in_turn(EffectAnswer::Accepted)).frames;
     let marker = |change| frames.iter().find(|frame| frame.change == change).unwrap().replicas[0].marker;
-    assert_eq!(marker(Change::Sent(Verb::Pay)), Some(Anchor::Pay));
-    assert_eq!(marker(Change::Replied(Verb::Pay, Answer::Yes)), Some(Anchor::Audit));
+    assert_eq!(marker(FrameChange::Sent(MessageVerb::Pay)), Some(Anchor::Pay));
+    assert_eq!(marker(FrameChange::Replied(MessageVerb::Pay, MessageAnswer::Yes)), Some(Anchor::Audit));
 }
 
 #[test]
@@ -198,7 +224,7 @@ fn a_release_after_a_timeout_belongs_to_the_line_that_asked() {
 fn a_done_mark_has_a_frame_and_stays_in_the_store() {
     let mut log = Log::new(json!({ "strategy": "pg-lease", "retry": true }));
     log.holds(10, "A.1.1", 1).by(50, "A.1.1", "marked_done", json!({ "slot": log::slot(1) }));
-    assert!(changes(&log).contains(&Change::MarksDone));
+    assert!(changes(&log).contains(&FrameChange::MarksDone));
     assert_eq!(last(log.due(60, "B.1.1", 1)).store.done_marks, [(0, "A".to_owned())]);
 }
 
@@ -267,8 +293,11 @@ fn renewals_share_a_frame_until_one_fails() {
     for (ms, count) in [(1000, 1), (2000, 1), (3000, 1), (7000, 0)] {
         log.command(ms, "A.1.1", "renew", Reply::Redis(Param::Int(count)));
     }
-    let renew = Verb::Upkeep(domain::event::CommandName::Renew);
-    assert_eq!(changes(&log)[before..], [Change::Replied(renew, Answer::Yes), Change::Replied(renew, Answer::No)]);
+    let renew = MessageVerb::Upkeep(domain::event::CommandName::Renew);
+    assert_eq!(
+        changes(&log)[before..],
+        [FrameChange::Replied(renew, MessageAnswer::Yes), FrameChange::Replied(renew, MessageAnswer::No)]
+    );
     assert!(last(&log).store.was_renewed && !film(&log).frames[before].store.was_renewed);
 }
 

@@ -6,7 +6,7 @@ fn on_link(kind: &str, endpoint: &str) -> serde_json::Value {
     json!({ "fault_kind": kind, "replica": "A", "endpoint": endpoint })
 }
 
-fn kept(log: &Log) -> Vec<(Fate, String)> {
+fn kept(log: &Log) -> Vec<(KeepReason, String)> {
     last(log).kept.into_iter().map(|(fate, message)| (fate, message.reply.unwrap_or_default())).collect()
 }
 
@@ -17,9 +17,9 @@ fn a_lost_reply_stays_whoever_notices_the_loss_first() {
         let mut log = under("pg-lease");
         let sent = log.fault(1, &fault).due(10, "A.1.1", 1).sent(20, "A.1.1", "acquire", Endpoint::Postgres);
         log.heal(reported_ms, &fault).answered(22, "A.1.1", sent, Reply::Unknown);
-        assert_eq!(kept(&log), [(Fate::Lost, "reply".into())], "nothing says yet that it was a yes");
+        assert_eq!(kept(&log), [(KeepReason::Lost, "reply".into())], "nothing says yet that it was a yes");
         log.store_reports(30, LockState::Held, Some("A.1.1")).pays(900, "B.1.1", 1, EffectAnswer::Accepted);
-        assert_eq!(kept(&log), [(Fate::Lost, "1 row".into())]);
+        assert_eq!(kept(&log), [(KeepReason::Lost, "1 row".into())]);
         assert_eq!(kept(log.pays(2000, "B.1.2", 2, EffectAnswer::Accepted)), []);
     }
 }
@@ -30,12 +30,12 @@ fn a_lost_answer_of_the_bank_never_reaches_the_replica() {
     let mut log = under("pg-lease");
     log.fault(1, &fault).holds(10, "A.1.1", 1).paying(20, "A.1.1", 1).settled(21, "A.1.1", 1, EffectAnswer::Accepted);
     assert_eq!(last(&log).messages, []);
-    assert_eq!(kept(log.heal(22, &fault)), [(Fate::Lost, "accepted".into())]);
+    assert_eq!(kept(log.heal(22, &fault)), [(KeepReason::Lost, "accepted".into())]);
 }
 
 #[test]
 fn a_request_behind_a_cut_ends_as_late_or_lost() {
-    for (drop, fate) in [(false, Fate::Late), (true, Fate::Lost)] {
+    for (drop, fate) in [(false, KeepReason::Late), (true, KeepReason::Lost)] {
         let cut = on_link("cut", "redis-1");
         let mut log = under("redis-set-nx");
         log.fault(1, &cut).due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown);
@@ -48,7 +48,7 @@ fn a_request_behind_a_cut_ends_as_late_or_lost() {
 fn a_refusal_stays_until_the_replica_gets_the_lock() {
     let mut log = under("redis-set-nx");
     log.due(10, "B.1.1", 1).command(20, "B.1.1", "acquire", Reply::Redis(Param::Null));
-    assert_eq!(kept(log.pays(900, "A.1.1", 1, EffectAnswer::Accepted)), [(Fate::Decisive, "nil".into())]);
+    assert_eq!(kept(log.pays(900, "A.1.1", 1, EffectAnswer::Accepted)), [(KeepReason::Decisive, "nil".into())]);
     assert_eq!(kept(log.granted(1000, "B.1.1", &[Endpoint::Redis(1)])), []);
 }
 
@@ -81,14 +81,15 @@ fn a_tick_after_skipped_time_is_named_by_the_clock() {
     assert_eq!((frame.tick_name(1).as_str(), frame.skipped_ms), ("00:12", 600_000));
     let alone = Film::focused(&log.events, &Focus::Tick(log::slot(2)), &[]).unwrap().frames.pop().unwrap();
     assert_eq!((alone.tick_name(0).as_str(), alone.skipped_ms), ("00:12", 0));
-    assert_eq!(time_of_day(Index::of(&log.events).time_of(&log::slot(2))), "00:12:00.0");
+    assert_eq!(time_of_day(LogIndex::of(&log.events).time_of(&log::slot(2))), "00:12:00.0");
 }
 
 #[test]
 fn a_state_that_was_shown_stays_visited() {
     use TaskState::{Acquiring, Lost, Releasing, Running, Skipped};
     let at = |marker, path: &[TaskState]| {
-        Replica { has_grant: true, marker: Some(marker), path: path.to_vec(), ..Replica::default() }.shown_path()
+        ReplicaSnapshot { has_grant: true, marker: Some(marker), path: path.to_vec(), ..ReplicaSnapshot::default() }
+            .shown_path()
     };
     assert_eq!(at(Anchor::Work, &[Acquiring]), [Acquiring, Running]);
     assert_eq!(at(Anchor::Release, &[Acquiring]), [Acquiring, Running, Releasing]);

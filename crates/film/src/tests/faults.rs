@@ -37,7 +37,7 @@ fn a_store_comes_back_without_its_lock_however_late_that_is_read() {
         let mut log = under("redis-set-nx");
         log.holds(10, "A.1.1", 1).fault(20, &kill).heal(30, &kill).store_reports(read_ms, LockState::Free, None);
         let frames = film(log.holds(4000, "B.1.1", 1)).frames;
-        let back = frames.iter().find(|frame| matches!(frame.change, Change::StoreBack(_))).unwrap();
+        let back = frames.iter().find(|frame| matches!(frame.change, FrameChange::StoreBack(_))).unwrap();
         assert!(!back.store.is_held_by("A"), "read after {read_ms} ms");
     }
 }
@@ -53,7 +53,7 @@ fn a_standby_that_is_cut_off_may_miss_writes() {
 
 #[test]
 fn a_heal_delivers_the_stuck_request_unless_it_drops_it() {
-    for (drop, change, messages) in [(false, Change::ArrivesLate, 1), (true, Change::Dropped, 0)] {
+    for (drop, change, messages) in [(false, FrameChange::ArrivesLate, 1), (true, FrameChange::Dropped, 0)] {
         let mut log = under("redis-set-nx");
         log.fault(1, &cut("A", "redis-1")).due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown);
         log.step(500, json!({ "heal": { "replica": ["A"], "endpoint": ["redis-1"], "drop": drop } }));
@@ -87,7 +87,7 @@ fn skipped_time_moves_the_clock_and_runs_down_the_lease() {
     assert_eq!(time_of_day(frame.time_ms), "00:01:02.1");
     assert_eq!(frame.store.holder().unwrap().left_ms(frame.time_ms), Some(900));
     log.step(200, json!({ "elapse": { "ms": 1000 } })).store_reports(210, LockState::Free, None);
-    assert_eq!(last(&log).change, Change::Expired);
+    assert_eq!(last(&log).change, FrameChange::Expired);
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_skip_shows_the_lease_as_held_only_if_it_has_time_left() {
         log.holds(10, "A.1.1", 1).strike(20, "kill", "A").step(100, json!({ "elapse": { "ms": skipped_ms } }));
         let frames = film(log.store_reports(read_ms, LockState::Expired, None)).frames;
         let [.., skip, expiry] = frames.as_slice() else { panic!("too few frames") };
-        assert_eq!((skip.change, expiry.change), (Change::TimeSkips(skipped_ms), Change::Expired));
+        assert_eq!((skip.change, expiry.change), (FrameChange::TimeSkips(skipped_ms), FrameChange::Expired));
         assert_eq!(skip.store.is_held_by("A"), is_held, "{skipped_ms} ms, read at {read_ms}");
     }
 }

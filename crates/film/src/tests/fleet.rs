@@ -20,11 +20,11 @@ fn a_crowd_stays_out_in_one_frame() {
         log.command(20, attempt, "acquire", Reply::Redis(Param::Null)).task(20, attempt, TaskState::Skipped);
         log.by(20, attempt, "finished", json!({ "slot": slot(1), "outcome": "skipped", "why": "busy" }));
     }
-    assert_eq!(changes(&log), [Change::Due, Change::Together]);
+    assert_eq!(changes(&log), [FrameChange::Due, FrameChange::Together]);
     let last = last(&log);
     assert_eq!(last.caption, "R11, R12 and 47 others have to skip the tick.");
     assert_eq!(last.tallies[0].commands, 49);
-    assert_eq!(Outline::of("redis-set-nx").unwrap().path(&last.replicas[49]), ["Acquiring", "Skipped"]);
+    assert_eq!(MachineOutline::of("redis-set-nx").unwrap().path(&last.replicas[49]), ["Acquiring", "Skipped"]);
 }
 
 /// The replicas take turns in a seeded order, and one of them is paused at some point.
@@ -58,7 +58,7 @@ fn any_order_gives_a_short_film_with_every_payment_the_fault_and_the_largest_ove
         let frames = film(&log).frames;
         assert!(frames.len() <= 14, "seed {seed}: {:?}", changes(&log));
         assert_eq!(frames.iter().map(Frame::running).max(), Some(most), "seed {seed}");
-        assert!(frames.iter().any(|frame| frame.shows(Change::Paused, "R10")), "seed {seed}");
+        assert!(frames.iter().any(|frame| frame.shows(FrameChange::Paused, "R10")), "seed {seed}");
         assert_eq!((last(&log).bank.payments.len(), last(&log).tallies[0].jobs as usize), (size, size));
     }
 }
@@ -76,7 +76,8 @@ fn long_names_of_lanes_keep_what_differs() {
     let lanes = |names: [&str; 2]| {
         let mut log = Log::new(json!({ "strategy": "none", "replicas": names }));
         log.pays(10, &format!("{}.1.1", names[0]), 1, EffectAnswer::Accepted);
-        let drawing = crate::timeline::Stack::aligned(&[film(&log).timeline], 900.0, Default::default()).draw(0, None);
+        let drawing =
+            crate::timeline::TimelineStack::aligned(&[film(&log).timeline], 900.0, Default::default()).draw(0, None);
         drawing.lanes.into_iter().filter(|lane| !lane.replicas.is_empty()).map(|lane| lane.text).collect::<Vec<_>>()
     };
     assert_eq!(lanes(["eu-prod-scheduler", "us-prod-scheduler"]), ["eu", "us"]);

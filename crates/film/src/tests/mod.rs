@@ -42,7 +42,7 @@ fn last(log: &Log) -> Frame {
     film(log).frames.pop().unwrap()
 }
 
-fn changes(log: &Log) -> Vec<Change> {
+fn changes(log: &Log) -> Vec<FrameChange> {
     film(log).frames.iter().skip(1).map(|frame| frame.change).collect()
 }
 

@@ -42,7 +42,7 @@ fn the_index_leaves_out_only_what_the_film_does_not_need() {
     let whole: Vec<_> = log.events.iter().collect();
     for n in 1..=5 {
         let focus = Focus::Tick(slot(n));
-        assert!(crate::Index::of(&log.events).part_with(&log.events, &[slot(n)]).len() < whole.len());
+        assert!(crate::LogIndex::of(&log.events).part_with(&log.events, &[slot(n)]).len() < whole.len());
         assert_eq!(Some(tick(&log, n)), Film::of_part(&whole, &focus, &log.results()), "tick {n}");
     }
 }

@@ -7,7 +7,9 @@ use proptest::test_runner::RngSeed;
 
 use super::log::JOB;
 use super::*;
-use crate::timeline::{Alignment, Drawing, Edge, Lane, Position, Sign, Stack, Ticks, Timeline, Until};
+use crate::timeline::{
+    Alignment, Drawing, ItemEdge, Lane, MarkKind, TickIndex, Timeline, TimelinePosition, TimelineStack, Until,
+};
 
 const WIDTH: f32 = 800.0;
 const PHONE_WIDTH: f32 = 216.0;
@@ -21,16 +23,16 @@ fn story(log: &Log) -> String {
 }
 
 fn drawing(log: &Log) -> Drawing {
-    Stack::new(&[timeline(log)], WIDTH).draw(0, None)
+    TimelineStack::new(&[timeline(log)], WIDTH).draw(0, None)
 }
 
 /// The time of day at which each item of a kind begins.
-fn times(log: &Log, sign: Sign) -> Vec<String> {
-    let marks = timeline(log).marks.into_iter().filter(|mark| (mark.sign, mark.edge) == (sign, Edge::Begins));
+fn times(log: &Log, sign: MarkKind) -> Vec<String> {
+    let marks = timeline(log).marks.into_iter().filter(|mark| (mark.sign, mark.edge) == (sign, ItemEdge::Begins));
     marks.map(|mark| time_of_day(mark.time_ms)).collect()
 }
 
-fn places(drawing: &Drawing, sign: Sign) -> Vec<f32> {
+fn places(drawing: &Drawing, sign: MarkKind) -> Vec<f32> {
     let shapes = drawing.shapes.iter().filter(|shape| shape.sign == sign).map(|shape| shape.x.start);
     let labels = drawing.labels.iter().filter(|label| label.sign == sign).map(|label| label.x);
     if sign.is_bar() || shapes.clone().next().is_some() { shapes.collect() } else { labels.collect() }
@@ -44,8 +46,8 @@ fn elapse(ms: u64) -> serde_json::Value {
 fn an_expiry_stands_at_its_own_time_after_a_longer_skip() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).step(100, elapse(600_000)).store_reports(110, LockState::Expired, None);
-    assert_eq!(times(&log, Sign::Expiry), ["00:01:03.0"]);
-    assert_eq!(times(&log, Sign::Unlocked), ["00:01:03.0"]);
+    assert_eq!(times(&log, MarkKind::Expiry), ["00:01:03.0"]);
+    assert_eq!(times(&log, MarkKind::Unlocked), ["00:01:03.0"]);
 }
 
 #[test]
@@ -65,13 +67,13 @@ fn moves_are_named_in_order_however_long_the_learner_thought() {
         log.strike(thought_ms, "kill", "B");
         // A move may change nothing that the timeline shows.
         begin(&log, "A", "wait");
-        let timeline = Reel::from(film(&log)).timeline_with(moves.into_iter());
-        let drawing = Stack::aligned(&[timeline], WIDTH, alignment).draw(0, None);
-        let names: Vec<_> = drawing.labels.iter().filter(|label| label.sign == Sign::Move).collect();
+        let timeline = Track::from(film(&log)).timeline_with(moves.into_iter());
+        let drawing = TimelineStack::aligned(&[timeline], WIDTH, alignment).draw(0, None);
+        let names: Vec<_> = drawing.labels.iter().filter(|label| label.sign == MarkKind::Move).collect();
         let texts: Vec<&str> = names.iter().map(|label| label.text.as_str()).collect();
         assert_eq!(texts, ["1. A: acquire", "2. A: pause", "3. B: crash", "4. A: wait"]);
         assert!(names.windows(2).all(|two| two[0].y == two[1].y && two[0].x + two[0].width <= two[1].x), "{names:?}");
-        let crash = places(&drawing, Sign::Crash)[0];
+        let crash = places(&drawing, MarkKind::Crash)[0];
         assert!(names[2].x <= crash && crash <= names[3].x, "a move stands before what it causes");
         names.iter().map(|label| label.x as i32).collect::<Vec<_>>()
     };
@@ -87,10 +89,10 @@ fn a_bar_ends_close_to_the_move_that_ends_it() {
     log.holds(10, "A.1.1", 1);
     let restart = (log.events.len() as u64 + 1, None, "restart".to_owned());
     log.fault(20, &crash).heal(30, &crash).store_reports(40, LockState::Free, None);
-    let timeline = Reel::from(film(&log)).timeline_with([restart].into_iter());
-    let drawing = Stack::aligned(&[timeline], WIDTH, Alignment::Order).draw(0, None);
-    let hold = drawing.shapes.iter().find(|shape| shape.sign == Sign::Hold).unwrap();
-    let before = places(&drawing, Sign::Move)[0] - hold.x.start;
+    let timeline = Track::from(film(&log)).timeline_with([restart].into_iter());
+    let drawing = TimelineStack::aligned(&[timeline], WIDTH, Alignment::Order).draw(0, None);
+    let hold = drawing.shapes.iter().find(|shape| shape.sign == MarkKind::Hold).unwrap();
+    let before = places(&drawing, MarkKind::Move)[0] - hold.x.start;
     assert!(before > (hold.x.end - hold.x.start) / 2.0, "{before} of {:?}", hold.x);
 }
 
@@ -151,7 +153,7 @@ fn a_lost_reply_is_named_before_the_release_that_it_causes() {
 fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).step(100, elapse(1000));
-    assert!(times(&log, Sign::Unlocked).is_empty());
+    assert!(times(&log, MarkKind::Unlocked).is_empty());
     log.holds(200, "B.1.1", 1);
     let story = story(&log);
     assert!(story.contains("A: without the lock") && !story.contains("B: without the lock"), "{story}");
@@ -228,10 +230,10 @@ fn an_overlap_reaches_only_from_one_of_its_jobs_to_the_other() {
     for (one, other) in [("A", "B"), ("B", "C")] {
         let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
         let drawing = drawing(log.holds(10, &format!("{one}.1.1"), 1).holds(20, &format!("{other}.1.1"), 1));
-        let band = drawing.shapes.iter().find(|shape| shape.sign == Sign::Overlap).unwrap();
+        let band = drawing.shapes.iter().find(|shape| shape.sign == MarkKind::Overlap).unwrap();
         let covered = drawing.lanes.iter().filter(|lane| (band.y..band.y + band.height).contains(&lane.y));
         assert_eq!(covered.flat_map(|lane| &lane.replicas).collect::<Vec<_>>(), [one, other]);
-        let labels: Vec<_> = drawing.labels.iter().filter(|label| label.sign == Sign::Overlap).collect();
+        let labels: Vec<_> = drawing.labels.iter().filter(|label| label.sign == MarkKind::Overlap).collect();
         assert!(labels.len() == 1 && labels[0].y > band.y - 20.0, "{labels:?} is far from {band:?}");
     }
 }
@@ -265,24 +267,24 @@ fn a_clock_that_is_set_back_makes_a_break_and_the_axis_goes_on() {
     log.add(200, Source::Runner, Kind::TimeSet { time_ms: 3_600_000 });
     log.pays(210, "B.1.1", 60, EffectAnswer::Accepted).step(300, elapse(1_800_000));
     let drawing = drawing(&log);
-    let order = [Sign::Paid, Sign::ClockSet, Sign::PaidAgain].map(|sign| places(&drawing, sign)[0]);
+    let order = [MarkKind::Paid, MarkKind::ClockSet, MarkKind::PaidAgain].map(|sign| places(&drawing, sign)[0]);
     assert!(order[0] < order[1] && order[1] < order[2], "{order:?}");
     assert!(story(&log).contains("01:00:00.0: clock set back to 01:00"), "{}", story(&log));
-    let times = Stack::new(&[timeline(&log)], WIDTH).times();
+    let times = TimelineStack::new(&[timeline(&log)], WIDTH).times();
     assert!(times.is_sorted_by(|a, b| a.0 < b.0), "{times:?}");
     assert_eq!(times.iter().filter(|(_, text)| text == "01:10").count(), 2, "{times:?}");
 }
 
 /// The timelines of all jobs on one axis, with that of [`JOB`] first.
 fn all_jobs(log: &Log) -> Vec<Timeline> {
-    let index = Index::of(&log.events);
-    let ticks = Ticks::of(&log.events, &index);
+    let index = LogIndex::of(&log.events);
+    let ticks = TickIndex::of(&log.events, &index);
     let window = ticks.around(JOB, 0, 6);
     let windows = [vec![window.clone()], ticks.beside(&window, 6)].concat();
     let read =
         |shared| windows.iter().map(|window| window.timeline(&log.events, &index, &[], shared).unwrap()).collect();
-    let alone: Vec<(Timeline, Clock)> = read(None);
-    read(Clock::earliest(alone.iter().map(|(_, clock)| clock))).into_iter().map(|(timeline, _)| timeline).collect()
+    let alone: Vec<(Timeline, StageClock)> = read(None);
+    read(StageClock::earliest(alone.iter().map(|(_, clock)| clock))).into_iter().map(|(timeline, _)| timeline).collect()
 }
 
 #[test]
@@ -320,7 +322,7 @@ fn minutes_are_to_scale_and_milliseconds_keep_their_order() {
         log.step(50 + index * 100, elapse(600_000 * (1 + 2 * index)));
     }
     let drawing = drawing(&log);
-    let (ticks, payments) = (places(&drawing, Sign::Tick), places(&drawing, Sign::Paid));
+    let (ticks, payments) = (places(&drawing, MarkKind::Tick), places(&drawing, MarkKind::Paid));
     let ratio = (ticks[2] - ticks[1]) / (ticks[1] - ticks[0]);
     assert!((2.2..=3.0).contains(&ratio), "{ticks:?}");
     assert!(ticks.iter().zip(payments).all(|(tick, payment)| payment >= tick + 4.0), "{drawing:#?}");
@@ -331,8 +333,8 @@ fn a_phone_names_a_short_retry_and_at_least_two_times() {
     for minutes in 1..=30 {
         let mut log = under("pg-lease");
         log.holds(10, "A.1.1", 1).strike(20, "kill", "A").step(30, elapse(minutes * 60_000));
-        let stack = Stack::new(&[timeline(log.pays(100, "B.1.1", 1, EffectAnswer::Accepted))], PHONE_WIDTH);
-        assert!(stack.draw(0, None).labels.iter().any(|label| label.sign == Sign::Retry), "{}", story(&log));
+        let stack = TimelineStack::new(&[timeline(log.pays(100, "B.1.1", 1, EffectAnswer::Accepted))], PHONE_WIDTH);
+        assert!(stack.draw(0, None).labels.iter().any(|label| label.sign == MarkKind::Retry), "{}", story(&log));
         assert!(stack.times().len() >= 2, "{minutes} min: {:?}", stack.times());
     }
 }
@@ -344,7 +346,7 @@ fn a_crowded_ending_gets_room_even_if_its_words_do_not_fit() {
     for n in 2..=7u64 {
         log.pays(n * 100, &format!("A.1.{n}"), n.cast_signed(), EffectAnswer::Accepted);
     }
-    let ticks = places(&drawing(&log), Sign::Tick);
+    let ticks = places(&drawing(&log), MarkKind::Tick);
     assert!((0.45 * WIDTH..0.68 * WIDTH).contains(&ticks[1]), "{ticks:?}");
 }
 
@@ -352,9 +354,9 @@ fn a_crowded_ending_gets_room_even_if_its_words_do_not_fit() {
 fn the_axis_says_where_it_is_zoomed_in() {
     let mut log = under("none");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).strike(20, "kill", "A").step(30, elapse(600_000));
-    let zooms = Stack::new(&[timeline(&log)], WIDTH).zooms();
+    let zooms = TimelineStack::new(&[timeline(&log)], WIDTH).zooms();
     let [(zoom, _)] = zooms.as_slice() else { panic!("{zooms:?}") };
-    assert!(zoom.contains(&places(&drawing(&log), Sign::Paid)[0]) && zoom.end < WIDTH / 4.0, "{zoom:?}");
+    assert!(zoom.contains(&places(&drawing(&log), MarkKind::Paid)[0]) && zoom.end < WIDTH / 4.0, "{zoom:?}");
 }
 
 #[test]
@@ -364,8 +366,8 @@ fn compared_runs_line_up_in_spite_of_noise() {
         log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).step(100 + noise_ms, elapse(5000));
         timeline(log.pays(110 + 2 * noise_ms, "B.1.1", 1, EffectAnswer::Accepted))
     };
-    let stack = Stack::new(&[run(0), run(200)], WIDTH);
-    let [calm, busy] = [0, 1].map(|run| places(&stack.draw(run, None), Sign::PaidAgain));
+    let stack = TimelineStack::new(&[run(0), run(200)], WIDTH);
+    let [calm, busy] = [0, 1].map(|run| places(&stack.draw(run, None), MarkKind::PaidAgain));
     assert_eq!((calm.len(), &calm), (1, &busy));
 }
 
@@ -381,8 +383,8 @@ fn only_runs_of_one_script_line_up_across_seconds() {
         ([20_000, 21_000], Alignment::Times, false, true),
         ([300, 1900], Alignment::Moments, true, false),
     ] {
-        let stack = Stack::aligned(&times_ms.map(|ms| timeline(&run(ms))), WIDTH, alignment);
-        let [early, late] = [0, 1].map(|run| places(&stack.draw(run, None), Sign::PaidAgain)[0]);
+        let stack = TimelineStack::aligned(&times_ms.map(|ms| timeline(&run(ms))), WIDTH, alignment);
+        let [early, late] = [0, 1].map(|run| places(&stack.draw(run, None), MarkKind::PaidAgain)[0]);
         assert_eq!((early == late, stack.is_scaled()), (is_lined_up, is_scaled), "{times_ms:?} by {alignment:?}");
     }
     assert!(timeline(&run(300)).has_same_ticks_and_faults(&timeline(&run(900))));
@@ -399,7 +401,7 @@ fn replicas_of_a_fleet_that_do_the_same_share_a_lane() {
     }
     let lanes = |log: &Log| drawing(log).lanes.into_iter().map(|lane| lane.text).collect::<Vec<_>>();
     assert_eq!(lanes(&log), ["A", "Postgres", "B–H"]);
-    assert!(drawing(&log).labels.iter().any(|label| label.sign == Sign::Skip && label.text.ends_with("×7")));
+    assert!(drawing(&log).labels.iter().any(|label| label.sign == MarkKind::Skip && label.text.ends_with("×7")));
     assert_eq!(lanes(log.strike(40, "kill", "H")), ["A", "Postgres", "H", "B–G"]);
 }
 
@@ -413,10 +415,10 @@ fn the_first_ticks_of_a_long_run_keep_every_replica_of_a_fleet() {
             log.due(ms, &attempt, tick).finished(ms, &attempt, tick, Outcome::Skipped);
         }
     }
-    let index = Index::of(&log.events);
-    let window = Ticks::of(&log.events, &index).around(JOB, 0, 5);
+    let index = LogIndex::of(&log.events);
+    let window = TickIndex::of(&log.events, &index).around(JOB, 0, 5);
     let (timeline, _) = window.timeline(&log.events, &index, &log.results(), None).unwrap();
-    assert_eq!(timeline.items().iter().filter(|item| item.sign == Sign::Skip).count(), 5 * 24);
+    assert_eq!(timeline.items().iter().filter(|item| item.sign == MarkKind::Skip).count(), 5 * 24);
     assert_eq!(timeline.ticks_left_out, (0, 25));
 }
 
@@ -426,12 +428,12 @@ fn a_window_counts_the_ticks_that_it_leaves_out() {
     for n in 1..=20u64 {
         log.pays(n * 100, &format!("A.1.{n}"), n.cast_signed(), EffectAnswer::Accepted);
     }
-    let index = Index::of(&log.events);
-    let ticks = Ticks::of(&log.events, &index);
+    let index = LogIndex::of(&log.events);
+    let ticks = TickIndex::of(&log.events, &index);
     for (number, left_out) in [(0, (0, 14)), (10, (8, 6)), (19, (14, 0)), (99, (14, 0))] {
         let (timeline, _) = ticks.around(JOB, number, 6).timeline(&log.events, &index, &log.results(), None).unwrap();
         assert_eq!(timeline.ticks_left_out, left_out);
-        assert_eq!(timeline.marks.iter().filter(|mark| mark.sign == Sign::Paid).count(), 6, "around {number}");
+        assert_eq!(timeline.marks.iter().filter(|mark| mark.sign == MarkKind::Paid).count(), 6, "around {number}");
     }
 }
 
@@ -441,8 +443,8 @@ fn a_window_marks_a_pause_that_began_earlier_and_leaves_out_the_hold_of_the_next
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).strike(20, "pause", "A").step(30, elapse(60_000));
     log.pays(100, "B.1.2", 2, EffectAnswer::Accepted).store_reports(199, LockState::Held, Some("B.1.3"));
     log.holds(200, "B.1.3", 3);
-    let index = Index::of(&log.events);
-    let window = Ticks::of(&log.events, &index).around(JOB, 1, 1);
+    let index = LogIndex::of(&log.events);
+    let window = TickIndex::of(&log.events, &index).around(JOB, 1, 1);
     let list = window.timeline(&log.events, &index, &log.results(), None).unwrap().0.list(None);
     assert!(list[0].starts_with("Before ") && list[0].ends_with("A: paused."), "{list:#?}");
     assert!(list.last().unwrap().ends_with("B: pays."), "{list:#?}");
@@ -456,11 +458,11 @@ fn a_window_does_not_take_the_release_of_a_later_tick_for_a_loss() {
         log.command(110, "B.1.2", "release", Reply::Unknown).store_reports(111, LockState::Free, None);
         let passed = json!({ "attempt": "A.1.1", "direction": "request", "kept_us": kept_us });
         log.json(120, "link A postgres", "link_passed", passed);
-        let index = Index::of(&log.events);
-        let window = Ticks::of(&log.events, &index).around(JOB, 0, 1);
+        let index = LogIndex::of(&log.events);
+        let window = TickIndex::of(&log.events, &index).around(JOB, 0, 1);
         let (timeline, _) = window.timeline(&log.events, &index, &log.results(), None).unwrap();
         let count = |sign| timeline.items().iter().filter(|item| item.sign == sign).count();
-        assert_eq!((count(Sign::Hold), count(Sign::Loss)), (holds, 0), "{:#?}", timeline.list(None));
+        assert_eq!((count(MarkKind::Hold), count(MarkKind::Loss)), (holds, 0), "{:#?}", timeline.list(None));
     }
 }
 
@@ -469,7 +471,7 @@ fn even_the_shortest_words_of_a_late_payment_name_its_tick() {
     let mut log = under("none");
     log.due(10, "A.1.1", 1).entered(11, "A.1.1").pays(100, "B.1.1", 2, EffectAnswer::Accepted);
     log.paying(200, "A.1.1", 1).settled(201, "A.1.1", 1, EffectAnswer::Accepted);
-    let payments = timeline(&log).marks.into_iter().filter(|mark| mark.sign == Sign::Paid);
+    let payments = timeline(&log).marks.into_iter().filter(|mark| mark.sign == MarkKind::Paid);
     assert_eq!(payments.map(|mut mark| mark.words.pop().unwrap()).collect::<Vec<_>>(), ["pays", "pays for 00:01"]);
 }
 
@@ -477,10 +479,10 @@ fn even_the_shortest_words_of_a_late_payment_name_its_tick() {
 fn a_show_that_ends_early_keeps_nothing_of_the_ending() {
     let mut log = under("none");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).pays(100, "B.1.1", 1, EffectAnswer::Accepted).ended(200);
-    let mut show = Show::of(film(&log));
-    let whole = Stack::new(&[show.reels[0].timeline.clone()], WIDTH);
-    let paid_again = show.reels[0].timeline.marks.iter().find(|mark| mark.sign == Sign::PaidAgain).unwrap().frame;
-    let shown = |cut| places(&whole.draw(0, show.position(0, cut)), Sign::PaidAgain).len();
+    let mut show = Animation::of(film(&log));
+    let whole = TimelineStack::new(&[show.reels[0].timeline.clone()], WIDTH);
+    let paid_again = show.reels[0].timeline.marks.iter().find(|mark| mark.sign == MarkKind::PaidAgain).unwrap().frame;
+    let shown = |cut| places(&whole.draw(0, show.position(0, cut)), MarkKind::PaidAgain).len();
     assert_eq!((shown(paid_again - 1), shown(paid_again)), (0, 1));
     show.end_at(paid_again - 1);
     let sent = serde_json::to_string(&show.reels[0].timeline).unwrap();
@@ -524,8 +526,8 @@ proptest! {
         let timeline = timeline(&played(&moves));
         prop_assert!(timeline.marks.is_sorted_by_key(|mark| mark.time_ms));
         prop_assert!(timeline.marks.iter().any(|mark| mark.lane == Lane::Lock));
-        let position = Position { until: Until::Event(seq), time_ms: timeline.start_ms(), hides_rest: true };
-        let stack = Stack::new(&[timeline], f32::from(width));
+        let position = TimelinePosition { until: Until::Event(seq), time_ms: timeline.start_ms(), hides_rest: true };
+        let stack = TimelineStack::new(&[timeline], f32::from(width));
         prop_assert!(stack.moments(0).is_sorted_by(|a, b| a.0 <= b.0));
         prop_assert!(stack.times().is_sorted_by(|a, b| a.0 < b.0));
         for labels in [None, Some(position)].map(|position| stack.draw(0, position).labels) {

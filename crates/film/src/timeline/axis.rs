@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::columns::{Alignment, Column, columns};
-use super::items::{Item, items};
+use super::columns::{Alignment, MarkColumn, columns};
+use super::items::{TimelineItem, items};
 use super::labels::{SYMBOL, room_for, text_width};
-use super::{Lane, Sign, Timeline};
+use super::{Lane, MarkKind, Timeline};
 use crate::{span, time_of_day};
 
 /// A timeline that is shorter than this has no scale, because its times are mostly noise.
@@ -17,12 +17,12 @@ const STEP: f32 = 4.0;
 /// The room at the end, for the bars that go on.
 const TAIL: f32 = 14.0;
 /// Long and short words may take room until the time that is to scale has this share of the width left.
-const SCALED_SHARES: [(Room, f32); 5] = [
-    (Room::Long, 0.68),
-    (Room::Short, 0.5),
-    (Room::Symbols { spread: 0.75 }, 0.5),
-    (Room::Symbols { spread: 0.5 }, 0.5),
-    (Room::Symbols { spread: 0.25 }, 0.5),
+const SCALED_SHARES: [(LabelSize, f32); 5] = [
+    (LabelSize::Long, 0.68),
+    (LabelSize::Short, 0.5),
+    (LabelSize::Symbols { spread: 0.75 }, 0.5),
+    (LabelSize::Symbols { spread: 0.5 }, 0.5),
+    (LabelSize::Symbols { spread: 0.25 }, 0.5),
 ];
 const SHARE_BESIDE_MOVES: f32 = 0.1;
 /// How far a timeline without a scale is stretched to fill its width.
@@ -47,7 +47,7 @@ pub(super) struct Axis {
 
 /// How much room the words get.
 #[derive(Clone, Copy, PartialEq)]
-enum Room {
+enum LabelSize {
     Long,
     Short,
     /// Only the symbols have room, and their words stand beside the lane. So that a reader can tell whose words those
@@ -59,27 +59,27 @@ enum Room {
 
 /// What a mark asks of the columns behind it.
 #[derive(Clone, Copy, Default)]
-struct Wish {
+struct SpaceRequest {
     /// The distance to the column before.
     step: f32,
-    /// The width of its item, by [`Room`].
+    /// The width of its item, by [`LabelSize`].
     widths: [f32; 3],
     /// The index of its lane among those of all runs. `None` if it does not keep the next item of its lane away.
     lane: Option<usize>,
     /// If it begins a hold: the lane of the holder, whose job is about to begin.
     holder: Option<usize>,
-    sign: Option<Sign>,
+    sign: Option<MarkKind>,
     /// If it ends a bar: the mark that began it.
     first: Option<usize>,
 }
 
-impl Wish {
-    fn width(&self, room: Room) -> f32 {
+impl SpaceRequest {
+    fn width(&self, room: LabelSize) -> f32 {
         let [long, short, symbol] = self.widths;
         match room {
-            Room::Long => long,
-            Room::Short => short,
-            Room::Symbols { spread } => symbol + (short - symbol).max(0.0) * spread,
+            LabelSize::Long => long,
+            LabelSize::Short => short,
+            LabelSize::Symbols { spread } => symbol + (short - symbol).max(0.0) * spread,
         }
     }
 }
@@ -92,7 +92,8 @@ impl Axis {
         let span_ms = end_ms.abs_diff(start_ms);
         let is_scaled = span_ms >= SHORTEST_SCALED_MS && !alignment.ignores_time(runs);
         let mut lanes = Vec::new();
-        let wishes: Vec<Vec<Wish>> = (0..).zip(runs).map(|(run, of)| wishes(run, of, is_scaled, &mut lanes)).collect();
+        let wishes: Vec<Vec<SpaceRequest>> =
+            (0..).zip(runs).map(|(run, of)| wishes(run, of, is_scaled, &mut lanes)).collect();
         let place = |room, px_per_ms| {
             let mut axis = Axis { width, places: Vec::new(), marks: Vec::new(), px_per_ms };
             axis.place(&columns, &wishes, lanes.len(), end_ms, room);
@@ -100,11 +101,11 @@ impl Axis {
         };
         let full_scale = if is_scaled { width / span_ms as f32 } else { 0.0 };
         // The names of a learner's moves come first, and time gets what they leave.
-        let has_moves = wishes.iter().flatten().any(|wish| wish.sign == Some(Sign::Move));
+        let has_moves = wishes.iter().flatten().any(|wish| wish.sign == Some(MarkKind::Move));
         let least_scale = |share: f32| full_scale * if has_moves { SHARE_BESIDE_MOVES } else { share };
-        let fits = |(room, share): &(Room, f32)| place(*room, least_scale(*share)).end() <= width;
+        let fits = |(room, share): &(LabelSize, f32)| place(*room, least_scale(*share)).end() <= width;
         let (room, share) =
-            SCALED_SHARES.into_iter().find(fits).unwrap_or((Room::Symbols { spread: 0.0 }, SCALED_SHARES[1].1));
+            SCALED_SHARES.into_iter().find(fits).unwrap_or((LabelSize::Symbols { spread: 0.0 }, SCALED_SHARES[1].1));
         let mut scales = least_scale(share)..full_scale;
         for _ in 0..10 {
             let middle = scales.start.midpoint(scales.end);
@@ -115,7 +116,14 @@ impl Axis {
         axis
     }
 
-    fn place(&mut self, columns: &[Column], wishes: &[Vec<Wish>], lanes: usize, end_ms: i64, room: Room) {
+    fn place(
+        &mut self,
+        columns: &[MarkColumn],
+        wishes: &[Vec<SpaceRequest>],
+        lanes: usize,
+        end_ms: i64,
+        room: LabelSize,
+    ) {
         self.marks = wishes.iter().map(|run| vec![0.0; run.len()]).collect();
         let mut free = vec![0.0f32; lanes];
         // Where the latest payment of each run ends. A tick that crossed it would seem to be the one that is paid.
@@ -131,12 +139,12 @@ impl Axis {
                 let step = if self.places.is_empty() { 0.0 } else { wish.step };
                 x = x.max(last.1 + step).max(bar_end.or(wish.lane.map(|lane| free[lane])).unwrap_or(0.0));
                 x = x.max(wish.holder.map_or(0.0, |lane| free[lane] - STEP));
-                if wish.sign == Some(Sign::Tick) {
+                if wish.sign == Some(MarkKind::Tick) {
                     x = x.max(paid[run]);
                 }
                 // A bar that a move ends gets its room before that move, so that its end stands close to its cause.
-                if wish.sign == Some(Sign::Move) {
-                    let caused = wishes[run][mark + 1..].iter().take_while(|next| next.sign != Some(Sign::Move));
+                if wish.sign == Some(MarkKind::Move) {
+                    let caused = wishes[run][mark + 1..].iter().take_while(|next| next.sign != Some(MarkKind::Move));
                     let ended = caused.filter_map(|next| next.first).filter(|first| *first < mark);
                     x = ended.map(end_of_bar).fold(x, f32::max);
                 }
@@ -148,7 +156,7 @@ impl Axis {
                 if let Some(lane) = wish.lane {
                     free[lane] = free[lane].max(end);
                 }
-                if matches!(wish.sign, Some(Sign::Paid | Sign::PaidAgain | Sign::Refused)) {
+                if matches!(wish.sign, Some(MarkKind::Paid | MarkKind::PaidAgain | MarkKind::Refused)) {
                     paid[run] = paid[run].max(end);
                 }
             }
@@ -192,7 +200,7 @@ impl Axis {
         if self.px_per_ms == 0.0 {
             let tick = run.first_tick_ms().unwrap_or(start_ms);
             let first = name(run, run.reading_ms(tick), 1000);
-            let is_set = run.marks.iter().any(|mark| mark.sign == Sign::ClockSet);
+            let is_set = run.marks.iter().any(|mark| mark.sign == MarkKind::ClockSet);
             let within = format!("all within {} s, not to scale", end_ms.abs_diff(start_ms) / 1000 + 1);
             let text = match run.zero_ms {
                 _ if is_set => first,
@@ -216,7 +224,7 @@ impl Axis {
     }
 
     fn times_every(&self, step_ms: i64, run: &Timeline, start_ms: i64, end_ms: i64) -> Vec<(f32, String)> {
-        let sets = run.marks.iter().filter(|mark| mark.sign == Sign::ClockSet).map(|mark| mark.time_ms);
+        let sets = run.marks.iter().filter(|mark| mark.sign == MarkKind::ClockSet).map(|mark| mark.time_ms);
         let edges: Vec<i64> = [start_ms].into_iter().chain(sets).chain([end_ms.saturating_add(1)]).collect();
         let mut times: Vec<(f32, String)> = Vec::new();
         for part in edges.windows(2) {
@@ -260,14 +268,15 @@ impl Axis {
 /// The axis goes on to the end of a running lease, unless that would more than double its length.
 fn end_ms(runs: &[&Timeline], start_ms: i64) -> i64 {
     let end_ms = runs.iter().filter(|run| !run.marks.is_empty()).map(|run| run.end_ms).max().unwrap_or(start_ms);
-    let running = runs.iter().flat_map(|run| run.items()).filter(|item| item.sign == Sign::Hold && item.last.is_none());
+    let running =
+        runs.iter().flat_map(|run| run.items()).filter(|item| item.sign == MarkKind::Hold && item.last.is_none());
     let is_near = |until_ms: &i64| until_ms.saturating_sub(end_ms) <= end_ms.saturating_sub(start_ms);
     running.filter_map(|item| item.until_ms).filter(is_near).fold(end_ms, i64::max)
 }
 
-fn wishes<'a>(run: usize, of: &'a Timeline, is_scaled: bool, lanes: &mut Vec<(usize, &'a Lane)>) -> Vec<Wish> {
-    let mut wishes = vec![Wish { step: STEP, ..Wish::default() }; of.marks.len()];
-    let mut latest: BTreeMap<usize, Item> = BTreeMap::new();
+fn wishes<'a>(run: usize, of: &'a Timeline, is_scaled: bool, lanes: &mut Vec<(usize, &'a Lane)>) -> Vec<SpaceRequest> {
+    let mut wishes = vec![SpaceRequest { step: STEP, ..SpaceRequest::default() }; of.marks.len()];
+    let mut latest: BTreeMap<usize, TimelineItem> = BTreeMap::new();
     for item in items(&of.marks, None) {
         let lane = lanes.iter().position(|lane| *lane == (run, item.lane)).unwrap_or_else(|| {
             lanes.push((run, item.lane));
@@ -276,22 +285,25 @@ fn wishes<'a>(run: usize, of: &'a Timeline, is_scaled: bool, lanes: &mut Vec<(us
         let is_repeat = latest.get(&lane).is_some_and(|last| (last.sign, last.words) == (item.sign, item.words));
         let wish = &mut wishes[item.first];
         wish.sign = Some(item.sign);
-        if item.sign == Sign::Renewal || (item.sign == Sign::Skip && is_repeat && is_scaled) {
+        if item.sign == MarkKind::Renewal || (item.sign == MarkKind::Skip && is_repeat && is_scaled) {
             wish.step = 0.0;
             continue;
         }
         let [long, short] =
             [item.words.first(), item.words.last()].map(|words| words.map_or(0.0, |words| room_for(item.sign, words)));
         wish.widths = match item.sign {
-            Sign::Overlap | Sign::Fault => [SYMBOL; 3],
-            Sign::Down | Sign::Release | Sign::Expiry | Sign::Tick => [0.0; 3],
+            MarkKind::Overlap | MarkKind::Fault => [SYMBOL; 3],
+            MarkKind::Down | MarkKind::Release | MarkKind::Expiry | MarkKind::Tick => [0.0; 3],
             // A short bar that made room for all its words would look as if it had lasted long.
             _ if item.sign.is_bar() && is_scaled => [short.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
             _ if item.sign.is_bar() => [long.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
             _ if *item.lane == Lane::Lock => [short, short, SYMBOL],
             _ => [long, short, SYMBOL],
         };
-        let is_in_lane = !matches!(item.sign, Sign::Overlap | Sign::Fault | Sign::Down | Sign::Release | Sign::Expiry);
+        let is_in_lane = !matches!(
+            item.sign,
+            MarkKind::Overlap | MarkKind::Fault | MarkKind::Down | MarkKind::Release | MarkKind::Expiry
+        );
         wish.lane = is_in_lane.then_some(lane);
         let is_holders = |(of_run, lane): &(usize, &Lane)| {
             *of_run == run && matches!(lane, Lane::Replica(name) if Some(name) == of.marks[item.first].holder.as_ref())

@@ -1,7 +1,7 @@
 //! Lines up the marks of several runs. Where the same thing happens in two runs at about the same time, both marks share
 //! a column, so the few milliseconds between them never look like a difference between the runs.
 
-use super::{Edge, Mark, Sign, Timeline};
+use super::{ItemEdge, Mark, MarkKind, Timeline};
 
 /// Two runs of one script are at most this far apart on a busy machine. In a short run, less counts as noise.
 const NOISE_MS: std::ops::RangeInclusive<u64> = 1000..=5000;
@@ -33,14 +33,14 @@ impl Alignment {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Column {
+pub(super) struct MarkColumn {
     pub time_ms: i64,
     /// The index of a run, and of its mark. Never empty.
     pub marks: Vec<(usize, usize)>,
 }
 
 /// The columns of all beginnings and ends. Each run's marks keep their order, and the times never fall.
-pub(super) fn columns(runs: &[&Timeline], alignment: Alignment) -> Vec<Column> {
+pub(super) fn columns(runs: &[&Timeline], alignment: Alignment) -> Vec<MarkColumn> {
     let longest_ms = runs.iter().map(|run| run.span_ms()).max().unwrap_or(0);
     let noise_ms = match alignment {
         Alignment::Moments if alignment.ignores_time(runs) => ALL_NOISE_MS,
@@ -49,10 +49,10 @@ pub(super) fn columns(runs: &[&Timeline], alignment: Alignment) -> Vec<Column> {
     };
     let key = |&(run, index): &(usize, usize)| {
         let mark: &Mark = &runs[run].marks[index];
-        let sign = if mark.sign.is_job() { Sign::Job } else { mark.sign };
+        let sign = if mark.sign.is_job() { MarkKind::Job } else { mark.sign };
         (mark.edge, sign, &mark.lane, &mark.holder)
     };
-    let is_same = |one: &Column, other: &Column| {
+    let is_same = |one: &MarkColumn, other: &MarkColumn| {
         one.time_ms.abs_diff(other.time_ms) <= noise_ms
             && one.marks.iter().any(|mark| key(mark) == key(&other.marks[0]))
     };
@@ -67,14 +67,14 @@ pub(super) fn columns(runs: &[&Timeline], alignment: Alignment) -> Vec<Column> {
 }
 
 /// The marks that one event makes at one time stand above each other.
-fn columns_of(run: usize, timeline: &Timeline) -> Vec<Column> {
-    let mut columns: Vec<Column> = Vec::new();
+fn columns_of(run: usize, timeline: &Timeline) -> Vec<MarkColumn> {
+    let mut columns: Vec<MarkColumn> = Vec::new();
     let mut previous = None;
-    for (index, mark) in timeline.marks.iter().enumerate().filter(|(_, mark)| mark.edge != Edge::Changes) {
+    for (index, mark) in timeline.marks.iter().enumerate().filter(|(_, mark)| mark.edge != ItemEdge::Changes) {
         let moment = Some((mark.seq, mark.time_ms));
         match columns.last_mut().filter(|_| previous == moment) {
             Some(column) => column.marks.push((run, index)),
-            None => columns.push(Column { time_ms: mark.time_ms, marks: vec![(run, index)] }),
+            None => columns.push(MarkColumn { time_ms: mark.time_ms, marks: vec![(run, index)] }),
         }
         previous = moment;
     }
@@ -84,11 +84,11 @@ fn columns_of(run: usize, timeline: &Timeline) -> Vec<Column> {
 /// Joins as many columns of the same kind as possible, as a diff does with lines. Where the runs do different things at
 /// about the same time, those share their columns too.
 fn merged(
-    old: Vec<Column>,
-    new: Vec<Column>,
-    is_same: &dyn Fn(&Column, &Column) -> bool,
+    old: Vec<MarkColumn>,
+    new: Vec<MarkColumn>,
+    is_same: &dyn Fn(&MarkColumn, &MarkColumn) -> bool,
     noise_ms: u64,
-) -> Vec<Column> {
+) -> Vec<MarkColumn> {
     let width = new.len() + 1;
     // How many columns can be joined from each pair of indices on.
     let mut joins = Vec::new();
@@ -107,7 +107,7 @@ fn merged(
     while let (Some(one), Some(other)) = (old.get(i), new.get(j)) {
         let is_near = one.time_ms.abs_diff(other.time_ms) <= noise_ms / 2;
         if is_same(one, other) || (is_near && joins_from(i + 1, j + 1) == joins_from(i, j)) {
-            all.push(Column { time_ms: one.time_ms, marks: [one.marks.as_slice(), &other.marks].concat() });
+            all.push(MarkColumn { time_ms: one.time_ms, marks: [one.marks.as_slice(), &other.marks].concat() });
             (i, j) = (i + 1, j + 1);
             continue;
         }

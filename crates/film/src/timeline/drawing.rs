@@ -3,10 +3,10 @@
 //! A drawing may be shown wider than it was made for. Places then move apart, and labels keep their size.
 
 use super::axis::Axis;
-use super::items::{Item, items};
-use super::labels::{self, Label, Place, Placed, Request, is_pill, room_for, text_width};
+use super::items::{TimelineItem, items};
+use super::labels::{self, LabelPlacement, LabelRequest, PlacedLabels, TimelineLabel, is_pill, room_for, text_width};
 use super::lanes::Lanes;
-use super::{Alignment, Edge, Lane, Mark, Position, Sign, Timeline, Until};
+use super::{Alignment, ItemEdge, Lane, Mark, MarkKind, Timeline, TimelinePosition, Until};
 use crate::span;
 
 pub const LANE_HEIGHT: f32 = 18.0;
@@ -19,7 +19,7 @@ const STUB: f32 = 6.0;
 
 /// One timeline, or several on one axis.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Stack {
+pub struct TimelineStack {
     runs: Vec<Lanes>,
     axis: Axis,
 }
@@ -30,7 +30,7 @@ pub struct Drawing {
     pub lanes: Vec<LaneName>,
     /// From the bottom to the top.
     pub shapes: Vec<Shape>,
-    pub labels: Vec<Label>,
+    pub labels: Vec<TimelineLabel>,
     /// Where the film stands. `None` if it has passed all marks of a whole timeline.
     pub now: Option<f32>,
     /// Where each moment begins, with its event and its frame.
@@ -51,7 +51,7 @@ pub struct LaneName {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Shape {
-    pub sign: Sign,
+    pub sign: MarkKind,
     /// Empty for a point.
     pub x: std::ops::Range<f32>,
     pub y: f32,
@@ -66,8 +66,8 @@ pub struct Shape {
 }
 
 /// A request for a label, with the rest of what is drawn for it.
-struct Part {
-    request: Request,
+struct LaneItem {
+    request: LabelRequest,
     replica: Option<String>,
     seq: u64,
     is_ahead: bool,
@@ -76,21 +76,21 @@ struct Part {
 }
 
 /// The parts of one lane, and the spots of their labels.
-struct Filled {
-    parts: Vec<Part>,
-    placed: Placed,
+struct LaneLayout {
+    parts: Vec<LaneItem>,
+    placed: PlacedLabels,
     rows: usize,
 }
 
-impl Stack {
-    pub fn new(timelines: &[Timeline], width: f32) -> Stack {
-        Stack::aligned(timelines, width, Alignment::default())
+impl TimelineStack {
+    pub fn new(timelines: &[Timeline], width: f32) -> TimelineStack {
+        TimelineStack::aligned(timelines, width, Alignment::default())
     }
 
-    pub fn aligned(timelines: &[Timeline], width: f32, alignment: Alignment) -> Stack {
+    pub fn aligned(timelines: &[Timeline], width: f32, alignment: Alignment) -> TimelineStack {
         let runs: Vec<Lanes> = timelines.iter().map(Lanes::of).collect();
         let axis = Axis::new(&runs.iter().map(|run| &run.timeline).collect::<Vec<_>>(), width, alignment);
-        Stack { runs, axis }
+        TimelineStack { runs, axis }
     }
 
     pub fn width(&self) -> f32 {
@@ -131,17 +131,17 @@ impl Stack {
     pub fn moments(&self, run: usize) -> Vec<(f32, u64, usize)> {
         let Some(lanes) = self.runs.get(run) else { return Vec::new() };
         let marks =
-            lanes.timeline.marks.iter().zip(&self.axis.marks[run]).filter(|(mark, _)| mark.edge != Edge::Changes);
+            lanes.timeline.marks.iter().zip(&self.axis.marks[run]).filter(|(mark, _)| mark.edge != ItemEdge::Changes);
         marks.map(|(mark, x)| (*x, mark.seq, mark.frame)).collect()
     }
 
-    fn pen(&self, run: usize) -> Pen<'_> {
+    fn pen(&self, run: usize) -> RunRenderer<'_> {
         let Lanes { timeline, members } = &self.runs[run];
-        Pen { stack: self, timeline, members, places: &self.axis.marks[run] }
+        RunRenderer { stack: self, timeline, members, places: &self.axis.marks[run] }
     }
 
     /// Where the film of a run stands.
-    pub fn now(&self, run: usize, position: Position) -> Option<f32> {
+    pub fn now(&self, run: usize, position: TimelinePosition) -> Option<f32> {
         let marks = &self.runs.get(run)?.timeline.marks;
         Some(match position.hides_rest {
             true => self.pen(run).reach(position, &items(marks, Some(position.until))),
@@ -150,19 +150,20 @@ impl Stack {
     }
 
     /// Draws one run. Each lane is as high as it will be at the end, so that the picture stays put while it grows.
-    pub fn draw(&self, run: usize, position: Option<Position>) -> Drawing {
+    pub fn draw(&self, run: usize, position: Option<TimelinePosition>) -> Drawing {
         let Some(lanes) = self.runs.get(run) else { return Drawing::default() };
         let pen = self.pen(run);
-        let hides = |position: &Position| lanes.timeline.marks.iter().any(|mark| !position.until.includes(mark));
+        let hides =
+            |position: &TimelinePosition| lanes.timeline.marks.iter().any(|mark| !position.until.includes(mark));
         let partial = position
             .filter(|position| position.hides_rest && (hides(position) || position.time_ms < lanes.timeline.end_ms));
         let mut drawing = Drawing { height: LANE_GAP, ..Drawing::default() };
         let names = pen.lanes(lanes);
         let first_replica = names.iter().position(|(lane, _)| matches!(lane, Lane::Replica(_))).unwrap_or(0);
         for (index, (lane, name)) in names.into_iter().enumerate() {
-            let hosts: &[Sign] = match lane {
-                Lane::Replica(_) if index == 0 => &[Sign::Overlap, Sign::Tick, Sign::Unpaid],
-                Lane::Replica(_) => &[Sign::Overlap],
+            let hosts: &[MarkKind] = match lane {
+                Lane::Replica(_) if index == 0 => &[MarkKind::Overlap, MarkKind::Tick, MarkKind::Unpaid],
+                Lane::Replica(_) => &[MarkKind::Overlap],
                 _ => &[],
             };
             let whole = pen.fill(&lane, hosts, None);
@@ -173,13 +174,15 @@ impl Stack {
         let jobs: Vec<Shape> = drawing.shapes.iter().filter(|shape| shape.sign.is_job()).cloned().collect();
         for shape in &mut drawing.shapes {
             match shape.sign {
-                Sign::Overlap => {
+                MarkKind::Overlap => {
                     let within = jobs.iter().filter(|job| job.x.start <= shape.x.end && shape.x.start <= job.x.end);
                     let top = within.clone().map(|job| job.y).fold(shape.y, f32::min);
                     let bottom = within.map(|job| job.y).fold(shape.y, f32::max) + LANE_HEIGHT;
                     (shape.y, shape.height) = (top - 2.0, bottom - top + 4.0);
                 }
-                Sign::Tick | Sign::Unpaid | Sign::ClockSet | Sign::Breach => shape.height = drawing.height - shape.y,
+                MarkKind::Tick | MarkKind::Unpaid | MarkKind::ClockSet | MarkKind::Breach => {
+                    shape.height = drawing.height - shape.y
+                }
                 _ => {}
             }
         }
@@ -191,24 +194,24 @@ impl Stack {
     }
 }
 
-fn layer(sign: Sign) -> u8 {
+fn layer(sign: MarkKind) -> u8 {
     match sign {
-        Sign::Overlap | Sign::Tick | Sign::Unpaid | Sign::Breach => 0,
-        Sign::Unlocked => 2,
-        Sign::Pause => 3,
+        MarkKind::Overlap | MarkKind::Tick | MarkKind::Unpaid | MarkKind::Breach => 0,
+        MarkKind::Unlocked => 2,
+        MarkKind::Pause => 3,
         _ if sign.is_bar() => 1,
         _ => 4,
     }
 }
 
-struct Pen<'a> {
-    stack: &'a Stack,
+struct RunRenderer<'a> {
+    stack: &'a TimelineStack,
     timeline: &'a Timeline,
     members: &'a [Vec<String>],
     places: &'a [f32],
 }
 
-impl Pen<'_> {
+impl RunRenderer<'_> {
     /// From top to bottom. The lock's lane lies between the first two replicas.
     fn lanes(&self, lanes: &Lanes) -> Vec<(Lane, LaneName)> {
         let named = |text: &str| LaneName { text: text.to_owned(), replicas: Vec::new(), y: 0.0, height: 0.0 };
@@ -219,13 +222,14 @@ impl Pen<'_> {
         if let Some(store) = &self.timeline.store {
             all.insert(all.len().min(1), (Lane::Lock, named(store)));
         }
-        let is_tick = |mark: &Mark| matches!(mark.sign, Sign::Tick | Sign::Unpaid);
-        let mut top = self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.sign != Sign::Overlap);
+        let is_tick = |mark: &Mark| matches!(mark.sign, MarkKind::Tick | MarkKind::Unpaid);
+        let mut top =
+            self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.sign != MarkKind::Overlap);
         // The axis names a lone tick, and compared runs save the height of this lane if they can. Among many ticks, a
         // name needs it to be unambiguous.
-        let has_many_ticks = top.clone().filter(|mark| mark.sign == Sign::Tick).count() > 2;
+        let has_many_ticks = top.clone().filter(|mark| mark.sign == MarkKind::Tick).count() > 2;
         let has_news = self.stack.runs.len() == 1 && top.clone().count() > 1;
-        if top.clone().any(|mark| mark.sign == Sign::Move) {
+        if top.clone().any(|mark| mark.sign == MarkKind::Move) {
             all.insert(0, (Lane::Top, named("Moves")));
         } else if has_many_ticks || has_news || top.any(|mark| !is_tick(mark)) {
             all.insert(0, (Lane::Top, named(if self.timeline.marks.iter().any(is_tick) { "Ticks" } else { "" })));
@@ -234,8 +238,8 @@ impl Pen<'_> {
     }
 
     /// The place of the film. It lies behind all marks that it shows, and before the next one.
-    fn now(&self, Position { until, time_ms, .. }: Position) -> f32 {
-        let marks = || self.timeline.marks.iter().zip(self.places).filter(|(mark, _)| mark.edge != Edge::Changes);
+    fn now(&self, TimelinePosition { until, time_ms, .. }: TimelinePosition) -> f32 {
+        let marks = || self.timeline.marks.iter().zip(self.places).filter(|(mark, _)| mark.edge != ItemEdge::Changes);
         let last = marks().filter(|(mark, _)| until.includes(mark)).map(|(_, x)| *x).fold(0.0, f32::max);
         // An expiry can stand before the film's time, although the film has yet to show it.
         let is_ahead = |mark: &Mark| !until.includes(mark) && mark.time_ms.saturating_add(100) >= time_ms;
@@ -244,26 +248,36 @@ impl Pen<'_> {
     }
 
     /// Where a bar will end.
-    fn last_place(&self, item: &Item) -> f32 {
+    fn last_place(&self, item: &TimelineItem) -> f32 {
         let marks = &self.timeline.marks;
-        let is_end = |mark: &Mark| mark.item == marks[item.first].item && mark.edge == Edge::Ends;
+        let is_end = |mark: &Mark| mark.item == marks[item.first].item && mark.edge == ItemEdge::Ends;
         marks.iter().position(is_end).map_or(f32::INFINITY, |last| self.places[last])
     }
 
     /// How far the bars reach that have not ended. One that has just begun has room for its shortest words.
-    fn reach(&self, position: Position, items: &[Item]) -> f32 {
+    fn reach(&self, position: TimelinePosition, items: &[TimelineItem]) -> f32 {
         let open = items.iter().filter(|item| {
             item.last.is_none()
-                && matches!(item.sign, Sign::Job | Sign::Retry | Sign::Hold | Sign::Unlocked | Sign::Pause | Sign::Wait)
+                && matches!(
+                    item.sign,
+                    MarkKind::Job
+                        | MarkKind::Retry
+                        | MarkKind::Hold
+                        | MarkKind::Unlocked
+                        | MarkKind::Pause
+                        | MarkKind::Wait
+                )
         });
-        let room = |item: &Item| item.words.last().map_or(STUB, |words| room_for(item.sign, words));
+        let room = |item: &TimelineItem| item.words.last().map_or(STUB, |words| room_for(item.sign, words));
         let ends = open.map(|item| (self.places[item.first] + room(item)).min(self.last_place(item)));
         ends.fold(self.now(position), f32::max).min(self.stack.axis.width)
     }
 
     /// The highest lane in which a job runs at the mark with this index.
-    fn topmost_job(&self, index: usize, items: &[Item]) -> Option<&String> {
-        let runs = |item: &&Item| item.sign.is_job() && item.first <= index && item.last.is_none_or(|end| index <= end);
+    fn topmost_job(&self, index: usize, items: &[TimelineItem]) -> Option<&String> {
+        let runs = |item: &&TimelineItem| {
+            item.sign.is_job() && item.first <= index && item.last.is_none_or(|end| index <= end)
+        };
         let has_job = |name: &&String| {
             items.iter().filter(runs).any(|job| matches!(job.lane, Lane::Replica(other) if other == *name))
         };
@@ -272,20 +286,22 @@ impl Pen<'_> {
     }
 
     /// `hosts` are the items of the top lane whose labels stand beside this lane. Among those, the axis names the first tick.
-    fn fill(&self, lane: &Lane, hosts: &[Sign], position: Option<Position>) -> Filled {
-        let end = Position { until: Until::Event(u64::MAX), time_ms: self.timeline.end_ms, hides_rest: false };
+    fn fill(&self, lane: &Lane, hosts: &[MarkKind], position: Option<TimelinePosition>) -> LaneLayout {
+        let end = TimelinePosition { until: Until::Event(u64::MAX), time_ms: self.timeline.end_ms, hides_rest: false };
         let all = self.timeline.items();
         let items = items(&self.timeline.marks, position.map(|position| position.until));
         let now = self.reach(position.unwrap_or(end), &items);
-        let mut ticks = self.timeline.marks.iter().filter(|mark| mark.sign == Sign::Tick).map(|mark| mark.item);
+        let mut ticks = self.timeline.marks.iter().filter(|mark| mark.sign == MarkKind::Tick).map(|mark| mark.item);
         let (first_tick, has_more_ticks) = (ticks.next(), ticks.next().is_some());
-        let is_own = |item: &Item| match item.sign {
-            Sign::Tick if hosts.contains(&item.sign) => Some(self.timeline.marks[item.first].item) != first_tick,
-            Sign::Unpaid if hosts.contains(&item.sign) => has_more_ticks,
-            Sign::Overlap => matches!(lane, Lane::Replica(name) if self.topmost_job(item.first, &all) == Some(name)),
+        let is_own = |item: &TimelineItem| match item.sign {
+            MarkKind::Tick if hosts.contains(&item.sign) => Some(self.timeline.marks[item.first].item) != first_tick,
+            MarkKind::Unpaid if hosts.contains(&item.sign) => has_more_ticks,
+            MarkKind::Overlap => {
+                matches!(lane, Lane::Replica(name) if self.topmost_job(item.first, &all) == Some(name))
+            }
             _ => item.lane == lane,
         };
-        let mut parts: Vec<Part> = Vec::new();
+        let mut parts: Vec<LaneItem> = Vec::new();
         for item in items.into_iter().filter(is_own) {
             let mut part = self.part(&item, now, &parts);
             if hosts.contains(&item.sign) {
@@ -295,12 +311,12 @@ impl Pen<'_> {
             parts.push(part);
             parts.extend(rest);
         }
-        let requests: Vec<Request> = parts.iter().map(|part| part.request.clone()).collect();
+        let requests: Vec<LabelRequest> = parts.iter().map(|part| part.request.clone()).collect();
         let rows = requests.iter().map(|request| request.row + 1).max().unwrap_or(1);
-        Filled { placed: labels::place(&requests, self.stack.axis.width), parts, rows }
+        LaneLayout { placed: labels::place(&requests, self.stack.axis.width), parts, rows }
     }
 
-    fn part(&self, item: &Item, now: f32, earlier: &[Part]) -> Part {
+    fn part(&self, item: &TimelineItem, now: f32, earlier: &[LaneItem]) -> LaneItem {
         let axis = &self.stack.axis;
         let mark = &self.timeline.marks[item.first];
         let start = self.places[item.first];
@@ -308,12 +324,12 @@ impl Pen<'_> {
             _ if !item.sign.is_bar() => start,
             (Some(last), _) => self.places[last],
             // Nobody takes it up again, so its words may have the room behind it.
-            (None, None) if item.sign == Sign::Doubt => axis.width,
+            (None, None) if item.sign == MarkKind::Doubt => axis.width,
             (None, until_ms) => {
                 now.min(until_ms.map_or(now, |ms| axis.x(ms))).min(self.last_place(item)).max(start + STUB)
             }
         };
-        let is_solid = |sign| matches!(sign, Sign::Job | Sign::Retry | Sign::Hold | Sign::Doubt);
+        let is_solid = |sign| matches!(sign, MarkKind::Job | MarkKind::Retry | MarkKind::Hold | MarkKind::Doubt);
         let here = earlier.iter().map(|part| &part.request).filter(|bar| is_solid(bar.sign));
         let row = match is_solid(item.sign) {
             true => (0..).find(|row| here.clone().all(|bar| bar.row != *row || bar.x.end <= start + 0.5)),
@@ -323,16 +339,18 @@ impl Pen<'_> {
             }
         };
         let replica = if let Lane::Replica(name) = item.lane { Some(name) } else { mark.holder.as_ref() };
-        let is_optional =
-            matches!(item.sign, Sign::Job | Sign::Hold | Sign::Down | Sign::Release | Sign::Tick | Sign::Renewal);
-        Part {
-            request: Request {
+        let is_optional = matches!(
+            item.sign,
+            MarkKind::Job | MarkKind::Hold | MarkKind::Down | MarkKind::Release | MarkKind::Tick | MarkKind::Renewal
+        );
+        LaneItem {
+            request: LabelRequest {
                 sign: item.sign,
                 words: item.words.to_vec(),
                 x: start..end.min(axis.width),
                 row: row.unwrap_or(0),
                 is_optional,
-                stays_beside: item.sign == Sign::Fault,
+                stays_beside: item.sign == MarkKind::Fault,
             },
             replica: replica.cloned(),
             seq: mark.seq,
@@ -343,10 +361,10 @@ impl Pen<'_> {
     }
 
     /// What is left of a running lease, or the open end of a lock without an expiry.
-    fn rest_of_hold(&self, item: &Item, hold: &Part, now_ms: i64, is_whole: bool) -> Option<Part> {
+    fn rest_of_hold(&self, item: &TimelineItem, hold: &LaneItem, now_ms: i64, is_whole: bool) -> Option<LaneItem> {
         let axis = &self.stack.axis;
         let (words, end) = match item.until_ms {
-            _ if item.sign != Sign::Hold || item.last.is_some() => return None,
+            _ if item.sign != MarkKind::Hold || item.last.is_some() => return None,
             Some(until_ms) if until_ms > now_ms => {
                 (format!("{} left", span(until_ms.abs_diff(now_ms))), axis.x(until_ms))
             }
@@ -354,8 +372,8 @@ impl Pen<'_> {
             _ => return None,
         };
         let x = hold.request.x.end..end.clamp(hold.request.x.end, axis.width.max(hold.request.x.end));
-        Some(Part {
-            request: Request { words: vec![words], x, is_optional: !is_whole, ..hold.request.clone() },
+        Some(LaneItem {
+            request: LabelRequest { words: vec![words], x, is_optional: !is_whole, ..hold.request.clone() },
             replica: hold.replica.clone(),
             seq: hold.seq,
             is_ahead: true,
@@ -367,7 +385,13 @@ impl Pen<'_> {
 
 impl Drawing {
     /// Adds a lane below the others. `least` is the number of rows that it has anyway, within it and beside it.
-    fn add(&mut self, name: LaneName, Filled { parts, placed, rows }: Filled, least: (usize, usize), is_above: bool) {
+    fn add(
+        &mut self,
+        name: LaneName,
+        LaneLayout { parts, placed, rows }: LaneLayout,
+        least: (usize, usize),
+        is_above: bool,
+    ) {
         let lane_height = rows.max(least.0) as f32 * (LANE_HEIGHT + LANE_GAP) - LANE_GAP;
         let beside = placed.rows_beside.max(least.1) as f32 * ROW_HEIGHT;
         let top = if is_above { self.height + beside } else { self.height };
@@ -375,13 +399,14 @@ impl Drawing {
             true => top - 1.0 - (row + 1) as f32 * ROW_HEIGHT,
             false => top + lane_height + 1.0 + row as f32 * ROW_HEIGHT,
         };
-        for (index, Part { request, replica, seq, is_ahead, is_open, is_earlier }) in parts.into_iter().enumerate() {
-            let Request { sign, x, row, .. } = request;
+        for (index, LaneItem { request, replica, seq, is_ahead, is_open, is_earlier }) in parts.into_iter().enumerate()
+        {
+            let LabelRequest { sign, x, row, .. } = request;
             let spot = &placed.spots[index];
             let y = top + row as f32 * (LANE_HEIGHT + LANE_GAP);
             let mut shape =
                 Shape { sign, x, y, height: LANE_HEIGHT, replica: replica.clone(), is_ahead, is_open, is_earlier };
-            if sign == Sign::Fault {
+            if sign == MarkKind::Fault {
                 let row = spot.as_ref().and_then(|spot| spot.beside).unwrap_or(0);
                 (shape.y, shape.height) = (row_top(row) + if is_above { ROW_HEIGHT - 1.0 } else { 1.0 }, 0.0);
             }
@@ -393,14 +418,14 @@ impl Drawing {
             let Some(spot) = spot else { continue };
             let edge = if is_above { y } else { y + LANE_HEIGHT };
             let (middle, place) = match spot.beside {
-                None => (y + LANE_HEIGHT / 2.0, Place::InLane),
+                None => (y + LANE_HEIGHT / 2.0, LabelPlacement::InLane),
                 Some(row) => {
-                    let needs_line = !matches!(sign, Sign::Fault | Sign::Overlap);
-                    (row_top(row) + ROW_HEIGHT / 2.0, Place::Beside(needs_line.then_some(edge)))
+                    let needs_line = !matches!(sign, MarkKind::Fault | MarkKind::Overlap);
+                    (row_top(row) + ROW_HEIGHT / 2.0, LabelPlacement::Beside(needs_line.then_some(edge)))
                 }
             };
             let (text, offset) = (spot.text.clone(), spot.left - spot.x);
-            self.labels.push(Label {
+            self.labels.push(TimelineLabel {
                 sign,
                 text,
                 x: spot.x,

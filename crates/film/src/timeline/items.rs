@@ -3,33 +3,33 @@
 use std::collections::BTreeMap;
 
 use super::lanes::Lanes;
-use super::{Edge, Lane, Mark, Sign, Timeline, Until};
+use super::{ItemEdge, Lane, Mark, MarkKind, Timeline, Until};
 use crate::{seconds, time_of_day};
 
 /// A point or a bar, as its latest mark has left it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Item<'a> {
+pub struct TimelineItem<'a> {
     /// The indices of the marks that begin and end it.
     pub first: usize,
     pub last: Option<usize>,
     pub lane: &'a Lane,
-    pub sign: Sign,
+    pub sign: MarkKind,
     pub words: &'a [String],
     pub until_ms: Option<i64>,
 }
 
-pub(super) fn items(marks: &[Mark], until: Option<Until>) -> Vec<Item<'_>> {
-    let mut items: Vec<Item> = Vec::new();
+pub(super) fn items(marks: &[Mark], until: Option<Until>) -> Vec<TimelineItem<'_>> {
+    let mut items: Vec<TimelineItem> = Vec::new();
     let mut indices = BTreeMap::new();
     for (index, mark) in marks.iter().enumerate().filter(|(_, mark)| until.is_none_or(|until| until.includes(mark))) {
         let Mark { lane, sign, words, until_ms, .. } = mark;
-        if mark.edge == Edge::Begins {
+        if mark.edge == ItemEdge::Begins {
             indices.insert(mark.item, items.len());
-            items.push(Item { first: index, last: None, lane, sign: *sign, words, until_ms: *until_ms });
+            items.push(TimelineItem { first: index, last: None, lane, sign: *sign, words, until_ms: *until_ms });
         } else if let Some(item) = indices.get(&mark.item).map(|index| &mut items[*index]) {
             item.sign = *sign;
             item.until_ms = until_ms.or(item.until_ms);
-            item.last = item.last.or((mark.edge == Edge::Ends).then_some(index));
+            item.last = item.last.or((mark.edge == ItemEdge::Ends).then_some(index));
             if !words.is_empty() {
                 item.words = words;
             }
@@ -40,14 +40,14 @@ pub(super) fn items(marks: &[Mark], until: Option<Until>) -> Vec<Item<'_>> {
 
 impl Timeline {
     /// The points and bars in the order in which they begin.
-    pub fn items(&self) -> Vec<Item<'_>> {
+    pub fn items(&self) -> Vec<TimelineItem<'_>> {
         items(&self.marks, None)
     }
 
     /// The same story as the picture, as one line for each item.
     pub fn list(&self, until: Option<Until>) -> Vec<String> {
         let Lanes { timeline: Timeline { marks, .. }, members } = Lanes::of(self);
-        let line = |item: Item| {
+        let line = |item: TimelineItem| {
             let mark = &marks[item.first];
             let time_ms = self.reading_ms(mark.time_ms);
             let time = if self.zero_ms.is_some() { seconds(time_ms) } else { time_of_day(time_ms) };
@@ -60,8 +60,8 @@ impl Timeline {
             let who = who.map(|name| format!(", {name}")).unwrap_or_default();
             let what = match (item.sign, item.words.first()) {
                 // The line before has said so, and only the length would be news.
-                (Sign::Down, _) if item.last.is_none() && !mark.is_earlier => return None,
-                (Sign::Unlocked, None) => "loses the lock while it is paused",
+                (MarkKind::Down, _) if item.last.is_none() && !mark.is_earlier => return None,
+                (MarkKind::Unlocked, None) => "loses the lock while it is paused",
                 (_, words) => words?,
             };
             Some(format!("{time}{who}: {what}."))

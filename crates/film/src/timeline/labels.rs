@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use super::Sign;
+use super::MarkKind;
 
 /// The width of a point without its words, in pixels.
 pub(super) const SYMBOL: f32 = 14.0;
@@ -15,8 +15,8 @@ const PADDING: f32 = 5.0;
 const MAX_ROWS: usize = 8;
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Label {
-    pub sign: Sign,
+pub struct TimelineLabel {
+    pub sign: MarkKind,
     pub text: String,
     /// The place that it names. The label begins `offset` pixels to the right of that.
     pub x: f32,
@@ -24,7 +24,7 @@ pub struct Label {
     pub width: f32,
     /// The middle of the text.
     pub y: f32,
-    pub place: Place,
+    pub place: LabelPlacement,
     /// The replica whose colour it stands on.
     pub replica: Option<String>,
     /// The event that it names.
@@ -32,22 +32,22 @@ pub struct Label {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Place {
+pub enum LabelPlacement {
     InLane,
     /// Beside the lane. A line leads to this height, unless a bar of its own shows what it names.
     Beside(Option<f32>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Side {
+pub enum TextAnchor {
     Left,
     Right,
 }
 
 /// A point or a bar that asks for a label.
 #[derive(Clone, Debug)]
-pub(super) struct Request {
-    pub sign: Sign,
+pub(super) struct LabelRequest {
+    pub sign: MarkKind,
     pub words: Vec<String>,
     pub x: Range<f32>,
     /// The row within the lane. A lane has several if its bars overlap.
@@ -60,7 +60,7 @@ pub(super) struct Request {
 
 /// Where a request has got its label, before the rows have their heights.
 #[derive(Clone, Debug)]
-pub(super) struct Spot {
+pub(super) struct LabelPosition {
     pub text: String,
     pub x: f32,
     pub left: f32,
@@ -69,9 +69,9 @@ pub(super) struct Spot {
     pub beside: Option<usize>,
 }
 
-pub(super) struct Placed {
+pub(super) struct PlacedLabels {
     /// One for each request.
-    pub spots: Vec<Option<Spot>>,
+    pub spots: Vec<Option<LabelPosition>>,
     /// For each request, whether its symbol has room. A renewal gives way to everything else.
     pub has_symbol: Vec<bool>,
     pub rows_beside: usize,
@@ -91,68 +91,74 @@ pub fn text_width(text: &str) -> f32 {
     text.chars().map(width).sum()
 }
 
-impl Label {
+impl TimelineLabel {
     /// Where its text is anchored, if not in its middle. The width is an estimate, and plain words should stay close to
     /// what they name.
-    pub fn edge(&self) -> Option<(Side, f32)> {
+    pub fn edge(&self) -> Option<(TextAnchor, f32)> {
         match self.sign {
-            sign if is_pill(sign) || matches!(sign, Sign::Overlap | Sign::Unlocked) => None,
-            _ if self.offset < -PADDING - 0.5 => Some((Side::Right, self.offset + self.width - PADDING)),
-            _ => Some((Side::Left, self.offset + PADDING)),
+            sign if is_pill(sign) || matches!(sign, MarkKind::Overlap | MarkKind::Unlocked) => None,
+            _ if self.offset < -PADDING - 0.5 => Some((TextAnchor::Right, self.offset + self.width - PADDING)),
+            _ => Some((TextAnchor::Left, self.offset + PADDING)),
         }
     }
 }
 
 /// Whether the label takes the place of the point's symbol.
-pub(super) fn is_pill(sign: Sign) -> bool {
+pub(super) fn is_pill(sign: MarkKind) -> bool {
     matches!(
         sign,
-        Sign::Paid | Sign::PaidAgain | Sign::Refused | Sign::Crash | Sign::Breach | Sign::Unpaid | Sign::Move
+        MarkKind::Paid
+            | MarkKind::PaidAgain
+            | MarkKind::Refused
+            | MarkKind::Crash
+            | MarkKind::Breach
+            | MarkKind::Unpaid
+            | MarkKind::Move
     )
 }
 
 /// How far from its place the label of a point or bar begins.
-fn indent(sign: Sign) -> f32 {
+fn indent(sign: MarkKind) -> f32 {
     match sign {
-        Sign::Pause => SYMBOL + 2.0,
-        Sign::Tick | Sign::Expiry | Sign::Release | Sign::ClockSet | Sign::Loss => 2.0,
+        MarkKind::Pause => SYMBOL + 2.0,
+        MarkKind::Tick | MarkKind::Expiry | MarkKind::Release | MarkKind::ClockSet | MarkKind::Loss => 2.0,
         _ if sign.is_bar() || is_pill(sign) => 0.0,
         _ => SYMBOL,
     }
 }
 
 /// The room that an item with these words needs in its lane.
-pub(super) fn room_for(sign: Sign, words: &str) -> f32 {
+pub(super) fn room_for(sign: MarkKind, words: &str) -> f32 {
     indent(sign) + text_width(words) + 2.0 * PADDING + 2.0
 }
 
 /// The stretches of one row that are taken.
 #[derive(Clone, Default)]
-struct Row(Vec<Range<f32>>);
+struct LabelRow(Vec<Range<f32>>);
 
-impl Row {
+impl LabelRow {
     fn is_free(&self, x: &Range<f32>) -> bool {
         self.0.iter().all(|taken| taken.end <= x.start + 0.01 || x.end <= taken.start + 0.01)
     }
 }
 
-struct Lane<'a> {
-    requests: &'a [Request],
+struct LabelPlacer<'a> {
+    requests: &'a [LabelRequest],
     width: f32,
-    rows: Vec<Row>,
-    beside: Vec<Row>,
+    rows: Vec<LabelRow>,
+    beside: Vec<LabelRow>,
 }
 
-pub(super) fn place(requests: &[Request], width: f32) -> Placed {
-    let rows = vec![Row::default(); requests.iter().map(|request| request.row + 1).max().unwrap_or(0)];
-    let mut lane = Lane { requests, width, rows, beside: Vec::new() };
+pub(super) fn place(requests: &[LabelRequest], width: f32) -> PlacedLabels {
+    let rows = vec![LabelRow::default(); requests.iter().map(|request| request.row + 1).max().unwrap_or(0)];
+    let mut lane = LabelPlacer { requests, width, rows, beside: Vec::new() };
     let mut order: Vec<usize> = (0..requests.len()).collect();
     order.sort_by_key(|index| rank(&requests[*index]));
-    let mut spots: Vec<Option<Spot>> = vec![None; requests.len()];
+    let mut spots: Vec<Option<LabelPosition>> = vec![None; requests.len()];
     let mut has_symbol = vec![true; requests.len()];
     for &index in &order {
-        let Request { sign, x, row, .. } = &requests[index];
-        if *sign == Sign::Renewal {
+        let LabelRequest { sign, x, row, .. } = &requests[index];
+        if *sign == MarkKind::Renewal {
             let symbol = x.start - SYMBOL / 2.0..x.start + SYMBOL / 2.0;
             has_symbol[index] = lane.rows[*row].is_free(&symbol);
             lane.rows[*row].0.extend(has_symbol[index].then_some(symbol));
@@ -163,32 +169,32 @@ pub(super) fn place(requests: &[Request], width: f32) -> Placed {
     let mut missing = 0;
     for index in order {
         let request = &requests[index];
-        let has_own_bar = request.sign == Sign::Fault;
+        let has_own_bar = request.sign == MarkKind::Fault;
         let is_needed = spots[index].is_none() && !request.is_optional && !request.words.is_empty();
         if is_needed && (has_own_bar || !is_named(requests, &spots, index)) {
             spots[index] = lane.beside(request);
             missing += usize::from(spots[index].is_none());
         }
     }
-    Placed { spots, has_symbol, rows_beside: lane.beside.len(), missing }
+    PlacedLabels { spots, has_symbol, rows_beside: lane.beside.len(), missing }
 }
 
 /// The order in which requests choose their room.
-fn rank(request: &Request) -> u8 {
+fn rank(request: &LabelRequest) -> u8 {
     match request.sign {
-        Sign::Renewal => 6,
-        Sign::Tick if request.stays_beside => 1,
-        Sign::Release | Sign::Tick | Sign::Down => 5,
-        Sign::Overlap => 4,
-        Sign::Job | Sign::Retry | Sign::Hold => 3,
-        Sign::Fault => 0,
+        MarkKind::Renewal => 6,
+        MarkKind::Tick if request.stays_beside => 1,
+        MarkKind::Release | MarkKind::Tick | MarkKind::Down => 5,
+        MarkKind::Overlap => 4,
+        MarkKind::Job | MarkKind::Retry | MarkKind::Hold => 3,
+        MarkKind::Fault => 0,
         sign if sign.is_bar() => 2,
         _ => 1,
     }
 }
 
 /// Whether something of the same kind has a label with the same words in this lane.
-fn is_named(requests: &[Request], spots: &[Option<Spot>], index: usize) -> bool {
+fn is_named(requests: &[LabelRequest], spots: &[Option<LabelPosition>], index: usize) -> bool {
     let own = &requests[index];
     requests
         .iter()
@@ -196,7 +202,7 @@ fn is_named(requests: &[Request], spots: &[Option<Spot>], index: usize) -> bool 
         .any(|(other, spot)| spot.is_some() && (other.sign, &other.words) == (own.sign, &own.words))
 }
 
-impl Lane<'_> {
+impl LabelPlacer<'_> {
     /// Whether a label would hide the symbol of another point, or the beginning of another bar.
     fn hides(&self, index: usize, label: &Range<f32>) -> bool {
         let own = &self.requests[index];
@@ -204,11 +210,13 @@ impl Lane<'_> {
         others.any(|(at, other)| {
             let taken = match other.sign {
                 _ if other.stays_beside => return false,
-                Sign::Renewal | Sign::Release | Sign::Down => return false,
+                MarkKind::Renewal | MarkKind::Release | MarkKind::Down => return false,
                 // These lie on top of a job.
-                Sign::Pause | Sign::Unlocked if own.sign.is_job() => other.x.clone(),
+                MarkKind::Pause | MarkKind::Unlocked if own.sign.is_job() => other.x.clone(),
                 _ if other.sign.is_bar() && (at < index || own.sign.is_bar()) => return false,
-                Sign::Tick | Sign::Expiry | Sign::ClockSet | Sign::Loss => other.x.start..other.x.start + 1.0,
+                MarkKind::Tick | MarkKind::Expiry | MarkKind::ClockSet | MarkKind::Loss => {
+                    other.x.start..other.x.start + 1.0
+                }
                 _ => other.x.start..other.x.start + SYMBOL,
             };
             taken.start + 0.5 < label.end && label.start + 0.5 < taken.end
@@ -216,18 +224,18 @@ impl Lane<'_> {
     }
 
     /// A repeated point takes its shortest words, because the first one has said the rest.
-    fn within(&mut self, index: usize, is_repeat: bool) -> Option<Spot> {
-        let Request { sign, words, x, row, .. } = &self.requests[index];
+    fn within(&mut self, index: usize, is_repeat: bool) -> Option<LabelPosition> {
+        let LabelRequest { sign, words, x, row, .. } = &self.requests[index];
         let skipped = if is_repeat && !sign.is_bar() { words.len().saturating_sub(1) } else { 0 };
         for text in &words[skipped..] {
             let width = text_width(text) + 2.0 * PADDING;
             let mut lefts = vec![x.start + indent(*sign)];
-            if matches!(sign, Sign::Expiry | Sign::Loss) {
-                lefts.insert(usize::from(*sign == Sign::Loss), x.start - width - 2.0);
+            if matches!(sign, MarkKind::Expiry | MarkKind::Loss) {
+                lefts.insert(usize::from(*sign == MarkKind::Loss), x.start - width - 2.0);
             }
             let end = if sign.is_bar() { x.end.min(self.width) } else { self.width };
             // The words of an end may lie on the bar that it ends, but must leave room for the holder's name.
-            let bar = self.requests[..index].iter().rfind(|bar| bar.sign == Sign::Hold && bar.row == *row);
+            let bar = self.requests[..index].iter().rfind(|bar| bar.sign == MarkKind::Hold && bar.row == *row);
             let first_words =
                 bar.map(|bar| bar.x.start + bar.words.last().map_or(0.0, |name| room_for(bar.sign, name)));
             for left in lefts {
@@ -239,7 +247,7 @@ impl Lane<'_> {
                     && !self.hides(index, &label)
                 {
                     self.rows[*row].0.push(label);
-                    return Some(Spot { text: text.clone(), x: x.start, left, width, beside: None });
+                    return Some(LabelPosition { text: text.clone(), x: x.start, left, width, beside: None });
                 }
             }
         }
@@ -247,26 +255,28 @@ impl Lane<'_> {
     }
 
     /// Takes the nearest row in which any of the words fit.
-    fn beside(&mut self, request: &Request) -> Option<Spot> {
-        let x = if request.sign == Sign::Overlap { request.x.start.midpoint(request.x.end) } else { request.x.start };
+    fn beside(&mut self, request: &LabelRequest) -> Option<LabelPosition> {
+        let x =
+            if request.sign == MarkKind::Overlap { request.x.start.midpoint(request.x.end) } else { request.x.start };
         for row in 0..MAX_ROWS {
             for text in &request.words {
                 let width = text_width(text) + 2.0 * PADDING;
                 let mut lefts = vec![x - PADDING, x + PADDING - width];
-                if request.sign == Sign::Overlap {
+                if request.sign == MarkKind::Overlap {
                     lefts.insert(0, x - width / 2.0);
-                } else if matches!(request.sign, Sign::Tick | Sign::Unpaid) {
+                } else if matches!(request.sign, MarkKind::Tick | MarkKind::Unpaid) {
                     // What the tick brings needs the room behind it.
                     lefts = vec![x - width, x];
                 }
                 for left in lefts.into_iter().filter(|_| width <= self.width + PADDING) {
                     let left = left.min(self.width - width).max(-PADDING);
                     // A fault's bar lies in the same row as its words.
-                    let end = if request.sign == Sign::Fault { request.x.end.max(left + width) } else { left + width };
+                    let end =
+                        if request.sign == MarkKind::Fault { request.x.end.max(left + width) } else { left + width };
                     if self.beside.get(row).is_none_or(|taken| taken.is_free(&(left..end))) {
-                        self.beside.resize(self.beside.len().max(row + 1), Row::default());
+                        self.beside.resize(self.beside.len().max(row + 1), LabelRow::default());
                         self.beside[row].0.push(left..end);
-                        return Some(Spot { text: text.clone(), x, left, width, beside: Some(row) });
+                        return Some(LabelPosition { text: text.clone(), x, left, width, beside: Some(row) });
                     }
                 }
             }

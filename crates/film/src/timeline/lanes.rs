@@ -1,6 +1,6 @@
 //! Decides on the lanes of the replicas. In a fleet, those that do the same share one.
 
-use super::{Edge, Lane, Mark, Sign, Timeline};
+use super::{ItemEdge, Lane, Mark, MarkKind, Timeline};
 use crate::{FLEET, short_name};
 
 /// Replicas do a thing at the same time if they are at most this far apart, or a twentieth of the whole timeline.
@@ -63,9 +63,9 @@ impl Lanes {
 
 /// Replicas that get a tick late do so in waves, which stay apart however quickly they follow each other.
 fn is_alike(one: &Mark, other: &Mark, slack_ms: u64) -> bool {
-    let slack_ms = if one.sign == Sign::Late { 0 } else { slack_ms };
+    let slack_ms = if one.sign == MarkKind::Late { 0 } else { slack_ms };
     // The words of an end have a duration, which is never quite the same.
-    let says_the_same = one.edge == Edge::Ends || one.words == other.words;
+    let says_the_same = one.edge == ItemEdge::Ends || one.words == other.words;
     (one.edge, one.sign) == (other.edge, other.sign) && says_the_same && one.time_ms.abs_diff(other.time_ms) <= slack_ms
 }
 
@@ -74,7 +74,7 @@ fn share(marks: &[Mark], lane: &[(&String, Vec<usize>)], kept: &mut [Option<Mark
     for (step, first) in lane[0].1.iter().enumerate() {
         let all = || lane.iter().map(|(_, indices)| indices[step]);
         let Mark { item, edge, sign, lane: own, .. } = marks[*first].clone();
-        let chosen = if edge == Edge::Ends { all().max() } else { all().min() }.unwrap_or(*first);
+        let chosen = if edge == ItemEdge::Ends { all().max() } else { all().min() }.unwrap_or(*first);
         all().for_each(|index| kept[index] = None);
         let mut mark = Mark { item, lane: own, ..marks[chosen].clone() };
         if !sign.is_bar() {

@@ -25,13 +25,13 @@ mod read;
 mod window;
 
 pub use columns::Alignment;
-pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, Stack, ZOOM};
-pub use items::Item;
-pub use labels::{Label, Place, Side, text_width};
+pub use drawing::{Drawing, LANE_HEIGHT, LaneName, Shape, TimelineStack, ZOOM};
+pub use items::TimelineItem;
+pub use labels::{LabelPlacement, TextAnchor, TimelineLabel, text_width};
 pub use lanes::NAME_CHARS;
 pub(crate) use read::read;
 use serde::{Deserialize, Serialize};
-pub use window::{Ticks, Window};
+pub use window::{TickIndex, TickWindow};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeline {
@@ -48,19 +48,19 @@ pub struct Timeline {
     pub ticks_left_out: (usize, usize),
 }
 
-/// The beginning, a change or the end of an [`Item`].
+/// The beginning, a change or the end of an [`TimelineItem`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
     /// The event by which the lab knows of it.
     pub seq: u64,
-    /// The first frame of the film that shows it. Always 0 in a [`Window`], which spans several films.
+    /// The first frame of the film that shows it. Always 0 in a [`TickWindow`], which spans several films.
     pub frame: usize,
-    /// The time on the stage's clock. After a [`Sign::ClockSet`] it runs on, as if the clock had not been set.
+    /// The time on the stage's clock. After a [`MarkKind::ClockSet`] it runs on, as if the clock had not been set.
     pub time_ms: i64,
     pub item: usize,
-    pub edge: Edge,
+    pub edge: ItemEdge,
     pub lane: Lane,
-    pub sign: Sign,
+    pub sign: MarkKind,
     /// Ways to name the item, the longest first. If there are none, those of its earlier marks stay.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub words: Vec<String>,
@@ -76,7 +76,7 @@ pub struct Mark {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Edge {
+pub enum ItemEdge {
     Begins,
     Changes,
     Ends,
@@ -93,7 +93,7 @@ pub enum Lane {
 /// What kind of thing an item is. Its name is a class in the style sheet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Sign {
+pub enum MarkKind {
     /// A job. Under a lock test, the time from a caller's acquire to its release.
     Job,
     /// A job for a tick that has been tried before. It looks like any other, so it always gets its words.
@@ -135,21 +135,21 @@ pub enum Sign {
     Move,
 }
 
-impl Sign {
+impl MarkKind {
     pub fn is_job(self) -> bool {
-        matches!(self, Sign::Job | Sign::Retry)
+        matches!(self, MarkKind::Job | MarkKind::Retry)
     }
 
     /// Whether such an item lasts until a mark ends it.
     pub fn is_bar(self) -> bool {
-        use Sign::*;
+        use MarkKind::*;
         matches!(self, Job | Retry | Unlocked | Overlap | Wait | Pause | Down | Hold | Doubt | Fault)
     }
 }
 
 /// How far a film has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Position {
+pub struct TimelinePosition {
     pub until: Until,
     pub time_ms: i64,
     /// Whether the picture ends here. Otherwise it is whole, and a line shows the position.
@@ -185,9 +185,9 @@ impl Timeline {
         self.ticks_and_faults().eq(other.ticks_and_faults())
     }
 
-    fn ticks_and_faults(&self) -> impl Iterator<Item = (Sign, &Lane)> {
-        let begun = self.marks.iter().filter(|mark| mark.edge == Edge::Begins).map(|mark| (mark.sign, &mark.lane));
-        begun.filter(|(sign, _)| matches!(sign, Sign::Tick | Sign::Pause | Sign::Crash | Sign::Fault))
+    fn ticks_and_faults(&self) -> impl Iterator<TimelineItem = (MarkKind, &Lane)> {
+        let begun = self.marks.iter().filter(|mark| mark.edge == ItemEdge::Begins).map(|mark| (mark.sign, &mark.lane));
+        begun.filter(|(sign, _)| matches!(sign, MarkKind::Tick | MarkKind::Pause | MarkKind::Crash | MarkKind::Fault))
     }
 
     /// Removes what a later frame shows. `time_ms` is the time of this one.
@@ -208,7 +208,7 @@ impl Timeline {
     }
 
     fn first_tick_ms(&self) -> Option<i64> {
-        self.marks.iter().find(|mark| mark.sign == Sign::Tick).map(|mark| mark.time_ms)
+        self.marks.iter().find(|mark| mark.sign == MarkKind::Tick).map(|mark| mark.time_ms)
     }
 
     /// Marks the event at which a user's lock broke a promise. `time_ms` is that event's time on the stage.
@@ -220,9 +220,9 @@ impl Timeline {
             frame: 0,
             time_ms,
             item: self.marks.iter().map(|mark| mark.item + 1).max().unwrap_or(0),
-            edge: Edge::Begins,
+            edge: ItemEdge::Begins,
             lane: Lane::Top,
-            sign: Sign::Breach,
+            sign: MarkKind::Breach,
             words: vec![format!("{name}: {}", promise.meaning()), name],
             until_ms: None,
             holder: None,
@@ -233,7 +233,7 @@ impl Timeline {
 
     /// What the clock reads at a time of a mark. The two differ once the clock has been set.
     fn reading_ms(&self, time_ms: i64) -> i64 {
-        let set = self.marks.iter().rfind(|mark| mark.sign == Sign::ClockSet && mark.time_ms <= time_ms);
+        let set = self.marks.iter().rfind(|mark| mark.sign == MarkKind::ClockSet && mark.time_ms <= time_ms);
         let shift_ms = set.and_then(|mark| Some(mark.until_ms?.saturating_sub(mark.time_ms)));
         time_ms.saturating_add(shift_ms.unwrap_or(0))
     }

@@ -7,19 +7,19 @@ use domain::event::Event;
 use domain::ids::Slot;
 use domain::outcome::TickResult;
 
-use super::{Edge, Mark, Sign, Timeline};
-use crate::excerpt::Excerpt;
+use super::{ItemEdge, Mark, MarkKind, Timeline};
+use crate::excerpt::LogExcerpt;
 use crate::focus::{era, first_events};
 use crate::order::in_order;
-use crate::{Clock, Focus, Index};
+use crate::{Focus, LogIndex, StageClock};
 
 /// The ticks of a run, each with its first event, and with the event that began its part between two resets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Ticks(Vec<(u64, u64, Slot)>);
+pub struct TickIndex(Vec<(u64, u64, Slot)>);
 
 /// Some successive ticks of one job.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Window {
+pub struct TickWindow {
     pub job: String,
     /// Empty if the job has no ticks, as under a lock test.
     ticks: Vec<Slot>,
@@ -29,8 +29,8 @@ pub struct Window {
     pub left_out: (usize, usize),
 }
 
-impl Ticks {
-    pub fn of(log: &[Event], index: &Index) -> Ticks {
+impl TickIndex {
+    pub fn of(log: &[Event], index: &LogIndex) -> TickIndex {
         let outline = index.outline(log);
         let mut ticks = Vec::new();
         let mut next = 0;
@@ -40,7 +40,7 @@ impl Ticks {
             ticks.extend(of_part.map(|(first, slot)| (outline[first].seq, outline[part.start].seq, slot.clone())));
             next = part.end.max(next) + 1;
         }
-        Ticks(ticks)
+        TickIndex(ticks)
     }
 
     fn of_job(&self, job: &str) -> Vec<&(u64, u64, Slot)> {
@@ -56,7 +56,7 @@ impl Ticks {
 
     /// At most `count` ticks around the one with this number. More of them follow it than come before it, because
     /// what a fault does often shows only in later ticks.
-    pub fn around(&self, job: &str, number: usize, count: usize) -> Window {
+    pub fn around(&self, job: &str, number: usize, count: usize) -> TickWindow {
         let ticks = self.of_job(job);
         let number = number.min(ticks.len().saturating_sub(1));
         let part = ticks.get(number).map(|(_, part, _)| *part);
@@ -67,7 +67,7 @@ impl Ticks {
     }
 
     /// The ticks of the other jobs that fire within a window, at most `count` of each job.
-    pub fn beside(&self, window: &Window, count: usize) -> Vec<Window> {
+    pub fn beside(&self, window: &TickWindow, count: usize) -> Vec<TickWindow> {
         let within = self.0.iter().filter(|(seq, _, slot)| window.events.contains(seq) && slot.schedule != window.job);
         let jobs: std::collections::BTreeSet<&str> = within.map(|(.., slot)| slot.schedule.as_str()).collect();
         let of_job = |job| {
@@ -78,10 +78,10 @@ impl Ticks {
         jobs.into_iter().map(of_job).collect()
     }
 
-    fn window(&self, job: &str, range: Range<usize>) -> Window {
+    fn window(&self, job: &str, range: Range<usize>) -> TickWindow {
         let ticks = self.of_job(job);
         let start = ticks.get(range.start).filter(|_| range.start > 0).map_or(0, |(seq, ..)| *seq);
-        Window {
+        TickWindow {
             job: job.to_owned(),
             ticks: ticks[range.clone()].iter().map(|(.., slot)| slot.clone()).collect(),
             events: start..ticks.get(range.end).map_or(u64::MAX, |(seq, ..)| *seq),
@@ -90,7 +90,7 @@ impl Ticks {
     }
 }
 
-impl Window {
+impl TickWindow {
     /// The numbers of its ticks among those of the job.
     pub fn numbers(&self) -> Range<usize> {
         self.left_out.0..self.left_out.0 + self.ticks.len()
@@ -101,20 +101,21 @@ impl Window {
     pub fn timeline(
         &self,
         log: &[Event],
-        index: &Index,
+        index: &LogIndex,
         results: &[TickResult],
-        shared: Option<&Clock>,
-    ) -> Option<(Timeline, Clock)> {
+        shared: Option<&StageClock>,
+    ) -> Option<(Timeline, StageClock)> {
         let part = index.part_with(log, &self.ticks);
-        let excerpt = Excerpt::of_ticks(&part, &self.job, &self.ticks)?;
-        let mut clock = Clock::of_log(&part, &excerpt)?;
+        let excerpt = LogExcerpt::of_ticks(&part, &self.job, &self.ticks)?;
+        let mut clock = StageClock::of_log(&part, &excerpt)?;
         if let Some(shared) = shared {
             clock = clock.set_by(shared);
         }
         let mut timeline = super::read(&excerpt, &in_order(excerpt.events.iter().copied()), &clock, &[], results);
         timeline.ticks_left_out = self.left_out;
         // A slow reading of the store can begin before the next tick, and yet find that tick's hold.
-        let is_next = |mark: &mut Mark| (mark.sign, mark.edge) == (Sign::Hold, Edge::Begins) && self.left_out.1 > 0;
+        let is_next =
+            |mark: &mut Mark| (mark.sign, mark.edge) == (MarkKind::Hold, ItemEdge::Begins) && self.left_out.1 > 0;
         if timeline.marks.pop_if(is_next).is_some() {
             timeline.end_ms = timeline.marks.last().map_or(timeline.end_ms, |mark| mark.time_ms);
         }

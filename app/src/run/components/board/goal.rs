@@ -4,13 +4,13 @@
 use leptos::html::Section;
 use leptos::prelude::*;
 
-use super::{Board, Hooks};
+use super::{BoardHooks, PuzzleBoard};
 use crate::run::components::button::{button, face, when};
-use crate::run::puzzle::{Command, PuzzleState, Round, Stand, Way};
+use crate::run::puzzle::{GoalStatus, PuzzleCommand, PuzzleRound, PuzzleState, WayStatus};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt, with_code};
 
-pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
+pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
     let shown = board.shown;
     let bar = NodeRef::<Section>::new();
     // The pressed button goes away, so the bar takes the focus.
@@ -39,9 +39,13 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
         }
     });
     let show_me = move || {
-        button("btn-quiet pz-show", move || face("", "Show me").enabled_if(is_free()), move || send(Command::ShowMe))
+        button(
+            "btn-quiet pz-show",
+            move || face("", "Show me").enabled_if(is_free()),
+            move || send(PuzzleCommand::ShowMe),
+        )
     };
-    let is_open = move || !is_won() && shown.read().round != Round::Remedy;
+    let is_open = move || !is_won() && shown.read().round != PuzzleRound::Remedy;
     let hints = memo(move || if is_open() { shown.read().hints.clone() } else { Vec::new() });
     let number = RwSignal::new(0_usize);
     Effect::watch(move || hints.get(), move |_, _, _| number.set(0), false);
@@ -64,11 +68,12 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
             move || number.set(if is_last() { 0 } else { number.get() + 1 }),
         )
     };
-    let another = move || button("pz-another", || face("", "Find another way"), move || send(Command::StartAgain));
+    let another =
+        move || button("pz-another", || face("", "Find another way"), move || send(PuzzleCommand::StartAgain));
     let sequel = move || {
         let label = move || shown.read().sequel.clone();
         view! {
-            <button type="button" class="btn btn-main pz-sequel" on:click=move |_| send(Command::Sequel)>
+            <button type="button" class="btn btn-main pz-sequel" on:click=move |_| send(PuzzleCommand::Sequel)>
                 {reactive(label)}<Icon name="arrow" />
             </button>
         }
@@ -93,8 +98,8 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
                 {when(move || !hints.read().is_empty(), next_hint)}
                 {when(move || !is_won() && shown.read().has_solution, show_me)}
                 {when(move || is_free() && shown.read().sequel.is_some(), sequel)}
-                {when(move || shown.with(|now| now.is_done && now.sequel.is_none() && (now.round != Round::Second || now.is_won())), onward)}
-                {when(move || is_won() && ways.read().contains(&Way::Unknown), another)}
+                {when(move || shown.with(|now| now.is_done && now.sequel.is_none() && (now.round != PuzzleRound::Second || now.is_won())), onward)}
+                {when(move || is_won() && ways.read().contains(&WayStatus::Unknown), another)}
                 {when(is_won, commands)}
             </div>
         </section>
@@ -104,17 +109,17 @@ pub(super) fn bar(board: Board, hooks: Hooks) -> AnyView {
 
 fn kicker(state: &PuzzleState) -> &'static str {
     match state.stand {
-        Stand::Solved if state.round == Round::Shown => "That’s how",
-        Stand::Solved => "You did it",
-        Stand::Prevented => "No harm done",
-        _ if state.round == Round::Remedy => "Watch",
-        Stand::Open | Stand::OtherHarm | Stand::DeadEnd => "Your goal",
+        GoalStatus::Solved if state.round == PuzzleRound::Shown => "That’s how",
+        GoalStatus::Solved => "You did it",
+        GoalStatus::Prevented => "No harm done",
+        _ if state.round == PuzzleRound::Remedy => "Watch",
+        GoalStatus::Open | GoalStatus::OtherHarm | GoalStatus::DeadEnd => "Your goal",
     }
 }
 
-fn list(ways: Vec<Way>) -> Option<AnyView> {
+fn list(ways: Vec<WayStatus>) -> Option<AnyView> {
     let total = ways.len();
-    let count = match ways.iter().filter(|way| matches!(way, Way::Found(_))).count() {
+    let count = match ways.iter().filter(|way| matches!(way, WayStatus::Found(_))).count() {
         0 => format!("There are {total} ways to do it"),
         found => format!("You found {found} of {total} ways"),
     };
@@ -122,9 +127,9 @@ fn list(ways: Vec<Way>) -> Option<AnyView> {
         view! { <span class="pz-way known"><Icon name=icon /><span class="sr">{how}</span>{title}</span> }.into_any()
     };
     let chips = ways.into_iter().map(|way| match way {
-        Way::Unknown => view! { <span class="pz-way" aria-hidden="true">"?"</span> }.into_any(),
-        Way::Shown(title) => known("play", "Shown: ", title),
-        Way::Found(title) => known("check", "Found: ", title),
+        WayStatus::Unknown => view! { <span class="pz-way" aria-hidden="true">"?"</span> }.into_any(),
+        WayStatus::Shown(title) => known("play", "Shown: ", title),
+        WayStatus::Found(title) => known("check", "Found: ", title),
     });
     (total > 1).then(|| view! { <p class="pz-ways"><span>{count}</span>{chips.collect_view()}</p> }.into_any())
 }

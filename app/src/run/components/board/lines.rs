@@ -2,25 +2,25 @@
 
 use leptos::prelude::*;
 
-use super::Board;
+use super::PuzzleBoard;
 use crate::run::components::button::{button, face, when};
 use crate::run::components::caption::chip;
-use crate::run::puzzle::{Command, Stand};
+use crate::run::puzzle::{GoalStatus, PuzzleCommand};
 use crate::stage::controls::scrubber;
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
-pub(super) fn caption(board: Board) -> AnyView {
+pub(super) fn caption(board: PuzzleBoard) -> AnyView {
     let state = board.stage;
     let is_present = move || state.player.is_at_end() && board.busy_text().is_none();
-    let stand = memo(move || if is_present() { board.shown.read().stand } else { Stand::Open });
+    let stand = memo(move || if is_present() { board.shown.read().stand } else { GoalStatus::Open });
     // Beside a dead end, a good outcome would look like a win.
-    let has_result = move || !matches!(stand.get(), Stand::Open | Stand::DeadEnd);
+    let has_result = move || !matches!(stand.get(), GoalStatus::Open | GoalStatus::DeadEnd);
     let result = memo(move || state.ending.get().filter(|_| has_result()).map(|ending| ending.result));
     let setback = move || match stand.get() {
-        Stand::OtherHarm => Some("You found another way to do harm. "),
-        Stand::DeadEnd => Some("This is a dead end. "),
-        Stand::Open | Stand::Solved | Stand::Prevented => None,
+        GoalStatus::OtherHarm => Some("You found another way to do harm. "),
+        GoalStatus::DeadEnd => Some("This is a dead end. "),
+        GoalStatus::Open | GoalStatus::Solved | GoalStatus::Prevented => None,
     };
     let text = memo(move || {
         // The frames of a move pass too quickly to be read, so one sentence sums them up once they have been shown.
@@ -53,7 +53,7 @@ pub(super) fn caption(board: Board) -> AnyView {
             <div class="lab-tools">
                 {when(move || state.is_behind(), replay)}
                 {button("lab-undo", move || face("undo", "Undo").enabled_if(state.can_undo()), move || state.undo())}
-                {button("btn-quiet pz-again", || face("", "Start again"), move || board.send(Command::StartAgain))}
+                {button("btn-quiet pz-again", || face("", "Start again"), move || board.send(PuzzleCommand::StartAgain))}
             </div>
         </div>
     }

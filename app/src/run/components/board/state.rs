@@ -6,11 +6,11 @@ use domain::packed::unpack_text;
 use leptos::prelude::*;
 use serde_json::json;
 
-use crate::run::components::view_state::{Notice, Request, Rules, Sending, ViewState};
-use crate::run::puzzle::{Command, PuzzleState};
-use crate::stage::player::Pace;
+use crate::run::components::view_state::{Notice, PendingRequest, PuzzleConnection, QueuedRequest, ViewState};
+use crate::run::puzzle::{PuzzleCommand, PuzzleState};
+use crate::stage::player::PlayMode;
 use crate::stage::screening::RunStatus;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::{performance_ms, reveal, sleep};
 
 /// How often a board asks for what has happened without a move, such as a timeout.
@@ -21,7 +21,7 @@ const ATTENTION_MS: f64 = 120_000.0;
 const HIDDEN_WAIT_MS: i32 = 500;
 
 #[derive(Clone, Copy)]
-pub(super) struct Board {
+pub(super) struct PuzzleBoard {
     id: StoredValue<String>,
     pub stage: ViewState,
     /// The server's latest answer.
@@ -32,15 +32,15 @@ pub(super) struct Board {
     commanded_ms: StoredValue<f64>,
 }
 
-impl Board {
-    pub fn new(id: &str) -> Board {
+impl PuzzleBoard {
+    pub fn new(id: &str) -> PuzzleBoard {
         let latest = RwSignal::new(PuzzleState::default());
-        let itself = StoredValue::new(None::<Board>);
-        let send = Callback::new(move |request| -> Sending {
+        let itself = StoredValue::new(None::<PuzzleBoard>);
+        let send = Callback::new(move |request| -> PendingRequest {
             let board = itself.get_value().expect("a board exists before it sends anything");
             Box::pin(board.exchange(request))
         });
-        let stage = ViewState::of_puzzle(Rules { latest, send });
+        let stage = ViewState::of_puzzle(PuzzleConnection { latest, send });
         let shown = Memo::new(move |before: Option<&PuzzleState>| match (before, latest.get()) {
             (Some(before), now) if !stage.player.is_at_end() && before.run == now.run => before.clone(),
             (Some(before), now) if !stage.player.is_at_end() => {
@@ -48,7 +48,7 @@ impl Board {
             }
             (_, now) => now,
         });
-        let board = Board {
+        let board = PuzzleBoard {
             id: StoredValue::new(id.to_owned()),
             stage,
             latest,
@@ -64,12 +64,12 @@ impl Board {
     pub fn connect(self) {
         self.stage.player.start();
         Effect::new(move |_| self.stage.let_head_follow());
-        self.send(Command::Look);
-        self.send(Command::Open);
+        self.send(PuzzleCommand::Look);
+        self.send(PuzzleCommand::Open);
         let look = move || {
             let is_attended = performance_ms() - self.commanded_ms.get_value() < ATTENTION_MS && !document().hidden();
             if is_attended && self.stage.requests.read_untracked().is_empty() {
-                self.send(Command::Look);
+                self.send(PuzzleCommand::Look);
             }
         };
         if let Ok(timer) = set_interval_with_handle(look, LOOK_INTERVAL) {
@@ -77,8 +77,8 @@ impl Board {
         }
     }
 
-    pub fn send(self, command: Command) {
-        self.stage.request(Request::Puzzle(command));
+    pub fn send(self, command: PuzzleCommand) {
+        self.stage.request(QueuedRequest::Puzzle(command));
     }
 
     pub fn is_at_rest(self) -> bool {
@@ -90,19 +90,21 @@ impl Board {
         let text = match (self.stage.requests.read().pending().next()?, self.wait.get()) {
             (_, Some(status @ RunStatus::InLine(_))) => return status.notice(),
             (request, None) if request.is_move() => return None,
-            (Request::Undo(_), _) => "Taking that move back …",
-            (Request::Puzzle(Command::ShowMe), _) => "Playing the moves on fresh stores …",
+            (QueuedRequest::Undo(_), _) => "Taking that move back …",
+            (QueuedRequest::Puzzle(PuzzleCommand::ShowMe), _) => "Playing the moves on fresh stores …",
             _ => "Starting the replicas …",
         };
         Some(text.to_owned())
     }
 
-    async fn exchange(self, request: Request) -> Result<(), Notice> {
+    async fn exchange(self, request: QueuedRequest) -> Result<(), Notice> {
         let (command, count) = match &request {
-            Request::Puzzle(command) => (command, 1),
-            Request::Undo(count) => (&Command::Undo, *count),
+            QueuedRequest::Puzzle(command) => (command, 1),
+            QueuedRequest::Undo(count) => (&PuzzleCommand::Undo, *count),
             // A puzzle sends none of these.
-            Request::Load | Request::Start(_) | Request::Move(..) | Request::Press(_) => return Ok(()),
+            QueuedRequest::Load | QueuedRequest::Start(_) | QueuedRequest::Move(..) | QueuedRequest::Press(_) => {
+                return Ok(());
+            }
         };
         let Some(answer) = self.ask(&request, command, count).await else { return Ok(()) };
         if !request.is_poll() {
@@ -113,7 +115,12 @@ impl Board {
     }
 
     /// Asks until the session is ready. Returns `None` if the board has been removed meanwhile.
-    async fn ask(self, request: &Request, mut command: &Command, count: usize) -> Option<Result<PuzzleState, Notice>> {
+    async fn ask(
+        self,
+        request: &QueuedRequest,
+        mut command: &PuzzleCommand,
+        count: usize,
+    ) -> Option<Result<PuzzleState, Notice>> {
         loop {
             // A learner has one session, and a hidden tab must not take it from the one in use.
             while document().hidden() {
@@ -122,19 +129,19 @@ impl Board {
             let id = self.id.try_get_value()?;
             let run = self.stage.id.get_untracked();
             let path = format!("/api/puzzles/{id}?run={run}&after={}&count={count}", self.stage.last_seq());
-            let answer = http::json("POST", &path, Body::Json(&json!(command).to_string())).await;
+            let answer = http::json("POST", &path, RequestBody::Json(&json!(command).to_string())).await;
             match answer {
                 _ if self.id.is_disposed() => return None,
                 Ok(PuzzleState { wait: Some(status), .. }) if !request.is_poll() => self.wait.set(Some(status)),
                 answer => return Some(answer),
             }
             if request.is_start() {
-                command = &Command::Open;
+                command = &PuzzleCommand::Open;
             }
         }
     }
 
-    fn take(self, mut answer: PuzzleState, command: &Command) -> Result<(), Notice> {
+    fn take(self, mut answer: PuzzleState, command: &PuzzleCommand) -> Result<(), Notice> {
         let Some(run) = answer.run.clone() else {
             if self.latest.read().run.is_none() {
                 self.stage.player.update(answer.idle.take().unwrap_or_default());
@@ -147,15 +154,15 @@ impl Board {
         if run != stage.id.get() {
             stage.replace_run(&run, events);
         } else {
-            if matches!(command, Command::Move(_)) {
+            if matches!(command, PuzzleCommand::Move(_)) {
                 stage.follow();
             }
             stage.extend(events);
             stage.roll();
         }
-        if matches!(command, Command::ShowMe | Command::Sequel) && !answer.moves.is_empty() {
+        if matches!(command, PuzzleCommand::ShowMe | PuzzleCommand::Sequel) && !answer.moves.is_empty() {
             stage.player.jump(stage.frame_of(answer.opening_seq).unwrap_or(0));
-            stage.player.pace.set(Pace::Reading);
+            stage.player.pace.set(PlayMode::Reading);
             reveal(".pz");
         }
         stage.moves.write().moves = answer.moves.len();

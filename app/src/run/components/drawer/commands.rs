@@ -6,7 +6,7 @@ use super::Tab;
 use crate::run::components::button::{button, face, when};
 use crate::run::components::view_state::{Playhead, ViewState, view_state};
 use crate::run::state::RunState;
-use crate::run::state::view::rows::{self, WireLine};
+use crate::run::state::view::rows::{self, CommandRow};
 use crate::stage::marks::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{client, highlight, memo, reactive, rebuilt};
@@ -17,49 +17,52 @@ const LOOK_AHEAD: u64 = 60;
 const PREVIEW_CHARS: usize = 70;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum Row {
-    Command(Box<WireLine>),
+enum ListRow {
+    Command(Box<CommandRow>),
     Move { seq: u64, at_us: u64, text: String },
 }
 
 /// The rows between two events.
 #[derive(Clone, PartialEq)]
-struct Page {
-    rows: Vec<Row>,
+struct CommandPage {
+    rows: Vec<ListRow>,
     /// 0 if no command is older.
     from: u64,
     until: u64,
     job: Option<String>,
 }
 
-impl Page {
-    fn of(run: &RunState, job: Option<String>) -> Page {
+impl CommandPage {
+    fn of(run: &RunState, job: Option<String>) -> CommandPage {
         let has_older = run.wire.total as usize > run.wire.rows.len();
         let from = run.wire.rows.front().map(|row| row.seq).filter(|_| has_older).unwrap_or(0);
         let moves = run.track.causes.iter().filter(|cause| cause.seq > from);
         let who = if run.is_lab { "You" } else { "The script" };
-        let moves =
-            moves.map(|cause| Row::Move { seq: cause.seq, at_us: cause.at_us, text: format!("{who}: {}", cause.text) });
-        let mut rows: Vec<Row> =
-            rows::wire(run, job.as_deref()).into_iter().map(Box::new).map(Row::Command).chain(moves).collect();
+        let moves = moves.map(|cause| ListRow::Move {
+            seq: cause.seq,
+            at_us: cause.at_us,
+            text: format!("{who}: {}", cause.text),
+        });
+        let mut rows: Vec<ListRow> =
+            rows::wire(run, job.as_deref()).into_iter().map(Box::new).map(ListRow::Command).chain(moves).collect();
         rows.sort_by_key(|row| row.moment().0);
-        Page { rows, from, until: run.seq, job }
+        CommandPage { rows, from, until: run.seq, job }
     }
 
     /// The latest command up to an event, or else the first one.
-    fn command_at(&self, seq: u64) -> Option<WireLine> {
+    fn command_at(&self, seq: u64) -> Option<CommandRow> {
         let mut lines =
-            self.rows.iter().filter_map(|row| if let Row::Command(line) = row { Some(&**line) } else { None });
+            self.rows.iter().filter_map(|row| if let ListRow::Command(line) = row { Some(&**line) } else { None });
         lines.clone().rfind(|line| line.seq <= seq).or(lines.next()).cloned()
     }
 }
 
-impl Row {
+impl ListRow {
     /// The row's event and time.
     fn moment(&self) -> (u64, u64) {
         match self {
-            Row::Command(line) => (line.seq, line.at_us),
-            Row::Move { seq, at_us, .. } => (*seq, *at_us),
+            ListRow::Command(line) => (line.seq, line.at_us),
+            ListRow::Move { seq, at_us, .. } => (*seq, *at_us),
         }
     }
 }
@@ -68,13 +71,15 @@ impl Row {
 pub(super) fn Commands() -> impl IntoView {
     let state = view_state();
     // The page stays while the playhead moves within it, so that selecting a row moves no other row.
-    let page = Memo::new(move |before: Option<&Page>| {
+    let page = Memo::new(move |before: Option<&CommandPage>| {
         let job = (!state.all_schedules.get()).then(|| state.schedule.get());
-        let Playhead::At(seq) = state.head.get() else { return state.with_live(|run| Page::of(run, job)) };
-        let fits = |page: &Page| page.job == job && (page.from..=page.until).contains(&seq);
-        let kept =
-            before.cloned().filter(fits).or_else(|| Some(state.peek(|run| Page::of(run, job.clone()))).filter(fits));
-        kept.unwrap_or_else(|| Page::of(&state.state_at(seq + LOOK_AHEAD), job))
+        let Playhead::At(seq) = state.head.get() else { return state.with_live(|run| CommandPage::of(run, job)) };
+        let fits = |page: &CommandPage| page.job == job && (page.from..=page.until).contains(&seq);
+        let kept = before
+            .cloned()
+            .filter(fits)
+            .or_else(|| Some(state.peek(|run| CommandPage::of(run, job.clone()))).filter(fits));
+        kept.unwrap_or_else(|| CommandPage::of(&state.state_at(seq + LOOK_AHEAD), job))
     });
     let selected = memo(move || page.read().command_at(state.with(|run| run.seq)));
     let selected_seq = memo(move || selected.read().as_ref().map(|line| line.seq));
@@ -96,7 +101,7 @@ pub(super) fn Commands() -> impl IntoView {
                 {when(has_earlier, earlier)}
                 <table>
                     <thead><tr>{heads}</tr></thead>
-                    <tbody><Keyed each=move || page.get().rows key=Row::clone children=move |one| row(state, one, selected_seq) /></tbody>
+                    <tbody><Keyed each=move || page.get().rows key=ListRow::clone children=move |one| row(state, one, selected_seq) /></tbody>
                 </table>
                 {when(has_later, later)}
             </div>
@@ -108,12 +113,12 @@ pub(super) fn Commands() -> impl IntoView {
     .into_any()
 }
 
-fn row(state: ViewState, row: Row, selected: Memo<Option<u64>>) -> AnyView {
+fn row(state: ViewState, row: ListRow, selected: Memo<Option<u64>>) -> AnyView {
     let (seq, at_us) = row.moment();
     let cells = match row {
-        Row::Move { text, .. } => view! { <td colspan="6"><i>{text}</i></td> }.into_any(),
-        Row::Command(line) => {
-            let WireLine { replica, to, purpose, text, result, latency, .. } = *line;
+        ListRow::Move { text, .. } => view! { <td colspan="6"><i>{text}</i></td> }.into_any(),
+        ListRow::Command(line) => {
+            let CommandRow { replica, to, purpose, text, result, latency, .. } = *line;
             let ellipsis = text.chars().nth(PREVIEW_CHARS).map(|_| '…');
             let preview: String = text.chars().take(PREVIEW_CHARS).chain(ellipsis).collect();
             view! { <td>{badge(&replica)}</td><td>{to}</td><td>{purpose}</td><td><code>{preview}</code></td><td class="b">{result}</td><td>{latency}</td> }.into_any()
@@ -130,8 +135,8 @@ fn row(state: ViewState, row: Row, selected: Memo<Option<u64>>) -> AnyView {
     .into_any()
 }
 
-fn details(state: ViewState, line: Option<WireLine>) -> AnyView {
-    let Some(WireLine { seq, replica, purpose, text, params, result, machine, task, .. }) = line else {
+fn details(state: ViewState, line: Option<CommandRow>) -> AnyView {
+    let Some(CommandRow { seq, replica, purpose, text, params, result, machine, task, .. }) = line else {
         let advice = if state.owner && state.is_by_hand.get() {
             " Step a replica, and its real command appears here."
         } else {

@@ -2,8 +2,8 @@
 
 use leptos::prelude::*;
 
-use crate::run::components::view_state::{Stream, view_state};
-use crate::ui::client::http::{Body, send};
+use crate::run::components::view_state::{StreamStatus, view_state};
+use crate::ui::client::http::{RequestBody, send};
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, reactive};
 
@@ -20,7 +20,7 @@ pub(super) fn Scenario() -> impl IntoView {
         steps.track();
         let source = source.clone();
         leptos::task::spawn_local(async move {
-            match send("GET", &source, Body::Empty).await {
+            match send("GET", &source, RequestBody::Empty).await {
                 // Use `try_set`: the user may have left this tab during the request, which disposes of the
                 // signal.
                 Ok(toml) => _ = text.try_set(toml),
@@ -31,7 +31,7 @@ pub(super) fn Scenario() -> impl IntoView {
     let export = format!("/api/runs/{}/export", state.id.get_untracked());
     let needs_scripts = state.peek(|run| run.setup.needs_scripts());
     // A strategy comparison replays the run's scenario. While the run is live, only its owner may start one.
-    let can_race = !needs_scripts && (state.owner || state.stream.get_untracked() == Stream::None);
+    let can_race = !needs_scripts && (state.owner || state.stream.get_untracked() == StreamStatus::None);
     let race = move || {
         steps.track();
         let guard = state.with_live(|run| run.setup.guard.first().map(ToString::to_string));

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use crate::run::components::view_state::view_state;
-use crate::run::state::view::rows::{self, Sheet, SheetCellData};
+use crate::run::state::view::rows::{self, DataCell, DataTable};
 use crate::stage::marks::badge;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
@@ -18,7 +18,7 @@ pub(super) fn Sheets() -> impl IntoView {
     });
     view! {
         <div class="rk">
-            <Keyed each=move || sheets.get() key=Sheet::clone children=|sheet| view! { <SheetTable sheet /> } />
+            <Keyed each=move || sheets.get() key=DataTable::clone children=|sheet| view! { <SheetTable sheet /> } />
         </div>
         {reactive(move || {
             sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })
@@ -32,7 +32,7 @@ pub(super) fn Sheets() -> impl IntoView {
 }
 
 #[component]
-fn SheetTable(sheet: Sheet) -> impl IntoView {
+fn SheetTable(sheet: DataTable) -> impl IntoView {
     let is_empty = sheet.rows.is_empty();
     let heads = sheet.heads.into_iter().map(|(name, is_number)| view! { <th class:r=is_number>{name}</th> });
     let rows = sheet.rows.into_iter().map(|(is_new, cells)| {
@@ -52,7 +52,7 @@ fn SheetTable(sheet: Sheet) -> impl IntoView {
 }
 
 #[component]
-fn SheetCell(cell: SheetCellData) -> impl IntoView {
+fn SheetCell(cell: DataCell) -> impl IntoView {
     match cell.replica {
         Some(name) => view! { <td>{badge(&name)}</td> }.into_any(),
         None if cell.harm => view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any(),

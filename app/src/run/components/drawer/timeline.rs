@@ -1,17 +1,17 @@
 //! The Timeline tab: the whole run, or the ticks around the selected one if there are many.
 
-use film::timeline::{Alignment, Position, Ticks, Timeline, Until, Window};
-use film::{Clock, Focus};
+use film::timeline::{Alignment, TickIndex, TickWindow, Timeline, TimelinePosition, Until};
+use film::{Focus, StageClock};
 use leptos::prelude::*;
 
 use crate::run::components::button::when;
 use crate::run::components::event_link::EventLink;
 use crate::run::components::transport::{PlayheadPosition, Transport};
 use crate::run::components::view_state::{ViewState, view_state};
-use crate::run::state::view::figures::{self, Figure};
+use crate::run::state::view::figures::{self, VerdictCounter};
 use crate::run::story;
-use crate::stage::player::Pace;
-use crate::timeline::{Control, Row, Timelines, ticks};
+use crate::stage::player::PlayMode;
+use crate::timeline::{TimelineControl, TimelineRow, Timelines, ticks};
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, reactive, rebuilt};
 
@@ -23,8 +23,8 @@ const OTHER_JOBS: usize = 8;
 
 /// The timelines of the job on the stage, and of any others.
 #[derive(Clone, Default, PartialEq)]
-struct Shown {
-    jobs: Vec<(String, Timeline, Clock)>,
+struct ShownTimelines {
+    jobs: Vec<(String, Timeline, StageClock)>,
     /// How many more jobs have ticks in that time.
     more_jobs: usize,
 }
@@ -37,7 +37,7 @@ pub(super) fn TimelinePanel() -> impl IntoView {
     let filmed = memo(move || state.filmed());
     let all = memo(move || {
         filmed.get();
-        state.with_filmed(|log, index, _| Ticks::of(log, index))
+        state.with_filmed(|log, index, _| TickIndex::of(log, index))
     });
     let selected =
         memo(move || (state.schedule.get(), all.read().number(&state.focus.read(), state.with(|run| run.seq))));
@@ -79,9 +79,9 @@ pub(super) fn TimelinePanel() -> impl IntoView {
     .into_any()
 }
 
-fn read(state: ViewState, window: &Window, others: &[Window]) -> Shown {
-    let read_all = |shared: Option<&Clock>| {
-        let of_window = |window: &Window| {
+fn read(state: ViewState, window: &TickWindow, others: &[TickWindow]) -> ShownTimelines {
+    let read_all = |shared: Option<&StageClock>| {
+        let of_window = |window: &TickWindow| {
             let (timeline, clock) = state.with_filmed(|log, index, ticks| {
                 story::timeline(window, log, index, ticks, &state.subject.read_value(), shared)
             })?;
@@ -91,27 +91,27 @@ fn read(state: ViewState, window: &Window, others: &[Window]) -> Shown {
     };
     let mut jobs = read_all(None);
     if jobs.len() > 1 {
-        jobs = read_all(Clock::earliest(jobs.iter().map(|(.., clock)| clock)));
+        jobs = read_all(StageClock::earliest(jobs.iter().map(|(.., clock)| clock)));
     }
-    Shown { jobs, more_jobs: others.len().saturating_sub(OTHER_JOBS) }
+    ShownTimelines { jobs, more_jobs: others.len().saturating_sub(OTHER_JOBS) }
 }
 
-fn row(state: ViewState, job: String) -> Row {
+fn row(state: ViewState, job: String) -> TimelineRow {
     let name = job.clone();
     let head = view! { <h2><button type="button" on:click=move |_| state.show_job(&name)>{job}</button></h2> };
-    Row { head: head.into_any(), result: ().into_any(), class: Signal::default() }
+    TimelineRow { head: head.into_any(), result: ().into_any(), class: Signal::default() }
 }
 
 /// The timeline grows while the stage plays. When the stage stands, it is whole, so that any moment can be clicked.
-fn control(state: ViewState, shown: Memo<Shown>, is_inside: Memo<bool>) -> Control {
+fn control(state: ViewState, shown: Memo<ShownTimelines>, is_inside: Memo<bool>) -> TimelineControl {
     let player = state.player;
     let position = move |run: usize| {
         let (seq, at_us) = state.on_stage().filter(|_| is_inside.get())?;
         let time_ms = shown.read().jobs.get(run)?.2.ms(at_us);
-        Some(Position {
+        Some(TimelinePosition {
             until: Until::Event(seq),
             time_ms,
-            hides_rest: player.pace.get() != Pace::Paused && !player.is_at_end(),
+            hides_rest: player.pace.get() != PlayMode::Paused && !player.is_at_end(),
         })
     };
     let step = move |changes: isize| {
@@ -122,7 +122,7 @@ fn control(state: ViewState, shown: Memo<Shown>, is_inside: Memo<bool>) -> Contr
             (None, Focus::Job(_)) => {}
         }
     };
-    Control {
+    TimelineControl {
         player,
         position: Callback::new(position),
         go_to: Callback::new(move |(run, seq, _): (usize, u64, usize)| {
@@ -158,7 +158,7 @@ fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
 /// The counters that the outcome does not cover.
 fn counters(state: ViewState) -> AnyView {
     let counters = memo(move || state.with(figures::of_lock));
-    let counter = move |Figure { value, name, title, harm, event }| {
+    let counter = move |VerdictCounter { value, name, title, harm, event }| {
         view! { <span class:bad=harm title=title><b>{value}</b>" "{name}" "{event.map(|seq| view! { <EventLink seq /> })}</span> }
     };
     reactive(move || counters.get().into_iter().map(counter).collect_view())
@@ -166,12 +166,12 @@ fn counters(state: ViewState) -> AnyView {
 
 /// The buttons that pan through a long run. They also say how much of it lies outside the picture. They stand above it,
 /// because its height changes with each tick.
-fn pages(state: ViewState, window: Memo<Window>, centre: RwSignal<usize>, count: usize) -> AnyView {
+fn pages(state: ViewState, window: Memo<TickWindow>, centre: RwSignal<usize>, count: usize) -> AnyView {
     let pan = move |is_later: bool| {
         let numbers = window.read_untracked().numbers();
         let start = if is_later { numbers.end } else { numbers.start.saturating_sub(count) };
         // The next tick of a live run would take the picture back to the present.
-        state.player.pace.set(Pace::Paused);
+        state.player.pace.set(PlayMode::Paused);
         centre.set((start + count / 3).min(if is_later { usize::MAX } else { numbers.start.saturating_sub(1) }));
     };
     let button = move |is_later: bool| {

@@ -6,7 +6,7 @@ use super::menu::{Menu, link_to};
 use super::view_state::ViewState;
 use crate::run::data::MAX_NAME_CHARS;
 use crate::run::heading::Subject;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 
 pub(super) mod regression;
 pub(super) mod search;
@@ -41,7 +41,7 @@ fn name(state: ViewState) -> AnyView {
         let input: web_sys::HtmlInputElement = event_target(&event);
         leptos::task::spawn_local(async move {
             let name = input.value();
-            let error = http::send("PUT", &state.api("name"), Body::Text(&name)).await.err();
+            let error = http::send("PUT", &state.api("name"), RequestBody::Text(&name)).await.err();
             match error {
                 None => state.title.set(name),
                 Some(_) => input.set_value(&state.title.read_untracked()),

@@ -4,13 +4,15 @@ use leptos::prelude::*;
 
 use crate::run::components::view_state::{Notice, ViewState};
 use crate::run::data::TestFile;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::reactive;
 
 pub(in super::super) fn panel(state: ViewState) -> AnyView {
     let result = RwSignal::new(None::<Result<TestFile, Notice>>);
     let path = state.api(&format!("regression-test?schedule={}", js_sys::encode_uri_component(&state.schedule.read())));
-    leptos::task::spawn_local(async move { _ = result.try_set(Some(http::json("POST", &path, Body::Empty).await)) });
+    leptos::task::spawn_local(
+        async move { _ = result.try_set(Some(http::json("POST", &path, RequestBody::Empty).await)) },
+    );
     let status = move || match &*result.read() {
         None => "Writing a test that reproduces this run's incident, and running it on real stores …".to_owned(),
         Some(Ok(_)) => "This test was just run on real stores, and it reproduced the incident.".to_owned(),

@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::run::components::button::{button, face};
 use crate::run::components::view_state::{Notice, ViewState};
 use crate::run::data::{RealRun, SearchReport};
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, outcome, reactive};
 
@@ -56,7 +56,7 @@ impl Searches {
         leptos::task::spawn_local(async move {
             for harm in Harm::ALL {
                 let path = format!("/api/search/{}", harm.name());
-                let answer = http::json("POST", &path, Body::Json(&self.question.get_value())).await;
+                let answer = http::json("POST", &path, RequestBody::Json(&self.question.get_value())).await;
                 if self.round.get_value() != round {
                     break;
                 }

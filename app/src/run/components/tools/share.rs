@@ -4,8 +4,8 @@ use leptos::prelude::*;
 
 use crate::run::components::view_state::ViewState;
 use crate::run::data::MoveHistory;
-use crate::stage::View;
-use crate::ui::client::http::{self, Body};
+use crate::stage::StageView;
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, reactive};
 
@@ -16,7 +16,7 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
     if state.owner {
         let path = state.api("link");
         // A failure needs no notice: the event stream reports a lost connection.
-        leptos::task::spawn_local(async move { _ = http::send("PUT", &path, Body::Empty).await });
+        leptos::task::spawn_local(async move { _ = http::send("PUT", &path, RequestBody::Empty).await });
     }
     let seq = state.with(|run| run.seq);
     // Something may have run out since the last move.
@@ -40,8 +40,8 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
     view! {
         <p>"Anyone with a link can watch this run, while it is live and afterwards. Nobody else can change it."</p>
         {state.owner.then(|| view! { <p>"They can also follow you to your next runs, until you press “End the run”."</p> })}
-        {link_field("The run", View::link(chosen, &run))}
-        {link_field("This moment", View::link(chosen, &event))}
+        {link_field("The run", StageView::link(chosen, &run))}
+        {link_field("This moment", StageView::link(chosen, &event))}
         {reactive(move || moves.get().map(|history| link_to_moves(&origin, &history, chosen)))}
         {local_note}
         <p><a class="btn" href=format!("/api/runs/{id}/export") download><Icon name="file" />"Export as a file"</a></p>
@@ -49,10 +49,10 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
     .into_any()
 }
 
-fn link_to_moves(origin: &str, history: &MoveHistory, chosen: Option<View>) -> AnyView {
+fn link_to_moves(origin: &str, history: &MoveHistory, chosen: Option<StageView>) -> AnyView {
     if history.can_replay {
         let link =
-            link_field("These moves, to play again", format!("{origin}{}", View::link(chosen, &history.address)));
+            link_field("These moves, to play again", format!("{origin}{}", StageView::link(chosen, &history.address)));
         let warning = history.warning.clone().map(|text| view! { <p class="ink2" role="note">{text}</p> });
         return (link, warning).into_any();
     }

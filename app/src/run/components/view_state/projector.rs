@@ -1,16 +1,16 @@
-//! Makes the film of the job or tick in focus, and chooses the frame on the stage. At [`Pace::Live`] the stage follows
+//! Makes the film of the job or tick in focus, and chooses the frame on the stage. At [`PlayMode::Live`] the stage follows
 //! the present. At any other pace it stays with its tick, and the drawer follows the stage.
 
 use domain::event::Event;
 use domain::ids::Slot;
 use domain::outcome::TickResult;
-use film::{Film, Focus, Index, Show};
+use film::{Animation, Film, Focus, LogIndex};
 use leptos::prelude::*;
 
 use super::{Playhead, Tab, ViewState};
 use crate::run::state::view::catalog;
-use crate::run::story::{self, Ending};
-use crate::stage::player::Pace;
+use crate::run::story::{self, OutcomeLine};
+use crate::stage::player::PlayMode;
 
 impl ViewState {
     /// Brings the film up to date with the log. Returns whether the focus has changed.
@@ -24,8 +24,8 @@ impl ViewState {
         self.filmed_seq.set_value(run.seq);
         let film = self.with_filmed(|log, index, ticks| Film::indexed(log, index, &focus, ticks));
         let Some(film) = film else { return false };
-        self.ending.set(Ending::of(&film, &focus, &run, &subject));
-        self.player.update(Show::of(film.clone()));
+        self.ending.set(OutcomeLine::of(&film, &focus, &run, &subject));
+        self.player.update(Animation::of(film.clone()));
         self.film.set(Some(film));
         if is_new {
             self.frame_of_head.set_value(None);
@@ -36,11 +36,11 @@ impl ViewState {
 
     /// Reads the log as far as the stage knows it, with its index and the judge's ticks. During an Undo, that is not
     /// all of it.
-    pub(crate) fn with_filmed<R>(self, read: impl FnOnce(&[Event], &Index, &[TickResult]) -> R) -> R {
+    pub(crate) fn with_filmed<R>(self, read: impl FnOnce(&[Event], &LogIndex, &[TickResult]) -> R) -> R {
         let (run, history, subject) =
             (self.live.read_untracked(), self.history.read_value(), self.subject.read_value());
         match history.events().get(..run.seq as usize).filter(|_| run.seq < history.len()) {
-            Some(log) => read(log, &Index::of(log), subject.ticks(&run)),
+            Some(log) => read(log, &LogIndex::of(log), subject.ticks(&run)),
             None => read(history.events(), history.index(), subject.ticks(&run)),
         }
     }
@@ -87,10 +87,10 @@ impl ViewState {
 
     /// Adds the frames of new events.
     pub(crate) fn roll(self) {
-        if self.player.pace.get_untracked() != Pace::Live {
+        if self.player.pace.get_untracked() != PlayMode::Live {
             self.project(self.focus.get_untracked());
         } else if self.project(self.present()) {
-            self.player.rewind(Pace::Live);
+            self.player.rewind(PlayMode::Live);
         }
     }
 
@@ -107,7 +107,7 @@ impl ViewState {
     pub(crate) fn follow(self) {
         self.project(self.present());
         self.player.jump(usize::MAX);
-        self.player.pace.set(Pace::Live);
+        self.player.pace.set(PlayMode::Live);
         self.place_head(Playhead::End);
     }
 
@@ -127,7 +127,7 @@ impl ViewState {
 
     pub(crate) fn replay_tick(self, slot: Slot) {
         self.project(Focus::Tick(slot));
-        self.player.rewind(Pace::Quick);
+        self.player.rewind(PlayMode::Quick);
     }
 
     pub(super) fn focus_of_event(self, seq: u64) -> Focus {
@@ -159,7 +159,7 @@ impl ViewState {
         self.project(focus);
         let frame = self.frame_of(seq);
         self.frame_of_head.set_value(frame);
-        if frame != Some(self.player.at.get_untracked()) || self.player.pace.get_untracked() != Pace::Paused {
+        if frame != Some(self.player.at.get_untracked()) || self.player.pace.get_untracked() != PlayMode::Paused {
             self.player.seek(frame.unwrap_or_default());
         }
     }
@@ -173,7 +173,7 @@ impl ViewState {
         let at = self.player.at.get();
         let film = self.film.read();
         let Some(film) = film.as_ref() else { return };
-        if self.player.pace.get() == Pace::Live || self.frame_of_head.get_value() == Some(at) {
+        if self.player.pace.get() == PlayMode::Live || self.frame_of_head.get_value() == Some(at) {
             return;
         }
         let is_at_present = at + 1 == film.frames.len() && matches!(*self.focus.read(), Focus::Job(_));
@@ -186,20 +186,20 @@ impl ViewState {
     pub(crate) fn is_behind(self) -> bool {
         let is_caught_up =
             self.is_by_hand.get() && self.player.is_at_end() && matches!(*self.focus.read(), Focus::Job(_));
-        self.player.pace.get() != Pace::Live && !is_caught_up
+        self.player.pace.get() != PlayMode::Live && !is_caught_up
     }
 
     /// Whether an incident or a replay is still being shown.
     pub(crate) fn is_replaying(self) -> bool {
-        matches!(self.player.pace.get(), Pace::Quick | Pace::Reading) && !self.player.is_at_end()
+        matches!(self.player.pace.get(), PlayMode::Quick | PlayMode::Reading) && !self.player.is_at_end()
     }
 
     /// Holds the picture, or lets it move again. The run goes on either way.
     pub(crate) fn toggle_picture(self) {
         match (self.is_live() && !self.is_by_hand.get(), self.player.pace.get()) {
-            (true, Pace::Live) => self.player.pace.set(Pace::Paused),
+            (true, PlayMode::Live) => self.player.pace.set(PlayMode::Paused),
             (true, _) if self.player.is_at_end() => self.follow(),
-            _ => self.player.toggle(Pace::Reading, true),
+            _ => self.player.toggle(PlayMode::Reading, true),
         }
     }
 

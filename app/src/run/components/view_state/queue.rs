@@ -7,67 +7,74 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::Notice;
-use crate::run::puzzle::Command;
+use crate::run::puzzle::PuzzleCommand;
 use crate::run::state::RunState;
-use crate::run::state::controls::Control;
+use crate::run::state::controls::ActionOrReason;
 use crate::run::state::menu::Start;
 
 /// Takes the result of a move, in place of the page's usual notice.
-pub(crate) type Report = Arc<dyn Fn(Result<(), Notice>) + Send + Sync>;
+pub(crate) type ResultHandler = Arc<dyn Fn(Result<(), Notice>) + Send + Sync>;
 
 #[derive(Clone)]
-pub(crate) enum Request {
+pub(crate) enum QueuedRequest {
     Load,
     Start(Box<Start>),
     /// Takes so many moves back with one replay.
     Undo(usize),
     /// A route of the run, and the body to post.
-    Move(&'static str, Value, Option<Report>),
-    Puzzle(Command),
+    Move(&'static str, Value, Option<ResultHandler>),
+    Puzzle(PuzzleCommand),
     /// A button or a key. What it does depends on how the run stands when its turn has come.
-    Press(Arc<dyn Fn(&RunState) -> Control + Send + Sync>),
+    Press(Arc<dyn Fn(&RunState) -> ActionOrReason + Send + Sync>),
 }
 
-impl Request {
+impl QueuedRequest {
     pub fn is_move(&self) -> bool {
-        matches!(self, Request::Move(..) | Request::Press(_) | Request::Puzzle(Command::Move(_)))
+        matches!(
+            self,
+            QueuedRequest::Move(..) | QueuedRequest::Press(_) | QueuedRequest::Puzzle(PuzzleCommand::Move(_))
+        )
     }
 
     pub fn is_start(&self) -> bool {
-        matches!(self, Request::Start(_) | Request::Puzzle(Command::StartAgain | Command::ShowMe | Command::Sequel))
+        matches!(
+            self,
+            QueuedRequest::Start(_)
+                | QueuedRequest::Puzzle(PuzzleCommand::StartAgain | PuzzleCommand::ShowMe | PuzzleCommand::Sequel)
+        )
     }
 
     /// Whether the page sends it by itself, now and then.
     pub fn is_poll(&self) -> bool {
-        matches!(self, Request::Puzzle(Command::Look))
+        matches!(self, QueuedRequest::Puzzle(PuzzleCommand::Look))
     }
 
     /// Whether it is meant for the position that the earlier requests lead to.
     fn needs_position(&self) -> bool {
-        self.is_move() || matches!(self, Request::Undo(_))
+        self.is_move() || matches!(self, QueuedRequest::Undo(_))
     }
 }
 
 #[derive(Default)]
-pub(crate) struct Queue {
-    sent: Option<Request>,
-    waiting: VecDeque<Request>,
+pub(crate) struct RequestQueue {
+    sent: Option<QueuedRequest>,
+    waiting: VecDeque<QueuedRequest>,
     /// The number of the request that was sent last.
     pub number: u64,
 }
 
-impl Queue {
-    pub fn push(&mut self, request: Request) {
+impl RequestQueue {
+    pub fn push(&mut self, request: QueuedRequest) {
         if request.is_start() {
             // Earlier starts stay, because each changes its own part of the set-up.
             self.drop_moves();
         }
-        if matches!(request, Request::Start(_)) {
+        if matches!(request, QueuedRequest::Start(_)) {
             // A lab's move names its run, so it cannot reach the new one, however late it arrives.
             self.sent.take_if(|sent| sent.needs_position());
         }
         // A double click must not start two runs.
-        if let (Request::Puzzle(new), Some(Request::Puzzle(last))) = (&request, self.pending().last())
+        if let (QueuedRequest::Puzzle(new), Some(QueuedRequest::Puzzle(last))) = (&request, self.pending().last())
             && request.is_start()
             && new == last
         {
@@ -75,20 +82,20 @@ impl Queue {
         }
         // An Undo does not cancel a waiting move. If that move turns out to be impossible, it means the one before.
         match (request, self.waiting.back_mut()) {
-            (Request::Undo(more), Some(Request::Undo(count))) => *count += more,
+            (QueuedRequest::Undo(more), Some(QueuedRequest::Undo(count))) => *count += more,
             (request, _) => self.waiting.push_back(request),
         }
     }
 
     /// The request to send now, with its number. `None` while another is under way. `moves` is how many the run has.
-    pub fn begin(&mut self, moves: usize) -> Option<(u64, Request)> {
+    pub fn begin(&mut self, moves: usize) -> Option<(u64, QueuedRequest)> {
         if self.sent.is_some() {
             return None;
         }
         let request = match self.waiting.pop_front()? {
             // Undos were accepted for all waiting clicks, but some of those may not have become moves.
-            Request::Undo(_) if moves == 0 => return self.begin(moves),
-            Request::Undo(count) => Request::Undo(count.min(moves)),
+            QueuedRequest::Undo(_) if moves == 0 => return self.begin(moves),
+            QueuedRequest::Undo(count) => QueuedRequest::Undo(count.min(moves)),
             request => request,
         };
         self.number += 1;
@@ -97,7 +104,7 @@ impl Queue {
     }
 
     /// Returns the request with this number, unless a new start has made its answer pointless.
-    pub fn finish(&mut self, number: u64) -> Option<Request> {
+    pub fn finish(&mut self, number: u64) -> Option<QueuedRequest> {
         self.sent.take_if(|_| number == self.number)
     }
 
@@ -110,7 +117,7 @@ impl Queue {
     /// Drops the clicks that were meant for a position which has not come about. Returns whether there were any.
     pub fn fail(&mut self) -> bool {
         // Moves can wait only behind the last start.
-        !self.waiting.iter().any(Request::is_start) && self.drop_moves()
+        !self.waiting.iter().any(QueuedRequest::is_start) && self.drop_moves()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -118,27 +125,29 @@ impl Queue {
     }
 
     /// What the learner waits for, in order.
-    pub fn pending(&self) -> impl Iterator<Item = &Request> {
+    pub fn pending(&self) -> impl Iterator<Item = &QueuedRequest> {
         self.sent.iter().chain(&self.waiting).filter(|request| !request.is_poll())
     }
 
     /// How many clicks wait for the end of a move.
     pub fn clicks_behind_move(&self) -> usize {
-        if !self.sent.as_ref().is_some_and(Request::is_move) {
+        if !self.sent.as_ref().is_some_and(QueuedRequest::is_move) {
             return 0;
         }
-        self.pending().skip(1).map(|request| if let Request::Undo(count) = request { *count } else { 1 }).sum()
+        self.pending().skip(1).map(|request| if let QueuedRequest::Undo(count) = request { *count } else { 1 }).sum()
     }
 
     /// How many moves are taken back before anything else happens.
     pub fn leading_undos(&self) -> usize {
-        self.pending().map_while(|request| if let Request::Undo(count) = request { Some(count) } else { None }).sum()
+        self.pending()
+            .map_while(|request| if let QueuedRequest::Undo(count) = request { Some(count) } else { None })
+            .sum()
     }
 
     /// How many moves a run that has `moves` now will have when the queue is empty.
     pub fn moves_after(&self, moves: usize) -> usize {
         self.pending().fold(moves, |moves, request| match request {
-            Request::Undo(count) => moves.saturating_sub(*count),
+            QueuedRequest::Undo(count) => moves.saturating_sub(*count),
             _ if request.is_start() => 0,
             _ => moves + usize::from(request.is_move()),
         })
@@ -153,7 +162,7 @@ mod tests {
     /// `.` answers the request that is under way, and `!` refuses it.
     #[derive(Default)]
     struct Lab {
-        queue: Queue,
+        queue: RequestQueue,
         moves: String,
         replays: usize,
     }
@@ -163,22 +172,22 @@ mod tests {
         for key in keys.chars().chain(std::iter::repeat_n('.', keys.len())) {
             match key {
                 'z' if lab.queue.moves_after(lab.moves.len()) == 0 => {}
-                'z' => lab.queue.push(Request::Undo(1)),
-                'x' => lab.queue.push(Request::Press(Arc::new(|_| Err(String::new())))),
-                's' => lab.queue.push(Request::Start(Box::new(Start::Replicas(2)))),
+                'z' => lab.queue.push(QueuedRequest::Undo(1)),
+                'x' => lab.queue.push(QueuedRequest::Press(Arc::new(|_| Err(String::new())))),
+                's' => lab.queue.push(QueuedRequest::Start(Box::new(Start::Replicas(2)))),
                 '.' | '!' => match lab.queue.finish(lab.queue.number) {
                     Some(_) if key == '!' => _ = lab.queue.fail(),
-                    Some(Request::Move(_, name, _)) => lab.moves += name.as_str().unwrap(),
-                    Some(Request::Undo(count)) => {
+                    Some(QueuedRequest::Move(_, name, _)) => lab.moves += name.as_str().unwrap(),
+                    Some(QueuedRequest::Undo(count)) => {
                         lab.moves.truncate(lab.moves.len() - count);
                         lab.replays += 1;
                     }
                     Some(_) => lab.moves.clear(),
                     None => {}
                 },
-                name => lab.queue.push(Request::Move("actions", name.to_string().into(), None)),
+                name => lab.queue.push(QueuedRequest::Move("actions", name.to_string().into(), None)),
             }
-            while let Some((number, Request::Press(_))) = lab.queue.begin(lab.moves.len()) {
+            while let Some((number, QueuedRequest::Press(_))) = lab.queue.begin(lab.moves.len()) {
                 lab.queue.finish(number);
             }
         }
@@ -217,13 +226,13 @@ mod tests {
 
     #[test]
     fn a_start_overtakes_a_move_in_the_lab_but_not_in_a_puzzle() {
-        let mut queue = Queue::default();
-        queue.push(Request::Undo(1));
+        let mut queue = RequestQueue::default();
+        queue.push(QueuedRequest::Undo(1));
         let (number, _) = queue.begin(1).unwrap();
-        queue.push(Request::Puzzle(Command::StartAgain));
-        queue.push(Request::Puzzle(Command::StartAgain));
+        queue.push(QueuedRequest::Puzzle(PuzzleCommand::StartAgain));
+        queue.push(QueuedRequest::Puzzle(PuzzleCommand::StartAgain));
         assert!(queue.begin(1).is_none() && queue.pending().count() == 2);
-        queue.push(Request::Start(Box::new(Start::Replicas(2))));
+        queue.push(QueuedRequest::Start(Box::new(Start::Replicas(2))));
         assert!(queue.begin(1).is_some() && queue.finish(number).is_none());
     }
 }

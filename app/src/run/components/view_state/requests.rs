@@ -11,26 +11,26 @@ use leptos::prelude::*;
 use leptos::task::spawn_local;
 use serde_json::{Value, json};
 
-use super::queue::{Queue, Report, Request};
-use super::{Notice, Stream, ViewState};
-use crate::run::puzzle::{Click, Command};
-use crate::run::state::controls::Control;
-use crate::run::state::history::History;
+use super::queue::{QueuedRequest, RequestQueue, ResultHandler};
+use super::{Notice, StreamStatus, ViewState};
+use crate::run::puzzle::{PuzzleCommand, PuzzleMove};
+use crate::run::state::controls::ActionOrReason;
+use crate::run::state::history::SeekableLog;
 use crate::run::state::menu::Start;
 use crate::run::state::{RunState, controls};
-use crate::stage::View;
+use crate::stage::StageView;
 use crate::stage::marks::capitalized;
-use crate::stage::player::Pace;
-use crate::ui::client::http::{self, Body};
+use crate::stage::player::PlayMode;
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::{query_parameter, replace_address};
 
 /// The most events that the server sends in one answer.
 const EVENTS_PER_REQUEST: usize = 5000;
 
-pub(super) fn chosen_setup(run: &RunState, requests: &Queue) -> Setup {
+pub(super) fn chosen_setup(run: &RunState, requests: &RequestQueue) -> Setup {
     let mut setup = Setup { replicas: run.replicas.keys().cloned().collect(), ..run.setup.clone() };
     for request in requests.pending() {
-        if let Request::Start(start) = request {
+        if let QueuedRequest::Start(start) = request {
             start.preview(&mut setup);
         }
     }
@@ -39,11 +39,11 @@ pub(super) fn chosen_setup(run: &RunState, requests: &Queue) -> Setup {
 
 impl ViewState {
     pub(crate) fn load(self) {
-        self.request(Request::Load);
+        self.request(QueuedRequest::Load);
     }
 
     pub(crate) fn start(self, start: Start) {
-        self.request(Request::Start(Box::new(start)));
+        self.request(QueuedRequest::Start(Box::new(start)));
     }
 
     pub(crate) fn lack_of(self, start: &Start) -> Option<Lack> {
@@ -56,7 +56,7 @@ impl ViewState {
 
     pub(crate) fn undo(self) {
         if self.can_undo() {
-            self.request(Request::Undo(1));
+            self.request(QueuedRequest::Undo(1));
             self.show_undos();
         }
     }
@@ -77,27 +77,27 @@ impl ViewState {
         }
     }
 
-    fn move_of(self, action: Value) -> Request {
+    fn move_of(self, action: Value) -> QueuedRequest {
         match self.rules {
-            Some(_) => Request::Puzzle(Command::Move(Click::Act(action))),
-            None => Request::Move("actions", action, None),
+            Some(_) => QueuedRequest::Puzzle(PuzzleCommand::Move(PuzzleMove::Act(action))),
+            None => QueuedRequest::Move("actions", action, None),
         }
     }
 
     /// Uses a control once the earlier clicks have had their effect, so that it does the same on a slow link as on a fast one.
-    pub(crate) fn press(self, control: impl Fn(&RunState) -> Control + Send + Sync + 'static) {
+    pub(crate) fn press(self, control: impl Fn(&RunState) -> ActionOrReason + Send + Sync + 'static) {
         if self.owner {
-            self.request(Request::Press(Arc::new(control)));
+            self.request(QueuedRequest::Press(Arc::new(control)));
         }
     }
 
-    pub(crate) fn act_and_report(self, action: Value, report: Report) {
-        self.request(Request::Move("actions", action, Some(report)));
+    pub(crate) fn act_and_report(self, action: Value, report: ResultHandler) {
+        self.request(QueuedRequest::Move("actions", action, Some(report)));
     }
 
     /// Makes a move in a puzzle.
-    pub(crate) fn click(self, click: Click) {
-        self.request(Request::Puzzle(Command::Move(click)));
+    pub(crate) fn click(self, click: PuzzleMove) {
+        self.request(QueuedRequest::Puzzle(PuzzleCommand::Move(click)));
     }
 
     pub(crate) fn make(self, action: &Action) {
@@ -106,7 +106,7 @@ impl ViewState {
 
     /// Posts to a route that acts on the job on the stage.
     pub(crate) fn act_on_job(self, route: &'static str) {
-        self.request(Request::Move(route, json!({ "schedule": self.schedule.get_untracked() }), None));
+        self.request(QueuedRequest::Move(route, json!({ "schedule": self.schedule.get_untracked() }), None));
     }
 
     pub(crate) fn next_tick(self) {
@@ -118,7 +118,7 @@ impl ViewState {
     }
 
     pub(crate) fn is_starting(self) -> bool {
-        self.requests.read().pending().next().is_some_and(Request::is_start)
+        self.requests.read().pending().next().is_some_and(QueuedRequest::is_start)
     }
 
     /// Whether the page is about to replace what it knows, so that streamed events have to wait.
@@ -129,15 +129,15 @@ impl ViewState {
     /// What the learner is waiting for.
     pub(crate) fn busy_text(self) -> Option<&'static str> {
         let requests = self.requests.read();
-        let has_move = requests.pending().any(Request::is_move);
+        let has_move = requests.pending().any(QueuedRequest::is_move);
         match requests.pending().next()? {
-            Request::Start(_) => Some("Starting the replicas …"),
-            Request::Undo(_) => has_move.then_some("Your move waits until the stores have gone back too …"),
-            Request::Load | Request::Move(..) | Request::Press(_) | Request::Puzzle(_) => None,
+            QueuedRequest::Start(_) => Some("Starting the replicas …"),
+            QueuedRequest::Undo(_) => has_move.then_some("Your move waits until the stores have gone back too …"),
+            QueuedRequest::Load | QueuedRequest::Move(..) | QueuedRequest::Press(_) | QueuedRequest::Puzzle(_) => None,
         }
     }
 
-    pub(crate) fn request(self, request: Request) {
+    pub(crate) fn request(self, request: QueuedRequest) {
         if !request.is_poll() {
             self.notice.set(None);
             self.why_not.set(None);
@@ -149,7 +149,7 @@ impl ViewState {
     fn send_next(self) {
         let moves = self.moves.read_untracked().moves;
         let Some((number, mut request)) = self.requests.write().begin(moves) else { return };
-        if let Request::Press(control) = &request {
+        if let QueuedRequest::Press(control) = &request {
             match self.peek(control.as_ref()) {
                 Ok(action) => request = self.move_of(controls::request(&action)),
                 Err(why) => {
@@ -178,9 +178,9 @@ impl ViewState {
         });
     }
 
-    fn conclude(self, request: &Request, mut result: Result<(), Notice>) {
+    fn conclude(self, request: &QueuedRequest, mut result: Result<(), Notice>) {
         let has_failed = result.is_err() && !request.is_poll();
-        let shows_past = matches!(request, Request::Undo(_)) || self.requests.read().leading_undos() > 0;
+        let shows_past = matches!(request, QueuedRequest::Undo(_)) || self.requests.read().leading_undos() > 0;
         match (&mut result, request) {
             (Err(notice), _) if has_failed && self.requests.write().fail() => {
                 notice.title.push_str(", so your later clicks were not sent");
@@ -188,26 +188,26 @@ impl ViewState {
             (Ok(()), _) if request.is_move() && self.rules.is_none() => self.moves.write().moves += 1,
             _ => {}
         }
-        if let Request::Move(_, _, Some(report)) = request {
+        if let QueuedRequest::Move(_, _, Some(report)) = request {
             report(result);
         } else if has_failed {
             self.notice.set(result.err());
         }
-        if shows_past || (has_failed && matches!(request, Request::Start(_))) {
+        if shows_past || (has_failed && matches!(request, QueuedRequest::Start(_))) {
             self.show_undos();
         }
         self.send_next();
         self.count_moves();
     }
 
-    async fn send(self, request: Request) -> Result<(), Notice> {
+    async fn send(self, request: QueuedRequest) -> Result<(), Notice> {
         match request {
-            Request::Load => self.load_all().await,
-            Request::Start(start) => self.start_again(&start).await,
-            Request::Undo(count) => self.take_back(count).await,
-            Request::Move(route, body, _) => self.post_move(route, &body).await,
+            QueuedRequest::Load => self.load_all().await,
+            QueuedRequest::Start(start) => self.start_again(&start).await,
+            QueuedRequest::Undo(count) => self.take_back(count).await,
+            QueuedRequest::Move(route, body, _) => self.post_move(route, &body).await,
             // The board sends the one, and the other has become a move by now.
-            Request::Puzzle(_) | Request::Press(_) => Ok(()),
+            QueuedRequest::Puzzle(_) | QueuedRequest::Press(_) => Ok(()),
         }
     }
 
@@ -215,7 +215,7 @@ impl ViewState {
         self.catch_up().await?;
         self.open();
         if self.owner && self.is_by_hand.get_untracked() {
-            let moves: Option<_> = http::json("GET", &self.api("moves"), Body::Empty).await?;
+            let moves: Option<_> = http::json("GET", &self.api("moves"), RequestBody::Empty).await?;
             self.moves.set(moves.unwrap_or_default());
         }
         Ok(())
@@ -224,7 +224,7 @@ impl ViewState {
     async fn post_move(self, route: &str, body: &Value) -> Result<(), Notice> {
         self.follow();
         let is_wanted = self.while_wanted();
-        http::send("POST", &self.api(route), Body::Json(&body.to_string())).await?;
+        http::send("POST", &self.api(route), RequestBody::Json(&body.to_string())).await?;
         // The next click is judged by the log, so that must have this move, even if the stream lags.
         if is_wanted() {
             // The move stands even if this fails.
@@ -252,13 +252,13 @@ impl ViewState {
             self.seek(seq);
             self.notice.set(missing_moment(self.history.read_value().events(), seq));
         } else if query_parameter("play").is_some() {
-            self.player.rewind(Pace::Reading);
+            self.player.rewind(PlayMode::Reading);
         }
     }
 
     async fn take_back(self, count: usize) -> Result<(), Notice> {
         let is_wanted = self.while_wanted();
-        let answer: Value = http::json("POST", &self.api(&format!("back?count={count}")), Body::Empty).await?;
+        let answer: Value = http::json("POST", &self.api(&format!("back?count={count}")), RequestBody::Empty).await?;
         if is_wanted() {
             self.catch_up().await?;
         }
@@ -274,18 +274,18 @@ impl ViewState {
 
     async fn start_again(self, start: &Start) -> Result<(), Notice> {
         let body = start.body(self.peek(|run| run.replicas.len()));
-        let answer: Value = http::json("POST", "/api/lab/start", Body::Json(&body.to_string())).await?;
+        let answer: Value = http::json("POST", "/api/lab/start", RequestBody::Json(&body.to_string())).await?;
         let id = answer["run"].as_str().unwrap_or_default();
         self.replace_run(id, events_after(id, 0).await?);
         if matches!(start, Start::Incident(_)) {
-            self.player.rewind(Pace::Quick);
+            self.player.rewind(PlayMode::Quick);
         }
         // Whoever asks for a fleet wants to see all of it.
         if matches!(start, Start::Replicas(film::FLEET..)) {
-            self.view.chosen.update(|view| _ = view.take_if(|view| *view == View::Code));
+            self.view.chosen.update(|view| _ = view.take_if(|view| *view == StageView::Code));
         }
         // The address may name the previous run, or one of its events.
-        replace_address(&View::link(self.view.chosen.get_untracked(), "/lab"));
+        replace_address(&StageView::link(self.view.chosen.get_untracked(), "/lab"));
         Ok(())
     }
 
@@ -293,10 +293,10 @@ impl ViewState {
     pub(crate) fn replace_run(self, id: &str, events: Vec<Event>) {
         self.id.set(id.to_owned());
         self.live.set(RunState::default());
-        self.history.set_value(History::default());
+        self.history.set_value(SeekableLog::default());
         self.filmed_seq.set_value(0);
         self.moves.set(Default::default());
-        self.stream.set(Stream::Open);
+        self.stream.set(StreamStatus::Open);
         self.log_complete.set(true);
         self.extend(events);
         self.title.set(self.peek(|run| run.title.clone()));
@@ -314,7 +314,7 @@ impl ViewState {
     async fn catch_up(self) -> Result<(), Notice> {
         let id = self.id.get_untracked();
         let is_wanted = self.while_wanted();
-        let mut next = Some(events_after(&id, self.history.with_value(History::len)));
+        let mut next = Some(events_after(&id, self.history.with_value(SeekableLog::len)));
         while let Some(batch) = next {
             let events = batch.await?;
             if !is_wanted() {
@@ -337,7 +337,7 @@ impl ViewState {
         let asked_at = moment();
         spawn_local(async move {
             // A failure needs no notice: the event stream reports a lost connection.
-            let answer = http::json::<Option<_>>("GET", &self.api("moves"), Body::Empty).await;
+            let answer = http::json::<Option<_>>("GET", &self.api("moves"), RequestBody::Empty).await;
             if let Some(moves) = answer.ok().filter(|_| moment() == asked_at && is_wanted()) {
                 self.moves.set(moves.unwrap_or_default());
             }

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::{figure_pairs, outcome_of, run_link, setup_differences};
 use crate::run::data::ComparedRun;
-use crate::run::state::view::figures::Figure;
+use crate::run::state::view::figures::VerdictCounter;
 use crate::run::state::{RunState, setup_period};
 use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
@@ -86,7 +86,7 @@ fn row(name: &str, [first, second]: [AnyView; 2], agreement: Option<Agreement>) 
     .into_any()
 }
 
-fn figure_cell(run: &ComparedRun, figure: Figure) -> AnyView {
+fn figure_cell(run: &ComparedRun, figure: VerdictCounter) -> AnyView {
     let value = match figure.event {
         Some(seq) => {
             let title = format!("Show event #{seq}, the most recent occurrence");

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::outcome_of;
 use crate::run::data::ComparedRun;
 use crate::run::state::setup_period;
-use crate::timeline::{Row, Timelines};
+use crate::timeline::{TimelineRow, Timelines};
 use crate::ui::memo;
 
 /// Runs share an axis unless one is more than this many times as long as the other.
@@ -37,7 +37,7 @@ fn panel(runs: &[ComparedRun]) -> AnyView {
         .into_any()
 }
 
-fn row(run: &ComparedRun) -> Row {
+fn row(run: &ComparedRun) -> TimelineRow {
     let job = (run.state.slots.len() > 1).then(|| format!("Of its jobs, this is {}.", run.job));
     let head = view! {
         <h2>{run.state.title.clone()}</h2>
@@ -45,5 +45,5 @@ fn row(run: &ComparedRun) -> Row {
         <p>{job}</p>
         <a href=format!("/runs/{}", run.id)>"Open the run"</a>
     };
-    Row { head: head.into_any(), result: outcome_of(run).into_any(), class: Signal::default() }
+    TimelineRow { head: head.into_any(), result: outcome_of(run).into_any(), class: Signal::default() }
 }

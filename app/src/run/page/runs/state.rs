@@ -8,7 +8,7 @@ use web_sys::{FocusOptions, HtmlInputElement};
 
 use crate::run::data::RunLine;
 use crate::run::page::short_id;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 
 #[derive(Clone, Copy)]
 pub(super) struct RunList {
@@ -20,7 +20,7 @@ pub(super) struct RunList {
 }
 
 #[derive(Deserialize)]
-struct Imported {
+struct ImportedRun {
     run: String,
 }
 
@@ -44,8 +44,8 @@ impl RunList {
         let name = file.name();
         self.report(format!("Importing {name} …"));
         spawn_local(async move {
-            match http::json("POST", "/api/runs/import", Body::File(&file)).await {
-                Ok(Imported { run }) => {
+            match http::json("POST", "/api/runs/import", RequestBody::File(&file)).await {
+                Ok(ImportedRun { run }) => {
                     self.report(format!("{name} was imported."));
                     _ = window().location().assign(&format!("/runs/{run}"));
                 }
@@ -58,9 +58,9 @@ impl RunList {
 
     pub fn delete(self, id: String) {
         spawn_local(async move {
-            let deleted = http::send("DELETE", &format!("/api/runs/{id}"), Body::Empty).await;
+            let deleted = http::send("DELETE", &format!("/api/runs/{id}"), RequestBody::Empty).await;
             // Refetch the list even if the request failed: another tab may already have deleted the run.
-            match http::json("GET", "/api/runs", Body::Empty).await {
+            match http::json("GET", "/api/runs", RequestBody::Empty).await {
                 Ok(runs) => self.runs.set(runs),
                 Err(_) if deleted.is_ok() => self.runs.write().retain(|run| run.id != id),
                 Err(_) => {}

@@ -9,7 +9,7 @@ use film::lock_title;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{DIVIDER, Entry, EntryKind, entry, stores_title, submenu};
+use super::{DIVIDER, MenuItem, MenuItemKind, entry, stores_title, submenu};
 use crate::ui::words;
 
 /// The numbers of replicas that take one click.
@@ -72,19 +72,19 @@ impl Start {
     }
 }
 
-fn choice(label: &str, how: &str, start: Start) -> Entry {
-    entry(label, how, EntryKind::Start(Box::new(start)))
+fn choice(label: &str, how: &str, start: Start) -> MenuItem {
+    entry(label, how, MenuItemKind::Start(Box::new(start)))
 }
 
-pub(super) fn all_locks(setup: &Setup) -> Vec<Entry> {
+pub(super) fn all_locks(setup: &Setup) -> Vec<MenuItem> {
     let first = strategy::FIRST_VIEW.map(|name| choice(&lock_title(&name.into()), "", Start::lock(name)));
     first.into_iter().chain([DIVIDER, submenu("More locks", more_locks(setup))]).collect()
 }
 
-pub(super) fn more_locks(setup: &Setup) -> Vec<Entry> {
+pub(super) fn more_locks(setup: &Setup) -> Vec<MenuItem> {
     let title = |info: &strategy::Info| lock_title(&info.name.into());
     let others = strategy::ALL.iter().filter(|info| !strategy::FIRST_VIEW.contains(&info.name));
-    let mut list: Vec<Entry> =
+    let mut list: Vec<MenuItem> =
         others.map(|info| choice(&title(info), &stores_title(info.uses), Start::lock(info.name))).collect();
     if let Some(info) = strategy::info(&setup.strategy.strategy).filter(|info| !info.variants.is_empty()) {
         let variants = info.variants.iter().map(|variant| {
@@ -101,11 +101,11 @@ pub(super) fn more_locks(setup: &Setup) -> Vec<Entry> {
     list
 }
 
-pub(super) fn sizes() -> Vec<Entry> {
+pub(super) fn sizes() -> Vec<MenuItem> {
     SIZES.map(|size| choice(&format!("{size} replicas"), "", Start::Replicas(size))).into()
 }
 
-pub(super) fn checks() -> Vec<Entry> {
+pub(super) fn checks() -> Vec<MenuItem> {
     let check = |guards: &[Guard], how| {
         choice(&words::checks(guards), how, Start::with(|set| set.guard = Some(guards.to_vec())))
     };
@@ -117,11 +117,11 @@ pub(super) fn checks() -> Vec<Entry> {
     ]
 }
 
-pub(super) fn incidents(setup: &Setup, replicas: usize) -> Vec<Entry> {
+pub(super) fn incidents(setup: &Setup, replicas: usize) -> Vec<MenuItem> {
     let replicas = setup.replicas_resized(replicas);
     let offer = |incident: Incident| match setup.allows(incident) {
         true => choice(incident.title_among(&replicas), "", Start::Incident(incident)),
-        false => entry(incident.title_among(&replicas), "not with this lock", EntryKind::Unavailable),
+        false => entry(incident.title_among(&replicas), "not with this lock", MenuItemKind::Unavailable),
     };
     Incident::ALL.map(offer).into()
 }

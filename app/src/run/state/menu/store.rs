@@ -4,12 +4,12 @@ use domain::action::{Action, Links, NodeAction, PostgresAction};
 use domain::ids::Endpoint;
 use domain::situation::Status;
 
-use super::{DIVIDER, Entry, EntryKind, action, entry, node_title, other_stores, submenu, wire};
+use super::{DIVIDER, MenuItem, MenuItemKind, action, entry, node_title, other_stores, submenu, wire};
 use crate::run::state::RunState;
 use crate::ui::words;
 
 /// The menu on the store's card. It also leads to the stores that have no menu of their own.
-pub(super) fn of_lock(run: &RunState) -> Vec<Entry> {
+pub(super) fn of_lock(run: &RunState) -> Vec<MenuItem> {
     let nested = |store| submenu(&node_title(store), entries(run, store));
     let mut list = match run.lock_stores() {
         [store] => entries(run, *store),
@@ -20,7 +20,7 @@ pub(super) fn of_lock(run: &RunState) -> Vec<Entry> {
     list
 }
 
-pub(super) fn entries(run: &RunState, store: Endpoint) -> Vec<Entry> {
+pub(super) fn entries(run: &RunState, store: Endpoint) -> Vec<MenuItem> {
     let mut list = if store == Endpoint::Bank { Vec::new() } else { process_entries(run, store) };
     list.extend(cut_from_all(run, &[store]));
     if let Some(standby) = run.situation.standby_of(store) {
@@ -32,15 +32,15 @@ pub(super) fn entries(run: &RunState, store: Endpoint) -> Vec<Entry> {
         list.extend([
             DIVIDER,
             needs_process(run, cut),
-            entry("Fail over", "needs that standby", EntryKind::Unavailable),
+            entry("Fail over", "needs that standby", MenuItemKind::Unavailable),
         ]);
     } else if store == Endpoint::Redis(1) && run.lock_stores() == [store] {
-        list.extend([DIVIDER, entry("Fail over", "play that incident", EntryKind::Unavailable)]);
+        list.extend([DIVIDER, entry("Fail over", "play that incident", MenuItemKind::Unavailable)]);
     }
     list
 }
 
-fn process_entries(run: &RunState, store: Endpoint) -> Vec<Entry> {
+fn process_entries(run: &RunState, store: Endpoint) -> Vec<MenuItem> {
     let on_store = |postgres, node: fn(Endpoint) -> NodeAction| {
         if store == Endpoint::Postgres { Action::Postgres(postgres) } else { Action::Node(node(store)) }
     };
@@ -72,15 +72,15 @@ fn process_entries(run: &RunState, store: Endpoint) -> Vec<Entry> {
     }
 }
 
-fn needs_process(run: &RunState, offered: Entry) -> Entry {
+fn needs_process(run: &RunState, offered: MenuItem) -> MenuItem {
     if run.situation.has_own_stores {
         offered
     } else {
-        entry(&offered.label, "not on a shared store", EntryKind::Unavailable)
+        entry(&offered.label, "not on a shared store", MenuItemKind::Unavailable)
     }
 }
 
-fn cut_from_all(run: &RunState, stores: &[Endpoint]) -> Option<Entry> {
+fn cut_from_all(run: &RunState, stores: &[Endpoint]) -> Option<MenuItem> {
     let links = Links { replica: run.situation.names().map(str::to_owned).collect(), endpoint: stores.to_vec() };
     if links.replica.is_empty() {
         None

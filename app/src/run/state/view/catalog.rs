@@ -3,11 +3,11 @@
 use domain::event::Schedule;
 
 use crate::run::state::RunState;
-use crate::run::state::replica::Process;
+use crate::run::state::replica::ProcessStatus;
 
 /// A replica's local copy of one cron schedule. It may be outdated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Binding {
+pub struct TimerBinding {
     pub replica: String,
     pub text: String,
     pub is_outdated: bool,
@@ -15,7 +15,7 @@ pub struct Binding {
 
 /// The names of the catalog's schedules, followed by deleted schedules for which a replica still has a timer.
 pub fn names(run: &RunState) -> Vec<String> {
-    let alive = run.replicas.values().filter(|replica| replica.process != Process::Dead);
+    let alive = run.replicas.values().filter(|replica| replica.process != ProcessStatus::Dead);
     let mut names = Vec::new();
     for schedule in run.catalog.iter().chain(alive.flat_map(|replica| replica.catalog.iter().flatten())) {
         if !names.contains(&schedule.name) {
@@ -29,11 +29,11 @@ pub fn find<'a>(catalog: &'a [Schedule], name: &str) -> Option<&'a Schedule> {
     catalog.iter().find(|schedule| schedule.name == name)
 }
 
-pub fn bindings(run: &RunState, name: &str) -> Vec<Binding> {
+pub fn bindings(run: &RunState, name: &str) -> Vec<TimerBinding> {
     let current = find(&run.catalog, name);
     let bindings = run.replicas.iter().map(|(replica, state)| {
         let (text, is_outdated) = match state.catalog.as_deref().map(|catalog| find(catalog, name)) {
-            _ if state.process == Process::Dead => ("down".to_owned(), false),
+            _ if state.process == ProcessStatus::Dead => ("down".to_owned(), false),
             None => ("not reported".to_owned(), false),
             Some(bound) if bound == current => ("up to date".to_owned(), false),
             Some(None) => ("not loaded yet".to_owned(), true),
@@ -41,7 +41,7 @@ pub fn bindings(run: &RunState, name: &str) -> Vec<Binding> {
             Some(Some(old)) if old.paused => ("still paused".to_owned(), true),
             Some(Some(old)) => (format!("still {} {}", old.cron_in_words(), old.time_zone), true),
         };
-        Binding { replica: replica.clone(), text, is_outdated }
+        TimerBinding { replica: replica.clone(), text, is_outdated }
     });
     bindings.collect()
 }

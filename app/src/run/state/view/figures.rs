@@ -27,7 +27,7 @@ pub const MISSED: &str = "Ticks that were never paid, and that nobody will try a
 const PENDING_TOOLTIP: &str = "A tick is not paid yet, but a replica may still pay it";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Figure {
+pub struct VerdictCounter {
     /// The number, with its unit.
     pub value: String,
     pub name: &'static str,
@@ -40,7 +40,7 @@ pub struct Figure {
 }
 
 /// The counters that are about the lock and not about payments: foreign releases, and the takeover.
-pub fn of_lock(run: &RunState) -> [Figure; 2] {
+pub fn of_lock(run: &RunState) -> [VerdictCounter; 2] {
     let (foreign_releases, takeover_with_skips_ms) = run.judge.lock_findings_since(run.judge.restarted_us());
     let verdict = Verdict { foreign_releases, takeover_with_skips_ms, ..Verdict::default() };
     let [.., foreign, takeover, _] = figures_of(run, &verdict, run.undone_seq);
@@ -50,19 +50,19 @@ pub fn of_lock(run: &RunState) -> [Figure; 2] {
     } else {
         "no".to_owned()
     };
-    [foreign, Figure { value, ..takeover }]
+    [foreign, VerdictCounter { value, ..takeover }]
 }
 
 /// Compute the verdict's counters for the whole run.
-pub fn whole_figures(run: &RunState) -> Vec<Figure> {
+pub fn whole_figures(run: &RunState) -> Vec<VerdictCounter> {
     figures_of(run, &run.whole_verdict(), 0).into()
 }
 
 /// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Counting began at
 /// event `first_seq`, so no link points to an earlier event.
-fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [Figure; 6] {
+fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [VerdictCounter; 6] {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
-    let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| Figure {
+    let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| VerdictCounter {
         value: words::grouped(n),
         title: "",
         name: if n == 1 { one } else { many },
@@ -78,17 +78,17 @@ fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [Figure; 6] 
     let takeover = verdict.takeover_with_skips_ms.last().copied().flatten();
     let duplicate = worst_duplicate(run, verdict);
     [
-        Figure { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },
-        Figure {
+        VerdictCounter { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },
+        VerdictCounter {
             title: EFFECTS,
             ..figure(u64::from(verdict.most_effects()), "payment per tick", "payments per tick", 1, duplicate)
         },
-        Figure {
+        VerdictCounter {
             title: STALE,
             ..found("payment by a former holder", "payments by a former holder", &verdict.stale_effects)
         },
-        Figure { title: FOREIGN, ..found("foreign release", "foreign releases", &verdict.foreign_releases) },
-        Figure {
+        VerdictCounter { title: FOREIGN, ..found("foreign release", "foreign releases", &verdict.foreign_releases) },
+        VerdictCounter {
             value: takeover.map_or_else(|| "–".to_owned(), |ms| words::short(ms * 1000)),
             name: "takeover",
             title: TAKEOVER,
@@ -100,14 +100,14 @@ fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [Figure; 6] 
 }
 
 /// The counter of missed slots. Shows a dash instead of 0 while a slot may still turn out to be missed.
-fn missed(verdict: &Verdict) -> Figure {
+fn missed(verdict: &Verdict) -> VerdictCounter {
     let count = verdict.missed_slots.len() as u64;
     let (value, title) = match count {
         0 if !verdict.open_slots.is_empty() => ("\u{2013}".to_owned(), PENDING_TOOLTIP),
         _ if verdict.has_unlisted_slots => (format!("at least {}", words::grouped(count)), MISSED),
         _ => (words::grouped(count), MISSED),
     };
-    Figure { value, name: "never paid", title, harm: count > 0, event: None }
+    VerdictCounter { value, name: "never paid", title, harm: count > 0, event: None }
 }
 
 /// Finds the slots with the most accepted effects, and returns the sequence number of the latest of those effects.

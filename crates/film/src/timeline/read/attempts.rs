@@ -11,15 +11,15 @@ use domain::machine::Outcome;
 use domain::outcome::{TickOutcome, TickResult};
 use domain::strategy::{Anchor, WAITING};
 
-use super::{Begun, NAMED_MS, Reader, words};
+use super::{ItemHandle, NAMED_MS, TimelineReader, words};
 use crate::clock;
 use crate::focus::slot_of;
 use crate::order::MAX_LAG_US;
-use crate::timeline::{Lane, Sign};
-use crate::{Cast, Frame, StoreKind, replicas, span};
+use crate::timeline::{Lane, MarkKind};
+use crate::{Frame, StoreKind, WorkloadKind, replicas, span};
 
 #[derive(Default)]
-pub(super) struct Attempts {
+pub(super) struct AttemptTracker {
     all: BTreeMap<AttemptId, Attempt>,
     /// The attempts that the timeline follows from their beginning. Of others, it may know only the payment.
     due: BTreeSet<AttemptId>,
@@ -33,29 +33,29 @@ pub(super) struct Attempts {
     unanswered: BTreeSet<AttemptId>,
     /// The gate at which each replica waits.
     gates: BTreeMap<String, Gate>,
-    waits: BTreeMap<String, Wait>,
-    ticks: Vec<Tick>,
+    waits: BTreeMap<String, WaitBar>,
+    ticks: Vec<TickMark>,
     /// Holds the times of the ticks, to name them as the stage does.
     frame: Frame,
 }
 
-struct Tick {
+struct TickMark {
     fire_ms: i64,
-    point: Begun,
+    point: ItemHandle,
     /// How many items there were once it had fired.
     items: usize,
     /// How many of its payments a failover has undone.
     lost: u32,
 }
 
-struct Wait {
-    bar: Begun,
+struct WaitBar {
+    bar: ItemHandle,
     /// The words before and after its length.
     verb: &'static str,
     purpose: &'static str,
 }
 
-impl Attempts {
+impl AttemptTracker {
     pub fn has_tick(&self) -> bool {
         !self.ticks.is_empty()
     }
@@ -91,7 +91,7 @@ impl Attempts {
     }
 }
 
-impl Reader<'_> {
+impl TimelineReader<'_> {
     pub(super) fn follow_attempts(&mut self, event: &Event) {
         self.attempts.processes.apply(event);
         self.note_tick(event);
@@ -122,19 +122,21 @@ impl Reader<'_> {
             Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } => {
                 self.settle(attempt, slot, *epoch, answer, *nth)
             }
-            Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown, .. } if self.scenery.cast == Cast::Jobs => {
+            Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown, .. }
+                if self.scenery.cast == WorkloadKind::Jobs =>
+            {
                 let mut names = words(["gets no answer from the bank", "no answer"]);
                 if self.scenery.of_replica(&attempt.replica).has_line(Anchor::ReadMark) {
                     names.insert(0, "gets no answer from the bank, so it writes no done mark".to_owned());
                 }
-                self.explain(attempt, Sign::Note, names);
+                self.explain(attempt, MarkKind::Note, names);
             }
             Kind::Left { attempt, why, .. } => self.leave(attempt, why),
             Kind::FoundDone { attempt, .. } => {
-                self.explain(attempt, Sign::Skip, words(["skips: finds the done mark", "already done"]));
+                self.explain(attempt, MarkKind::Skip, words(["skips: finds the done mark", "already done"]));
             }
             Kind::MarkedDone { attempt, .. } => {
-                self.begin_at(&attempt.replica, Sign::Note, words(["writes the done mark", "done mark"]));
+                self.begin_at(&attempt.replica, MarkKind::Note, words(["writes the done mark", "done mark"]));
             }
             Kind::Finished { attempt, outcome, why, .. } => self.finish_attempt(attempt, *outcome, why),
             Kind::Application { note: Note::RowLost { attempt, slot } } => {
@@ -142,7 +144,7 @@ impl Reader<'_> {
                     self.attempts.ticks[tick].lost += 1;
                     self.begin_at(
                         &attempt.replica,
-                        Sign::Blow,
+                        MarkKind::Blow,
                         words(["the failover loses its payment", "payment lost"]),
                     );
                 }
@@ -169,8 +171,8 @@ impl Reader<'_> {
             slot.fire_ms
         });
         let name = self.attempts.tick_name(self.attempts.ticks.len());
-        let point = self.begin(Lane::Top, Sign::Tick, vec![name, "tick".to_owned()]);
-        self.attempts.ticks.push(Tick { fire_ms: slot.fire_ms, point, items: self.items, lost: 0 });
+        let point = self.begin(Lane::Top, MarkKind::Tick, vec![name, "tick".to_owned()]);
+        self.attempts.ticks.push(TickMark { fire_ms: slot.fire_ms, point, items: self.items, lost: 0 });
     }
 
     pub(super) fn mark_unpaid(&mut self, results: &[TickResult]) {
@@ -180,16 +182,16 @@ impl Reader<'_> {
         let unpaid: Vec<usize> =
             results.iter().filter(is_unpaid).filter_map(|result| self.attempts.tick(&result.slot)).collect();
         for tick in unpaid {
-            let point = Begun { sign: Sign::Unpaid, ..self.attempts.ticks[tick].point.clone() };
-            let Tick { fire_ms, .. } = self.attempts.ticks[tick];
+            let point = ItemHandle { sign: MarkKind::Unpaid, ..self.attempts.ticks[tick].point.clone() };
+            let TickMark { fire_ms, .. } = self.attempts.ticks[tick];
             let is_own = |attempt: &&Attempt| attempt.slot.as_ref().is_some_and(|slot| slot.fire_ms == fire_ms);
             // A script may stop a run in the middle of the job, which would still have paid.
             let goes_on = |(id, attempt)| is_own(&attempt) && attempt.is_inside() && !self.is_struck(id);
-            if self.scenery.cast == Cast::Jobs && self.attempts.all.iter().any(goes_on) {
+            if self.scenery.cast == WorkloadKind::Jobs && self.attempts.all.iter().any(goes_on) {
                 continue;
             }
             // An application reports no skips, so nothing else shows that its replicas stayed out.
-            let is_left_out = self.scenery.cast == Cast::Application
+            let is_left_out = self.scenery.cast == WorkloadKind::Application
                 && !self.attempts.all.values().filter(is_own).any(|attempt| attempt.entered.is_some());
             let fate = if is_left_out { "no replica runs it" } else { "never paid" };
             self.change(&point, vec![format!("{}: {fate}", self.attempts.tick_name(tick)), "never paid".to_owned()]);
@@ -210,17 +212,20 @@ impl Reader<'_> {
         }
         let Some(tick) = self.attempts.tick(slot).map(|tick| &self.attempts.ticks[tick]) else { return };
         let late_ms = self.now_ms.abs_diff(tick.point.since_ms);
-        let is_on_its_own = by_timer || self.scenery.cast == Cast::Application;
+        let is_on_its_own = by_timer || self.scenery.cast == WorkloadKind::Application;
         let is_other_job =
             |(other, attempt): (&AttemptId, &Attempt)| other != id && attempt.slot.as_ref() == Some(slot);
         // An application reports no skips. As for the judge, a job that begins well after another is a retry.
-        if late_ms >= NAMED_MS && self.scenery.cast == Cast::Application && self.attempts.all.iter().any(is_other_job) {
+        if late_ms >= NAMED_MS
+            && self.scenery.cast == WorkloadKind::Application
+            && self.attempts.all.iter().any(is_other_job)
+        {
             self.attempts.retries.insert(id.clone());
         } else if late_ms >= NAMED_MS {
             let names = vec![format!("gets the tick {} late", span(late_ms)), format!("{} late", span(late_ms))];
-            self.begin_at(&id.replica, Sign::Late, names);
+            self.begin_at(&id.replica, MarkKind::Late, names);
         } else if late_ms > if is_on_its_own { MAX_LAG_US / 1000 } else { 0 } && self.items > tick.items {
-            self.begin_at(&id.replica, Sign::Late, words(["gets the same tick later", "same tick"]));
+            self.begin_at(&id.replica, MarkKind::Late, words(["gets the same tick later", "same tick"]));
         }
     }
 
@@ -234,11 +239,11 @@ impl Reader<'_> {
             None if is_unanswered => ["gets no answer in time, so it cleans up", "no answer, cleans up"],
             _ => ["releases the unused lock", "releases"],
         };
-        self.begin_at(&id.replica, Sign::Note, words(names));
+        self.begin_at(&id.replica, MarkKind::Note, words(names));
     }
 
     pub(super) fn wait(&mut self, replica: &str) {
-        if self.scenery.cast == Cast::Calls || self.scenery.of_replica(replica).wait_ms > 0 {
+        if self.scenery.cast == WorkloadKind::Calls || self.scenery.of_replica(replica).wait_ms > 0 {
             self.begin_wait(replica, "waits", "for the lock");
         }
     }
@@ -255,13 +260,13 @@ impl Reader<'_> {
 
     fn begin_wait(&mut self, replica: &str, verb: &'static str, purpose: &'static str) {
         if !self.attempts.waits.contains_key(replica) {
-            let bar = self.begin_at(replica, Sign::Wait, words([&format!("{verb} {purpose}"), verb, "waits"]));
-            self.attempts.waits.insert(replica.to_owned(), Wait { bar, verb, purpose });
+            let bar = self.begin_at(replica, MarkKind::Wait, words([&format!("{verb} {purpose}"), verb, "waits"]));
+            self.attempts.waits.insert(replica.to_owned(), WaitBar { bar, verb, purpose });
         }
     }
 
     pub(super) fn stop_waiting(&mut self, replica: &str) {
-        if let Some(Wait { bar, verb, purpose }) = self.attempts.waits.remove(replica) {
+        if let Some(WaitBar { bar, verb, purpose }) = self.attempts.waits.remove(replica) {
             let names = self
                 .duration(&bar)
                 .map(|time| words([&format!("{verb} {time} {purpose}"), &format!("{verb} {time}"), verb, "waits"]));
@@ -281,14 +286,14 @@ impl Reader<'_> {
         let refusal = |why: &str, short: &str| {
             let token = token.map(|token| format!(" {token}")).unwrap_or_default();
             (
-                Sign::Refused,
+                MarkKind::Refused,
                 vec![format!("the bank refuses: fencing token{token} {why}"), format!("bank refuses: {short}")],
             )
         };
         let (sign, names) = match answer {
             EffectAnswer::Accepted => self.pay(id, slot, token, nth),
             EffectAnswer::Rejected(Guard::UniqueSlot) => {
-                (Sign::Refused, words(["the bank ignores the repeat: same idempotency key", "repeat ignored"]))
+                (MarkKind::Refused, words(["the bank ignores the repeat: same idempotency key", "repeat ignored"]))
             }
             EffectAnswer::Rejected(Guard::MaxSeen) => refusal("is too old", "old fencing token"),
             EffectAnswer::Rejected(Guard::CurrentEpoch) => refusal("is not current", "old fencing token"),
@@ -298,12 +303,15 @@ impl Reader<'_> {
         self.begin_at(&id.replica, sign, names);
     }
 
-    fn pay(&self, id: &AttemptId, slot: &Slot, token: Option<u64>, nth: u32) -> (Sign, Vec<String>) {
+    fn pay(&self, id: &AttemptId, slot: &Slot, token: Option<u64>, nth: u32) -> (MarkKind, Vec<String>) {
         let tick = self.attempts.tick(slot);
         let lost = tick.map_or(0, |tick| self.attempts.ticks[tick].lost);
-        let (sign, again) = if nth.saturating_sub(lost) > 1 { (Sign::PaidAgain, " again") } else { (Sign::Paid, "") };
+        let (sign, again) =
+            if nth.saturating_sub(lost) > 1 { (MarkKind::PaidAgain, " again") } else { (MarkKind::Paid, "") };
         let what = match tick {
-            Some(tick) if tick + 1 == self.attempts.ticks.len() && (tick == 0 || sign == Sign::Paid) => String::new(),
+            Some(tick) if tick + 1 == self.attempts.ticks.len() && (tick == 0 || sign == MarkKind::Paid) => {
+                String::new()
+            }
             Some(tick) => format!(" the {}", self.attempts.tick_name(tick)),
             None => " an earlier tick".to_owned(),
         };
@@ -311,7 +319,7 @@ impl Reader<'_> {
         long.extend(token.map(|token| format!(", fencing token {token}")));
         let sent_us = self.attempts.all.get(id).and_then(|attempt| attempt.effect_sent_us);
         let way_ms = sent_us.map_or(0, |us| self.now_ms.abs_diff(self.clock.ms(us)));
-        if way_ms >= NAMED_MS && self.scenery.cast == Cast::Jobs {
+        if way_ms >= NAMED_MS && self.scenery.cast == WorkloadKind::Jobs {
             long += &format!(", sent {} earlier", span(way_ms));
         }
         // A bare "pays" would seem to be for the tick that it stands behind.
@@ -324,7 +332,7 @@ impl Reader<'_> {
     fn leave(&mut self, id: &AttemptId, why: &LoggedWhy) {
         self.end_jobs(&id.replica, Some(id));
         let has_sent = self.attempts.all.get(id).is_some_and(|attempt| attempt.effect_sent_us.is_some());
-        let (LoggedWhy::Known(why), Cast::Jobs) = (why, self.scenery.cast) else { return };
+        let (LoggedWhy::Known(why), WorkloadKind::Jobs) = (why, self.scenery.cast) else { return };
         let reason = match why {
             Why::GrantExpired if self.scenery.has_lease => "its lease is over",
             Why::GrantExpired => "its time is up",
@@ -338,7 +346,7 @@ impl Reader<'_> {
             true => vec![format!("stops waiting for the bank: {reason}"), "stops waiting".to_owned()],
             false => vec![format!("doesn’t pay: {reason}"), "doesn’t pay".to_owned()],
         };
-        self.explain(id, Sign::Note, names);
+        self.explain(id, MarkKind::Note, names);
     }
 
     fn finish_attempt(&mut self, id: &AttemptId, outcome: Outcome, why: &LoggedWhy) {
@@ -346,7 +354,7 @@ impl Reader<'_> {
         let has_waited = self.attempts.waits.contains_key(&id.replica) && !self.jobs.runs_on(&id.replica);
         self.stop_waiting(&id.replica);
         let has_entered = self.attempts.all.get(id).is_some_and(|attempt| attempt.entered.is_some());
-        if has_entered || outcome == Outcome::Executed || self.scenery.cast != Cast::Jobs {
+        if has_entered || outcome == Outcome::Executed || self.scenery.cast != WorkloadKind::Jobs {
             return;
         }
         let verb = match self.attempts.retries.contains(id) {
@@ -355,7 +363,7 @@ impl Reader<'_> {
             false => "skips",
         };
         let long = self.reason(why).map(|reason| format!("{verb}: {reason}"));
-        self.explain(id, Sign::Skip, long.into_iter().chain([verb.to_owned()]).collect());
+        self.explain(id, MarkKind::Skip, long.into_iter().chain([verb.to_owned()]).collect());
     }
 
     fn reason(&self, why: &LoggedWhy) -> Option<&'static str> {
@@ -384,7 +392,7 @@ impl Reader<'_> {
     }
 
     /// Names why an attempt ends without a payment, unless that has been done.
-    fn explain(&mut self, id: &AttemptId, sign: Sign, names: Vec<String>) {
+    fn explain(&mut self, id: &AttemptId, sign: MarkKind, names: Vec<String>) {
         if self.attempts.explained.insert(id.clone()) {
             self.begin_at(&id.replica, sign, names);
         }
@@ -392,7 +400,7 @@ impl Reader<'_> {
 
     /// Where in its job a replica is, as the end of "paused, …".
     pub(super) fn place_in_job(&self, replica: &str) -> Option<&'static str> {
-        let attempt = self.attempts.open(replica).filter(|_| self.scenery.cast == Cast::Jobs)?;
+        let attempt = self.attempts.open(replica).filter(|_| self.scenery.cast == WorkloadKind::Jobs)?;
         let scenery = self.scenery.of_replica(replica);
         let checks = scenery.rules.checks && scenery.has_lock();
         Some(match self.attempts.gates.get(replica) {

@@ -6,12 +6,12 @@ use domain::action::{Action, Call, Direction, Request};
 use domain::event::{CommandName, Event, Kind, Reply};
 use domain::strategy::own::protocol::Loss;
 
-use super::{Reader, words};
-use crate::timeline::Sign;
-use crate::{Answer, Verb, pills};
+use super::{TimelineReader, words};
+use crate::timeline::MarkKind;
+use crate::{MessageAnswer, MessageVerb, pills};
 
 #[derive(Default)]
-pub(super) struct Calls {
+pub(super) struct CallTracker {
     /// The call of the current step, until it is sent. The engine skips one that a program would not make.
     next: Option<Call>,
     /// The lock of each replica's latest call, if that is not the one that the timeline follows.
@@ -20,7 +20,7 @@ pub(super) struct Calls {
     stuck: BTreeMap<String, String>,
 }
 
-impl Reader<'_> {
+impl TimelineReader<'_> {
     pub(super) fn follow_calls(&mut self, event: &Event) {
         let name = event.replica().unwrap_or_default();
         match &event.kind {
@@ -46,7 +46,7 @@ impl Reader<'_> {
                 if let Some(command) = self.calls.stuck.remove(replica) {
                     self.begin_at(
                         replica,
-                        Sign::Blow,
+                        MarkKind::Blow,
                         vec![format!("its {command} arrives late"), format!("late {command}")],
                     );
                 }
@@ -57,7 +57,7 @@ impl Reader<'_> {
 
     fn report_loss(&mut self, replica: &str, lock: Option<String>) {
         if lock.is_none_or(|lock| lock == self.scenery.schedule) {
-            self.begin_at(replica, Sign::Note, words(["is told that its lock is lost", "told: lost"]));
+            self.begin_at(replica, MarkKind::Note, words(["is told that its lock is lost", "told: lost"]));
         }
     }
 
@@ -65,7 +65,7 @@ impl Reader<'_> {
         let default = self.setup.catalog().into_iter().next().map(|job| job.name);
         let other = lock.clone().or(default).filter(|lock| *lock != self.scenery.schedule);
         match (request, other) {
-            (Request::Cancel, _) => _ = self.begin_at(replica, Sign::Note, words(["cancels its call", "cancels"])),
+            (Request::Cancel, _) => _ = self.begin_at(replica, MarkKind::Note, words(["cancels its call", "cancels"])),
             (_, Some(other)) => _ = self.calls.other_locks.insert(replica.clone(), other),
             (request, None) => {
                 self.calls.other_locks.remove(replica);
@@ -78,7 +78,7 @@ impl Reader<'_> {
                     }
                     Request::Release => {
                         self.end_jobs(replica, None);
-                        self.begin_at(replica, Sign::Note, words(["release()"]));
+                        self.begin_at(replica, MarkKind::Note, words(["release()"]));
                     }
                     Request::Renew { .. } | Request::Cancel => {}
                 }
@@ -87,21 +87,21 @@ impl Reader<'_> {
     }
 
     fn end_call(&mut self, replica: &str, command: CommandName, reply: &Reply) {
-        let Some(verb) = Verb::of(command) else { return };
-        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), Answer::Error));
+        let Some(verb) = MessageVerb::of(command) else { return };
+        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
         if let Some(lock) = self.calls.other_locks.get(replica) {
             let names = vec![format!("{command}() of “{lock}”: {text}"), "another lock".to_owned()];
-            self.begin_at(replica, Sign::Note, names);
+            self.begin_at(replica, MarkKind::Note, names);
             return;
         }
         self.stop_waiting(replica);
         let sign = match (verb, answer) {
-            (Verb::Acquire, Answer::Yes) if !self.jobs.runs_on(replica) => {
+            (MessageVerb::Acquire, MessageAnswer::Yes) if !self.jobs.runs_on(replica) => {
                 return self.begin_job(replica, None, &self.scenery.schedule.clone(), false);
             }
-            (Verb::Release, Answer::Yes) => return,
-            (Verb::Acquire, Answer::No) => Sign::Skip,
-            _ => Sign::Note,
+            (MessageVerb::Release, MessageAnswer::Yes) => return,
+            (MessageVerb::Acquire, MessageAnswer::No) => MarkKind::Skip,
+            _ => MarkKind::Note,
         };
         self.begin_at(replica, sign, vec![format!("{command}(): {text}"), text]);
     }

@@ -8,34 +8,34 @@ use domain::application::{BankError, Note, Strike, Trial};
 use domain::event::{Event, Fault, Kind, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 
-use super::{Begun, NAMED_MS, Reader, words};
+use super::{ItemHandle, NAMED_MS, TimelineReader, words};
 use crate::caption::listed;
-use crate::timeline::{Lane, Sign};
-use crate::{Cast, StoreKind, endpoint_title, exact_span, link_of, pause_span, span};
+use crate::timeline::{Lane, MarkKind};
+use crate::{StoreKind, WorkloadKind, endpoint_title, exact_span, link_of, pause_span, span};
 
 /// Faults of one kind that strike a replica's links within this time share a bar.
 const TOGETHER_MS: u64 = 100;
 
 #[derive(Default)]
-pub(super) struct Faults {
+pub(super) struct FaultTracker {
     /// The bar of each paused replica, and where in its job the pause began.
-    pauses: BTreeMap<String, (Begun, Option<&'static str>)>,
-    down: BTreeMap<String, Begun>,
-    lasting: Vec<Lasting>,
+    pauses: BTreeMap<String, (ItemHandle, Option<&'static str>)>,
+    down: BTreeMap<String, ItemHandle>,
+    lasting: Vec<FaultBar>,
     /// Those of their faults that have not ended.
     pub in_force: Vec<Fault>,
     trial: Option<Trial>,
 }
 
 /// The faults that share a bar.
-struct Lasting {
-    bar: Begun,
+struct FaultBar {
+    bar: ItemHandle,
     all: Vec<Fault>,
     in_force: usize,
     words: Vec<String>,
 }
 
-impl Faults {
+impl FaultTracker {
     pub fn is_paused(&self, replica: &str) -> bool {
         self.pauses.contains_key(replica)
     }
@@ -51,7 +51,7 @@ impl Faults {
     }
 }
 
-impl Reader<'_> {
+impl TimelineReader<'_> {
     pub(super) fn follow_faults(&mut self, event: &Event) {
         match &event.kind {
             Kind::FaultBegan { what, .. } => self.begin_fault(what),
@@ -60,7 +60,7 @@ impl Reader<'_> {
             Kind::StepBegan { action, .. } => self.begin_step(action),
             Kind::Application { note } => self.follow_note(note),
             Kind::AdapterFailed { name, .. } => {
-                self.begin_at(name, Sign::Blow, words(["its lock adapter fails", "adapter fails"]));
+                self.begin_at(name, MarkKind::Blow, words(["its lock adapter fails", "adapter fails"]));
             }
             _ => {}
         }
@@ -69,26 +69,28 @@ impl Reader<'_> {
     fn begin_fault(&mut self, fault: &Fault) {
         match fault {
             Fault::Pause { process: ProcessName::Replica(name) } => self.pause(name),
-            Fault::Restart { process: ProcessName::Replica(name) } if self.scenery.cast == Cast::Application => {
-                self.begin_at(name, Sign::Blow, words(["is asked to shut down", "told to stop"]));
+            Fault::Restart { process: ProcessName::Replica(name) }
+                if self.scenery.cast == WorkloadKind::Application =>
+            {
+                self.begin_at(name, MarkKind::Blow, words(["is asked to shut down", "told to stop"]));
             }
             Fault::Kill { process: ProcessName::Replica(name) }
             | Fault::Restart { process: ProcessName::Replica(name) } => {
-                self.stop(name, Sign::Crash, words(["crashes"]));
+                self.stop(name, MarkKind::Crash, words(["crashes"]));
             }
             Fault::Terminate { replica } => {
-                self.begin_at(replica, Sign::Blow, words(["Postgres ends its sessions", "sessions end"]));
+                self.begin_at(replica, MarkKind::Blow, words(["Postgres ends its sessions", "sessions end"]));
             }
             Fault::ErrorReply { replica, endpoint, error } => {
                 let names = vec![format!("{} answers with {error}", self.title(*endpoint)), "gets an error".to_owned()];
-                self.begin_at(replica, Sign::Blow, names);
+                self.begin_at(replica, MarkKind::Blow, names);
             }
             Fault::NodeClock { node, shift_ms } => {
                 let way = if *shift_ms < 0 { "back" } else { "ahead" };
                 let long =
                     format!("the clock of {} jumps {} {way}", self.title(*node), exact_span(shift_ms.unsigned_abs()));
                 self.holds.blow = Some("the clock jump");
-                self.begin(self.store_lane(), Sign::Blow, vec![long, "clock jumps".to_owned()]);
+                self.begin(self.store_lane(), MarkKind::Blow, vec![long, "clock jumps".to_owned()]);
             }
             Fault::Pause { .. }
             | Fault::Kill { .. }
@@ -116,7 +118,7 @@ impl Reader<'_> {
             Fault::Failover { .. } => self.holds.blow = Some("the failover"),
             _ => {}
         }
-        let is_alike = |other: &Lasting| {
+        let is_alike = |other: &FaultBar| {
             let is_recent =
                 self.now_ms.abs_diff(other.bar.since_ms) <= TOGETHER_MS && other.in_force == other.all.len();
             let is_same_way = match (&other.all[0], fault) {
@@ -136,8 +138,8 @@ impl Reader<'_> {
             }
             None => {
                 let words = self.fault_words(std::slice::from_ref(fault));
-                let bar = self.begin(lane, Sign::Fault, words.clone());
-                self.faults.lasting.push(Lasting { bar, all: vec![fault.clone()], in_force: 1, words });
+                let bar = self.begin(lane, MarkKind::Fault, words.clone());
+                self.faults.lasting.push(FaultBar { bar, all: vec![fault.clone()], in_force: 1, words });
             }
         }
     }
@@ -147,7 +149,7 @@ impl Reader<'_> {
         let Some(index) = self.faults.lasting.iter().rposition(|lasting| lasting.all.contains(fault)) else { return };
         self.faults.lasting[index].in_force -= 1;
         if self.faults.lasting[index].in_force == 0 {
-            let Lasting { bar, mut words, .. } = self.faults.lasting.remove(index);
+            let FaultBar { bar, mut words, .. } = self.faults.lasting.remove(index);
             let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
             if let Some(time) = self.duration(&bar).filter(|_| has_length) {
                 words.insert(0, format!("{} for {time}", words[0]));
@@ -241,7 +243,7 @@ impl Reader<'_> {
     fn pause(&mut self, replica: &str) {
         if !self.faults.is_struck(replica) {
             let place = self.place_in_job(replica);
-            let bar = self.begin_at(replica, Sign::Pause, pause_words(None, place));
+            let bar = self.begin_at(replica, MarkKind::Pause, pause_words(None, place));
             self.faults.pauses.insert(replica.to_owned(), (bar, place));
         }
     }
@@ -254,30 +256,30 @@ impl Reader<'_> {
         }
     }
 
-    fn stop(&mut self, replica: &str, sign: Sign, names: Vec<String>) {
+    fn stop(&mut self, replica: &str, sign: MarkKind, names: Vec<String>) {
         if self.faults.down.contains_key(replica) {
             return;
         }
         self.end_pause(replica);
         self.stop_waiting(replica);
         // An application's process takes a moment to die, and as for the judge, its jobs last until then.
-        if self.scenery.cast != Cast::Application {
+        if self.scenery.cast != WorkloadKind::Application {
             self.end_jobs(replica, None);
         }
         self.begin_at(replica, sign, names);
-        let bar = self.begin_at(replica, Sign::Down, words(["down"]));
+        let bar = self.begin_at(replica, MarkKind::Down, words(["down"]));
         self.faults.down.insert(replica.to_owned(), bar);
     }
 
     fn change_process(&mut self, replica: &str, state: ProcessState) {
         match state {
             ProcessState::Started if !self.timeline.replicas.iter().any(|name| name == replica) => {
-                self.begin_at(replica, Sign::Note, words(["joins"]));
+                self.begin_at(replica, MarkKind::Note, words(["joins"]));
             }
             ProcessState::Started => {
                 if let Some(bar) = self.faults.down.remove(replica) {
                     self.end(&bar, self.duration(&bar).map(|time| format!("down for {time}")).into_iter().collect());
-                    self.begin_at(replica, Sign::Note, words(["is up again", "up"]));
+                    self.begin_at(replica, MarkKind::Note, words(["is up again", "up"]));
                 }
             }
             ProcessState::Stopped => self.pause(replica),
@@ -287,7 +289,7 @@ impl Reader<'_> {
             }
             ProcessState::Gone => {
                 self.end_jobs(replica, None);
-                self.stop(replica, Sign::Note, words(["shuts down", "exits"]));
+                self.stop(replica, MarkKind::Note, words(["shuts down", "exits"]));
             }
         }
     }
@@ -299,18 +301,22 @@ impl Reader<'_> {
         match action {
             Action::Drain(drain) => {
                 for name in &drain.replica {
-                    self.begin_at(name, Sign::Blow, words(["a deployment asks it to leave", "asked to leave"]));
+                    self.begin_at(name, MarkKind::Blow, words(["a deployment asks it to leave", "asked to leave"]));
                 }
             }
             Action::Cancel(names) => {
-                names
-                    .iter()
-                    .for_each(|name| _ = self.begin_at(name, Sign::Blow, words(["its job is cancelled", "cancelled"])));
+                names.iter().for_each(|name| {
+                    _ = self.begin_at(name, MarkKind::Blow, words(["its job is cancelled", "cancelled"]))
+                });
             }
-            Action::Sql(_) => _ = self.begin(self.store_lane(), Sign::Blow, outsider(Endpoint::Postgres)),
-            Action::Redis { node, .. } => _ = self.begin(self.store_lane(), Sign::Blow, outsider(*node)),
+            Action::Sql(_) => _ = self.begin(self.store_lane(), MarkKind::Blow, outsider(Endpoint::Postgres)),
+            Action::Redis { node, .. } => _ = self.begin(self.store_lane(), MarkKind::Blow, outsider(*node)),
             Action::Node(NodeAction::ScriptFlush(_)) => {
-                self.begin(self.store_lane(), Sign::Blow, words(["the cached Lua scripts are gone", "scripts gone"]));
+                self.begin(
+                    self.store_lane(),
+                    MarkKind::Blow,
+                    words(["the cached Lua scripts are gone", "scripts gone"]),
+                );
             }
             _ => {}
         }
@@ -339,7 +345,7 @@ impl Reader<'_> {
             _ => return,
         };
         let lane = replica.map_or(Lane::Top, |name| self.lane(name));
-        self.begin(lane, Sign::Blow, names);
+        self.begin(lane, MarkKind::Blow, names);
     }
 }
 

@@ -8,11 +8,11 @@ use domain::ids::AttemptId;
 use domain::machine::LockState;
 use domain::strategy::LockAt;
 
-use super::{Begun, NAMED_MS, Reader, words};
+use super::{ItemHandle, NAMED_MS, TimelineReader, words};
 use crate::order::MAX_LAG_US;
-use crate::store::{Shift, StoreReader, claim_state};
-use crate::timeline::{Lane, Sign};
-use crate::{Cast, ClaimState, Frame, Node, StoreKind, Tenant, span};
+use crate::store::{StoreChange, StoreReader, claim_state};
+use crate::timeline::{Lane, MarkKind};
+use crate::{ClaimState, Frame, LockHolder, NodeSnapshot, StoreKind, WorkloadKind, span};
 
 /// The end of a lease has moved if two readings differ by more than this.
 const MOVED_MS: u64 = 100;
@@ -20,12 +20,12 @@ const MOVED_MS: u64 = 100;
 const LATE_READING_MS: u64 = 500;
 
 #[derive(Default)]
-pub(super) struct Holds {
+pub(super) struct HoldTracker {
     /// Reads the keys on the nodes of a quorum lock.
     nodes: (StoreReader, Frame),
     /// Reads each lock. Some strategies have one for each tick.
     readers: BTreeMap<String, (StoreReader, Frame)>,
-    open: BTreeMap<String, Hold>,
+    open: BTreeMap<String, OpenHold>,
     /// When each replica last sent a release, or got the answer to one.
     releases: BTreeMap<String, i64>,
     /// The replicas whose release has no answer yet.
@@ -38,8 +38,8 @@ pub(super) struct Holds {
     idle_limit_ms: Option<u64>,
 }
 
-struct Hold {
-    bar: Begun,
+struct OpenHold {
+    bar: ItemHandle,
     /// `None` if the lab cannot tell whose token the store has.
     holder: Option<String>,
     /// The attempt that the store last named as its owner.
@@ -57,7 +57,7 @@ struct Hold {
     claim: Option<ClaimState>,
 }
 
-impl Hold {
+impl OpenHold {
     /// Takes note of the lease's real end.
     fn end_at(&mut self, end_ms: i64) {
         let ms = end_ms.saturating_sub(self.bar.since_ms).max(0).unsigned_abs();
@@ -66,7 +66,7 @@ impl Hold {
     }
 }
 
-impl Holds {
+impl HoldTracker {
     pub fn note_tokens(&mut self, event: &Event) {
         self.nodes.0.note_tokens(event);
     }
@@ -87,7 +87,7 @@ impl Holds {
     }
 }
 
-impl Reader<'_> {
+impl TimelineReader<'_> {
     pub(super) fn follow_holds(&mut self, event: &Event) {
         let kind = self.scenery.store;
         match &event.kind {
@@ -104,7 +104,7 @@ impl Reader<'_> {
             }
             Kind::Key { .. } => self.read_key(event),
             Kind::Granted { attempt, lock, epoch, .. } if kind == StoreKind::Hidden => {
-                self.end_hold(lock, Some((Sign::Loss, vec![format!("passes to {}", attempt.replica)])));
+                self.end_hold(lock, Some((MarkKind::Loss, vec![format!("passes to {}", attempt.replica)])));
                 self.begin_hold(lock, Some(&attempt.replica), None, *epoch, None);
             }
             Kind::Granted { attempt, lock, epoch: Some(token), .. } if self.scenery.is_fenced() => {
@@ -130,7 +130,7 @@ impl Reader<'_> {
                     self.name_release_without_job(id);
                 }
                 if is_own && kind == StoreKind::Hidden {
-                    self.end_hold(lock, Some((Sign::Release, words(["released"]))));
+                    self.end_hold(lock, Some((MarkKind::Release, words(["released"]))));
                 }
             }
             _ => {}
@@ -155,20 +155,21 @@ impl Reader<'_> {
             // The row stays as it is. Only the next replica that reads it acts on the silence.
             if let Some(owner) = before.filter(|_| has_expired && self.holds.open.contains_key(lock)) {
                 let names = vec![format!("{} has been silent too long", owner.replica), "times out".to_owned()];
-                self.at_time(expiry_ms, |reader| _ = reader.begin(Lane::Lock, Sign::Expiry, names));
+                self.at_time(expiry_ms, |reader| _ = reader.begin(Lane::Lock, MarkKind::Expiry, names));
             }
             return;
         }
-        let identity = |tenant: Option<&Tenant>| tenant.map(|tenant| (tenant.replica.clone(), tenant.token.clone()));
+        let identity =
+            |tenant: Option<&LockHolder>| tenant.map(|tenant| (tenant.replica.clone(), tenant.token.clone()));
         let is_held = store.state() == LockState::Held;
         if has_expired {
-            self.at_time(expiry_ms, |reader| reader.end_hold(lock, Some((Sign::Expiry, words(["expires"])))));
+            self.at_time(expiry_ms, |reader| reader.end_hold(lock, Some((MarkKind::Expiry, words(["expires"])))));
         } else if !is_held || identity(before.as_ref()) != identity(store.holder()) {
             self.end_early(lock, store.holder());
         }
-        let until_ms = store.holder().and_then(Tenant::end_ms);
+        let until_ms = store.holder().and_then(LockHolder::end_ms);
         if self.holds.open.contains_key(lock) {
-            self.move_end(lock, until_ms, shift == Some(Shift::Renewed));
+            self.move_end(lock, until_ms, shift == Some(StoreChange::Renewed));
         } else if is_held {
             self.begin_hold(lock, store.holder().map(|tenant| tenant.replica.as_str()), until_ms, fencing_token, None);
         }
@@ -196,16 +197,16 @@ impl Reader<'_> {
         let holder = hold.holder.clone().unwrap_or_default();
         self.rename(lock);
         // A user's library renews in the background, and tells nobody.
-        if has_grown && (self.scenery.cast == Cast::Calls || self.setup.strategy.own().is_some()) {
+        if has_grown && (self.scenery.cast == WorkloadKind::Calls || self.setup.strategy.own().is_some()) {
             self.renew(&holder);
         } else if has_grown && let Some(name) = self.foreign_renewer(lock) {
             self.begin(
                 Lane::Lock,
-                Sign::Blow,
+                MarkKind::Blow,
                 vec![format!("extended by {name}’s renewal"), format!("extended by {name}")],
             );
         } else if is_shorter && self.scenery.keeps_lock {
-            self.begin(Lane::Lock, Sign::Note, words(["released, but kept for its minimum time", "kept"]));
+            self.begin(Lane::Lock, MarkKind::Note, words(["released, but kept for its minimum time", "kept"]));
         }
     }
 
@@ -220,7 +221,7 @@ impl Reader<'_> {
     }
 
     /// Ends a hold that has not expired. `next` has the lock now.
-    fn end_early(&mut self, lock: &str, next: Option<&Tenant>) {
+    fn end_early(&mut self, lock: &str, next: Option<&LockHolder>) {
         let Some(hold) = self.holds.open.get(lock) else { return };
         if self.is_of_other_tick(hold) {
             return self.end_hold(lock, None);
@@ -229,46 +230,48 @@ impl Reader<'_> {
         let holder = hold.holder.as_deref().unwrap_or_default();
         // The lab may read the store much later, but a release and the end of a session free a lock at once.
         let end_ms = match sign {
-            Sign::Release if self.holds.releasing.contains(holder) => None,
-            Sign::Release => self.holds.releases.get(holder).copied(),
+            MarkKind::Release if self.holds.releasing.contains(holder) => None,
+            MarkKind::Release => self.holds.releases.get(holder).copied(),
             _ => self.faults.noticed_end_ms(holder).filter(|_| self.lives_in_session()),
         };
         self.at_time(end_ms.unwrap_or(i64::MAX), |reader| reader.end_hold(lock, Some((sign, names))));
     }
 
     /// A timeline of some ticks lacks the commands of the others, so it cannot tell why their holds change or end.
-    fn is_of_other_tick(&self, hold: &Hold) -> bool {
-        let belongs_to_a_tick = self.scenery.cast == Cast::Jobs && self.lock_at() != LockAt::LeaseObject;
+    fn is_of_other_tick(&self, hold: &OpenHold) -> bool {
+        let belongs_to_a_tick = self.scenery.cast == WorkloadKind::Jobs && self.lock_at() != LockAt::LeaseObject;
         belongs_to_a_tick && hold.attempt.as_ref().is_some_and(|id| !self.attempts.follows(id))
     }
 
-    fn ending(&self, hold: &Hold, next: Option<&Tenant>) -> (Sign, Vec<String>) {
+    fn ending(&self, hold: &OpenHold, next: Option<&LockHolder>) -> (MarkKind, Vec<String>) {
         let releases = &self.holds.releases;
         let holder = hold.holder.as_deref().unwrap_or_default();
         let is_recent = |ms: i64| self.now_ms.abs_diff(ms) <= MAX_LAG_US / 1000;
-        let has_believed = |name: &str| self.scenery.cast == Cast::Calls || self.attempts.has_grant(name);
+        let has_believed = |name: &str| self.scenery.cast == WorkloadKind::Calls || self.attempts.has_grant(name);
         let stranger = releases.iter().find(|(name, ms)| {
             *name != holder && (is_recent(**ms) || self.holds.releasing.contains(*name)) && has_believed(name)
         });
         let names = match (self.holds.blow, stranger, next) {
-            _ if releases.get(holder).is_some_and(|ms| is_recent(*ms)) => return (Sign::Release, words(["released"])),
+            _ if releases.get(holder).is_some_and(|ms| is_recent(*ms)) => {
+                return (MarkKind::Release, words(["released"]));
+            }
             (Some(blow), ..) if matches!(self.scenery.store, StoreKind::Nodes(_)) => {
                 vec![format!("majority lost in {blow}"), "majority lost".to_owned()]
             }
             (Some(blow), ..) => vec![format!("lost in {blow}"), "lost".to_owned()],
-            _ if releases.contains_key(holder) => return (Sign::Release, words(["released"])),
+            _ if releases.contains_key(holder) => return (MarkKind::Release, words(["released"])),
             _ if self.lives_in_session() => words(["ends with its session", "session ends"]),
             (_, Some((name, _)), _) => vec![format!("freed by {name}’s release"), format!("freed by {name}")],
             (_, _, Some(next)) => vec![format!("overwritten by {}", next.replica), "overwritten".to_owned()],
             _ => words(["gone without a release", "gone"]),
         };
-        (Sign::Loss, names)
+        (MarkKind::Loss, names)
     }
 
     fn read_key(&mut self, event: &Event) {
         let StoreKind::Nodes(nodes) = self.scenery.store else { return };
         let (reader, frame) = &mut self.holds.nodes;
-        frame.store.nodes.resize(usize::from(nodes), Node::default());
+        frame.store.nodes.resize(usize::from(nodes), NodeSnapshot::default());
         reader.apply(frame, event, self.clock);
         let Some((lock, hold)) = self.holds.open.iter_mut().next() else { return };
         let votes = frame.store.votes(hold.holder.as_deref().unwrap_or_default());
@@ -290,7 +293,7 @@ impl Reader<'_> {
                 self.rename(lock);
             }
             (ClaimState::Claimed | ClaimState::Sending, _) => {
-                self.end_hold(lock, Some((Sign::Loss, words(["taken over"]))));
+                self.end_hold(lock, Some((MarkKind::Loss, words(["taken over"]))));
                 self.begin_hold(lock, owner.as_deref(), None, None, Some(state));
             }
             (ClaimState::Doubtful, known) => {
@@ -300,14 +303,14 @@ impl Reader<'_> {
             }
             (_, None) => {}
             (ClaimState::Due, _) if !self.holds.is_released(lock) => self.end_early(lock, None),
-            (ClaimState::Due, _) => self.end_hold(lock, Some((Sign::Release, words(["given back"])))),
+            (ClaimState::Due, _) => self.end_hold(lock, Some((MarkKind::Release, words(["given back"])))),
             (ClaimState::Done | ClaimState::Failed, _) => {
                 // It was “sending” only for a moment, so that word must not name the whole bar.
                 self.holds.open.entry(lock.to_owned()).and_modify(|hold| hold.claim = Some(state));
                 self.rename(lock);
                 self.end_hold(lock, None);
                 let name = state.name();
-                self.begin(Lane::Lock, Sign::Note, vec![format!("the row stays “{name}”"), format!("“{name}”")]);
+                self.begin(Lane::Lock, MarkKind::Note, vec![format!("the row stays “{name}”"), format!("“{name}”")]);
             }
         }
     }
@@ -325,9 +328,9 @@ impl Reader<'_> {
         // The lab reads a lease a moment after it has begun. But a user's script may set any length.
         let is_planned =
             |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= (planned / 5).min(LATE_READING_MS));
-        let sign = if claim == Some(ClaimState::Doubtful) { Sign::Doubt } else { Sign::Hold };
+        let sign = if claim == Some(ClaimState::Doubtful) { MarkKind::Doubt } else { MarkKind::Hold };
         let fencing_token = holder.and_then(|name| self.attempts.fencing_token(name)).or(fencing_token);
-        let hold = Hold {
+        let hold = OpenHold {
             bar: self.begin(Lane::Lock, sign, Vec::new()),
             holder: holder.map(str::to_owned),
             attempt: None,
@@ -352,17 +355,17 @@ impl Reader<'_> {
     }
 
     /// Unless its holder has released it, that replica's job is without the lock from here on.
-    fn end_hold(&mut self, lock: &str, ending: Option<(Sign, Vec<String>)>) {
+    fn end_hold(&mut self, lock: &str, ending: Option<(MarkKind, Vec<String>)>) {
         let Some(mut hold) = self.holds.open.remove(lock) else { return };
-        hold.is_released = matches!(ending, Some((Sign::Release, _)));
-        if matches!(ending, Some((Sign::Expiry, _))) {
+        hold.is_released = matches!(ending, Some((MarkKind::Release, _)));
+        if matches!(ending, Some((MarkKind::Expiry, _))) {
             hold.end_at(self.now_ms);
         }
         self.end(&hold.bar, self.hold_words(&hold));
         let Some((sign, names)) = ending else { return };
         let point = self.begin(Lane::Lock, sign, names);
         self.last_mark().time_ms = point.since_ms.max(hold.bar.since_ms);
-        if let Some(holder) = hold.holder.filter(|_| sign != Sign::Release) {
+        if let Some(holder) = hold.holder.filter(|_| sign != MarkKind::Release) {
             self.lose_lock(&holder, lock);
         }
     }
@@ -380,7 +383,7 @@ impl Reader<'_> {
         let Some((lock, hold)) = own else { return };
         hold.renewals += 1;
         let lock = lock.clone();
-        self.begin(Lane::Lock, Sign::Renewal, words(["renewed"]));
+        self.begin(Lane::Lock, MarkKind::Renewal, words(["renewed"]));
         self.last_mark().holder = Some(replica.to_owned());
         self.rename(&lock);
     }
@@ -402,7 +405,7 @@ impl Reader<'_> {
         self.setup.info(&self.setup.strategy).map_or(LockAt::Hidden, |info| info.lock_at)
     }
 
-    fn hold_words(&self, hold: &Hold) -> Vec<String> {
+    fn hold_words(&self, hold: &OpenHold) -> Vec<String> {
         let holder = hold.holder.as_deref().unwrap_or("somebody");
         let noun = match self.lock_at() {
             _ if hold.claim == Some(ClaimState::Doubtful) => {

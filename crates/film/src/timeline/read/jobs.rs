@@ -4,33 +4,33 @@
 use domain::ids::AttemptId;
 use domain::judge::Job;
 
-use super::{Begun, Reader, words};
-use crate::Cast;
-use crate::timeline::{Lane, Sign};
+use super::{ItemHandle, TimelineReader, words};
+use crate::WorkloadKind;
+use crate::timeline::{Lane, MarkKind};
 
 #[derive(Default)]
-pub(super) struct Jobs {
-    running: Vec<Running>,
+pub(super) struct JobTracker {
+    running: Vec<RunningJob>,
     /// The bar of the present overlap, and the most jobs that it has had.
-    overlap: Option<(Begun, usize)>,
+    overlap: Option<(ItemHandle, usize)>,
     /// The replicas that have lost a lock since they last asked for it, each with that lock.
     losers: Vec<(String, String)>,
 }
 
-struct Running {
+struct RunningJob {
     replica: String,
     /// `None` for the caller of a user's lock.
     attempt: Option<AttemptId>,
     lock: String,
-    bar: Begun,
-    unlocked: Option<Begun>,
+    bar: ItemHandle,
+    unlocked: Option<ItemHandle>,
 }
 
 fn collide(one: &str, other: &str) -> bool {
     Job::of_lock(one).collides(Job::of_lock(other))
 }
 
-impl Jobs {
+impl JobTracker {
     pub fn runs_on(&self, replica: &str) -> bool {
         self.running.iter().any(|job| job.replica == replica)
     }
@@ -40,13 +40,13 @@ impl Jobs {
     }
 }
 
-impl Reader<'_> {
+impl TimelineReader<'_> {
     pub(super) fn begin_job(&mut self, replica: &str, attempt: Option<&AttemptId>, lock: &str, is_retry: bool) {
-        let sign = if is_retry { Sign::Retry } else { Sign::Job };
+        let sign = if is_retry { MarkKind::Retry } else { MarkKind::Job };
         let bar = self.begin_at(replica, sign, self.job_words(is_retry, None));
         let (replica, lock) = (replica.to_owned(), lock.to_owned());
         let has_lost = self.jobs.losers.contains(&(replica.clone(), lock.clone()));
-        self.jobs.running.push(Running { replica, attempt: attempt.cloned(), lock, bar, unlocked: None });
+        self.jobs.running.push(RunningJob { replica, attempt: attempt.cloned(), lock, bar, unlocked: None });
         if has_lost {
             self.unlock(self.jobs.running.len() - 1);
         }
@@ -56,19 +56,19 @@ impl Reader<'_> {
     /// Ends the job of an attempt, or else all jobs of the replica.
     pub(super) fn end_jobs(&mut self, replica: &str, attempt: Option<&AttemptId>) {
         let ends =
-            |job: &mut Running| job.replica == replica && attempt.is_none_or(|id| job.attempt.as_ref() == Some(id));
+            |job: &mut RunningJob| job.replica == replica && attempt.is_none_or(|id| job.attempt.as_ref() == Some(id));
         for job in self.jobs.running.extract_if(.., ends).collect::<Vec<_>>() {
             job.unlocked.iter().for_each(|bar| self.end(bar, Vec::new()));
-            self.end(&job.bar, self.job_words(job.bar.sign == Sign::Retry, self.duration(&job.bar)));
+            self.end(&job.bar, self.job_words(job.bar.sign == MarkKind::Retry, self.duration(&job.bar)));
         }
         self.count_jobs();
     }
 
     fn job_words(&self, is_retry: bool, duration: Option<String>) -> Vec<String> {
         let [long, verb, short] = match self.scenery.cast {
-            Cast::Calls => ["holds the lock", "holds", "holds"],
+            WorkloadKind::Calls => ["holds the lock", "holds", "holds"],
             // Aegis cannot tell whether an application retries, or whether its timer was late.
-            Cast::Application if is_retry => ["runs the tick again", "runs again,", "rerun"],
+            WorkloadKind::Application if is_retry => ["runs the tick again", "runs again,", "rerun"],
             _ if is_retry => ["retries the job", "retry,", "retry"],
             _ => ["runs the job", "runs", "job"],
         };
@@ -80,10 +80,10 @@ impl Reader<'_> {
 
     /// Callers of a lock may both believe that they hold it, without any promise being broken.
     fn count_jobs(&mut self) {
-        let count = if self.scenery.cast == Cast::Calls { 0 } else { self.jobs.running.len() };
+        let count = if self.scenery.cast == WorkloadKind::Calls { 0 } else { self.jobs.running.len() };
         let names = || vec![if count == 2 { "two jobs at once".to_owned() } else { format!("{count} jobs at once") }];
         match self.jobs.overlap.take() {
-            None if count > 1 => self.jobs.overlap = Some((self.begin(Lane::Top, Sign::Overlap, names()), count)),
+            None if count > 1 => self.jobs.overlap = Some((self.begin(Lane::Top, MarkKind::Overlap, names()), count)),
             Some((bar, _)) if count < 2 => self.end(&bar, Vec::new()),
             Some((bar, most)) if count > most => {
                 self.change(&bar, names());
@@ -131,7 +131,7 @@ impl Reader<'_> {
             let names = if self.faults.is_paused(&job.replica) { Vec::new() } else { words(["without the lock"]) };
             let lane = job.bar.lane.clone();
             let since_ms = job.bar.since_ms.max(self.now_ms);
-            let mut bar = self.begin(lane, Sign::Unlocked, names);
+            let mut bar = self.begin(lane, MarkKind::Unlocked, names);
             bar.since_ms = since_ms;
             self.last_mark().time_ms = since_ms;
             self.jobs.running[index].unlocked = Some(bar);

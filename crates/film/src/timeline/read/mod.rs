@@ -23,19 +23,19 @@ use domain::event::{Event, Kind, Source};
 use domain::outcome::TickResult;
 use domain::setup::Setup;
 
-use super::{Edge, Lane, Mark, Sign, Timeline};
-use crate::excerpt::Excerpt;
+use super::{ItemEdge, Lane, Mark, MarkKind, Timeline};
+use crate::excerpt::LogExcerpt;
 use crate::order::in_order;
-use crate::{Cast, Clock, Frame, Scenery, StoreKind, lock_title, span, time_of_day};
+use crate::{Frame, StageClock, StageConfig, StoreKind, WorkloadKind, lock_title, span, time_of_day};
 
 /// Shorter times are mostly noise, so no label names them.
 const NAMED_MS: u64 = 1000;
 
-struct Reader<'a> {
+struct TimelineReader<'a> {
     timeline: Timeline,
-    clock: &'a Clock,
+    clock: &'a StageClock,
     setup: Setup,
-    scenery: Scenery,
+    scenery: StageConfig,
     /// The event that is being read, the frame that shows it, and its time.
     seq: u64,
     frame: usize,
@@ -43,32 +43,32 @@ struct Reader<'a> {
     /// `false` during the lead-in, of which only the bars stay that have not ended.
     is_rolling: bool,
     items: usize,
-    attempts: attempts::Attempts,
-    jobs: jobs::Jobs,
-    holds: holds::Holds,
-    faults: faults::Faults,
-    requests: requests::Requests,
-    calls: calls::Calls,
+    attempts: attempts::AttemptTracker,
+    jobs: jobs::JobTracker,
+    holds: holds::HoldTracker,
+    faults: faults::FaultTracker,
+    requests: requests::RequestTracker,
+    calls: calls::CallTracker,
 }
 
 /// An item that later marks can change or end.
 #[derive(Clone, Debug)]
-struct Begun {
+struct ItemHandle {
     item: usize,
     lane: Lane,
-    sign: Sign,
+    sign: MarkKind,
     since_ms: i64,
 }
 
 /// `events` are those of the excerpt, in the stage's order. `frames` is empty if no film goes with the timeline.
 pub(crate) fn read(
-    excerpt: &Excerpt,
+    excerpt: &LogExcerpt,
     events: &[(u64, &Event)],
-    clock: &Clock,
+    clock: &StageClock,
     frames: &[Frame],
     results: &[TickResult],
 ) -> Timeline {
-    let mut reader = Reader::new(excerpt, clock);
+    let mut reader = TimelineReader::new(excerpt, clock);
     excerpt.lead_in.iter().chain(&excerpt.events).for_each(|event| reader.holds.note_tokens(event));
     for (at_us, event) in in_order(excerpt.lead_in.iter().copied()) {
         reader.apply(clock.ms(at_us), event);
@@ -125,11 +125,11 @@ fn words<const N: usize>(all: [&str; N]) -> Vec<String> {
     all.map(str::to_owned).into()
 }
 
-impl<'a> Reader<'a> {
-    fn new(excerpt: &Excerpt, clock: &'a Clock) -> Reader<'a> {
-        let scenery = Scenery::of_job(&excerpt.first_setup, excerpt.job, excerpt.cast());
+impl<'a> TimelineReader<'a> {
+    fn new(excerpt: &LogExcerpt, clock: &'a StageClock) -> TimelineReader<'a> {
+        let scenery = StageConfig::of_job(&excerpt.first_setup, excerpt.job, excerpt.cast());
         let store = match (scenery.cast, scenery.store) {
-            (Cast::Application, _) | (Cast::Calls, StoreKind::Hidden) => None,
+            (WorkloadKind::Application, _) | (WorkloadKind::Calls, StoreKind::Hidden) => None,
             _ if excerpt.first_setup.strategy != excerpt.setup.strategy => Some("Lock".to_owned()),
             (_, StoreKind::Catalog) => Some("No lock".to_owned()),
             (_, StoreKind::Nodes(nodes)) => Some(format!("{nodes} × Redis")),
@@ -137,11 +137,11 @@ impl<'a> Reader<'a> {
             _ => Some(scenery.store_name.clone()),
         };
         let replicas = excerpt.setup.replicas.clone();
-        Reader {
+        TimelineReader {
             timeline: Timeline {
                 replicas,
                 store,
-                zero_ms: (scenery.cast == Cast::Calls).then_some(0),
+                zero_ms: (scenery.cast == WorkloadKind::Calls).then_some(0),
                 ..Timeline::default()
             },
             clock,
@@ -168,8 +168,8 @@ impl<'a> Reader<'a> {
         self.follow_holds(event);
         self.follow_requests(event);
         match self.scenery.cast {
-            Cast::Calls => self.follow_calls(event),
-            Cast::Jobs | Cast::Application => self.follow_attempts(event),
+            WorkloadKind::Calls => self.follow_calls(event),
+            WorkloadKind::Jobs | WorkloadKind::Application => self.follow_attempts(event),
         }
         match &event.kind {
             Kind::Set { setup, change } => {
@@ -177,10 +177,10 @@ impl<'a> Reader<'a> {
                     self.forget_holds();
                 }
                 self.setup.clone_from(setup);
-                self.scenery = Scenery::of_job(setup, &self.scenery.schedule, self.scenery.cast);
+                self.scenery = StageConfig::of_job(setup, &self.scenery.schedule, self.scenery.cast);
                 if self.attempts.has_tick() {
                     let lock = change.strategy.as_ref().map(|name| format!("new lock: {}", lock_title(name)));
-                    self.begin(Lane::Top, Sign::Note, lock.into_iter().chain(words(["new set-up"])).collect());
+                    self.begin(Lane::Top, MarkKind::Note, lock.into_iter().chain(words(["new set-up"])).collect());
                 }
             }
             Kind::TimeSet { time_ms } if event.source == Source::Runner && self.attempts.has_tick() => {
@@ -198,7 +198,7 @@ impl<'a> Reader<'a> {
         let time = &time_of_day(time_ms)[..8];
         let time = time.strip_suffix(":00").unwrap_or(time);
         let names = vec![format!("{cause} {way} to {time}"), format!("{way} to {time}")];
-        self.begin(Lane::Top, Sign::ClockSet, names);
+        self.begin(Lane::Top, MarkKind::ClockSet, names);
         self.last_mark().until_ms = Some(time_ms);
     }
 
@@ -206,7 +206,7 @@ impl<'a> Reader<'a> {
     fn open(&mut self) -> usize {
         let marks = &mut self.timeline.marks;
         let ended: BTreeSet<usize> =
-            marks.iter().filter(|mark| mark.edge == Edge::Ends).map(|mark| mark.item).collect();
+            marks.iter().filter(|mark| mark.edge == ItemEdge::Ends).map(|mark| mark.item).collect();
         marks.retain(|mark| mark.sign.is_bar() && !ended.contains(&mark.item));
         self.is_rolling = true;
         self.timeline.end_ms = i64::MIN;
@@ -223,9 +223,10 @@ impl<'a> Reader<'a> {
         }
         marks.iter_mut().for_each(|mark| mark.time_ms = mark.time_ms.max(start_ms));
         marks.sort_by_key(|mark| mark.time_ms);
-        let last_ms = marks.iter().rfind(|mark| mark.edge != Edge::Changes).map_or(start_ms, |mark| mark.time_ms);
-        let goes_on = |item: &super::Item| {
-            matches!(item.sign, Sign::Job | Sign::Retry | Sign::Pause | Sign::Wait | Sign::Hold) && item.last.is_none()
+        let last_ms = marks.iter().rfind(|mark| mark.edge != ItemEdge::Changes).map_or(start_ms, |mark| mark.time_ms);
+        let goes_on = |item: &super::TimelineItem| {
+            matches!(item.sign, MarkKind::Job | MarkKind::Retry | MarkKind::Pause | MarkKind::Wait | MarkKind::Hold)
+                && item.last.is_none()
         };
         let end_ms = if self.timeline.items().iter().any(goes_on) { self.now_ms } else { self.timeline.end_ms };
         self.timeline.end_ms = end_ms.max(last_ms);
@@ -241,28 +242,28 @@ impl<'a> Reader<'a> {
     }
 
     /// Adds a point, or begins a bar.
-    fn begin(&mut self, lane: Lane, sign: Sign, words: Vec<String>) -> Begun {
-        let begun = Begun { item: self.items, lane, sign, since_ms: self.now_ms };
+    fn begin(&mut self, lane: Lane, sign: MarkKind, words: Vec<String>) -> ItemHandle {
+        let begun = ItemHandle { item: self.items, lane, sign, since_ms: self.now_ms };
         self.items += 1;
-        self.mark(&begun, Edge::Begins, words);
+        self.mark(&begun, ItemEdge::Begins, words);
         begun
     }
 
-    fn begin_at(&mut self, replica: &str, sign: Sign, words: Vec<String>) -> Begun {
+    fn begin_at(&mut self, replica: &str, sign: MarkKind, words: Vec<String>) -> ItemHandle {
         let lane = self.lane(replica);
         self.begin(lane, sign, words)
     }
 
-    fn change(&mut self, begun: &Begun, words: Vec<String>) {
-        self.mark(begun, Edge::Changes, words);
+    fn change(&mut self, begun: &ItemHandle, words: Vec<String>) {
+        self.mark(begun, ItemEdge::Changes, words);
     }
 
-    fn end(&mut self, begun: &Begun, words: Vec<String>) {
-        self.mark(begun, Edge::Ends, words);
+    fn end(&mut self, begun: &ItemHandle, words: Vec<String>) {
+        self.mark(begun, ItemEdge::Ends, words);
     }
 
     /// How long a bar has lasted, if that is worth naming. Tenths of a second would differ from run to run.
-    fn duration(&self, begun: &Begun) -> Option<String> {
+    fn duration(&self, begun: &ItemHandle) -> Option<String> {
         let ms = Some(self.now_ms.abs_diff(begun.since_ms)).filter(|ms| *ms >= NAMED_MS)?;
         Some(match ms.saturating_add(500) / 1000 {
             // A busy machine adds a second or two to a skipped minute.
@@ -271,7 +272,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    fn mark(&mut self, begun: &Begun, edge: Edge, words: Vec<String>) {
+    fn mark(&mut self, begun: &ItemHandle, edge: ItemEdge, words: Vec<String>) {
         self.timeline.marks.push(Mark {
             seq: self.seq,
             frame: self.frame,

@@ -6,20 +6,20 @@ use domain::action::Direction;
 use domain::event::{CommandName, Event, Kind};
 use domain::ids::{AttemptId, Endpoint};
 
-use super::Reader;
-use crate::Cast;
-use crate::timeline::Sign;
+use super::TimelineReader;
+use crate::WorkloadKind;
+use crate::timeline::MarkKind;
 use crate::wires::blocks;
 
 #[derive(Default)]
-pub(super) struct Requests {
+pub(super) struct RequestTracker {
     /// What has been marked as stuck. A replica that tries again gets no second mark.
     stuck: BTreeSet<(AttemptId, &'static str)>,
     /// When each replica's latest renewal was answered. `None` while it is on its way.
     renewals: BTreeMap<String, Option<i64>>,
 }
 
-impl Requests {
+impl RequestTracker {
     /// The replica whose renewal can have arrived since then, if there is exactly one.
     pub fn only_renewer(&self, since_ms: i64) -> Option<&str> {
         let mut recent = self.renewals.iter().filter(|(_, ms)| ms.is_none_or(|ms| ms >= since_ms));
@@ -28,9 +28,9 @@ impl Requests {
     }
 }
 
-impl Reader<'_> {
+impl TimelineReader<'_> {
     pub(super) fn follow_requests(&mut self, event: &Event) {
-        let Some(id) = event.kind.attempt().filter(|_| self.scenery.cast == Cast::Jobs) else { return };
+        let Some(id) = event.kind.attempt().filter(|_| self.scenery.cast == WorkloadKind::Jobs) else { return };
         let is_blocked = |to: &Endpoint| blocks(&self.faults.in_force, &id.replica, *to, Direction::Request);
         // A quorum lock can do without some of its nodes.
         let is_cut_off = |to: &Endpoint| is_blocked(to) && self.scenery.stores.iter().all(is_blocked);
@@ -54,7 +54,7 @@ impl Reader<'_> {
             && self.requests.stuck.insert((id.clone(), request))
         {
             let names = vec![format!("its {request} gets stuck"), format!("{request} stuck")];
-            self.begin_at(&id.replica, Sign::Note, names);
+            self.begin_at(&id.replica, MarkKind::Note, names);
         }
     }
 }

@@ -7,12 +7,12 @@ use wasm_bindgen::JsCast;
 
 use super::{Input, change_catalog};
 use crate::run::components::view_state::view_state;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::{memo, reactive};
 
 /// The texts in the form's fields.
 #[derive(Clone, Copy, Default)]
-struct Draft {
+struct ScheduleDraft {
     name: RwSignal<String>,
     cron: RwSignal<String>,
     dialect: RwSignal<String>,
@@ -22,7 +22,7 @@ struct Draft {
     misfire_grace_ms: RwSignal<String>,
 }
 
-impl Draft {
+impl ScheduleDraft {
     fn fill(self, schedule: Schedule) {
         self.name.set(schedule.name);
         self.cron.set(schedule.cron);
@@ -57,7 +57,7 @@ impl Draft {
 
 #[component]
 pub(super) fn ScheduleForm(editing: RwSignal<Option<Schedule>>) -> impl IntoView {
-    let (state, draft, error) = (view_state(), Draft::default(), RwSignal::new(None));
+    let (state, draft, error) = (view_state(), ScheduleDraft::default(), RwSignal::new(None));
     let is_new = move || editing.read().is_none();
     Effect::new(move |_| {
         draft.fill(editing.get().unwrap_or_else(|| Schedule::new("", "")));
@@ -114,7 +114,7 @@ fn dialect_label(dialect: Dialect) -> &'static str {
 }
 
 #[component]
-fn Preview(draft: Draft) -> impl IntoView {
+fn Preview(draft: ScheduleDraft) -> impl IntoView {
     let from = RwSignal::new(String::new());
     let fields = memo(move || {
         let fields = [("cron", draft.cron), ("dialect", draft.dialect), ("time_zone", draft.time_zone), ("from", from)];
@@ -129,14 +129,14 @@ fn Preview(draft: Draft) -> impl IntoView {
             return times.set(Ok(Vec::new()));
         }
         leptos::task::spawn_local(async move {
-            let answer = http::json("POST", "/api/schedules/preview", Body::Form(&asked)).await;
+            let answer = http::json("POST", "/api/schedules/preview", RequestBody::Form(&asked)).await;
             // Ignore the response if the user has typed more in the meantime.
             let is_current = || fields.try_get_untracked().as_ref() == Some(&asked);
             if !is_current() {
                 return;
             }
             times.set(answer.unwrap_or_else(|why| Err(why.title)));
-            let answer = http::json("POST", "/api/schedules/warnings", Body::Form(&asked)).await;
+            let answer = http::json("POST", "/api/schedules/warnings", RequestBody::Form(&asked)).await;
             if is_current() {
                 warnings.set(answer.unwrap_or_default());
             }

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::{Input, change_catalog};
 use crate::run::components::view_state::view_state;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::reactive;
 
 #[component]
@@ -24,7 +24,7 @@ pub(super) fn CrontabImport() -> impl IntoView {
         result.set(None);
         error.set(None);
         leptos::task::spawn_local(async move {
-            match http::json::<Imported>("POST", &path, Body::File(&file)).await {
+            match http::json::<Imported>("POST", &path, RequestBody::File(&file)).await {
                 Ok(imported) if imported.schedules.is_empty() => _ = result.try_set(Some(imported)),
                 Ok(imported) => {
                     let added = imported

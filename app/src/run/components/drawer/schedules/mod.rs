@@ -10,7 +10,7 @@ use leptos::prelude::*;
 use serde_json::{Value, json};
 
 use crate::run::components::view_state::{ViewState, view_state};
-use crate::run::state::view::catalog::{self, Binding};
+use crate::run::state::view::catalog::{self, TimerBinding};
 use crate::stage::marks::badge;
 use crate::ui::client::http::Notice;
 use crate::ui::keyed::Keyed;
@@ -60,7 +60,7 @@ fn Row(name: String, editing: RwSignal<Option<Schedule>>, error: RwSignal<Option
     let bindings = memo(move || state.with_setup(|run| catalog::bindings(run, &name.read_value())));
     let field = move |read: fn(Schedule) -> String| move || schedule.get().map(read);
     let status = move || schedule.get().map_or(" (deleted)", |schedule| if schedule.paused { " (paused)" } else { "" });
-    let binding = |Binding { replica, text, is_outdated }| {
+    let binding = |TimerBinding { replica, text, is_outdated }| {
         view! { <span class="row row-5" class:bad=is_outdated class:b=is_outdated>{badge(&replica)}{text}</span> }
     };
     view! {

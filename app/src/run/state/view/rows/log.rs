@@ -5,7 +5,7 @@ use domain::event::{Event, Kind, LoggedName, ProcessState, Source};
 
 use super::wire::result;
 use crate::run::state::view::epoch_words;
-use crate::run::state::wire::WireReply;
+use crate::run::state::wire::CommandReply;
 use crate::ui::words;
 
 /// An event as a line of the log.
@@ -114,7 +114,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         }
         Kind::Sent { command, .. } => ("command sent", format!("{} to {}", command.name, command.to)),
         Kind::Answered { name, reply, took_us, .. } => {
-            let reply = result(&WireReply::Store(reply.clone()));
+            let reply = result(&CommandReply::Store(reply.clone()));
             ("command answered", format!("{name}: {reply}, {}", words::fine_ms(*took_us)))
         }
         Kind::Granted { epoch, token, .. } => {

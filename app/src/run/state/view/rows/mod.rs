@@ -5,5 +5,5 @@ mod sheets;
 mod wire;
 
 pub use log::{LogLine, log_line};
-pub use sheets::{Sheet, SheetCellData, sheets};
-pub use wire::{WireLine, command, result, wire};
+pub use sheets::{DataCell, DataTable, sheets};
+pub use wire::{CommandRow, command, result, wire};

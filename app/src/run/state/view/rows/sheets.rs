@@ -8,7 +8,7 @@ use crate::run::state::RunState;
 use crate::ui::words;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct SheetCellData {
+pub struct DataCell {
     pub text: String,
     /// The replica whose coloured badge is shown in this table cell, if any.
     pub replica: Option<String>,
@@ -18,39 +18,39 @@ pub struct SheetCellData {
     pub harm: bool,
 }
 
-fn text_cell(text: impl Into<String>) -> SheetCellData {
-    SheetCellData { text: text.into(), ..SheetCellData::default() }
+fn text_cell(text: impl Into<String>) -> DataCell {
+    DataCell { text: text.into(), ..DataCell::default() }
 }
 
-fn number_cell(text: impl Into<String>) -> SheetCellData {
-    SheetCellData { text: text.into(), number: true, ..SheetCellData::default() }
+fn number_cell(text: impl Into<String>) -> DataCell {
+    DataCell { text: text.into(), number: true, ..DataCell::default() }
 }
 
-fn replica_cell(name: &str) -> SheetCellData {
-    SheetCellData { replica: Some(name.to_owned()), ..SheetCellData::default() }
+fn replica_cell(name: &str) -> DataCell {
+    DataCell { replica: Some(name.to_owned()), ..DataCell::default() }
 }
 
 /// A table of a store, or the keys of a Redis node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Sheet {
+pub struct DataTable {
     pub store: String,
     /// The table's name.
     pub table: String,
     /// Column names, each with whether its values are numbers.
     pub heads: Vec<(String, bool)>,
     /// The rows, newest first. The `bool` is `true` if the event at the current playback position wrote the row.
-    pub rows: Vec<(bool, Vec<SheetCellData>)>,
+    pub rows: Vec<(bool, Vec<DataCell>)>,
 }
 
 /// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
-pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
+pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<DataTable> {
     let mut out = Vec::new();
     for (node, keys) in run.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
         let rows = keys.iter().map(|(key, read)| {
             let pttl = if read.pttl_ms < 0 { "none".to_owned() } else { words::ms(read.pttl_ms as u64 * 1000) };
             (read.seq == run.seq, vec![text_cell(key), text_cell(words::token(&read.value)), number_cell(pttl)])
         });
-        out.push(Sheet {
+        out.push(DataTable {
             store: node.to_string(),
             table: "keys".to_owned(),
             heads: vec![("key".into(), false), ("value".into(), false), ("pttl".into(), true)],
@@ -70,16 +70,16 @@ pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<Sheet> {
                 }
             }
         }
-        let line = |row: &crate::run::state::tables::Row| {
-            let cells = heads.iter().map(|(head, right)| SheetCellData {
+        let line = |row: &crate::run::state::tables::StoreRow| {
+            let cells = heads.iter().map(|(head, right)| DataCell {
                 text: row.cells.get(head).map(value_words).unwrap_or_default(),
                 number: *right,
-                ..SheetCellData::default()
+                ..DataCell::default()
             });
             (row.seq == run.seq, cells.collect())
         };
         let lines = rows.iter().rev().map(line).collect();
-        out.push(Sheet { store: "postgres".to_owned(), table: table.clone(), heads, rows: lines });
+        out.push(DataTable { store: "postgres".to_owned(), table: table.clone(), heads, rows: lines });
     }
     if run.setup.retry || run.setup.has_done_mark() || !run.track.done_marks.is_empty() {
         out.push(done_marks(run, schedule));
@@ -105,7 +105,7 @@ fn value_words(value: &Value) -> String {
     }
 }
 
-fn done_marks(run: &RunState, schedule: Option<&str>) -> Sheet {
+fn done_marks(run: &RunState, schedule: Option<&str>) -> DataTable {
     let marks = run.track.done_marks.iter().rev();
     let rows =
         marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(24).map(|mark| {
@@ -116,7 +116,7 @@ fn done_marks(run: &RunState, schedule: Option<&str>) -> Sheet {
             ];
             (mark.seq == run.seq, cells)
         });
-    Sheet {
+    DataTable {
         store: "job".to_owned(),
         table: "done marks, newest first".to_owned(),
         heads: ["tick", "job", "set by"].map(|head| (head.to_owned(), false)).to_vec(),
@@ -124,18 +124,15 @@ fn done_marks(run: &RunState, schedule: Option<&str>) -> Sheet {
     }
 }
 
-fn audit(run: &RunState, schedule: Option<&str>) -> Sheet {
+fn audit(run: &RunState, schedule: Option<&str>) -> DataTable {
     let audit = &run.tables.audit;
     let rows =
         audit.iter().rev().filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule)).map(|row| {
             let twice = row.outcome == Outcome::Executed
                 && audit.iter().filter(|other| other.slot == row.slot && other.outcome == Outcome::Executed).count()
                     > 1;
-            let outcome = SheetCellData {
-                text: row.outcome.name().to_ascii_uppercase(),
-                harm: twice,
-                ..SheetCellData::default()
-            };
+            let outcome =
+                DataCell { text: row.outcome.name().to_ascii_uppercase(), harm: twice, ..DataCell::default() };
             let cells = vec![
                 text_cell(words::clock(row.slot.fire_ms)),
                 text_cell(row.slot.schedule.clone()),
@@ -146,7 +143,7 @@ fn audit(run: &RunState, schedule: Option<&str>) -> Sheet {
             (row.seq == run.seq, cells)
         });
     let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), ("outcome", false)];
-    Sheet {
+    DataTable {
         store: "postgres".to_owned(),
         table: "audit, newest first".to_owned(),
         heads: heads.map(|(head, right)| (head.to_owned(), right)).to_vec(),
@@ -154,7 +151,7 @@ fn audit(run: &RunState, schedule: Option<&str>) -> Sheet {
     }
 }
 
-fn settlements(run: &RunState, schedule: Option<&str>) -> Sheet {
+fn settlements(run: &RunState, schedule: Option<&str>) -> DataTable {
     let effects = run.track.effects.iter().rev();
     let rows = effects.filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule)).take(24).map(
         |effect| {
@@ -166,13 +163,13 @@ fn settlements(run: &RunState, schedule: Option<&str>) -> Sheet {
                 text_cell(effect.slot.schedule.clone()),
                 replica_cell(&effect.attempt.replica),
                 number_cell(effect.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
-                SheetCellData { text: result, harm: is_duplicate, ..SheetCellData::default() },
+                DataCell { text: result, harm: is_duplicate, ..DataCell::default() },
             ];
             (effect.seq == run.seq, cells)
         },
     );
     let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), ("result", false)];
-    Sheet {
+    DataTable {
         store: run.setup.sink.to_string(),
         table: "payments, newest first".to_owned(),
         heads: heads.map(|(head, right)| (head.to_owned(), right)).to_vec(),

@@ -3,12 +3,12 @@
 use domain::event::{Param, Reply};
 
 use crate::run::state::RunState;
-use crate::run::state::wire::{Route, WireReply, WireRow};
+use crate::run::state::wire::{CommandRecord, CommandReply, CommandRoute};
 use crate::ui::words;
 
 /// One row of the Commands tab: a request and its reply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct WireLine {
+pub struct CommandRow {
     /// The `seq` of the event that logged the request.
     pub seq: u64,
     pub at_us: u64,
@@ -35,23 +35,23 @@ pub struct WireLine {
 }
 
 /// The latest commands, oldest first.
-pub fn wire(run: &RunState, schedule: Option<&str>) -> Vec<WireLine> {
+pub fn wire(run: &RunState, schedule: Option<&str>) -> Vec<CommandRow> {
     let is_wanted =
-        |row: &&WireRow| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);
+        |row: &&CommandRecord| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);
     run.wire.rows.iter().filter(is_wanted).map(wire_line).collect()
 }
 
-fn schedule_of(row: &WireRow) -> &str {
+fn schedule_of(row: &CommandRecord) -> &str {
     row.about.split('@').next().unwrap_or(&row.about)
 }
 
-fn wire_line(row: &WireRow) -> WireLine {
-    WireLine {
+fn wire_line(row: &CommandRecord) -> CommandRow {
+    CommandRow {
         seq: row.seq,
         at_us: row.at_us,
         purpose: row.name.clone(),
         replica: row.replica.clone(),
-        to: if row.route == Route::ReplicaToAdapter {
+        to: if row.route == CommandRoute::ReplicaToAdapter {
             "adapter".to_owned()
         } else {
             film::endpoint_title(row.to).to_string()
@@ -95,21 +95,21 @@ fn param_words(param: &Param) -> String {
 }
 
 /// Format the reply of a store or sink.
-pub fn result(what: &WireReply) -> String {
+pub fn result(what: &CommandReply) -> String {
     match what {
-        WireReply::Sink(answer) => words::answer(answer),
-        WireReply::Store(Reply::Rows { affected: 1, row }) if row.is_empty() => "1 row".to_owned(),
-        WireReply::Store(Reply::Rows { affected, row }) if row.is_empty() => format!("{affected} rows"),
-        WireReply::Store(Reply::Rows { affected, row }) => {
+        CommandReply::Sink(answer) => words::answer(answer),
+        CommandReply::Store(Reply::Rows { affected: 1, row }) if row.is_empty() => "1 row".to_owned(),
+        CommandReply::Store(Reply::Rows { affected, row }) if row.is_empty() => format!("{affected} rows"),
+        CommandReply::Store(Reply::Rows { affected, row }) => {
             let rows = if *affected > 1 { format!("{affected} rows") } else { "1 row".to_owned() };
             format!("{rows} ({})", row.iter().map(param_words).collect::<Vec<_>>().join(", "))
         }
-        WireReply::Store(Reply::Redis(Param::Null)) => "(nil)".to_owned(),
-        WireReply::Store(Reply::Redis(param)) => param_words(param),
-        WireReply::Store(Reply::Adapter { line, .. }) => line.clone(),
-        WireReply::Store(Reply::Busy) => "busy".to_owned(),
-        WireReply::Store(Reply::Refused { code, message }) => format!("refused {code}: {message}"),
-        WireReply::Store(Reply::NotSent) => "not sent".to_owned(),
-        WireReply::Store(Reply::Unknown) => "no answer in time".to_owned(),
+        CommandReply::Store(Reply::Redis(Param::Null)) => "(nil)".to_owned(),
+        CommandReply::Store(Reply::Redis(param)) => param_words(param),
+        CommandReply::Store(Reply::Adapter { line, .. }) => line.clone(),
+        CommandReply::Store(Reply::Busy) => "busy".to_owned(),
+        CommandReply::Store(Reply::Refused { code, message }) => format!("refused {code}: {message}"),
+        CommandReply::Store(Reply::NotSent) => "not sent".to_owned(),
+        CommandReply::Store(Reply::Unknown) => "no answer in time".to_owned(),
     }
 }
