@@ -23,7 +23,7 @@ pub struct RunPage {
     pub owner: bool,
     pub heading: RunHeading,
     /// A [`Poster`](super::story::Poster) as JSON.
-    pub poster: String,
+    pub initial_frame: String,
     /// Set if the learner's previous run was closed, and this one has taken over its set-up.
     pub previous_run: Option<PreviousRun>,
     /// Whether a watcher can go on to the present lab of the run's owner.
@@ -115,15 +115,16 @@ impl RunPage {
         let heading = RunHeading::of(log, &state);
         let is_on_board = |first: &domain::event::Event| matches!(&first.kind, domain::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
         let owner = owner && !log.first().is_some_and(is_on_board);
-        let poster =
-            serde_json::to_string(&super::story::InitialFrame::of(log, &state, &heading.subject)).unwrap_or_default();
+        let initial_frame =
+            serde_json::to_string(&super::presentation::InitialFrame::of(log, &state, &heading.subject))
+                .unwrap_or_default();
         RunPage {
             id,
             state,
             live,
             owner,
             heading,
-            poster,
+            initial_frame,
             previous_run: None,
             has_successor: false,
             lacks: Lacks::default(),
@@ -146,7 +147,7 @@ pub struct ComparedRun {
 impl ComparedRun {
     pub fn new(id: String, log: &[domain::event::Event], outcome: Option<Summary>) -> ComparedRun {
         let state = RunState::of(log);
-        let (job, timeline) = super::story::timeline_of_run(log, &state);
+        let (job, timeline) = super::presentation::timeline_of_run(log, &state);
         ComparedRun { id, state, outcome, job, timeline }
     }
 }

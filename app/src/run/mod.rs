@@ -3,7 +3,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`state`] | the state of a run, and its texts and pictures; pure, tested without a browser |
-//! | [`story`] | which part of a run the stage shows, and how that part has ended; pure |
+//! | [`presentation`] | which part of a run the stage shows, and how that part has ended; pure |
 //! | [`heading`] | what kind of run it is, and the facts above its stage |
 //! | [`machine`] | a strategy's state machine as a picture, with the replicas' positions |
 //! | [`puzzle`] | the commands of a puzzle's board, and their answers |
@@ -17,7 +17,7 @@ pub mod data;
 pub mod heading;
 pub mod machine;
 pub(crate) mod page;
+pub mod presentation;
 pub mod puzzle;
 pub mod state;
-pub mod story;
 pub mod test_case;

@@ -7,7 +7,7 @@ use film::Animation;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::stage::screening::RunStatus;
+use crate::stage::run_status::RunStatus;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -58,7 +58,8 @@ pub struct PuzzleState {
     /// The event at which the scene was first set.
     pub opening_seq: u64,
     pub round: PuzzleRound,
-    pub stand: GoalStatus,
+    #[serde(rename = "stand")]
+    pub goal_status: GoalStatus,
     /// What came of the last move, in one sentence.
     pub last_move: Option<String>,
     /// The situation before the first move, or the reason for a win or a setback.
@@ -106,7 +107,7 @@ pub enum PuzzleRound {
 
 impl PuzzleState {
     pub fn is_won(&self) -> bool {
-        matches!(self.stand, GoalStatus::Solved | GoalStatus::Prevented)
+        matches!(self.goal_status, GoalStatus::Solved | GoalStatus::Prevented)
     }
 }
 

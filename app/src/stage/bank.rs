@@ -8,8 +8,8 @@ use film::{AMOUNT, AuditRow, BankRefusal, Frame, PaymentSnapshot, StageElement, 
 use leptos::prelude::*;
 
 use super::StageView;
+use super::badges::{alarm, badge, capitalized, classes, header};
 use super::layout::StageContext;
-use super::marks::{alarm, badge, capitalized, classes, header};
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
@@ -19,26 +19,26 @@ const ROWS: usize = 3;
 /// Beside the state machine, the payments are badges in the header.
 const BADGES: usize = 24;
 
-pub(super) fn bank(scene: StageContext, view: StageView) -> AnyView {
-    let bank = memo(move || scene.frame.read().bank.clone());
+pub(super) fn bank(stage: StageContext, view: StageView) -> AnyView {
+    let bank = memo(move || stage.frame.read().bank.clone());
     let outcome = memo(move || {
         // A script may stop a run in the middle of the job.
-        let is_cut_short = scene.frame.read().replicas.iter().any(|replica| replica.is_running && !replica.is_paused());
+        let is_cut_short = stage.frame.read().replicas.iter().any(|replica| replica.is_running && !replica.is_paused());
         bank.read().outcome.filter(|outcome| *outcome != TickOutcome::Never || !is_cut_short)
     });
     let class = move || {
         let is_wrong = outcome.get().is_some_and(|outcome| !outcome.is_good());
-        classes("st-card st-bank", [("wrong", is_wrong), ("look", scene.is_looked_at(StageElement::Bank))])
+        classes("st-card st-bank", [("wrong", is_wrong), ("look", stage.is_highlighted(StageElement::Bank))])
     };
     // On timers the stage follows one tick, although an older one may still be on a card.
-    let is_on_timers = scene.scenery.read_value().is_on_timers;
-    let owed = move || euros(AMOUNT * if is_on_timers { 1 } else { scene.frame.read().ticks.len().max(1) as u64 });
-    let has_euros = scene.cast() == WorkloadKind::Jobs;
+    let is_on_timers = stage.config.read_value().is_on_timers;
+    let owed = move || euros(AMOUNT * if is_on_timers { 1 } else { stage.frame.read().ticks.len().max(1) as u64 });
+    let has_euros = stage.workload() == WorkloadKind::Jobs;
     let owed = (has_euros && view == StageView::Code).then(|| view! { <span>"Owed " {reactive(owed)}</span> });
     let chip = move || outcome.get().map(|outcome| Chip::counted(outcome, bank.read().most_per_tick()).view());
-    let guards = scene.scenery.with_value(|scenery| scenery.guards.clone());
+    let guards = stage.config.with_value(|config| config.guards.clone());
     let checks = guards.into_iter().filter(|_| has_euros).map(|guard| {
-        let check = memo(move || check(guard, &scene.frame.read(), is_on_timers));
+        let check = memo(move || check(guard, &stage.frame.read(), is_on_timers));
         view! { <p class="st-check">{reactive(move || check.get().0)}<b>{reactive(move || check.get().1)}</b></p> }
             .into_any()
     });
@@ -47,7 +47,7 @@ pub(super) fn bank(scene: StageContext, view: StageView) -> AnyView {
     let payments = move || bank.get().payments.into_iter().skip(earlier());
     let unpaid = move || {
         let tick = *bank.read().unpaid.last().filter(|_| outcome.get() == Some(TickOutcome::Never))?;
-        let text = format!("{} unpaid", scene.frame.read().tick_name(tick));
+        let text = format!("{} unpaid", stage.frame.read().tick_name(tick));
         Some(view! { <p class="st-payment refused"><b>{text}</b></p> })
     };
     let has_several_ticks = move || {
@@ -55,7 +55,7 @@ pub(super) fn bank(scene: StageContext, view: StageView) -> AnyView {
     };
     let list = view! {
         <div class="st-payments">
-            <Keyed each=move || payments().zip(std::iter::repeat(has_several_ticks())) key=Clone::clone children=move |(one, names_tick)| payment(scene, one, names_tick) />
+            <Keyed each=move || payments().zip(std::iter::repeat(has_several_ticks())) key=Clone::clone children=move |(one, names_tick)| payment(stage, one, names_tick) />
             {reactive(unpaid)}
             {reactive(move || {
                 bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })
@@ -125,13 +125,13 @@ fn hidden_rows(count: usize) -> Option<AnyView> {
 
 /// Among the payments of several ticks, its tick matters more than its amount.
 fn payment(
-    scene: StageContext,
+    stage: StageContext,
     PaymentSnapshot { replica, tick, time_ms, fencing_token, nth, .. }: PaymentSnapshot,
     names_tick: bool,
 ) -> AnyView {
-    let tick = scene.frame.read_untracked().tick_name(tick);
-    let (what, detail) = match fencing_token.filter(|_| scene.scenery.read_value().is_fenced()) {
-        _ if scene.cast() == WorkloadKind::Application => {
+    let tick = stage.frame.read_untracked().tick_name(tick);
+    let (what, detail) = match fencing_token.filter(|_| stage.config.read_value().is_fenced()) {
+        _ if stage.workload() == WorkloadKind::Application => {
             (format!("Tick {tick}"), format!("at {}", &time_of_day(time_ms)[..8]))
         }
         Some(token) => (euros(AMOUNT), format!("fencing token {token}")),
@@ -140,7 +140,7 @@ fn payment(
     };
     let (class, what, detail) = match nth {
         Ok(..=1) => ("st-payment", what, detail),
-        Ok(_) if scene.scenery.read_value().is_fenced() => ("st-payment again", what, detail),
+        Ok(_) if stage.config.read_value().is_fenced() => ("st-payment again", what, detail),
         Ok(_) => ("st-payment again", what, detail + ", again"),
         Err(BankRefusal::Repeat) => ("st-payment refused", "ignored".to_owned(), "a repeat".to_owned()),
         Err(_) => ("st-payment refused", "refused".to_owned(), detail),
@@ -149,11 +149,11 @@ fn payment(
 }
 
 /// The promise that the lock breaks in this run. It is marked from the event that shows the breach.
-pub(super) fn promise(scene: StageContext, breach: Option<(Promise, u64)>) -> AnyView {
+pub(super) fn promise(stage: StageContext, breach: Option<(Promise, u64)>) -> AnyView {
     let (title, meaning) = breach.map_or(("Promises", "no broken promise is known for this run"), |(promise, _)| {
         (promise.title(), promise.meaning())
     });
-    let is_broken = move || breach.is_some_and(|(_, seq)| scene.player.is_at_end() || scene.frame.read().seq >= seq);
+    let is_broken = move || breach.is_some_and(|(_, seq)| stage.player.is_at_end() || stage.frame.read().seq >= seq);
     view! {
         <div class=move || classes("st-card st-bank", [("wrong", is_broken())])>
             {header("lock", title, reactive(move || is_broken().then(|| Chip::PromiseBroken.view())))}
@@ -164,9 +164,9 @@ pub(super) fn promise(scene: StageContext, breach: Option<(Promise, u64)>) -> An
 }
 
 /// `place` says where the table is kept.
-pub(super) fn audit(scene: StageContext, place: Option<&'static str>) -> AnyView {
+pub(super) fn audit(stage: StageContext, place: Option<&'static str>) -> AnyView {
     let rows = memo(move || {
-        let frame = scene.frame.read();
+        let frame = stage.frame.read();
         let rows = &frame.audit;
         rows.iter()
             .enumerate()
@@ -175,7 +175,7 @@ pub(super) fn audit(scene: StageContext, place: Option<&'static str>) -> AnyView
             .collect::<Vec<_>>()
     });
     let has_repeat = move || rows.read().iter().any(|(.., is_repeat)| *is_repeat);
-    let earlier = move || hidden_rows(scene.frame.read().audit.len().saturating_sub(ROWS));
+    let earlier = move || hidden_rows(stage.frame.read().audit.len().saturating_sub(ROWS));
     let row = move |(_, tick, row, is_repeat): (usize, String, AuditRow, bool)| {
         view! {
             <tr class=classes("", [("again", is_repeat)])>

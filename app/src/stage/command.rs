@@ -4,23 +4,23 @@
 use film::WireMessage;
 use leptos::prelude::*;
 
+use super::badges::short_badge;
 use super::layout::StageContext;
-use super::marks::short_badge;
 use super::message::{as_one, purpose, reply};
 use crate::ui::{highlight, memo, reactive};
 
-pub(super) fn last(scene: StageContext) -> AnyView {
-    let StageContext { player, reel, .. } = scene;
+pub(super) fn last(stage: StageContext) -> AnyView {
+    let StageContext { player, track, .. } = stage;
     let last = memo(move || {
-        let show = player.show.read();
-        let frame = show.last_command(reel, player.at.get())?;
+        let animation = player.animation.read();
+        let frame = animation.last_command(track, player.at.get())?;
         let sender = frame.replica(&frame.commands().next_back()?.replica)?;
         let own: Vec<&WireMessage> = frame.commands().filter(|message| message.replica == sender.name).collect();
         Some((as_one(&own)?, sender.has_grant))
     });
     let head = move || match last.get() {
         Some((message, has_grant)) => {
-            view! { {short_badge(scene, &message.replica)}<b>{purpose(&message, has_grant)}</b>{reply(&message)} }
+            view! { {short_badge(stage, &message.replica)}<b>{purpose(&message, has_grant)}</b>{reply(&message)} }
                 .into_any()
         }
         None => view! { <span class="muted">"No command yet"</span> }.into_any(),
@@ -28,7 +28,7 @@ pub(super) fn last(scene: StageContext) -> AnyView {
     let html = move |text: fn(&WireMessage) -> &String| {
         move || last.read().as_ref().map(|(message, _)| highlight::command(text(message))).unwrap_or_default()
     };
-    let id = format!("statement-{reel}");
+    let id = format!("statement-{track}");
     view! {
         <div class="st-command">
             <p>

@@ -47,7 +47,7 @@ pub(crate) fn Controls(
 }
 
 fn is_playing(player: Player, is_complete: Signal<bool>) -> bool {
-    player.pace.get() != PlayMode::Paused && !(player.is_at_end() && is_complete.get())
+    player.play_mode.get() != PlayMode::Paused && !(player.is_at_end() && is_complete.get())
 }
 
 /// The buttons that move a player through its show.

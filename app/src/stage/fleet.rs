@@ -1,48 +1,49 @@
 //! The middle of the view "State machine": the large machine with a marker for each replica, and below it the cards of
 //! the replicas with their current lines. Of a fleet, only the selected replica has a card.
 
-use film::{FLEET, Frame, lock_title};
+use film::{Frame, MIN_FLEET_SIZE, lock_title};
 use leptos::prelude::*;
 
+use super::badges::alarm;
 use super::layout::StageContext;
-use super::marks::alarm;
 use super::{MachineKind, StageView, machine, replica};
 use crate::ui::{memo, reactive, rebuilt};
 
-pub(super) fn view(scene: StageContext) -> AnyView {
-    let outline = scene.scenery.read_value().outline().filter(|_| scene.view.kind.get() == MachineKind::Strategy);
+pub(super) fn view(stage: StageContext) -> AnyView {
+    let outline = stage.config.read_value().outline().filter(|_| stage.view.kind.get() == MachineKind::Strategy);
     let title = match outline {
-        Some(_) => lock_title(&scene.scenery.read_value().strategy.as_str().into()),
+        Some(_) => lock_title(&stage.config.read_value().strategy.as_str().into()),
         None => "Each replica’s task".to_owned(),
     };
-    let is_fleet = memo(move || scene.names().len() >= FLEET);
+    let is_fleet = memo(move || stage.names().len() >= MIN_FLEET_SIZE);
     let remark = move || match is_fleet.get() {
-        true => counts(&scene.frame.read()),
+        true => counts(&stage.frame.read()),
         false => {
             outline.map_or("This is what a replica knows, whatever the store says.", |outline| outline.note).into_any()
         }
     };
-    let running = memo(move || scene.frame.read().running());
-    let news = move || (running.get() > 1).then(|| alarm(&format!("{} in the job at once", running.get())));
+    let running = memo(move || stage.frame.read().running());
+    let overlap_alarm = move || (running.get() > 1).then(|| alarm(&format!("{} in the job at once", running.get())));
     let hint = move || {
-        let text = if scene.slots.replica.is_some() { "Select a replica to move it." } else { "Select a replica." };
-        (is_fleet.get() && scene.selection().is_none()).then(|| view! { <span class="with-scripts">{text}</span> })
+        let text =
+            if stage.control_slots.replica.is_some() { "Select a replica to move it." } else { "Select a replica." };
+        (is_fleet.get() && stage.selection().is_none()).then(|| view! { <span class="with-scripts">{text}</span> })
     };
-    let names = move || if is_fleet.get() { scene.selection().into_iter().collect() } else { scene.names() };
+    let names = move || if is_fleet.get() { stage.selection().into_iter().collect() } else { stage.names() };
     let card = move |name: String| {
         let own = name.clone();
         let show_code = move |_| {
-            scene.give_card(own.clone());
-            scene.view.chosen.set(Some(StageView::Code));
+            stage.pin_to_card(own.clone());
+            stage.view.chosen.set(Some(StageView::Code));
         };
         let button = view! { <button type="button" class="btn btn-quiet btn-s" on:click=show_code>"Its code"</button> };
-        replica::card(scene, "", scene.replica(name), is_fleet.get().then_some(button).into_any())
+        replica::card(stage, "", stage.replica(name), is_fleet.get().then_some(button).into_any())
     };
     view! {
         <div class="fleet">
             <div class="st-card">
-                <div class="fleet-title"><b>{title}</b><p class="grow">{reactive(remark)}</p>{reactive(news)}{reactive(hint)}</div>
-                {machine::plot(scene, outline)}
+                <div class="fleet-title"><b>{title}</b><p class="grow">{reactive(remark)}</p>{reactive(overlap_alarm)}{reactive(hint)}</div>
+                {machine::plot(stage, outline)}
             </div>
             <div class="fleet-cards">{rebuilt(names, move |names| names.into_iter().map(card).collect_view().into_any())}</div>
         </div>

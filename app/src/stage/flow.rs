@@ -5,8 +5,8 @@ use domain::ids::Endpoint;
 use film::{AMOUNT, Animation, FrameChange, StoreKind, WireMessage, endpoint_title, euros};
 use leptos::prelude::*;
 
+use super::badges::{badge, colour, header};
 use super::layout::StageContext;
-use super::marks::{badge, colour, header};
 use super::{StageView, bank, message, store};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
@@ -23,9 +23,9 @@ struct AnsweredCommand {
     statement: String,
 }
 
-pub(super) fn view(scene: StageContext) -> AnyView {
-    let StageContext { player, reel, .. } = scene;
-    let commands = memo(move || commands(&player.show.read(), reel, player.at.get()));
+pub(super) fn view(stage: StageContext) -> AnyView {
+    let StageContext { player, track, .. } = stage;
+    let commands = memo(move || commands(&player.animation.read(), track, player.at.get()));
     let (list, room) = client::measured::<leptos::html::Div>((0, 0));
     Effect::new(move |_| {
         room.track();
@@ -34,9 +34,9 @@ pub(super) fn view(scene: StageContext) -> AnyView {
             request_animation_frame(move || scroll_to_latest(&list));
         }
     });
-    let (kind, lock_store) = scene.scenery.with_value(|scenery| (scenery.store, scenery.store_name.clone()));
+    let (kind, lock_store) = stage.config.with_value(|config| (config.store, config.store_name.clone()));
     let card = move |icon, name: &str, place: String, kind| {
-        view! { <div class="st-card">{header(icon, name, place.into_any())}{store::data(scene, kind)}</div> }.into_any()
+        view! { <div class="st-card">{header(icon, name, place.into_any())}{store::data(stage, kind)}</div> }.into_any()
     };
     view! {
         <div class="flow" role="group" aria-label="The commands and their data">
@@ -46,8 +46,8 @@ pub(super) fn view(scene: StageContext) -> AnyView {
             <div class="flow-data">
                 {card("db", "Catalog", "in Postgres".to_owned(), StoreKind::Catalog)}
                 {card("lock", "Lock", format!("in {lock_store}"), kind)}
-                {bank::audit(scene, Some("in Postgres"))}
-                {bank::bank(scene, StageView::Code)}
+                {bank::audit(stage, Some("in Postgres"))}
+                {bank::bank(stage, StageView::Code)}
             </div>
         </div>
     }
@@ -65,9 +65,9 @@ fn scroll_to_latest(list: &web_sys::Element) {
 }
 
 /// The commands up to a cut, in their order. The replicas have read the catalog before the first frame.
-fn commands(show: &Animation, reel: usize, cut: usize) -> Vec<AnsweredCommand> {
-    let last = show.cuts.get(cut).and_then(|cut| cut.frames.get(reel));
-    let Some((reel, last)) = show.reels.get(reel).zip(last) else { return Vec::new() };
+fn commands(animation: &Animation, track: usize, step: usize) -> Vec<AnsweredCommand> {
+    let last = animation.steps.get(step).and_then(|step| step.frames.get(track));
+    let Some((track, last)) = animation.tracks.get(track).zip(last) else { return Vec::new() };
     let to_postgres = |senders, purpose, statement: &str| AnsweredCommand {
         senders,
         purpose,
@@ -75,9 +75,9 @@ fn commands(show: &Animation, reel: usize, cut: usize) -> Vec<AnsweredCommand> {
         message: None,
         statement: statement.to_owned(),
     };
-    let mut commands = vec![to_postgres(reel.scenery.replicas.clone(), "read the catalog", READ_CATALOG)];
+    let mut commands = vec![to_postgres(track.config.replicas.clone(), "read the catalog", READ_CATALOG)];
     let mut audited = 0;
-    for frame in reel.frames.iter().take(last + 1) {
+    for frame in track.frames.iter().take(last + 1) {
         let is_answered = |one: &&WireMessage| one.reply.is_some() && frame.who.contains(&one.replica);
         if let (FrameChange::Replied(..), Some(one)) = (frame.change, frame.messages.iter().find(is_answered)) {
             commands.push(AnsweredCommand {
@@ -93,7 +93,7 @@ fn commands(show: &Animation, reel: usize, cut: usize) -> Vec<AnsweredCommand> {
             });
         }
         for row in frame.audit.iter().skip(audited) {
-            let statement = reel.audit_statements.get(&row.replica).map_or("", String::as_str);
+            let statement = track.audit_statements.get(&row.replica).map_or("", String::as_str);
             commands.push(to_postgres(vec![row.replica.clone()], "write the audit row", statement));
         }
         audited = frame.audit.len();

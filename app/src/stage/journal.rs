@@ -3,14 +3,14 @@
 use film::{JournalEntry, JournalEntryKind, ProgramJournal, ReplicaSnapshot, Tail, WorkloadKind, seconds, time_of_day};
 use leptos::prelude::*;
 
+use super::badges::classes;
 use super::layout::StageContext;
-use super::marks::classes;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
-pub(super) fn application(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
+pub(super) fn application(stage: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let block = |title: &'static str, tail: fn(&ProgramJournal) -> &Tail| {
-        let rows = move || rows(scene, tail(&replica.read().journal));
+        let rows = move || rows(stage, tail(&replica.read().journal));
         view! { <div class="st-block"><p class="st-label">{title}</p>{reactive(rows)}</div> }.into_any()
     };
     view! {
@@ -23,7 +23,7 @@ pub(super) fn application(scene: StageContext, replica: Memo<ReplicaSnapshot>) -
     .into_any()
 }
 
-pub(super) fn calls(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
+pub(super) fn calls(stage: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let content = move || {
         let tail = replica.get().journal.traffic;
         let remark = match tail.earlier {
@@ -31,16 +31,16 @@ pub(super) fn calls(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyV
             1 => Some("1 earlier line is in the drawer".to_owned()),
             count => Some(format!("{count} earlier lines are in the drawer")),
         };
-        (rows(scene, &tail), remark.map(|text| view! { <p class="st-empty">{text}</p> }))
+        (rows(stage, &tail), remark.map(|text| view! { <p class="st-empty">{text}</p> }))
     };
     view! { <div class="st-journal">{reactive(content)}</div> }.into_any()
 }
 
-fn rows(scene: StageContext, tail: &Tail) -> AnyView {
-    tail.entries.iter().map(|entry| row(scene, entry.clone())).collect_view().into_any()
+fn rows(stage: StageContext, tail: &Tail) -> AnyView {
+    tail.entries.iter().map(|entry| row(stage, entry.clone())).collect_view().into_any()
 }
 
-fn row(scene: StageContext, JournalEntry { seq, time_ms, kind, text, result, times }: JournalEntry) -> AnyView {
+fn row(stage: StageContext, JournalEntry { seq, time_ms, kind, text, result, times }: JournalEntry) -> AnyView {
     let (class, icon) = match kind {
         JournalEntryKind::Call => ("st-entry is-call", None),
         JournalEntryKind::Line => ("st-entry is-line", None),
@@ -48,7 +48,7 @@ fn row(scene: StageContext, JournalEntry { seq, time_ms, kind, text, result, tim
         JournalEntryKind::Pause => ("st-entry is-pause", Some("snow")),
         JournalEntryKind::Crash => ("st-entry is-crash", Some("power")),
     };
-    let time = match (scene.cast(), kind) {
+    let time = match (stage.workload(), kind) {
         (WorkloadKind::Calls, JournalEntryKind::Call) => seconds(time_ms),
         (WorkloadKind::Calls, _) => String::new(),
         _ => time_of_day(time_ms)[5..8].to_owned(),
@@ -56,7 +56,7 @@ fn row(scene: StageContext, JournalEntry { seq, time_ms, kind, text, result, tim
     let title = text.clone();
     let repeats = (times > 1).then(|| view! { <small>{format!("×{times}")}</small> });
     view! {
-        <p class=move || classes(class, [("here", icon.is_none() && scene.frame.read().seq == seq)])>
+        <p class=move || classes(class, [("here", icon.is_none() && stage.frame.read().seq == seq)])>
             <small>{time}</small>
             {icon.map(|icon| view! { <Icon name=icon /> })}
             <code title=title>{text}</code>

@@ -4,9 +4,9 @@ use domain::promise::Promise;
 use film::{Frame, ReplicaSnapshot, StageConfig, StageElement, StoreKind, WorkloadKind};
 use leptos::prelude::*;
 
-use super::marks::classes;
+use super::badges::classes;
 use super::player::{Player, StepMotion};
-use super::{StageView, ViewChoice, bank, fleet, flow, listing, others, replica, store, wires};
+use super::{StageView, ViewChoice, bank, fleet, flow, listing, other_replicas, replica, store, wires};
 use crate::ui::{client, memo, rebuilt};
 
 /// Renders a page's controls for one part of the stage. It runs once for each card.
@@ -48,16 +48,16 @@ pub(crate) enum StageExtent {
 #[derive(Clone, Copy)]
 pub(super) struct StageContext {
     pub player: Player,
-    pub reel: usize,
-    pub scenery: StoredValue<StageConfig>,
+    pub track: usize,
+    pub config: StoredValue<StageConfig>,
     pub frame: Memo<Frame>,
-    pub look: Signal<Option<StageElement>>,
-    pub slots: ControlSlots,
+    pub highlighted: Signal<Option<StageElement>>,
+    pub control_slots: ControlSlots,
     /// The replicas that have a card, from left to right.
-    pub seats: Memo<Vec<String>>,
+    pub cards: Memo<Vec<String>>,
     pub pinned: RwSignal<Vec<String>>,
     /// Whether there are more replicas than cards.
-    pub is_crowded: Memo<bool>,
+    pub has_other_replicas: Memo<bool>,
     /// The name of each replica, and its short form.
     pub short_names: Memo<Vec<(String, String)>>,
     pub noun: &'static str,
@@ -71,10 +71,10 @@ pub(super) struct StageContext {
 #[component]
 pub(crate) fn Stage(
     player: Player,
-    #[prop(optional)] reel: usize,
+    #[prop(optional)] track: usize,
     /// The part to point at.
     #[prop(optional, into)]
-    look: Signal<Option<StageElement>>,
+    highlighted: Signal<Option<StageElement>>,
     /// What a replica is called. The home page says "Pod".
     #[prop(default = "Replica")]
     noun: &'static str,
@@ -83,13 +83,13 @@ pub(crate) fn Stage(
     title: Option<String>,
     view: ViewChoice,
     #[prop(optional)] extent: StageExtent,
-    #[prop(optional)] slots: ControlSlots,
+    #[prop(optional)] control_slots: ControlSlots,
     #[prop(optional)] selected: RwSignal<Option<String>>,
     /// The promise that a user's lock has broken, and the event that shows it.
     #[prop(optional_no_strip)]
     breach: Option<(Promise, u64)>,
 ) -> impl IntoView {
-    let frame = memo(move || player.frame(reel).unwrap_or_default());
+    let frame = memo(move || player.frame(track).unwrap_or_default());
     let names = memo(move || frame.read().replicas.iter().map(|replica| replica.name.clone()).collect::<Vec<_>>());
     let short_names = memo(move || {
         let names = names.read();
@@ -98,23 +98,23 @@ pub(crate) fn Stage(
     });
     let pinned = RwSignal::new(Vec::<String>::new());
     let title = StoredValue::new(title);
-    let scenery = move || player.show.read().reels.get(reel).map(|reel| reel.scenery.clone());
-    let draw = move |scenery: Option<StageConfig>| {
-        let Some(scenery) = scenery.map(StoredValue::new) else { return ().into_any() };
-        let seats = Memo::new(move |seated: Option<&Vec<String>>| {
-            frame.read().seats(&scenery.read_value(), &pinned.read(), seated.map_or(&[], Vec::as_slice))
+    let config = move || player.animation.read().tracks.get(track).map(|track| track.config.clone());
+    let draw = move |config: Option<StageConfig>| {
+        let Some(config) = config.map(StoredValue::new) else { return ().into_any() };
+        let cards = Memo::new(move |previous: Option<&Vec<String>>| {
+            frame.read().card_replicas(&config.read_value(), &pinned.read(), previous.map_or(&[], Vec::as_slice))
         });
-        let is_crowded = memo(move || frame.read().present(&scenery.read_value()).len() > seats.read().len());
-        let scene = StageContext {
+        let has_other_replicas = memo(move || frame.read().present(&config.read_value()).len() > cards.read().len());
+        let stage = StageContext {
             player,
-            reel,
-            scenery,
+            track,
+            config,
             frame,
-            look,
-            slots,
-            seats,
+            highlighted,
+            control_slots,
+            cards,
             pinned,
-            is_crowded,
+            has_other_replicas,
             short_names,
             noun,
             title,
@@ -123,67 +123,67 @@ pub(crate) fn Stage(
         };
         match extent {
             StageExtent::Whole => {
-                rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| parts(scene, view, breach))
+                rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| parts(stage, view, breach))
             }
-            StageExtent::Store => store::card(scene),
-            StageExtent::Flow => flow::view(scene),
+            StageExtent::Store => store::card(stage),
+            StageExtent::Flow => flow::view(stage),
         }
     };
-    view! { <div class="st-box">{rebuilt(scenery, draw)}</div> }.into_any()
+    view! { <div class="st-box">{rebuilt(config, draw)}</div> }.into_any()
 }
 
-fn parts(scene: StageContext, view: StageView, breach: Option<(Promise, u64)>) -> AnyView {
+fn parts(stage: StageContext, view: StageView, breach: Option<(Promise, u64)>) -> AnyView {
     let replicas = match view {
-        StageView::Code => cards(scene),
-        StageView::Machine => fleet::view(scene),
+        StageView::Code => cards(stage),
+        StageView::Machine => fleet::view(stage),
     };
-    let books = match scene.cast() {
-        WorkloadKind::Jobs => (store::done_marks(scene), bank::bank(scene, view), bank::audit(scene, None)).into_any(),
-        WorkloadKind::Application => bank::bank(scene, view),
-        WorkloadKind::Calls => bank::promise(scene, breach),
+    let result_cards = match stage.workload() {
+        WorkloadKind::Jobs => (store::done_marks(stage), bank::bank(stage, view), bank::audit(stage, None)).into_any(),
+        WorkloadKind::Application => bank::bank(stage, view),
+        WorkloadKind::Calls => bank::promise(stage, breach),
     };
-    let others = move |is_shown: bool| is_shown.then(|| others::row(scene)).into_any();
+    let others = move |is_shown: bool| is_shown.then(|| other_replicas::row(stage)).into_any();
     view! {
-        <div class=move || layout(scene, view) role="group" aria-label="The stage">
+        <div class=move || layout(stage, view) role="group" aria-label="The stage">
             {replicas}
-            {store::card(scene)}
-            {books}
-            {rebuilt(move || view == StageView::Code && scene.is_crowded.get(), others)}
+            {store::card(stage)}
+            {result_cards}
+            {rebuilt(move || view == StageView::Code && stage.has_other_replicas.get(), others)}
         </div>
     }
     .into_any()
 }
 
 /// The cards of two replicas with their wires, and the listing that they share on a narrow stage.
-fn cards(scene: StageContext) -> AnyView {
-    let seat = move |side: usize| {
+fn cards(stage: StageContext) -> AnyView {
+    let card_at = move |side: usize| {
         let draw = move |name: Option<String>| {
-            let Some(one) = name.map(|name| scene.replica(name)) else { return ().into_any() };
+            let Some(one) = name.map(|name| stage.replica(name)) else { return ().into_any() };
             let pin = rebuilt(
-                move || scene.is_crowded.get(),
-                move |is_crowded| is_crowded.then(|| replica::pin(scene, one)).into_any(),
+                move || stage.has_other_replicas.get(),
+                move |has_other_replicas| has_other_replicas.then(|| replica::pin(stage, one)).into_any(),
             );
-            (replica::card(scene, ["at-0", "at-1"][side], one, pin), wires::of_replica(scene, side, one)).into_any()
+            (replica::card(stage, ["at-0", "at-1"][side], one, pin), wires::of_replica(stage, side, one)).into_any()
         };
-        rebuilt(move || scene.seats.read().get(side).cloned(), draw)
+        rebuilt(move || stage.cards.read().get(side).cloned(), draw)
     };
-    let shared = (scene.cast() == WorkloadKind::Jobs).then(|| {
-        let listing = rebuilt(move || scene.seats.get(), move |names| listing::listing(scene, names));
+    let shared = (stage.workload() == WorkloadKind::Jobs).then(|| {
+        let listing = rebuilt(move || stage.cards.get(), move |names| listing::listing(stage, names));
         view! { <div class="st-card st-shared">{listing}</div> }
     });
-    (shared, seat(0), seat(1)).into_any()
+    (shared, card_at(0), card_at(1)).into_any()
 }
 
 /// The classes by which the style sheets place the parts.
-fn layout(scene: StageContext, view: StageView) -> String {
-    let store = scene.scenery.read_value().store;
-    let motion = scene.player.motion.get();
+fn layout(stage: StageContext, view: StageView) -> String {
+    let store = stage.config.read_value().store;
+    let motion = stage.player.motion.get();
     classes(
         if view == StageView::Code { "st of-code" } else { "st of-machine" },
         [
             ("no-lock", store == StoreKind::Catalog),
             ("quorum", matches!(store, StoreKind::Nodes(_))),
-            ("crowded", scene.is_crowded.get()),
+            ("crowded", stage.has_other_replicas.get()),
             ("jumped", motion == StepMotion::Jumped),
             ("leaving", motion == StepMotion::Leaving),
         ],
@@ -191,17 +191,17 @@ fn layout(scene: StageContext, view: StageView) -> String {
 }
 
 /// The foot of a card, if the page has controls for it.
-pub(super) fn foot<T: 'static>(slot: ControlSlot<T>, part: T) -> AnyView {
-    slot.map(|slot| view! { <div class="st-foot">{slot.run(part)}</div> }).into_any()
+pub(super) fn footer<T: 'static>(control_slot: ControlSlot<T>, part: T) -> AnyView {
+    control_slot.map(|control_slot| view! { <div class="st-foot">{control_slot.run(part)}</div> }).into_any()
 }
 
 impl StageContext {
-    pub(super) fn is_looked_at(self, part: StageElement) -> bool {
-        self.look.get() == Some(part)
+    pub(super) fn is_highlighted(self, part: StageElement) -> bool {
+        self.highlighted.get() == Some(part)
     }
 
-    pub(super) fn cast(self) -> WorkloadKind {
-        self.scenery.read_value().cast
+    pub(super) fn workload(self) -> WorkloadKind {
+        self.config.read_value().workload
     }
 
     pub(super) fn replica(self, name: String) -> Memo<ReplicaSnapshot> {
@@ -211,7 +211,7 @@ impl StageContext {
 
     /// The replicas that belong to the run.
     pub(super) fn names(self) -> Vec<String> {
-        self.frame.read().present(&self.scenery.read_value()).into_iter().map(|replica| replica.name.clone()).collect()
+        self.frame.read().present(&self.config.read_value()).into_iter().map(|replica| replica.name.clone()).collect()
     }
 
     /// What a marker calls a replica.
@@ -230,7 +230,7 @@ impl StageContext {
     }
 
     /// Pins a replica to a card. The button for that disappears, so the focus moves on to the card.
-    pub(super) fn give_card(self, name: String) {
+    pub(super) fn pin_to_card(self, name: String) {
         if !self.pinned.read().contains(&name) {
             self.toggle_pin(&name);
         }

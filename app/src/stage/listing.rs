@@ -5,8 +5,8 @@ use domain::strategy::Anchor;
 use film::{Health, ListingLine, ReplicaSnapshot, StageConfig, seconds};
 use leptos::prelude::*;
 
+use super::badges::{classes, colour, short_badge};
 use super::layout::StageContext;
-use super::marks::{classes, colour, short_badge};
 use crate::ui::icons::Icon;
 use crate::ui::{client, highlight, memo, reactive};
 
@@ -21,10 +21,10 @@ const CLEAN_UP: &str = "  ↳ on timeout: cleanUp(JOB, me);";
 pub(crate) struct AddedCode(pub Memo<Vec<String>>);
 
 /// The listing with the markers of these replicas. If there are several, each marker is its replica's letter.
-pub(super) fn listing(scene: StageContext, names: Vec<String>) -> AnyView {
-    let scenery = scene.scenery.read_value().of_replica(names.first().map_or("", String::as_str)).clone();
-    let lines = scenery.lines.clone();
-    let scene = StageContext { scenery: StoredValue::new(scenery), ..scene };
+pub(super) fn listing(stage: StageContext, names: Vec<String>) -> AnyView {
+    let config = stage.config.read_value().of_replica(names.first().map_or("", String::as_str)).clone();
+    let lines = config.lines.clone();
+    let stage = StageContext { config: StoredValue::new(config), ..stage };
     let names = StoredValue::new(names);
     // A card has little room, so a closing brace gets a low line without a number.
     let mut number = 0;
@@ -34,13 +34,13 @@ pub(super) fn listing(scene: StageContext, names: Vec<String>) -> AnyView {
                 .into_any();
         }
         number += 1;
-        line(scene, names, index, number, text)
+        line(stage, names, index, number, text)
     });
     // A low card shows only a part of a long listing.
     let (element, room) = client::measured::<leptos::html::Div>((0, 0));
     Effect::new(move |_| {
         room.track();
-        scene.frame.track();
+        stage.frame.track();
         if let Some(listing) = element.get() {
             request_animation_frame(move || client::reveal_within(&listing, ".here, .held"));
         }
@@ -49,14 +49,14 @@ pub(super) fn listing(scene: StageContext, names: Vec<String>) -> AnyView {
         <div class="st-listing" node_ref=element tabindex="0" role="group" aria-label=format!("The code of {}", names.read_value().join(" and "))>
             {lines.collect_view()}
             <div class="st-line brace"><span class="st-gutter"></span><code>"}"</code></div>
-            {super::script::script(scene, names)}
+            {super::script::script(stage, names)}
         </div>
     }
     .into_any()
 }
 
 fn line(
-    scene: StageContext,
+    stage: StageContext,
     names: StoredValue<Vec<String>>,
     index: usize,
     number: usize,
@@ -67,9 +67,9 @@ fn line(
     let is_added = added.iter().any(|code| text.contains(code));
     let is_own = move |replica: &&ReplicaSnapshot| names.read_value().contains(&replica.name);
     let here = memo(move || {
-        let frame = scene.frame.read();
+        let frame = stage.frame.read();
         let is_here =
-            |replica: &&ReplicaSnapshot| scene.scenery.with_value(|all| marked_line(all, replica)) == Some(index);
+            |replica: &&ReplicaSnapshot| stage.config.with_value(|all| marked_line(all, replica)) == Some(index);
         frame
             .replicas
             .iter()
@@ -92,11 +92,11 @@ fn line(
     let gutter = move || match here.get().as_slice() {
         [] if is_added => view! { <b role="img" aria-label="New line">"+"</b> }.into_any(),
         [] => number.to_string().into_any(),
-        here if is_shared => here.iter().map(|(name, _)| short_badge(scene, name)).collect_view().into_any(),
+        here if is_shared => here.iter().map(|(name, _)| short_badge(stage, name)).collect_view().into_any(),
         _ => view! { <i class="st-marker" role="img" aria-label="Next line"></i> }.into_any(),
     };
     let note = memo(move || {
-        let frame = scene.frame.read();
+        let frame = stage.frame.read();
         let mut own = frame.replicas.iter().filter(is_own);
         if !is_shared {
             return note(own.next()?, anchor?, frame.time_ms);
@@ -108,7 +108,7 @@ fn line(
         })
     });
     let clean_up = move || {
-        let cleans_up = scene.frame.read().replicas.iter().filter(is_own).any(|replica| replica.cleans_up);
+        let cleans_up = stage.frame.read().replicas.iter().filter(is_own).any(|replica| replica.cleans_up);
         cleans_up
             .then(|| view! { <div class="st-line inner"><span class="st-gutter"></span><code>{CLEAN_UP}</code></div> })
     };
@@ -129,11 +129,11 @@ fn line(
 }
 
 /// The index of the line that the replica runs next. `None` if its method has returned, and it plans no retry.
-fn marked_line(scenery: &StageConfig, replica: &ReplicaSnapshot) -> Option<usize> {
+fn marked_line(config: &StageConfig, replica: &ReplicaSnapshot) -> Option<usize> {
     if replica.state().is_final() {
-        return replica.plans_retry.then(|| scenery.line_of(Anchor::Look));
+        return replica.plans_retry.then(|| config.line_of(Anchor::Look));
     }
-    Some(scenery.line_of(replica.marker?))
+    Some(config.line_of(replica.marker?))
 }
 
 /// The result beside a line, and whether it is a check that has grown old during a pause.

@@ -5,7 +5,7 @@ use domain::event::CommandName;
 use film::{KeepReason, MessageVerb, WireMessage};
 use leptos::prelude::*;
 
-use super::marks::classes;
+use super::badges::classes;
 use crate::ui::icons::Icon;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -14,7 +14,7 @@ pub(super) struct Pill {
     pub seq: u64,
     pub message: WireMessage,
     /// `None` while the message is on its way.
-    pub fate: Option<KeepReason>,
+    pub keep_reason: Option<KeepReason>,
     pub has_grant: bool,
 }
 
@@ -22,7 +22,7 @@ impl Pill {
     pub fn view(self) -> AnyView {
         let message = &self.message;
         let is_stuck = message.is_stuck;
-        let (state, remark) = match (self.fate, &message.reply) {
+        let (state, remark) = match (self.keep_reason, &message.reply) {
             (None, None) if is_stuck => ("stuck", Some("stuck")),
             (None, Some(_)) if is_stuck => ("stuck", Some("reply stuck")),
             (None, _) => ("moving", None),
@@ -55,8 +55,8 @@ pub(super) fn reply(message: &WireMessage) -> Option<AnyView> {
     let reply = message.reply.clone()?;
     // A script answers with a bare number.
     let meaning = match (message.verb, reply.as_str()) {
-        (Some(MessageVerb::Release | MessageVerb::Upkeep(CommandName::Renew)), "1") => Some(" (done)"),
-        (Some(MessageVerb::Release | MessageVerb::Upkeep(CommandName::Renew)), "0") => Some(" (not mine)"),
+        (Some(MessageVerb::Release | MessageVerb::Auxiliary(CommandName::Renew)), "1") => Some(" (done)"),
+        (Some(MessageVerb::Release | MessageVerb::Auxiliary(CommandName::Renew)), "0") => Some(" (not mine)"),
         _ => None,
     };
     Some(view! { <samp><Icon name="arrow" />{reply}<span>{meaning}</span></samp> }.into_any())

@@ -11,11 +11,11 @@ use crate::ui::client::performance_ms;
 /// How often the player checks whether the next cut is due.
 const TICK: Duration = Duration::from_millis(40);
 /// The shortest time for which a cut is shown.
-const CUT_MS: f64 = 1700.0;
+const STEP_MS: f64 = 1700.0;
 /// A long caption stays for this long per word, which makes 200 words a minute.
 const WORD_MS: f64 = 300.0;
 /// The time for which a cut is shown when the lab replays a tick or plays an incident.
-const QUICK_CUT_MS: f64 = 900.0;
+const QUICK_STEP_MS: f64 = 900.0;
 /// The time that the cuts ahead of a live picture share.
 const BACKLOG_MS: f64 = 900.0;
 /// A live picture jumps if it is more cuts behind than this.
@@ -26,8 +26,8 @@ const LEAVING_MS: f64 = 300.0;
 const LOOP_REST_MS: f64 = 4500.0;
 
 /// How long a cut with this caption is shown at the default speed.
-pub(crate) fn cut_ms(caption: &str) -> f64 {
-    CUT_MS.max(WORD_MS * caption.split_whitespace().count() as f64)
+pub(crate) fn step_ms(caption: &str) -> f64 {
+    STEP_MS.max(WORD_MS * caption.split_whitespace().count() as f64)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,37 +54,37 @@ pub(crate) enum StepMotion {
 
 #[derive(Clone, Copy)]
 pub(crate) struct Player {
-    pub show: RwSignal<Animation>,
+    pub animation: RwSignal<Animation>,
     /// The index of the cut that is shown.
     pub at: RwSignal<usize>,
     /// The highest index that has been shown.
     furthest: RwSignal<usize>,
-    pub pace: RwSignal<PlayMode>,
+    pub play_mode: RwSignal<PlayMode>,
     pub motion: RwSignal<StepMotion>,
 }
 
 impl Player {
     /// Starts at the last cut, so that a page is complete without scripts, and a reload loses nothing.
-    pub(crate) fn new(show: Animation, pace: PlayMode) -> Player {
+    pub(crate) fn new(animation: Animation, play_mode: PlayMode) -> Player {
         Player {
-            at: RwSignal::new(show.last_cut()),
-            furthest: RwSignal::new(show.last_cut()),
-            show: RwSignal::new(show),
-            pace: RwSignal::new(pace),
+            at: RwSignal::new(animation.last_step()),
+            furthest: RwSignal::new(animation.last_step()),
+            animation: RwSignal::new(animation),
+            play_mode: RwSignal::new(play_mode),
             motion: RwSignal::new(StepMotion::Jumped),
         }
     }
 
-    pub(crate) fn frame(self, reel: usize) -> Option<Frame> {
-        self.show.read().frame(reel, self.at.get())
+    pub(crate) fn frame(self, track: usize) -> Option<Frame> {
+        self.animation.read().frame(track, self.at.get())
     }
 
     pub(crate) fn caption(self) -> String {
-        self.show.read().cuts.get(self.at.get()).map(|cut| cut.caption.clone()).unwrap_or_default()
+        self.animation.read().steps.get(self.at.get()).map(|step| step.caption.clone()).unwrap_or_default()
     }
 
     pub(crate) fn last(self) -> usize {
-        self.show.read().last_cut()
+        self.animation.read().last_step()
     }
 
     pub(crate) fn is_at_end(self) -> bool {
@@ -97,14 +97,14 @@ impl Player {
     }
 
     /// Takes a longer or shorter version of the same show, and stays at its place.
-    pub(crate) fn update(self, show: Animation) {
-        if *self.show.read_untracked() != show {
+    pub(crate) fn update(self, animation: Animation) {
+        if *self.animation.read_untracked() != animation {
             let next = self.at.get_untracked() + 1;
             let was_waiting =
-                untrack(|| self.pace.get() == PlayMode::Live && self.is_at_end()) && next <= show.last_cut();
-            self.at.update(|at| *at = show.last_cut().min(*at));
-            self.furthest.update(|at| *at = show.last_cut().min(*at));
-            self.show.set(show);
+                untrack(|| self.play_mode.get() == PlayMode::Live && self.is_at_end()) && next <= animation.last_step();
+            self.at.update(|at| *at = animation.last_step().min(*at));
+            self.furthest.update(|at| *at = animation.last_step().min(*at));
+            self.animation.set(animation);
             if was_waiting {
                 self.jump(next);
                 self.motion.set(StepMotion::Arrived);
@@ -113,33 +113,33 @@ impl Player {
     }
 
     /// Plays from the first cut.
-    pub(crate) fn rewind(self, pace: PlayMode) {
+    pub(crate) fn rewind(self, play_mode: PlayMode) {
         self.furthest.set(0);
         self.jump(0);
-        self.pace.set(pace);
+        self.play_mode.set(play_mode);
     }
 
     /// Goes to a cut and stays there. A step forward is animated.
-    pub(crate) fn seek(self, cut: usize) {
-        let is_next = cut.checked_sub(1) == Some(self.at.get_untracked());
-        self.jump(cut);
-        self.pace.set(PlayMode::Paused);
+    pub(crate) fn seek(self, step: usize) {
+        let is_next = step.checked_sub(1) == Some(self.at.get_untracked());
+        self.jump(step);
+        self.play_mode.set(PlayMode::Paused);
         if is_next {
             self.motion.set(StepMotion::Arrived);
         }
     }
 
     /// Goes back or forward by so many cuts, and stays there.
-    pub(crate) fn step(self, cuts: isize) {
-        self.seek(self.at.get_untracked().saturating_add_signed(cuts));
+    pub(crate) fn step(self, steps: isize) {
+        self.seek(self.at.get_untracked().saturating_add_signed(steps));
     }
 
     /// Goes to a cut, and keeps the pace.
-    pub(crate) fn jump(self, cut: usize) {
-        let cut = cut.min(untrack(|| self.last()));
+    pub(crate) fn jump(self, step: usize) {
+        let step = step.min(untrack(|| self.last()));
         self.motion.set(StepMotion::Jumped);
-        self.at.set(cut);
-        self.furthest.update(|furthest| *furthest = cut.max(*furthest));
+        self.at.set(step);
+        self.furthest.update(|furthest| *furthest = step.max(*furthest));
     }
 
     /// Starts the timer, which runs until its stage is removed. Call this in the browser only.
@@ -148,11 +148,11 @@ impl Player {
         let tick = move || {
             let (now_ms, at) = (performance_ms(), self.at.get());
             // Nothing plays in a hidden tab, because a result counts only once the learner has seen it.
-            if shown.get().0 != at || self.pace.get() == PlayMode::Paused || document().hidden() {
+            if shown.get().0 != at || self.play_mode.get() == PlayMode::Paused || document().hidden() {
                 shown.set((at, now_ms));
-            } else if self.is_at_end() && self.pace.get() != PlayMode::Looping {
+            } else if self.is_at_end() && self.play_mode.get() != PlayMode::Looping {
                 // When the next cut arrives, the messages of this one still get the time to finish their trip.
-                shown.set((at, shown.get().1.max(now_ms - self.cut_ms() + LEAVING_MS)));
+                shown.set((at, shown.get().1.max(now_ms - self.step_ms() + LEAVING_MS)));
             } else {
                 self.play(now_ms - shown.get().1);
             }
@@ -162,42 +162,42 @@ impl Player {
         }
     }
 
-    fn cut_ms(self) -> f64 {
-        match self.pace.get() {
-            PlayMode::Quick => QUICK_CUT_MS,
+    fn step_ms(self) -> f64 {
+        match self.play_mode.get() {
+            PlayMode::Quick => QUICK_STEP_MS,
             PlayMode::Live => BACKLOG_MS / (self.last().saturating_sub(self.at.get()) as f64).max(1.5),
-            _ => cut_ms(&self.caption()),
+            _ => step_ms(&self.caption()),
         }
     }
 
     /// Moves on if the current cut has been shown for long enough.
     fn play(self, shown_ms: f64) {
-        if self.pace.get() == PlayMode::Skipping {
+        if self.play_mode.get() == PlayMode::Skipping {
             self.jump(self.last());
-        } else if self.pace.get() == PlayMode::Live && self.last() > self.at.get() + MAX_BACKLOG {
+        } else if self.play_mode.get() == PlayMode::Live && self.last() > self.at.get() + MAX_BACKLOG {
             self.jump(self.last() - MAX_BACKLOG);
         } else if self.is_at_end() {
             if shown_ms >= LOOP_REST_MS {
                 self.jump(0);
             }
-        } else if shown_ms >= self.cut_ms() {
+        } else if shown_ms >= self.step_ms() {
             self.jump(self.at.get() + 1);
             self.motion.set(StepMotion::Arrived);
-        } else if shown_ms >= self.cut_ms() - LEAVING_MS
+        } else if shown_ms >= self.step_ms() - LEAVING_MS
             && self.motion.get() != StepMotion::Leaving
-            && self.pace.get() != PlayMode::Live
+            && self.play_mode.get() != PlayMode::Live
         {
             self.motion.set(StepMotion::Leaving);
         }
     }
 
     /// Pauses, or plays on. After the last cut of a show that is complete, plays it again.
-    pub(crate) fn toggle(self, pace: PlayMode, is_complete: bool) {
-        if untrack(|| self.is_at_end()) && is_complete && pace != PlayMode::Looping {
+    pub(crate) fn toggle(self, play_mode: PlayMode, is_complete: bool) {
+        if untrack(|| self.is_at_end()) && is_complete && play_mode != PlayMode::Looping {
             self.jump(0);
-            self.pace.set(pace);
-        } else if self.pace.get_untracked() == PlayMode::Paused {
-            self.pace.set(pace);
+            self.play_mode.set(play_mode);
+        } else if self.play_mode.get_untracked() == PlayMode::Paused {
+            self.play_mode.set(play_mode);
         } else {
             self.seek(self.at.get_untracked());
         }

@@ -8,9 +8,9 @@ use film::{
 };
 use leptos::prelude::*;
 
-use super::layout::{StageContext, foot};
+use super::badges::{alarm, badge, classes, colour};
+use super::layout::{StageContext, footer};
 use super::machine::{self, MachineDefinition};
-use super::marks::{alarm, badge, classes, colour};
 use super::{StageView, journal, listing};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
@@ -19,47 +19,47 @@ use crate::ui::{memo, reactive};
 const MAX_REPEATED_NAME: usize = 3;
 
 /// `place` is a class, and `button` stands at the end of the header.
-pub(super) fn card(scene: StageContext, place: &str, replica: Memo<ReplicaSnapshot>, button: AnyView) -> AnyView {
+pub(super) fn card(stage: StageContext, place: &str, replica: Memo<ReplicaSnapshot>, button: AnyView) -> AnyView {
     let name = replica.read_untracked().name.clone();
-    let index = scene.scenery.read_value().replicas.iter().position(|other| *other == name);
+    let index = stage.config.read_value().replicas.iter().position(|other| *other == name);
     let base = format!("st-card st-replica {place} {}", colour(&name));
     let class = move || {
         let replica = replica.read();
-        let is_looked_at = index.is_some_and(|index| scene.is_looked_at(StageElement::Replica(index)));
-        classes(&base, [("paused", replica.is_paused()), ("crashed", !replica.is_alive()), ("look", is_looked_at)])
+        let is_highlighted = index.is_some_and(|index| stage.is_highlighted(StageElement::Replica(index)));
+        classes(&base, [("paused", replica.is_paused()), ("crashed", !replica.is_alive()), ("look", is_highlighted)])
     };
-    let body = match scene.cast() {
-        WorkloadKind::Jobs => listing::listing(scene, vec![name.clone()]),
-        WorkloadKind::Application => journal::application(scene, replica),
-        WorkloadKind::Calls => journal::calls(scene, replica),
+    let body = match stage.workload() {
+        WorkloadKind::Jobs => listing::listing(stage, vec![name.clone()]),
+        WorkloadKind::Application => journal::application(stage, replica),
+        WorkloadKind::Calls => journal::calls(stage, replica),
     };
-    let condition = move || condition(&replica.read(), &scene.frame.read(), &scene.scenery.read_value());
+    let status = move || status(&replica.read(), &stage.frame.read(), &stage.config.read_value());
     view! {
         <div class=class data-replica=name.clone()>
             <header>
                 {badge(&name)}
-                {(name.len() <= MAX_REPEATED_NAME).then(|| view! { <b>{format!("{} {name}", scene.noun)}</b> })}
-                {reactive(move || clock_shift(&replica.read(), &scene.frame.read()))}
+                {(name.len() <= MAX_REPEATED_NAME).then(|| view! { <b>{format!("{} {name}", stage.noun)}</b> })}
+                {reactive(move || clock_shift(&replica.read(), &stage.frame.read()))}
                 {reactive(move || earlier_pause(&replica.read()))}
-                <span class="st-aside">{reactive(condition)}</span>
+                <span class="st-aside">{reactive(status)}</span>
                 {button}
             </header>
             {body}
-            {foot(scene.slots.replica, name.clone())}
-            {(scene.cast() == WorkloadKind::Jobs && scene.view.shown.get() == StageView::Code).then(|| task(scene, replica))}
+            {footer(stage.control_slots.replica, name.clone())}
+            {(stage.workload() == WorkloadKind::Jobs && stage.view.shown.get() == StageView::Code).then(|| task(stage, replica))}
         </div>
     }
     .into_any()
 }
 
-fn task(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
-    let scenery = StoredValue::new(scene.scenery.read_value().of_replica(&replica.read_untracked().name).clone());
-    let machine = memo(move || MachineDefinition::of_replicas(None, &scenery.read_value(), &scene.frame.read()));
-    let marker = memo(move || machine.read().marker(None, &scenery.read_value(), &scene.frame.read(), &replica.read()));
-    machine::small(scene, "Task state", machine, marker)
+fn task(stage: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
+    let config = StoredValue::new(stage.config.read_value().of_replica(&replica.read_untracked().name).clone());
+    let machine = memo(move || MachineDefinition::of_replicas(None, &config.read_value(), &stage.frame.read()));
+    let marker = memo(move || machine.read().marker(None, &config.read_value(), &stage.frame.read(), &replica.read()));
+    machine::small(stage, "Task state", machine, marker)
 }
 
-pub(super) fn pin(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
+pub(super) fn pin(stage: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let name = replica.get_untracked().name;
     let label = format!("Keep {name} on a card");
     let own = name.clone();
@@ -68,8 +68,8 @@ pub(super) fn pin(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyVie
             type="button"
             class="btn btn-quiet btn-ic st-pin with-scripts"
             aria-label=label
-            aria-pressed=move || scene.pinned.read().contains(&own).to_string()
-            on:click=move |_| scene.toggle_pin(&name)
+            aria-pressed=move || stage.pinned.read().contains(&own).to_string()
+            on:click=move |_| stage.toggle_pin(&name)
         >
             <Icon name="pin" />
         </button>
@@ -78,13 +78,13 @@ pub(super) fn pin(scene: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyVie
 }
 
 /// What a replica is doing, in a word or two. A fault also has an icon.
-pub(super) fn standing(
+pub(super) fn status_label(
     replica: &ReplicaSnapshot,
     frame: &Frame,
-    cast: WorkloadKind,
+    workload: WorkloadKind,
 ) -> (Option<&'static str>, &'static str) {
     let is_cut = |fault: &Fault| matches!(fault, Fault::Cut { replica: of, .. } if *of == replica.name);
-    match (replica.health, cast) {
+    match (replica.health, workload) {
         (Health::Paused { .. }, _) => (Some("snow"), "Paused"),
         (Health::Crashed, _) => (Some("power"), "Crashed"),
         (Health::Exited, _) => (Some("power"), "Shut down"),
@@ -97,23 +97,23 @@ pub(super) fn standing(
     }
 }
 
-fn condition(replica: &ReplicaSnapshot, frame: &Frame, scenery: &StageConfig) -> AnyView {
-    let (_, word) = standing(replica, frame, scenery.cast);
+fn status(replica: &ReplicaSnapshot, frame: &Frame, config: &StageConfig) -> AnyView {
+    let (_, word) = status_label(replica, frame, config.workload);
     let remark = match (replica.health, replica.restarted_ms) {
         (Health::Paused { since_ms }, _) => return paused(frame.time_ms.saturating_sub(since_ms)),
         (Health::Crashed | Health::Exited, _) => {
             return view! { <span class="st-chip"><Icon name="power" />{word}</span> }.into_any();
         }
-        _ if scenery.has_lock() && replica.is_running && frame.running() > 1 => {
+        _ if config.has_lock() && replica.is_running && frame.running() > 1 => {
             return alarm(&format!("{} in the job", frame.running()));
         }
         _ if replica.is_draining => Some("Asked to shut down".to_owned()),
         _ if replica.plans_retry && replica.shown_path().contains(&TaskState::Running) => Some("Will retry".to_owned()),
-        (_, Some(ms)) if scenery.cast != WorkloadKind::Calls => {
+        (_, Some(ms)) if config.workload != WorkloadKind::Calls => {
             Some(format!("Started again at {}", &time_of_day(ms)[..8]))
         }
         // A job's card has its machine.
-        _ => (scenery.cast != WorkloadKind::Jobs).then(|| word.to_owned()),
+        _ => (config.workload != WorkloadKind::Jobs).then(|| word.to_owned()),
     };
     remark.into_any()
 }

@@ -6,9 +6,9 @@ use leptos::prelude::*;
 use super::layout::StageContext;
 use crate::ui::{highlight, memo, reactive};
 
-pub(super) fn script(scene: StageContext, names: StoredValue<Vec<String>>) -> AnyView {
+pub(super) fn script(stage: StageContext, names: StoredValue<Vec<String>>) -> AnyView {
     let call = memo(move || {
-        let frame = scene.frame.read();
+        let frame = stage.frame.read();
         if !matches!(frame.change, FrameChange::Sent(verb) | FrameChange::Replied(verb, _) if verb != MessageVerb::Pay)
         {
             return None;

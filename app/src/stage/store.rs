@@ -10,20 +10,20 @@ use film::{
 };
 use leptos::prelude::*;
 
-use super::layout::{StageContext, foot};
+use super::badges::{alarm, badge, classes, colour, header};
+use super::layout::{StageContext, footer};
 use super::machine::{self, MachineDefinition, Marker};
-use super::marks::{alarm, badge, classes, colour, header};
-use super::{StageView, command, history};
+use super::{StageView, command, store_history};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
 /// The class of a column's cells, its heading, and its value.
 type TableColumn = (&'static str, &'static str, AnyView);
 
-pub(super) fn card(scene: StageContext) -> AnyView {
-    let StageConfig { store: kind, store_name, stores, cast, .. } = scene.scenery.get_value();
+pub(super) fn card(stage: StageContext) -> AnyView {
+    let StageConfig { store: kind, store_name, stores, workload, .. } = stage.config.get_value();
     let remark = |class: &'static str, text: &'static str| view! { <p class=class>{text}</p> }.into_any();
-    let data = move || data(scene, kind);
+    let data = move || data(stage, kind);
     let body = match kind {
         StoreKind::Catalog => (
             data(),
@@ -34,10 +34,10 @@ pub(super) fn card(scene: StageContext) -> AnyView {
         )
             .into_any(),
         StoreKind::Nodes(count) => {
-            view! { <div class="st-nodes">{(1..=count).map(|number| node(scene, number)).collect_view()}</div> }
+            view! { <div class="st-nodes">{(1..=count).map(|number| node(stage, number)).collect_view()}</div> }
                 .into_any()
         }
-        StoreKind::Hidden if cast != WorkloadKind::Application => {
+        StoreKind::Hidden if workload != WorkloadKind::Application => {
             remark("st-empty", "Aegis sees your lock’s commands, but not who holds it.")
         }
         StoreKind::Hidden if stores.is_empty() => remark("st-empty", "Your application’s replicas share no store."),
@@ -53,39 +53,39 @@ pub(super) fn card(scene: StageContext) -> AnyView {
     let endpoint = stores.first().copied().unwrap_or(Endpoint::Postgres);
     let is_single = stores.len() <= 1;
     let class = move || {
-        let frame = scene.frame.read();
+        let frame = stage.frame.read();
         let states = [
-            ("look", scene.is_looked_at(StageElement::Store)),
+            ("look", stage.is_highlighted(StageElement::Store)),
             ("crashed", is_single && frame.is_down(endpoint)),
             ("paused", is_single && frame.is_frozen(endpoint)),
         ];
         classes("st-card st-store", states)
     };
     let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
-    let name = if cast == WorkloadKind::Application && stores.is_empty() { "No store" } else { &store_name };
+    let name = if workload == WorkloadKind::Application && stores.is_empty() { "No store" } else { &store_name };
     // In the other view, each node's wires show its vote, and the code tells the runs apart.
     let aside = move || {
-        let votes = Some(votes(&scene.frame.read())).filter(|votes| !votes.is_empty());
-        votes.or_else(|| scene.title.get_value()).filter(|_| scene.view.shown.get() == StageView::Machine)
+        let votes = Some(votes(&stage.frame.read())).filter(|votes| !votes.is_empty());
+        votes.or_else(|| stage.title.get_value()).filter(|_| stage.view.shown.get() == StageView::Machine)
     };
-    let past = memo(move || history::line(&scene.scenery.read_value(), &scene.frame.read()));
+    let past = memo(move || store_history::line(&stage.config.read_value(), &stage.frame.read()));
     view! {
         <div class=class>
             {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(aside)).into_any())}
             {body}
-            {(cast == WorkloadKind::Jobs && kind != StoreKind::Catalog).then(|| command::last(scene))}
+            {(workload == WorkloadKind::Jobs && kind != StoreKind::Catalog).then(|| command::last(stage))}
             {reactive(move || past.get().map(|(name, text)| view! { <p class="st-past" data-icon=name><Icon name />{text}</p> }))}
-            {(!matches!(kind, StoreKind::Catalog | StoreKind::Hidden)).then(|| lock_state(scene))}
-            {foot(scene.slots.store, ())}
+            {(!matches!(kind, StoreKind::Catalog | StoreKind::Hidden)).then(|| lock_state(stage))}
+            {footer(stage.control_slots.store, ())}
         </div>
     }
     .into_any()
 }
 
 /// The done marks are data of the job, so they have a card of their own, which no fault of the lock's store reaches.
-pub(super) fn done_marks(scene: StageContext) -> Option<AnyView> {
+pub(super) fn done_marks(stage: StageContext) -> Option<AnyView> {
     let marks = memo(move || {
-        let frame = scene.frame.read();
+        let frame = stage.frame.read();
         frame.store.done_marks.last().map(|(tick, replica)| (frame.tick_name(*tick), replica.clone()))
     });
     let latest = move || match marks.get() {
@@ -94,9 +94,9 @@ pub(super) fn done_marks(scene: StageContext) -> Option<AnyView> {
         }
         None => "none yet".into_any(),
     };
-    let has_marks = scene.scenery.read_value().has_line(Anchor::Mark);
+    let has_marks = stage.config.read_value().has_line(Anchor::Mark);
     let title =
-        if scene.scenery.read_value().has_line(Anchor::ReadMark) { "Done mark" } else { "Done mark for retries" };
+        if stage.config.read_value().has_line(Anchor::ReadMark) { "Done mark" } else { "Done mark for retries" };
     has_marks
         .then(|| view! { <div class="st-card st-marks">{header("check", title, reactive(latest))}</div> }.into_any())
 }
@@ -108,8 +108,8 @@ fn votes(Frame { store, replicas, .. }: &Frame) -> String {
 }
 
 /// The row or key of the lock, or the job's row in the catalog.
-pub(super) fn data(scene: StageContext, kind: StoreKind) -> AnyView {
-    reactive(move || table(columns(kind, &scene.scenery.read_value(), &scene.frame.read())))
+pub(super) fn data(stage: StageContext, kind: StoreKind) -> AnyView {
+    reactive(move || table(columns(kind, &stage.config.read_value(), &stage.frame.read())))
 }
 
 fn table(columns: Vec<TableColumn>) -> AnyView {
@@ -121,33 +121,33 @@ fn table(columns: Vec<TableColumn>) -> AnyView {
 }
 
 /// The lock's row, or its key. An expired row keeps its values, and an expired key is gone.
-fn columns(kind: StoreKind, scenery: &StageConfig, frame: &Frame) -> Vec<TableColumn> {
+fn columns(kind: StoreKind, config: &StageConfig, frame: &Frame) -> Vec<TableColumn> {
     let store = &frame.store;
     let or_else = |word: &'static str, value: Option<AnyView>| {
         value.unwrap_or_else(|| view! { <span class="muted">{word}</span> }.into_any())
     };
     let text = |name, value: Option<String>| ("", name, or_else("–", value.map(IntoAny::into_any)));
     let owner = |name: Option<&String>| ("", "owner", or_else("–", name.map(|name| badge(name))));
-    let (holder, tenant) = (store.holder(), store.tenant.as_ref());
+    let (holder, last_holder) = (store.holder(), store.last_holder.as_ref());
     let left = text("expires in", holder.and_then(|holder| holder.left_ms(frame.time_ms)).map(seconds));
-    let job = Some(scenery.schedule.clone());
+    let job = Some(config.schedule.clone());
     let mut columns = match kind {
         StoreKind::Catalog => {
-            let heading = if scenery.ignores_cron { "cron (timers off)" } else { "cron" };
-            return vec![text("name", job), text(heading, Some(scenery.cron.clone()))];
+            let heading = if config.ignores_cron { "cron (timers off)" } else { "cron" };
+            return vec![text("name", job), text(heading, Some(config.cron.clone()))];
         }
         StoreKind::PlainKey | StoreKind::LeaseKey => {
-            let key = if scenery.cast == WorkloadKind::Calls { job } else { job.map(|job| format!("lock:{job}")) };
+            let key = if config.workload == WorkloadKind::Calls { job } else { job.map(|job| format!("lock:{job}")) };
             let value = holder.map(|holder| (badge(&holder.replica), format!(" {}", holder.token)).into_any());
             let mut columns = vec![text("Redis key", key), ("", "owner token", or_else("nil", value))];
-            columns.extend((kind == StoreKind::LeaseKey && !scenery.is_fenced()).then_some(left));
+            columns.extend((kind == StoreKind::LeaseKey && !config.is_fenced()).then_some(left));
             columns
         }
         StoreKind::LeaseRow => {
-            let token = or_else("null", tenant.map(|tenant| tenant.token.clone().into_any()));
-            let mut columns = vec![text("name", job), owner(tenant.map(|tenant| &tenant.replica))];
-            columns.extend((!scenery.is_fenced()).then_some(("st-detail", "owner token", token)));
-            columns.push(text("expires_at", tenant.and_then(LockHolder::end_ms).map(time_of_day)));
+            let token = or_else("null", last_holder.map(|holder| holder.token.clone().into_any()));
+            let mut columns = vec![text("name", job), owner(last_holder.map(|holder| &holder.replica))];
+            columns.extend((!config.is_fenced()).then_some(("st-detail", "owner token", token)));
+            columns.push(text("expires_at", last_holder.and_then(LockHolder::end_ms).map(time_of_day)));
             columns
         }
         StoreKind::Claim => {
@@ -165,21 +165,21 @@ fn columns(kind: StoreKind, scenery: &StageConfig, frame: &Frame) -> Vec<TableCo
         }
         _ => {
             let mut columns = vec![text("lock", job), owner(holder.map(|holder| &holder.replica))];
-            columns.extend(scenery.has_lease.then_some(left));
+            columns.extend(config.has_lease.then_some(left));
             columns
         }
     };
-    if scenery.is_fenced() {
+    if config.is_fenced() {
         columns.push(text("fencing token", store.fencing_token.map(|token| token.to_string())));
     }
     columns
 }
 
-fn lock_state(scene: StageContext) -> AnyView {
-    let StageConfig { store: kind, has_lease, cast, rules, .. } = scene.scenery.get_value();
+fn lock_state(stage: StageContext) -> AnyView {
+    let StageConfig { store: kind, has_lease, workload, rules, .. } = stage.config.get_value();
     let marker = memo(move || {
-        let Frame { store, change, .. } = &*scene.frame.read();
-        let mut replica = store.tenant.as_ref().map(|tenant| tenant.replica.clone());
+        let Frame { store, change, .. } = &*stage.frame.read();
+        let mut replica = store.last_holder.as_ref().map(|holder| holder.replica.clone());
         let mut path: Vec<_> = [LockState::Free].iter().chain(&store.path).map(|state| state.name()).collect();
         if kind == StoreKind::Claim {
             let claim = store.claims.last();
@@ -191,12 +191,12 @@ fn lock_state(scene: StageContext) -> AnyView {
                 .collect();
         }
         path.dedup();
-        if *change == FrameChange::Replied(MessageVerb::Upkeep(CommandName::Renew), MessageAnswer::Yes) {
+        if *change == FrameChange::Replied(MessageVerb::Auxiliary(CommandName::Renew), MessageAnswer::Yes) {
             path.extend(path.last().copied());
         }
         Marker { replica: replica.unwrap_or_default(), path, has_looped: store.was_renewed, ..Marker::default() }
     });
-    let has_lease = has_lease && (kind != StoreKind::PlainKey || cast == WorkloadKind::Calls);
+    let has_lease = has_lease && (kind != StoreKind::PlainKey || workload == WorkloadKind::Calls);
     let machine = memo(move || match kind {
         StoreKind::Claim => MachineDefinition::of_claim(),
         _ => MachineDefinition::of_lock(
@@ -204,37 +204,37 @@ fn lock_state(scene: StageContext) -> AnyView {
             rules.renews,
         ),
     });
-    machine::small(scene, if kind == StoreKind::Claim { "Claim state" } else { "Lock state" }, machine, marker)
+    machine::small(stage, if kind == StoreKind::Claim { "Claim state" } else { "Lock state" }, machine, marker)
 }
 
-fn node(scene: StageContext, number: u8) -> AnyView {
-    let node = memo(move || scene.frame.read().store.nodes.get(usize::from(number) - 1).cloned().unwrap_or_default());
-    let is_down = move || scene.frame.read().is_down(Endpoint::Redis(number));
-    let is_frozen = move || scene.frame.read().is_frozen(Endpoint::Redis(number));
+fn node(stage: StageContext, number: u8) -> AnyView {
+    let node = memo(move || stage.frame.read().store.nodes.get(usize::from(number) - 1).cloned().unwrap_or_default());
+    let is_down = move || stage.frame.read().is_down(Endpoint::Redis(number));
+    let is_frozen = move || stage.frame.read().is_frozen(Endpoint::Redis(number));
     let class = move || {
-        let NodeSnapshot { tenant, has_voted_twice, .. } = node.get();
+        let NodeSnapshot { holder, has_voted_twice, .. } = node.get();
         let states = [
-            ("set", tenant.is_some()),
+            ("set", holder.is_some()),
             ("crashed", is_down()),
             ("paused", is_frozen()),
             ("wrong", has_voted_twice),
-            ("look", scene.is_looked_at(StageElement::Node(number))),
+            ("look", stage.is_highlighted(StageElement::Node(number))),
         ];
-        classes(&format!("st-card st-node {}", colour(&tenant.unwrap_or_default().replica)), states)
+        classes(&format!("st-card st-node {}", colour(&holder.unwrap_or_default().replica)), states)
     };
     let content = move || match node.get() {
         _ if is_down() => "Crashed".into_any(),
         _ if is_frozen() => "Paused".into_any(),
         NodeSnapshot { has_voted_twice: true, .. } => alarm("Voted twice"),
-        NodeSnapshot { tenant: Some(tenant), .. } => {
-            let left = tenant.left_ms(scene.frame.read().time_ms).map(|ms| format!(", {} left", seconds(ms)));
-            format!("owner token {}{}", tenant.token, left.unwrap_or_default()).into_any()
+        NodeSnapshot { holder: Some(holder), .. } => {
+            let left = holder.left_ms(stage.frame.read().time_ms).map(|ms| format!(", {} left", seconds(ms)));
+            format!("owner token {}{}", holder.token, left.unwrap_or_default()).into_any()
         }
-        NodeSnapshot { forgot: Some(_), .. } => "Restarted, with no keys".into_any(),
+        NodeSnapshot { lost_key_of: Some(_), .. } => "Restarted, with no keys".into_any(),
         NodeSnapshot { .. } => "No key".into_any(),
     };
-    let owner = move || match &node.read().tenant {
-        Some(tenant) => badge(&tenant.replica),
+    let owner = move || match &node.read().holder {
+        Some(holder) => badge(&holder.replica),
         None if is_down() => view! { <span class="st-badge none"><Icon name="power" /></span> }.into_any(),
         None => view! { <span class="st-badge none" aria-hidden="true">"–"</span> }.into_any(),
     };
@@ -243,7 +243,7 @@ fn node(scene: StageContext, number: u8) -> AnyView {
             <b>{format!("Node {number}")}</b>
             {reactive(owner)}
             <span class="st-node-key">{reactive(content)}</span>
-            {scene.slots.node.map(|slot| slot.run(number))}
+            {stage.control_slots.node.map(|control_slot| control_slot.run(number))}
         </div>
     }
     .into_any()

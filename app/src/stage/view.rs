@@ -1,6 +1,6 @@
 //! The two views of the stage, and the switch between them.
 
-use film::{FLEET, WorkloadKind};
+use film::{MIN_FLEET_SIZE, WorkloadKind};
 use leptos::prelude::*;
 
 use super::player::Player;
@@ -54,16 +54,17 @@ pub(crate) struct ViewChoice {
 impl ViewChoice {
     pub(crate) fn new(player: Player) -> ViewChoice {
         let chosen = RwSignal::new(None);
-        let has_machine =
-            memo(move || player.show.read().reels.iter().all(|reel| reel.scenery.cast == WorkloadKind::Jobs));
+        let has_machine = memo(move || {
+            player.animation.read().tracks.iter().all(|track| track.config.workload == WorkloadKind::Jobs)
+        });
         let is_fleet = move || {
             player
-                .show
+                .animation
                 .read()
-                .reels
+                .tracks
                 .iter()
-                .filter_map(|reel| reel.frames.last())
-                .any(|frame| frame.replicas.len() >= FLEET)
+                .filter_map(|track| track.frames.last())
+                .any(|frame| frame.replicas.len() >= MIN_FLEET_SIZE)
         };
         let shown = memo(move || match chosen.get() {
             _ if !has_machine.get() => StageView::Code,

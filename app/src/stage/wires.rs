@@ -9,8 +9,8 @@ use film::{
 };
 use leptos::prelude::*;
 
+use super::badges::{classes, colour};
 use super::layout::{StageContext, WireTo};
-use super::marks::{classes, colour};
 use super::message::{Pill, as_one};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
@@ -46,43 +46,47 @@ enum WireObstacle {
     Loss,
 }
 
-pub(super) fn of_replica(scene: StageContext, side: usize, replica: Memo<ReplicaSnapshot>) -> AnyView {
-    let fan = match scene.scenery.with_value(|scenery| scenery.store) {
+pub(super) fn of_replica(stage: StageContext, side: usize, replica: Memo<ReplicaSnapshot>) -> AnyView {
+    let node_wires = match stage.config.with_value(|config| config.store) {
         StoreKind::Nodes(count) => {
-            let wires = (1..=count).map(|number| wire(scene, side, replica, WireTarget::Node(number)));
+            let wires = (1..=count).map(|number| wire(stage, side, replica, WireTarget::Node(number)));
             Some(view! { <div class=format!("st-fan from-{side}") aria-hidden="true">{wires.collect_view()}</div> })
         }
         _ => None,
     };
-    let to_bank = (scene.cast() != WorkloadKind::Calls).then(|| wire(scene, side, replica, WireTarget::Bank));
-    (wire(scene, side, replica, WireTarget::Store), to_bank, fan).into_any()
+    let to_bank = (stage.workload() != WorkloadKind::Calls).then(|| wire(stage, side, replica, WireTarget::Bank));
+    (wire(stage, side, replica, WireTarget::Store), to_bank, node_wires).into_any()
 }
 
-fn wire(scene: StageContext, side: usize, replica: Memo<ReplicaSnapshot>, target: WireTarget) -> AnyView {
+fn wire(stage: StageContext, side: usize, replica: Memo<ReplicaSnapshot>, target: WireTarget) -> AnyView {
     let name = replica.read_untracked().name.clone();
     let wire = memo(move || {
         let replica = replica.read();
-        WireState::of(scene.scenery.read_value().of_replica(&replica.name), &scene.frame.read(), &replica, target)
+        WireState::of(stage.config.read_value().of_replica(&replica.name), &stage.frame.read(), &replica, target)
     });
-    let knob = |to| {
-        scene.slots.wire.map(|slot| view! { <span class="st-knob">{slot.run((name.clone(), to))}</span> }).into_any()
+    let menu_button = |to| {
+        stage
+            .control_slots
+            .wire
+            .map(|control_slot| view! { <span class="st-knob">{control_slot.run((name.clone(), to))}</span> })
+            .into_any()
     };
-    let (kind, fitting) = match target {
-        WireTarget::Store => ("to-store", knob(WireTo::Store)),
-        WireTarget::Bank => ("to-bank", knob(WireTo::Bank)),
+    let (kind, control) = match target {
+        WireTarget::Store => ("to-store", menu_button(WireTo::Store)),
+        WireTarget::Bank => ("to-bank", menu_button(WireTo::Bank)),
         WireTarget::Node(_) => ("to-node", ().into_any()),
     };
     let base = format!("st-wire {kind} from-{side} {}", colour(&name));
     let class = move || {
         let wire = wire.read();
-        let is_looked_at = side == 0 && target == WireTarget::Store && scene.is_looked_at(StageElement::Wire);
+        let is_highlighted = side == 0 && target == WireTarget::Store && stage.is_highlighted(StageElement::Wire);
         classes(
             &base,
             [
                 ("live", wire.is_live),
                 ("broken", wire.obstacle.is_some()),
                 ("cut", wire.obstacle == Some(WireObstacle::Cut)),
-                ("look", is_looked_at),
+                ("look", is_highlighted),
             ],
         )
     };
@@ -99,7 +103,7 @@ fn wire(scene: StageContext, side: usize, replica: Memo<ReplicaSnapshot>, target
     };
     view! {
         <div class=class>
-            {fitting}
+            {control}
             {reactive(obstacle)}
             <div class="st-traffic">
                 <div class="st-passing">{pill(|wire| wire.passing)}</div>
@@ -142,18 +146,18 @@ impl WireTarget {
 }
 
 impl WireState {
-    fn of(scenery: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot, target: WireTarget) -> WireState {
+    fn of(config: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot, target: WireTarget) -> WireState {
         let name = &replica.name;
         let (passing, stopped) = pills(frame, replica, target);
         let has_something = match target {
             WireTarget::Bank => frame.bank.has_paid(name),
             WireTarget::Store => frame.store.is_held_by(name),
             WireTarget::Node(number) => {
-                let tenant = frame.store.nodes.get(usize::from(number) - 1).and_then(|node| node.tenant.as_ref());
-                tenant.is_some_and(|tenant| tenant.replica == *name)
+                let holder = frame.store.nodes.get(usize::from(number) - 1).and_then(|node| node.holder.as_ref());
+                holder.is_some_and(|holder| holder.replica == *name)
             }
         };
-        let is_drawn = |to: Endpoint| to == Endpoint::Bank || scenery.stores.is_empty() || scenery.stores.contains(&to);
+        let is_drawn = |to: Endpoint| to == Endpoint::Bank || config.stores.is_empty() || config.stores.contains(&to);
         let is_on_wire = |fault: &&Fault| {
             link_of(fault).is_some_and(|(from, to)| from == name && target.includes(to) && is_drawn(to))
         };
@@ -161,8 +165,8 @@ impl WireState {
         let fault = frame.faults.iter().find(is_cut).or(frame.faults.iter().rfind(is_on_wire));
         let obstacle = match (fault, &stopped) {
             (Some(Fault::Cut { .. }), _) => Some(WireObstacle::Cut),
-            (Some(Fault::Hold { .. }), _) | (_, Some(Pill { fate: None, .. })) => Some(WireObstacle::Hold),
-            (_, Some(Pill { fate: Some(KeepReason::Lost), .. })) => Some(WireObstacle::Loss),
+            (Some(Fault::Hold { .. }), _) | (_, Some(Pill { keep_reason: None, .. })) => Some(WireObstacle::Hold),
+            (_, Some(Pill { keep_reason: Some(KeepReason::Lost), .. })) => Some(WireObstacle::Loss),
             _ => None,
         };
         let cut_nodes = frame.faults.iter().filter(is_cut).count();
@@ -187,14 +191,14 @@ impl WireState {
 
 /// The message that passes on a wire, and the one that has been stopped there.
 fn pills(frame: &Frame, replica: &ReplicaSnapshot, target: WireTarget) -> (Option<Pill>, Option<Pill>) {
-    let pill = |fate: Option<KeepReason>, is_stuck: bool| {
-        let kept = frame.kept.iter().map(|(fate, message)| (Some(*fate), message));
+    let pill = |keep_reason: Option<KeepReason>, is_stuck: bool| {
+        let kept = frame.kept_messages.iter().map(|(keep_reason, message)| (Some(*keep_reason), message));
         let all = frame.messages.iter().map(|message| (None, message)).chain(kept);
-        let alike = all.filter(|(of, one)| *of == fate && one.is_stuck == is_stuck).map(|(_, one)| one);
+        let alike = all.filter(|(of, one)| *of == keep_reason && one.is_stuck == is_stuck).map(|(_, one)| one);
         let own: Vec<&WireMessage> =
             alike.filter(|one| one.replica == replica.name && target.includes(one.to)).collect();
-        let seq = if fate.is_none() && !is_stuck { frame.seq } else { 0 };
-        Some(Pill { seq, message: as_one(&own)?, fate, has_grant: replica.has_grant })
+        let seq = if keep_reason.is_none() && !is_stuck { frame.seq } else { 0 };
+        Some(Pill { seq, message: as_one(&own)?, keep_reason, has_grant: replica.has_grant })
     };
     let moving = pill(None, false);
     let refused = pill(Some(KeepReason::Decisive), false);

@@ -3,7 +3,7 @@
 use film::StageElement;
 use leptos::prelude::*;
 
-use super::{TimelineControl, TimelineRow, Timelines, of_reels};
+use super::{TimelineControl, TimelineRow, Timelines, of_tracks};
 use crate::stage::player::Player;
 use crate::stage::{Stage, ViewChoice};
 use crate::ui::icons::Icon;
@@ -32,18 +32,18 @@ pub(crate) fn comparison(
 ) -> AnyView {
     let stages: Vec<_> = runs.iter().map(|run| (run.title.clone(), run.look)).collect();
     // The nodes of a quorum lock leave room for no second timeline.
-    let has_nodes = player.show.read_untracked().reels.iter().any(|reel| reel.scenery.stores.len() > 1);
+    let has_nodes = player.animation.read_untracked().tracks.iter().any(|track| track.config.stores.len() > 1);
     let is_crowded = runs.len() > BELOW_STAGE || has_nodes;
-    let row = |(reel, run): (usize, RunDescription)| {
-        let is_open = move || (opened.get() == Some(reel)).to_string();
+    let row = |(track, run): (usize, RunDescription)| {
+        let is_open = move || (opened.get() == Some(track)).to_string();
         let title = view! {
-            <button type="button" class="link" title="Show this run on the stage" data-run=reel aria-pressed=is_open on:click=move |_| opened.set(Some(reel))>
+            <button type="button" class="link" title="Show this run on the stage" data-run=track aria-pressed=is_open on:click=move |_| opened.set(Some(track))>
                 {run.title}
             </button>
         };
         let class = move || match opened.get() {
             None => run.class.get(),
-            Some(other) if other == reel => "picked",
+            Some(other) if other == track => "picked",
             Some(_) if is_crowded => "left-out",
             Some(_) => "",
         };
@@ -54,24 +54,24 @@ pub(crate) fn comparison(
         }
     };
     let rows = runs.into_iter().enumerate().map(row).collect();
-    let stage = move |reel: Option<usize>| {
-        let (title, look) = stages.get(reel?)?.clone();
-        Some(view! { <Stage player reel=reel? view title look /> })
+    let stage = move |track: Option<usize>| {
+        let (title, look) = stages.get(track?)?.clone();
+        Some(view! { <Stage player track=track? view title highlighted=look /> })
     };
-    let hint = move |reel: Option<usize>| {
-        let Some(reel) = reel else {
+    let hint = move |track: Option<usize>| {
+        let Some(track) = track else {
             return view! { <p class="tl-hint with-scripts">"Select a name to see its stage."</p> }.into_any();
         };
         let close = move |_| {
             opened.set(None);
-            client::focus(&format!(".tl-head [data-run='{reel}']"));
+            client::focus(&format!(".tl-head [data-run='{track}']"));
         };
         view! { <button type="button" class="link tl-hint with-scripts" on:click=close><Icon name="prev" small=true />"All runs"</button> }.into_any()
     };
     view! {
         <div class="tl-runs">
-            {rebuilt(move || opened.get(), move |reel| stage(reel).into_any())}
-            <Timelines timelines=of_reels(player) rows control=TimelineControl::of_reels(player, true) hint=rebuilt(move || opened.get(), hint) />
+            {rebuilt(move || opened.get(), move |track| stage(track).into_any())}
+            <Timelines timelines=of_tracks(player) rows control=TimelineControl::of_tracks(player, true) hint=rebuilt(move || opened.get(), hint) />
         </div>
     }
     .into_any()

@@ -45,27 +45,27 @@ pub(crate) struct TimelineControl {
 impl TimelineControl {
     /// For the timelines of a player's reels. They grow with the film. Unless they `keep_secret` what follows, they are
     /// whole while it is paused, so that any moment can be clicked.
-    pub(crate) fn of_reels(player: Player, keep_secret: bool) -> TimelineControl {
-        let position = move |reel| {
-            let position = player.show.read().position(reel, player.at.get())?;
-            Some(TimelinePosition { hides_rest: keep_secret || player.pace.get() != PlayMode::Paused, ..position })
+    pub(crate) fn of_tracks(player: Player, keep_secret: bool) -> TimelineControl {
+        let position = move |track| {
+            let position = player.animation.read().position(track, player.at.get())?;
+            Some(TimelinePosition { hides_rest: keep_secret || player.play_mode.get() != PlayMode::Paused, ..position })
         };
         TimelineControl {
             player,
             position: Callback::new(position),
-            go_to: Callback::new(move |(reel, _, frame)| {
-                let cut = player.show.read_untracked().cut_of(reel, frame);
-                player.seek(cut);
+            go_to: Callback::new(move |(track, _, frame)| {
+                let step = player.animation.read_untracked().step_of(track, frame);
+                player.seek(step);
             }),
-            step: Callback::new(move |cuts| player.step(cuts)),
+            step: Callback::new(move |steps| player.step(steps)),
             has_clock: true,
         }
     }
 }
 
 /// The timelines of a player's reels.
-pub(crate) fn of_reels(player: Player) -> Memo<Vec<Timeline>> {
-    memo(move || player.show.read().reels.iter().map(|reel| reel.timeline.clone()).collect())
+pub(crate) fn of_tracks(player: Player) -> Memo<Vec<Timeline>> {
+    memo(move || player.animation.read().tracks.iter().map(|track| track.timeline.clone()).collect())
 }
 
 /// The timeline of a stage that shows a single run.
@@ -167,12 +167,15 @@ impl TimelineView {
     /// The place and the reading of the stage's clock. Of several runs, it follows the one that has come furthest.
     fn clock(self, stack: &TimelineStack) -> Option<(f32, String)> {
         let TimelineControl { player, position, .. } = self.control.filter(|control| control.has_clock)?;
-        let (show, at) = (player.show.read(), player.at.get());
-        let reel = show.latest_reel(at)?;
-        let time_ms = show.reels[reel].frames.get(show.cuts[at].frames[reel])?.time_ms;
-        let time =
-            if show.reels[reel].scenery.cast == WorkloadKind::Calls { seconds(time_ms) } else { time_of_day(time_ms) };
-        Some((stack.now(reel, position.run(reel)?)?, format!("now {time}")))
+        let (animation, at) = (player.animation.read(), player.at.get());
+        let track = animation.latest_track(at)?;
+        let time_ms = animation.tracks[track].frames.get(animation.steps[at].frames[track])?.time_ms;
+        let time = if animation.tracks[track].config.workload == WorkloadKind::Calls {
+            seconds(time_ms)
+        } else {
+            time_of_day(time_ms)
+        };
+        Some((stack.now(track, position.run(track)?)?, format!("now {time}")))
     }
 
     /// With a film, the axis is the slider that stands for the whole picture.

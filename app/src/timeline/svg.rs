@@ -82,14 +82,14 @@ fn number(value: f32) -> String {
     format!("{}{}.{}", if tenths < 0 { "-" } else { "" }, tenths.abs() / 10, tenths.abs() % 10)
 }
 
-fn class(kind: &str, sign: MarkKind, replica: Option<&String>) -> String {
+fn class(base: &str, kind: MarkKind, replica: Option<&String>) -> String {
     let colour = replica.map(|name| format!(" c-{}", hue(name))).unwrap_or_default();
-    format!("{kind} is-{}{colour}", <&str>::from(sign))
+    format!("{base} is-{}{colour}", <&str>::from(kind))
 }
 
 /// The icon that stands for a point.
-fn icon(sign: MarkKind) -> Option<&'static str> {
-    Some(match sign {
+fn icon(kind: MarkKind) -> Option<&'static str> {
+    Some(match kind {
         MarkKind::Paid => "check",
         MarkKind::PaidAgain => "oct",
         MarkKind::Refused => "x",
@@ -187,10 +187,10 @@ impl Svg {
     }
 
     fn shape(&mut self, shape: &Shape) {
-        let Shape { sign, x, y, height, replica, is_ahead, is_open, is_earlier } = shape.clone();
-        let class = class(if is_ahead { "tl-shape tl-ahead" } else { "tl-shape" }, sign, replica.as_ref());
+        let Shape { kind, x, y, height, replica, is_ahead, is_open, is_earlier } = shape.clone();
+        let class = class(if is_ahead { "tl-shape tl-ahead" } else { "tl-shape" }, kind, replica.as_ref());
         let middle = y + height / 2.0;
-        match sign {
+        match kind {
             MarkKind::Fault | MarkKind::Down => {
                 self.line(&class, (x.start, middle), (x.end.max(x.start + 4.0), middle))
             }
@@ -205,15 +205,15 @@ impl Svg {
                 self.html.open("path").attr("d", &format!("M-5 0{zigzag}M-1 0{zigzag}")).close().close();
             }
             MarkKind::Pause => _ = self.rect(&class, x.clone(), y + 2.0, height - 4.0),
-            _ if sign.is_bar() => _ = self.rect(&class, x.clone(), y, height),
+            _ if kind.is_bar() => _ = self.rect(&class, x.clone(), y, height),
             _ => {
-                self.at(&class, if sign == MarkKind::Renewal { (x.start - 7.0).max(0.0) } else { x.start }, middle);
-                match icon(sign) {
+                self.at(&class, if kind == MarkKind::Renewal { (x.start - 7.0).max(0.0) } else { x.start }, middle);
+                match icon(kind) {
                     Some(name) => {
                         self.plate("", 0.0, 14.0, 16.0);
                         self.icon(name, 1.0);
                     }
-                    None if sign == MarkKind::Blow => {
+                    None if kind == MarkKind::InstantFault => {
                         _ = self.html.open("path").attr("d", "M9-8 2 1h4l-1 7 7-9H8z").close()
                     }
                     None => _ = self.html.open("circle").attr("cx", "7").attr("r", "4.5").close(),
@@ -221,7 +221,7 @@ impl Svg {
                 self.html.close();
             }
         }
-        if let Some(name) = icon(sign).filter(|_| sign.is_bar() && x.end - x.start >= 18.0) {
+        if let Some(name) = icon(kind).filter(|_| kind.is_bar() && x.end - x.start >= 18.0) {
             self.at(&class, x.start, middle);
             self.icon(name, 4.0);
             self.html.close();
@@ -238,18 +238,18 @@ impl Svg {
 
     fn label(&mut self, label: &TimelineLabel) {
         let is_in_lane = label.place == LabelPlacement::InLane;
-        let kind = if is_in_lane { "tl-label tl-within" } else { "tl-label tl-beside" };
+        let base = if is_in_lane { "tl-label tl-within" } else { "tl-label tl-beside" };
         let (anchor, x) = match label.edge() {
             Some((TextAnchor::Left, x)) => (" tl-start", x),
             Some((TextAnchor::Right, x)) => (" tl-end", x),
             None => ("", label.offset + label.width / 2.0),
         };
-        self.at(&(class(kind, label.sign, label.replica.as_ref()) + anchor), label.x, label.y);
+        self.at(&(class(base, label.kind, label.replica.as_ref()) + anchor), label.x, label.y);
         self.plate(
             "",
             label.offset,
             label.width,
-            if is_in_lane && !label.sign.is_bar() { LANE_HEIGHT - 2.0 } else { 14.0 },
+            if is_in_lane && !label.kind.is_bar() { LANE_HEIGHT - 2.0 } else { 14.0 },
         );
         self.text(x, 0.0, &label.text).close();
     }

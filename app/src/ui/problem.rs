@@ -20,7 +20,7 @@ pub struct PageProblem {
 pub(crate) fn page(problem: PageProblem) -> AnyView {
     view! {
         <main id="main" class="plain">
-            <p class="muted">{words::whose(problem.whose)}</p>
+            <p class="muted">{words::blame_heading(problem.whose)}</p>
             <h1>{problem.title}</h1>
             <p class="ink2">{problem.detail}</p>
             <p class="row">

@@ -15,7 +15,7 @@ pub fn fine_ms(us: u64) -> String {
 }
 
 /// A time in the shortest readable form: `519 ms`, `1.63 s`, `12.4 s`, `3 min 5 s`.
-pub fn short(us: u64) -> String {
+pub fn short_duration(us: u64) -> String {
     let s = us / 1_000_000;
     match us {
         0..1_000_000 => format!("{} ms", us / 1000),
@@ -35,10 +35,10 @@ pub fn times(count: usize) -> String {
 }
 
 /// A time in whole seconds, or in milliseconds below one second: `519 ms`, `8 s`, `3 min 5 s`.
-pub fn about(us: u64) -> String {
+pub fn rough_duration(us: u64) -> String {
     match us {
         1_000_000..60_000_000 => format!("{} s", us / 1_000_000),
-        _ => short(us),
+        _ => short_duration(us),
     }
 }
 
@@ -171,7 +171,7 @@ pub fn ended(why: EndReason) -> &'static str {
 }
 
 /// A shift of a clock, always with a sign: `+ 5 s`.
-pub fn signed(ms: i64) -> String {
+pub fn signed_duration(ms: i64) -> String {
     let sign = match ms {
         0 => "±",
         1.. => "+",
@@ -181,7 +181,7 @@ pub fn signed(ms: i64) -> String {
 }
 
 /// The heading of an error message, which says who caused the error.
-pub fn whose(whose: Blame) -> &'static str {
+pub fn blame_heading(whose: Blame) -> &'static str {
     match whose {
         Blame::Yours => "This is not possible",
         Blame::Lab => "Internal error, not your fault",
@@ -197,7 +197,8 @@ mod tests {
 
     #[test]
     fn times_have_readable_units() {
-        let short_forms: Vec<String> = [519_000, 1_628_000, 12_448_000, 185_000_000].into_iter().map(short).collect();
+        let short_forms: Vec<String> =
+            [519_000, 1_628_000, 12_448_000, 185_000_000].into_iter().map(short_duration).collect();
         assert_eq!(short_forms, ["519 ms", "1.62 s", "12.4 s", "3 min 5 s"]);
         assert_eq!(ms(1_628_400), "1,628 ms");
         assert_eq!(fine_ms(1_663_049), "1,663.0 ms");

@@ -11,7 +11,7 @@ use domain::ids::{AttemptId, Slot};
 use domain::setup::Setup;
 use domain::strategy::own;
 
-use crate::focus::{era, first_events, job_of, slot_of};
+use crate::focus::{first_events, job_of, range_between_resets, slot_of};
 use crate::order::MAX_LAG_US;
 use crate::{Focus, WorkloadKind};
 
@@ -25,7 +25,7 @@ pub(crate) struct LogExcerpt<'a> {
     pub lead_in: Vec<&'a Event>,
     pub events: Vec<&'a Event>,
     /// Whether the film opens after an earlier tick.
-    pub is_sequel: bool,
+    pub follows_earlier_tick: bool,
 }
 
 /// Tells the events of a film from those of other jobs and ticks.
@@ -45,35 +45,35 @@ impl<'a> LogExcerpt<'a> {
     /// The excerpt of a run that has not begun.
     pub fn before(setup: &Setup, job: &'a str) -> LogExcerpt<'a> {
         let (first_setup, setup) = (setup.clone(), setup.clone());
-        LogExcerpt { job, first_setup, setup, lead_in: Vec::new(), events: Vec::new(), is_sequel: false }
+        LogExcerpt { job, first_setup, setup, lead_in: Vec::new(), events: Vec::new(), follows_earlier_tick: false }
     }
 
     /// Picks the events of successive ticks of a job. Without any, picks those of all its ticks since the last reset.
     pub fn of_ticks(log: &[&'a Event], job: &'a str, wanted: &'a [Slot]) -> Option<LogExcerpt<'a>> {
         let position = |slot: &Slot| log.iter().position(|event| slot_of(&event.kind) == Some(slot));
         let (first, last) = (wanted.first().and_then(position), wanted.last().and_then(position));
-        let era = era(log, first.unwrap_or(log.len()));
-        let ticks = first_events(log, era.clone(), |slot| slot.schedule == job);
+        let range = range_between_resets(log, first.unwrap_or(log.len()));
+        let ticks = first_events(log, range.clone(), |slot| slot.schedule == job);
         let setup_at = |wanted: Option<usize>, tick: Option<&(usize, &Slot)>| {
             setup_after(&log[..wanted.or(tick.map(|(index, _)| *index)).unwrap_or(log.len())])
         };
         let setup = setup_at(last, ticks.last())?;
-        let mut subject = EventFilter::new(log, era.clone(), job, wanted, &setup);
-        let window = first.zip(last).map_or(era.clone(), |ends| subject.window(log, era.clone(), ends, &ticks));
-        let earlier = &log[era.start..window.start];
-        subject.attempts.extend(unfinished(earlier, job).into_iter().map(|id| (id.n, id)));
-        let lasting = log[..era.start].iter().copied().filter(|event| outlasts_a_reset(&event.kind));
+        let mut filter = EventFilter::new(log, range.clone(), job, wanted, &setup);
+        let window = first.zip(last).map_or(range.clone(), |ends| filter.window(log, range.clone(), ends, &ticks));
+        let earlier = &log[range.start..window.start];
+        filter.attempts.extend(unfinished(earlier, job).into_iter().map(|id| (id.n, id)));
+        let outlasting_reset = log[..range.start].iter().copied().filter(|event| outlasts_a_reset(&event.kind));
         Some(LogExcerpt {
-            lead_in: lasting.chain(subject.traces(earlier)).collect(),
-            events: log[window].iter().copied().filter(|event| subject.has(event)).collect(),
-            is_sequel: !earlier.is_empty(),
+            lead_in: outlasting_reset.chain(filter.still_visible(earlier)).collect(),
+            events: log[window].iter().copied().filter(|event| filter.has(event)).collect(),
+            follows_earlier_tick: !earlier.is_empty(),
             job,
             first_setup: setup_at(first, ticks.first())?,
             setup,
         })
     }
 
-    pub fn cast(&self) -> WorkloadKind {
+    pub fn workload(&self) -> WorkloadKind {
         let is_call = |event: &&Event| matches!(event.kind, Kind::StepBegan { action: Action::Call(_), .. });
         let has_ticks = self.events.iter().any(|event| slot_of(&event.kind).is_some());
         match self.setup.application {
@@ -85,8 +85,8 @@ impl<'a> LogExcerpt<'a> {
 }
 
 impl<'a> EventFilter<'a> {
-    fn new(log: &[&'a Event], era: Range<usize>, job: &'a str, ticks: &'a [Slot], setup: &Setup) -> EventFilter<'a> {
-        let own = log[era].iter().filter(|event| slot_of(&event.kind).is_some_and(|slot| is_among(job, ticks, slot)));
+    fn new(log: &[&'a Event], range: Range<usize>, job: &'a str, ticks: &'a [Slot], setup: &Setup) -> EventFilter<'a> {
+        let own = log[range].iter().filter(|event| slot_of(&event.kind).is_some_and(|slot| is_among(job, ticks, slot)));
         let goes_on = |event: &&&Event| {
             matches!(
                 event.kind,
@@ -108,20 +108,23 @@ impl<'a> EventFilter<'a> {
     fn window(
         &self,
         log: &[&Event],
-        era: Range<usize>,
+        range: Range<usize>,
         (first, last): (usize, usize),
         ticks: &[(usize, &Slot)],
     ) -> Range<usize> {
-        let start =
-            if ticks.iter().any(|(index, _)| *index < first) { run_up(log, first).max(era.start) } else { era.start };
+        let start = if ticks.iter().any(|(index, _)| *index < first) {
+            start_of_tick(log, first).max(range.start)
+        } else {
+            range.start
+        };
         let next = ticks.iter().map(|(index, _)| *index).find(|index| *index > last);
-        let next = next.map_or(era.end, |next| run_up(log, next).max(last + 1));
+        let next = next.map_or(range.end, |next| start_of_tick(log, next).max(last + 1));
         let is_own = |event: &&Event| match &event.kind {
             // A link can name the previous attempt on its connection, so it counts only for what it has held back.
             Kind::LinkPassed { kept_us: ..MAX_LAG_US, .. } => false,
             kind => attempt_of(kind).is_some_and(|attempt| self.follows(attempt)),
         };
-        start..log[next..era.end].iter().rposition(is_own).map_or(next, |offset| next + offset + 1)
+        start..log[next..range.end].iter().rposition(is_own).map_or(next, |offset| next + offset + 1)
     }
 
     fn follows(&self, attempt: &AttemptId) -> bool {
@@ -148,7 +151,7 @@ impl<'a> EventFilter<'a> {
     }
 
     /// Those of the `earlier` events that still show: faults, unfinished attempts, and the latest of each reading.
-    fn traces(&self, earlier: &[&'a Event]) -> Vec<&'a Event> {
+    fn still_visible(&self, earlier: &[&'a Event]) -> Vec<&'a Event> {
         let mut seen = Vec::new();
         let shows = |event: &&'a Event| match &event.kind {
             kind if attempt_of(kind).is_some_and(|attempt| self.follows(attempt)) => true,
@@ -164,9 +167,9 @@ impl<'a> EventFilter<'a> {
             | Kind::StepBegan { action: Action::Elapse { .. }, .. } => true,
             kind => outlasts_a_reset(kind),
         };
-        let mut traces: Vec<&Event> = earlier.iter().rev().copied().filter(shows).collect();
-        traces.reverse();
-        traces
+        let mut visible: Vec<&Event> = earlier.iter().rev().copied().filter(shows).collect();
+        visible.reverse();
+        visible
     }
 }
 
@@ -175,14 +178,14 @@ pub(crate) fn attempts_around<'a>(log: &[&'a Event], ticks: &[Slot]) -> Vec<&'a 
     let is_own = |event: &Event| slot_of(&event.kind).is_some_and(|slot| ticks.contains(slot));
     let Some(first) = log.iter().copied().position(is_own) else { return Vec::new() };
     let own = log[first..].iter().copied().filter(|event| is_own(event)).filter_map(|event| event.kind.attempt());
-    own.chain(unfinished(&log[..run_up(log, first)], &ticks[0].schedule)).collect()
+    own.chain(unfinished(&log[..start_of_tick(log, first)], &ticks[0].schedule)).collect()
 }
 
 /// Where the story begins of the tick whose first event has the index `first`. A fault may strike ahead of its tick.
-fn run_up(log: &[&Event], first: usize) -> usize {
+fn start_of_tick(log: &[&Event], first: usize) -> usize {
     let fire_ms = slot_of(&log[first].kind).map(|slot| slot.fire_ms);
-    let aims_at_it = |event: &&Event| matches!(event.kind, Kind::Application { note: Note::Strike { tick_ms, .. } } if Some(tick_ms) == fire_ms);
-    log[..first].iter().position(aims_at_it).unwrap_or(first)
+    let targets_tick = |event: &&Event| matches!(event.kind, Kind::Application { note: Note::Strike { tick_ms, .. } } if Some(tick_ms) == fire_ms);
+    log[..first].iter().position(targets_tick).unwrap_or(first)
 }
 
 pub(crate) fn covers(focus: &Focus, slot: &Slot) -> bool {

@@ -12,7 +12,7 @@ use domain::machine::TaskState;
 use crate::{Frame, FrameChange, MessageVerb, ReplicaSnapshot, StageConfig, WireMessage, caption};
 
 /// This many replicas are a fleet.
-pub const FLEET: usize = 4;
+pub const MIN_FLEET_SIZE: usize = 4;
 
 /// How a step moves the replicas. A move by hand shares no frame with the move before, however soon it follows.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(crate) enum StepScope {
     /// One move of one replica.
     Single,
     /// One move each of several replicas.
-    Round,
+    Several,
     Other,
 }
 
@@ -31,44 +31,51 @@ enum FleetPhase {
     Working,
     Paying,
     Leaving,
-    Round,
+    StepAll,
 }
 
 /// The frames with an index in `breaks` are not joined with earlier ones.
-pub(crate) fn gather(scenery: &StageConfig, frames: Vec<Frame>, breaks: &BTreeMap<usize, StepScope>) -> Vec<Frame> {
+pub(crate) fn merge_frames(
+    config: &StageConfig,
+    frames: Vec<Frame>,
+    breaks: &BTreeMap<usize, StepScope>,
+) -> Vec<Frame> {
     let ends = ends_of_groups(&frames, breaks);
-    let mut gathered: Vec<Frame> = Vec::new();
+    let mut merged: Vec<Frame> = Vec::new();
     let mut group = Vec::new();
     for (index, frame) in frames.into_iter().enumerate() {
         group.push(frame);
         if ends.contains(&index) {
-            if let Some(frame) = gathered.last().and_then(|before| joined(scenery, before, &group)) {
+            if let Some(frame) = merged.last().and_then(|before| merge_group(config, before, &group)) {
                 group = vec![frame];
             }
-            gathered.append(&mut group);
+            merged.append(&mut group);
         }
     }
-    gathered
+    merged
 }
 
 fn ends_of_groups(frames: &[Frame], breaks: &BTreeMap<usize, StepScope>) -> BTreeSet<usize> {
     let mut ends = BTreeSet::from([0]);
-    let mut stretch = FrameSegment::default();
+    let mut segment = FrameSegment::default();
     for (index, (before, frame)) in (1..).zip(frames.iter().zip(frames.iter().skip(1))) {
-        let is_next_holder = stretch.last_of.contains_key(&FleetPhase::Paying) && has_new_grant(before, frame);
+        let is_next_holder = segment.last_of.contains_key(&FleetPhase::Paying) && has_new_grant(before, frame);
         if breaks.contains_key(&index) || before.ticks.len() != frame.ticks.len() || is_next_holder {
-            ends.extend(stretch.end());
+            ends.extend(segment.end());
         }
         let running = [before, frame].map(Frame::running);
-        let is_round = breaks.range(..=index).next_back().is_some_and(|(_, stride)| *stride == StepScope::Round);
-        match phase_of(frame, stretch.phase) {
-            Some(_) if is_round => stretch.add(index, FleetPhase::Round, running),
-            None if is_round && frame.change == FrameChange::GivesUp => stretch.add(index, FleetPhase::Round, running),
-            Some(phase) => stretch.add(index, phase, running),
-            None => ends.extend(stretch.end().chain([index])),
+        let is_step_all =
+            breaks.range(..=index).next_back().is_some_and(|(_, step_scope)| *step_scope == StepScope::Several);
+        match phase_of(frame, segment.phase) {
+            Some(_) if is_step_all => segment.add(index, FleetPhase::StepAll, running),
+            None if is_step_all && frame.change == FrameChange::GivesUp => {
+                segment.add(index, FleetPhase::StepAll, running)
+            }
+            Some(phase) => segment.add(index, phase, running),
+            None => ends.extend(segment.end().chain([index])),
         }
     }
-    ends.extend(stretch.end());
+    ends.extend(segment.end());
     ends
 }
 
@@ -85,7 +92,7 @@ struct FrameSegment {
 impl FrameSegment {
     /// Takes the number of running jobs before the frame, and in it.
     fn add(&mut self, index: usize, phase: FleetPhase, [before, running]: [usize; 2]) {
-        let is_still_at_peak = phase == FleetPhase::Round && self.peak.is_some() && running == self.most_running;
+        let is_still_at_peak = phase == FleetPhase::StepAll && self.peak.is_some() && running == self.most_running;
         if running > self.most_running.max(before).max(1) || is_still_at_peak {
             self.most_running = running;
             self.peak = Some(index);
@@ -109,44 +116,44 @@ fn has_new_grant(before: &Frame, frame: &Frame) -> bool {
 fn phase_of(frame: &Frame, previous: Option<FleetPhase>) -> Option<FleetPhase> {
     let replica = frame.who.first().and_then(|name| frame.replica(name));
     let was_inside = |replica: &ReplicaSnapshot| replica.has_grant || replica.path.contains(&TaskState::Running);
-    let on_the_way_out = if replica.is_some_and(was_inside) { FleetPhase::Leaving } else { FleetPhase::Asking };
+    let closing_phase = if replica.is_some_and(was_inside) { FleetPhase::Leaving } else { FleetPhase::Asking };
     Some(match frame.change {
         FrameChange::Due if previous.is_none() && !replica?.is_retry => FleetPhase::Waking,
-        FrameChange::Due | FrameChange::Together => FleetPhase::Asking,
+        FrameChange::Due | FrameChange::FleetMove => FleetPhase::Asking,
         FrameChange::Sent(verb) | FrameChange::Replied(verb, _) | FrameChange::TimedOut(verb) => match verb {
-            MessageVerb::Upkeep(_) if verb.anchor().is_none() => return None,
-            MessageVerb::Look | MessageVerb::Acquire | MessageVerb::Rescue | MessageVerb::Upkeep(_) => {
+            MessageVerb::Auxiliary(_) if verb.anchor().is_none() => return None,
+            MessageVerb::Look | MessageVerb::Acquire | MessageVerb::Rescue | MessageVerb::Auxiliary(_) => {
                 FleetPhase::Asking
             }
             MessageVerb::MarkSending => FleetPhase::Working,
             MessageVerb::Pay => FleetPhase::Paying,
-            MessageVerb::Complete | MessageVerb::Release => on_the_way_out,
+            MessageVerb::Complete | MessageVerb::Release => closing_phase,
         },
         FrameChange::Starts | FrameChange::Checked => FleetPhase::Working,
-        FrameChange::MarksDone | FrameChange::Ends => on_the_way_out,
+        FrameChange::MarksDone | FrameChange::Ends => closing_phase,
         FrameChange::StoreChanged => previous?,
         _ => return None,
     })
 }
 
 /// One frame for the whole group. `None` if its frames tell it better, as they do for a single replica.
-fn joined(scenery: &StageConfig, before: &Frame, group: &[Frame]) -> Option<Frame> {
+fn merge_group(config: &StageConfig, before: &Frame, group: &[Frame]) -> Option<Frame> {
     let last = group.last()?;
     let movers: BTreeSet<&String> = group.iter().flat_map(|frame| &frame.who).collect();
-    if (movers.len() < 2 || group.len() < 2) && group.iter().all(|frame| frame.change != FrameChange::Together) {
+    if (movers.len() < 2 || group.len() < 2) && group.iter().all(|frame| frame.change != FrameChange::FleetMove) {
         return None;
     }
-    let travelling = group.iter().flat_map(|frame| &frame.messages).filter(|message| !message.is_stuck);
+    let in_transit = group.iter().flat_map(|frame| &frame.messages).filter(|message| !message.is_stuck);
     let latest: BTreeMap<_, &WireMessage> =
-        travelling.map(|message| ((&message.replica, message.to), message)).collect();
+        in_transit.map(|message| ((&message.replica, message.to), message)).collect();
     let stuck = last.messages.iter().filter(|message| message.is_stuck);
     let mut frame = Frame {
         seq: group.first()?.seq,
-        change: FrameChange::Together,
+        change: FrameChange::FleetMove,
         who: movers.into_iter().cloned().collect(),
         messages: latest.into_values().chain(stuck).cloned().collect(),
         ..last.clone()
     };
-    frame.caption = caption::fleet::of(scenery, before, group, &frame);
+    frame.caption = caption::fleet::of(config, before, group, &frame);
     Some(frame)
 }

@@ -14,7 +14,7 @@ use crate::LogIndex;
 use crate::excerpt::attempt_of;
 
 /// A script with more ticks than this opens at one of them.
-const TICKS_OF_A_STORY: usize = 4;
+const MAX_TICKS_SHOWN_TOGETHER: usize = 4;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Focus {
@@ -28,19 +28,19 @@ impl Focus {
     /// Where a stored run opens: at its first worst tick, or at that tick's job if the run is a short script.
     pub fn opening(log: &[Event], results: &[TickResult]) -> Focus {
         let log: Vec<&Event> = in_force(log).iter().collect();
-        let era = era(&log, log.len());
-        let ticks = first_events(&log, era.clone(), |_| true);
+        let range = range_between_resets(&log, log.len());
+        let ticks = first_events(&log, range.clone(), |_| true);
         let slots: HashSet<&Slot> = ticks.iter().map(|(_, slot)| *slot).collect();
         let current = results.iter().rev().filter(|result| slots.contains(&result.slot));
         let Some(worst) = current.max_by_key(|result| (result.outcome, result.notes.len())) else {
             return Focus::first_job(&log);
         };
-        let breaks_the_story = |event: &&Event| match &event.kind {
+        let needs_single_tick = |event: &&Event| match &event.kind {
             Kind::SlotDue { by_timer, .. } => *by_timer && ticks.len() > 1,
             Kind::Set { change, .. } => change.strategy.is_some(),
             _ => false,
         };
-        match ticks.len() > TICKS_OF_A_STORY || log[era].iter().any(breaks_the_story) {
+        match ticks.len() > MAX_TICKS_SHOWN_TOGETHER || log[range].iter().any(needs_single_tick) {
             true => Focus::Tick(worst.slot.clone()),
             false => Focus::Job(worst.slot.schedule.clone()),
         }
@@ -65,10 +65,10 @@ impl Focus {
             return Focus::Job(job.to_owned());
         }
         let latest = || {
-            let outline = index.outline(log);
-            let era = era(&outline, outline.partition_point(|event| event.seq < seq));
-            let ticks = first_events(&outline, era, |slot| slot.schedule == job);
-            ticks.iter().rfind(|(first, _)| outline[*first].seq <= seq).or(ticks.first()).map(|(_, slot)| *slot)
+            let main_events = index.without_details(log);
+            let range = range_between_resets(&main_events, main_events.partition_point(|event| event.seq < seq));
+            let ticks = first_events(&main_events, range, |slot| slot.schedule == job);
+            ticks.iter().rfind(|(first, _)| main_events[*first].seq <= seq).or(ticks.first()).map(|(_, slot)| *slot)
         };
         let own = tick_of_last(&log[..=at]).filter(|slot| slot.schedule == job);
         own.or_else(latest).map_or_else(|| Focus::Job(job.to_owned()), |slot| Focus::Tick(slot.clone()))
@@ -122,7 +122,7 @@ fn is_reset(event: &Event) -> bool {
 }
 
 /// The indices of the events between the two resets around `index`. What a reset itself does is left out.
-pub(crate) fn era(log: &[&Event], index: usize) -> Range<usize> {
+pub(crate) fn range_between_resets(log: &[&Event], index: usize) -> Range<usize> {
     let end = log[index..].iter().copied().position(is_reset).map_or(log.len(), |offset| index + offset);
     let start = log[..index].iter().copied().rposition(is_reset).map_or(0, |reset| {
         let ended = log[reset..end].iter().position(|event| matches!(event.kind, Kind::StepEnded { .. }));

@@ -27,8 +27,8 @@ pub struct Frame {
     pub store: StoreSnapshot,
     pub messages: Vec<WireMessage>,
     /// The messages that stay on their wires until the next attempt.
-    #[serde(default)]
-    pub kept: Vec<(KeepReason, WireMessage)>,
+    #[serde(rename = "kept", default)]
+    pub kept_messages: Vec<(KeepReason, WireMessage)>,
     pub bank: BankSnapshot,
     pub audit: Vec<AuditRow>,
     /// The planned times of the ticks that have fired, in order. Everything else names a tick by its index here.
@@ -45,7 +45,8 @@ pub struct Frame {
     #[serde(default)]
     pub past_faults: Vec<Fault>,
     /// The faults that begin or end with this frame.
-    pub news: Vec<Fault>,
+    #[serde(rename = "news")]
+    pub changed_faults: Vec<Fault>,
 }
 
 /// What is new in a frame.
@@ -65,7 +66,8 @@ pub enum FrameChange {
     ArrivesLate,
     Starts,
     /// The replica has done its work, and waits before its last check.
-    HasWorked,
+    #[serde(rename = "HasWorked")]
+    WorkDone,
     Checked,
     /// The replica leaves the job before the bank has answered a payment.
     GivesUp,
@@ -73,13 +75,15 @@ pub enum FrameChange {
     FindsDone,
     Ends,
     /// Replicas of a fleet move at once.
-    Together,
+    #[serde(rename = "Together")]
+    FleetMove,
     /// A tick fires while the replica's previous attempt goes on.
     StillBusy,
     /// The replica's timer fires too late to run the tick.
     Misses,
     /// An application's tick ends without a payment.
-    GoesBy,
+    #[serde(rename = "GoesBy")]
+    TickUnpaid,
     Paused,
     Resumed,
     Crashed,
@@ -97,13 +101,14 @@ pub enum FrameChange {
     StoreChanged,
     StoreDown(Endpoint),
     StoreBack(Endpoint),
-    /// Any other fault. [`Frame::news`] says which.
+    /// Any other fault. [`Frame::changed_faults`] says which.
     FaultBegins,
     FaultEnds,
     /// A link is healed, and throws away what it held back.
     Dropped,
     /// The script sends a command of its own to a store.
-    Outsider(Endpoint),
+    #[serde(rename = "Outsider")]
+    ExternalCommand(Endpoint),
     ScriptsLost(Endpoint),
     SetupChanged,
     /// A script calls a user's lock.
@@ -114,7 +119,8 @@ pub enum FrameChange {
     TrafficStuck,
     ReportsLoss,
     AdapterFailed,
-    Struck(crate::AppFault),
+    #[serde(rename = "Struck")]
+    AppFault(crate::AppFault),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -132,7 +138,8 @@ pub struct ReplicaSnapshot {
     /// The next line to run. It stays on a call until that has returned.
     pub marker: Option<Anchor>,
     /// The line from which the wire to the store starts: the one that sent the latest command.
-    pub port: Option<Anchor>,
+    #[serde(rename = "port")]
+    pub sending_line: Option<Anchor>,
     /// The results beside the lines.
     pub notes: Vec<(Anchor, String)>,
     pub health: Health,
@@ -170,7 +177,7 @@ pub struct ReplicaSnapshot {
     /// A deployment has asked the replica to finish up.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_draining: bool,
-    #[serde(default, skip_serializing_if = "Journal::is_empty")]
+    #[serde(default, skip_serializing_if = "ProgramJournal::is_empty")]
     pub journal: ProgramJournal,
     /// The latest call of a script that the learner has written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -182,8 +189,10 @@ pub struct ReplicaSnapshot {
 pub enum LockWait {
     #[default]
     None,
-    GoesOn,
-    Over,
+    #[serde(rename = "GoesOn")]
+    Waiting,
+    #[serde(rename = "Over")]
+    Ended,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -212,7 +221,8 @@ pub struct StoreSnapshot {
     /// The states that the lock has gone through after the initial `Free`.
     pub path: Vec<LockState>,
     /// The latest holder. It stays after its lease has expired, and goes when the lock is released.
-    pub tenant: Option<LockHolder>,
+    #[serde(rename = "tenant")]
+    pub last_holder: Option<LockHolder>,
     /// The last lease that ran out, as its owner and its end.
     pub expired: Option<(String, i64)>,
     #[serde(default)]
@@ -275,9 +285,11 @@ pub enum ClaimState {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeSnapshot {
-    pub tenant: Option<LockHolder>,
+    #[serde(rename = "tenant")]
+    pub holder: Option<LockHolder>,
     /// The replica whose key the node lost when it crashed.
-    pub forgot: Option<String>,
+    #[serde(rename = "forgot")]
+    pub lost_key_of: Option<String>,
     /// The node counts towards two grants at once.
     pub has_voted_twice: bool,
 }
@@ -339,8 +351,8 @@ impl Frame {
     /// refused command before it says more.
     pub fn commands(&self) -> impl DoubleEndedIterator<Item = &WireMessage> {
         let has_left =
-            |message: &&WireMessage| !message.is_stuck && message.reply.as_deref() != Some(crate::pills::NOT_SENT);
-        let is_rollback = |message: &WireMessage| message.verb == Some(MessageVerb::Upkeep(CommandName::Rollback));
+            |message: &&WireMessage| !message.is_stuck && message.reply.as_deref() != Some(crate::short_text::NOT_SENT);
+        let is_rollback = |message: &WireMessage| message.verb == Some(MessageVerb::Auxiliary(CommandName::Rollback));
         self.messages
             .iter()
             .filter(has_left)
@@ -443,7 +455,7 @@ impl StoreSnapshot {
 
     /// The tenant, for as long as it holds the lock.
     pub fn holder(&self) -> Option<&LockHolder> {
-        self.tenant.as_ref().filter(|_| self.state() == LockState::Held)
+        self.last_holder.as_ref().filter(|_| self.state() == LockState::Held)
     }
 
     pub fn is_held_by(&self, replica: &str) -> bool {
@@ -452,7 +464,7 @@ impl StoreSnapshot {
 
     /// The number of nodes that have the replica's key.
     pub fn votes(&self, replica: &str) -> usize {
-        self.nodes.iter().filter(|node| node.tenant.as_ref().is_some_and(|tenant| tenant.replica == replica)).count()
+        self.nodes.iter().filter(|node| node.holder.as_ref().is_some_and(|holder| holder.replica == replica)).count()
     }
 }
 

@@ -48,7 +48,7 @@ impl LogIndex {
         slot.fire_ms.saturating_add_unsigned(fired.map_or(0, |(_, skipped_ms)| *skipped_ms))
     }
 
-    pub(crate) fn outline<'a>(&self, log: &'a [Event]) -> Vec<&'a Event> {
+    pub(crate) fn without_details<'a>(&self, log: &'a [Event]) -> Vec<&'a Event> {
         self.with_details(log, &[])
     }
 
@@ -57,7 +57,7 @@ impl LogIndex {
         if ticks.is_empty() {
             return log.iter().skip(self.undone).collect();
         }
-        let mut numbers: Vec<u32> = attempts_around(&self.outline(log), ticks).iter().map(|id| id.n).collect();
+        let mut numbers: Vec<u32> = attempts_around(&self.without_details(log), ticks).iter().map(|id| id.n).collect();
         numbers.sort_unstable();
         numbers.dedup();
         self.with_details(log, &numbers)
@@ -73,6 +73,6 @@ impl LogIndex {
 
 fn detail_of(event: &Event) -> Option<u32> {
     let kind = &event.kind;
-    let is_in_outline = slot_of(kind).is_some() || matches!(kind, Kind::Application { .. });
-    attempt_of(kind).filter(|_| !is_in_outline).map(|id| id.n)
+    let is_main_event = slot_of(kind).is_some() || matches!(kind, Kind::Application { .. });
+    attempt_of(kind).filter(|_| !is_main_event).map(|id| id.n)
 }

@@ -53,10 +53,10 @@ impl Tail {
         self.earlier + self.entries.len()
     }
 
-    /// Adds an entry, and keeps at most `room` of them.
-    pub(crate) fn push(&mut self, entry: JournalEntry, room: usize) {
+    /// Adds an entry, and keeps at most `max_entries` of them.
+    pub(crate) fn push(&mut self, entry: JournalEntry, max_entries: usize) {
         self.entries.push(entry);
-        if self.entries.len() > room {
+        if self.entries.len() > max_entries {
             // The latest call stays, because the commands below it are its own.
             let latest_call = self.entries.iter().rposition(|entry| entry.kind == JournalEntryKind::Call);
             self.entries.remove(usize::from(latest_call == Some(0)));
@@ -64,7 +64,7 @@ impl Tail {
         }
     }
 
-    pub(crate) fn latest(&mut self, is: impl Fn(&JournalEntry) -> bool) -> Option<&mut JournalEntry> {
-        self.entries.iter_mut().rfind(|entry| is(entry))
+    pub(crate) fn latest(&mut self, is_wanted: impl Fn(&JournalEntry) -> bool) -> Option<&mut JournalEntry> {
+        self.entries.iter_mut().rfind(|entry| is_wanted(entry))
     }
 }

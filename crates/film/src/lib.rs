@@ -5,33 +5,36 @@
 //! |---|---|
 //! | `focus`, `excerpt`, `index` | which job or tick a film shows, and the events that it needs |
 //! | `clock` | the time on the stage |
-//! | `scenery` | what stays the same during a run: the job's code, the kind of store, the bank's checks |
+//! | `config` | what stays the same during a run: the job's code, the kind of store, the bank's checks |
 //! | `frame`, `message`, `journal` | what the stage shows at one moment |
-//! | `seats` | which two replicas have a card |
+//! | `cards` | which two replicas have a card |
 //! | `order` | puts causes before their results |
-//! | `director` | decides which events begin a frame, and which only complete one |
+//! | `builder` | decides which events begin a frame, and which only complete one |
 //! | `fleet` | joins the frames in which many replicas do the same |
 //! | `outline`, `tally` | where a replica is in its lock's machine, and what a tick has cost |
-//! | `replicas`, `store`, `wires` | update one part of the picture from events |
-//! | `pills`, `caption`, `ending` | commands, replies, changes and outcomes in words |
+//! | `replicas`, `store`, `in_flight` | update one part of the picture from events |
+//! | `short_text`, `caption`, `outcome_sentence` | commands, replies, changes and outcomes in words |
 //! | `names` | the titles of locks, stores and the bank's checks |
 //! | `short_names` | what a replica is called where its name has no room |
-//! | `show` | one run, or several that advance together |
+//! | `animation` | one run, or several that advance together |
 //! | [`timeline`] | what happened when, in lanes on the stage's clock |
 //! | [`lease_choice`] | the leases that step 5 offers |
 //! | `moves` | a learner's moves on the timeline, and what came of each |
 //!
 //! The course and the browser both need these types. They have their own crate, so that the browser needs no course.
 
-mod blow;
+mod animation;
+mod app_fault;
+mod builder;
 mod caption;
+mod cards;
 mod clock;
-mod director;
-mod ending;
+mod config;
 mod excerpt;
 mod fleet;
 mod focus;
 mod frame;
+mod in_flight;
 mod index;
 mod journal;
 pub mod lease_choice;
@@ -39,55 +42,52 @@ mod message;
 mod moves;
 mod names;
 mod order;
+mod outcome_sentence;
 mod outline;
-mod pills;
 mod replicas;
-mod scenery;
-mod seats;
 mod short_names;
-mod show;
+mod short_text;
 mod store;
 mod summary;
 mod tally;
 #[cfg(test)]
 mod tests;
 pub mod timeline;
-mod wires;
 
 use std::collections::BTreeMap;
 
-pub use blow::AppFault;
+pub use animation::{Animation, AnimationStep, PictureKind, StageElement, SyncMoment, SyncPoint, Track};
+pub use app_fault::AppFault;
+use builder::FilmBuilder;
 pub use clock::StageClock;
-use director::FilmBuilder;
+pub use config::{JobBehaviour, ListingLine, StageConfig, StoreKind, WorkloadKind};
 use domain::event::{Event, Kind, in_force};
 use domain::judge::Judge;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
 use excerpt::LogExcerpt;
-pub use fleet::FLEET;
+pub use fleet::MIN_FLEET_SIZE;
 pub use focus::Focus;
 pub use frame::{
     AuditRow, BankRefusal, BankSnapshot, ClaimSnapshot, ClaimState, Frame, FrameChange, Health, LearnerScriptCall,
     LockHolder, LockWait, NodeSnapshot, PaymentSnapshot, ReplicaSnapshot, StoreSnapshot,
 };
+pub use in_flight::link_of;
 pub use index::LogIndex;
 pub use journal::{JournalEntry, JournalEntryKind, ProgramJournal, Tail};
 pub use message::{KeepReason, MessageAnswer, MessageVerb, WireMessage};
 pub use names::{LESSON_STRATEGIES, endpoint_title, guard_title, lock_title, strategy_title};
 pub use outline::MachineOutline;
-pub use pills::{AMOUNT, euros, exact_span, pause_span, seconds, span, time_of_day};
-pub use scenery::{JobBehaviour, ListingLine, StageConfig, StoreKind, WorkloadKind};
 pub use short_names::short_name;
-pub use show::{Animation, AnimationStep, PictureKind, StageElement, SyncMoment, SyncPoint, Track};
+pub use short_text::{AMOUNT, euros, exact_span, pause_span, seconds, span, time_of_day};
 pub use summary::{SceneResult, StrategyCost};
 pub use tally::Tally;
 use timeline::Timeline;
-pub use wires::link_of;
 
 /// The frames of one job or one tick of a run, up to its latest event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Film {
-    pub scenery: StageConfig,
+    pub config: StageConfig,
     /// Never empty: the first frame shows the moment before the tick.
     pub frames: Vec<Frame>,
     pub timeline: Timeline,
@@ -102,9 +102,9 @@ pub struct Film {
 impl Film {
     /// The opening frame of a run that has not begun. `tick_ms` is the time at which its first tick will fire.
     pub fn before(setup: &Setup, tick_ms: i64) -> Film {
-        let scenery = StageConfig::of(setup);
-        let focus = Focus::Job(scenery.schedule.clone());
-        FilmBuilder::direct(LogExcerpt::before(setup, &scenery.schedule), focus, StageClock::before(tick_ms), &[])
+        let config = StageConfig::of(setup);
+        let focus = Focus::Job(config.schedule.clone());
+        FilmBuilder::build(LogExcerpt::before(setup, &config.schedule), focus, StageClock::before(tick_ms), &[])
     }
 
     /// Judges a short run, and films its first job. Returns `None` if the log does not begin with its run's set-up.
@@ -129,7 +129,7 @@ impl Film {
     fn of_part(log: &[&Event], focus: &Focus, results: &[TickResult]) -> Option<Film> {
         let excerpt = LogExcerpt::of_ticks(log, focus.job(), focus.ticks())?;
         let clock = StageClock::of_log(log, &excerpt)?;
-        Some(FilmBuilder::direct(excerpt, focus.clone(), clock, results))
+        Some(FilmBuilder::build(excerpt, focus.clone(), clock, results))
     }
 
     /// The index of the frame that the event `seq` began, or else of the one that was shown when it happened.
@@ -139,7 +139,7 @@ impl Film {
         let own = match event(seq).map(|event| &event.kind) {
             // Several faults can share a frame.
             Some(Kind::FaultBegan { what, .. }) => {
-                self.frames.iter().rposition(|frame| frame.seq <= seq && frame.news.contains(what))
+                self.frames.iter().rposition(|frame| frame.seq <= seq && frame.changed_faults.contains(what))
             }
             _ => self.first(|frame| frame.seq == seq),
         };

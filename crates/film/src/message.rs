@@ -50,7 +50,8 @@ pub enum MessageVerb {
     Complete,
     Release,
     /// A command that has no line of its own, such as a renewal. It shares one frame with its reply.
-    Upkeep(CommandName),
+    #[serde(rename = "Upkeep")]
+    Auxiliary(CommandName),
 }
 
 /// Whether a command did what it asked for. For `Look`, `Yes` means that something was found.
@@ -80,7 +81,7 @@ impl MessageVerb {
             | CommandName::Expire
             | CommandName::Confirm
             | CommandName::Reap
-            | CommandName::Wait => MessageVerb::Upkeep(command),
+            | CommandName::Wait => MessageVerb::Auxiliary(command),
             CommandName::Cancel | CommandName::Audit | CommandName::Effect => return None,
         })
     }
@@ -96,7 +97,7 @@ impl MessageVerb {
             MessageVerb::Complete => NextMove::Send(CommandName::Complete),
             MessageVerb::Release if has_grant => NextMove::Release,
             MessageVerb::Release => NextMove::CleanUp,
-            MessageVerb::Upkeep(command) => NextMove::Send(command),
+            MessageVerb::Auxiliary(command) => NextMove::Send(command),
         };
         next.label()
     }
@@ -109,8 +110,8 @@ impl MessageVerb {
             MessageVerb::MarkSending => Anchor::Check,
             MessageVerb::Pay => Anchor::Pay,
             MessageVerb::Complete | MessageVerb::Release => Anchor::Release,
-            MessageVerb::Upkeep(CommandName::Renew | CommandName::Confirm | CommandName::Reap) => return None,
-            MessageVerb::Upkeep(_) => Anchor::Acquire,
+            MessageVerb::Auxiliary(CommandName::Renew | CommandName::Confirm | CommandName::Reap) => return None,
+            MessageVerb::Auxiliary(_) => Anchor::Acquire,
         })
     }
 }

@@ -32,7 +32,7 @@ impl Track {
                 item: first_item + number,
                 edge: ItemEdge::Begins,
                 lane: Lane::Top,
-                sign: MarkKind::Move,
+                kind: MarkKind::Move,
                 words: vec![format!("{}. {who}{label}", number + 1)],
                 until_ms: None,
                 holder,
@@ -95,8 +95,8 @@ fn weight(change: FrameChange) -> u8 {
     match change {
         FrameChange::Replied(MessageVerb::Pay, _) => 6,
         FrameChange::Expired | FrameChange::GivesUp | FrameChange::StoreBack(_) => 5,
-        FrameChange::Replied(MessageVerb::Upkeep(_), _) => 2,
-        FrameChange::Replied(..) | FrameChange::HasWorked | FrameChange::Checked => 4,
+        FrameChange::Replied(MessageVerb::Auxiliary(_), _) => 2,
+        FrameChange::Replied(..) | FrameChange::WorkDone | FrameChange::Checked => 4,
         FrameChange::Ends | FrameChange::Sent(_) | FrameChange::Due => 1,
         FrameChange::TimeSkips(_) | FrameChange::TimePasses | FrameChange::StoreChanged => 0,
         _ => 3,
@@ -111,7 +111,7 @@ fn lost_message(frames: &[Frame]) -> Option<String> {
     })?;
     let last = frames.last()?;
     let is_repeated = frames.iter().any(|frame| matches!(frame.change, FrameChange::Replied(MessageVerb::Release, _)));
-    match frames.first()?.news.first()? {
+    match frames.first()?.changed_faults.first()? {
         Fault::Cut { replica, .. } | Fault::LoseReply { replica, .. } if is_repeated => {
             Some(format!("{replica} gets no answer to its release, so it sends it again, and that one gets through."))
         }

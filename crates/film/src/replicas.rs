@@ -8,7 +8,7 @@ use domain::log_model::Attempt;
 use domain::machine::{Outcome, TaskState};
 use domain::strategy::{Anchor, Commands};
 
-use crate::{AMOUNT, LockWait, MessageAnswer, MessageVerb, ReplicaSnapshot, StageConfig, StoreKind, euros, pills};
+use crate::{AMOUNT, LockWait, MessageAnswer, MessageVerb, ReplicaSnapshot, StageConfig, StoreKind, euros, short_text};
 
 impl ReplicaSnapshot {
     /// Clears what the previous attempt has left on the card.
@@ -37,18 +37,18 @@ impl ReplicaSnapshot {
     }
 
     pub(crate) fn keep_waiting(&mut self) {
-        self.wait = LockWait::GoesOn;
+        self.wait = LockWait::Waiting;
         self.set_note(Anchor::Acquire, "waiting".to_owned());
     }
 
     /// Applies an event of the replica's current attempt, which the tracker has already seen.
-    pub(crate) fn apply(&mut self, kind: &Kind, attempt: &Attempt, scenery: &StageConfig, short_commands: Commands) {
+    pub(crate) fn apply(&mut self, kind: &Kind, attempt: &Attempt, config: &StageConfig, short_commands: Commands) {
         self.has_grant = attempt.granted.is_some();
         self.fencing_token = attempt.epoch();
         self.is_running = attempt.is_inside() && self.is_alive();
         if is_too_late_to_start(kind, attempt) && !self.has_found_mark {
             self.has_lost_lock = true;
-            if scenery.has_line(Anchor::Check) {
+            if config.has_line(Anchor::Check) {
                 self.set_note(Anchor::Check, false.to_string());
             }
         }
@@ -61,7 +61,7 @@ impl ReplicaSnapshot {
             Kind::MarkedDone { .. } => {
                 self.set_note(Anchor::Mark, "marked".to_owned());
                 if self.marker == Some(Anchor::Mark) {
-                    self.marker = Some(if scenery.has_lock() { Anchor::Release } else { Anchor::Audit });
+                    self.marker = Some(if config.has_lock() { Anchor::Release } else { Anchor::Audit });
                 }
             }
             Kind::FoundDone { .. } => {
@@ -77,13 +77,13 @@ impl ReplicaSnapshot {
                 // A replica that was granted the lock has passed the line that skips. Its lease was over before it could
                 // start the job.
                 let is_too_late = *to == TaskState::Skipped && self.has_grant && !self.has_found_mark;
-                if is_too_late && scenery.has_line(Anchor::Check) {
+                if is_too_late && config.has_line(Anchor::Check) {
                     self.set_note(Anchor::Check, false.to_string());
                 }
                 self.marker = match to {
                     TaskState::Skipped if is_too_late => Some(Anchor::Release),
                     TaskState::Skipped => Some(Anchor::Skip),
-                    TaskState::Releasing if scenery.has_lock() => self.line_of(MessageVerb::Release),
+                    TaskState::Releasing if config.has_lock() => self.line_of(MessageVerb::Release),
                     TaskState::Releasing => Some(Anchor::Audit),
                     _ => self.marker,
                 };
@@ -92,13 +92,13 @@ impl ReplicaSnapshot {
                 Gate::Send(Some(name)) => {
                     if let Some(anchor) = MessageVerb::of(*name).and_then(|verb| self.line_of(verb)) {
                         self.marker = Some(anchor);
-                        self.next = Some(pills::command(Some(*name), text, params, short_commands));
+                        self.next = Some(short_text::command(Some(*name), text, params, short_commands));
                     }
                 }
-                Gate::Enter => self.reach_work(scenery),
+                Gate::Enter => self.reach_work(config),
                 Gate::Check => self.marker = Some(Anchor::Check),
                 Gate::Effect => {
-                    self.reach_payment(scenery);
+                    self.reach_payment(config);
                     self.next = Some(format!("pay {}", euros(AMOUNT)));
                 }
                 Gate::Send(None) | Gate::Leave | Gate::Done => {}
@@ -108,39 +108,38 @@ impl ReplicaSnapshot {
                 if let Some(anchor) = command.name.known().and_then(MessageVerb::of).and_then(|verb| self.line_of(verb))
                 {
                     self.marker = Some(anchor);
-                    self.port = self.marker;
+                    self.sending_line = self.marker;
                 }
             }
             Kind::Answered { name, reply, .. } => {
                 if let Some(verb) = name.known().and_then(MessageVerb::of) {
-                    let reply = pills::reply(verb, reply);
-                    self.count_release_answer(verb, reply.as_ref().map(|(_, answer)| *answer), scenery.store);
-                    self.note_reply(verb, reply, scenery.store);
+                    let reply = short_text::reply(verb, reply);
+                    self.count_release_answer(verb, reply.as_ref().map(|(_, answer)| *answer), config.store);
+                    self.note_reply(verb, reply, config.store);
                 }
             }
             Kind::Granted { epoch, nodes, .. } => {
-                let note = match (scenery.store, epoch) {
-                    (_, Some(token)) if scenery.is_fenced() => format!("fencing token {token}"),
+                let note = match (config.store, epoch) {
+                    (_, Some(token)) if config.is_fenced() => format!("fencing token {token}"),
                     (StoreKind::Nodes(all), _) => format!("{} of {all}", nodes.len()),
                     _ if self.wait != LockWait::None => "waited".to_owned(),
                     _ => "got it".to_owned(),
                 };
                 self.set_note(Anchor::Acquire, note);
                 if attempt.entered.is_none() {
-                    self.marker =
-                        Some(if scenery.has_line(Anchor::ReadMark) { Anchor::ReadMark } else { Anchor::Work });
+                    self.marker = Some(if config.has_line(Anchor::ReadMark) { Anchor::ReadMark } else { Anchor::Work });
                 }
             }
-            Kind::Entered { .. } => self.reach_work(scenery),
+            Kind::Entered { .. } => self.reach_work(config),
             Kind::WorkEnded { how: WorkEnd::Done, .. } => {
                 self.marker = Some(Anchor::Check);
                 self.set_note(Anchor::Work, euros(AMOUNT));
             }
-            Kind::EffectSent { .. } => self.reach_payment(scenery),
+            Kind::EffectSent { .. } => self.reach_payment(config),
             Kind::EffectAnswered { answer, .. } => {
                 self.set_note(Anchor::Pay, bank_reply(answer).to_owned());
-                self.marker = Some(if scenery.has_lock() { Anchor::Release } else { Anchor::Audit });
-                if scenery.has_line(Anchor::Mark) {
+                self.marker = Some(if config.has_lock() { Anchor::Release } else { Anchor::Audit });
+                if config.has_line(Anchor::Mark) {
                     if *answer == EffectAnswer::Accepted || answer.is_ignored_repeat() {
                         self.marker = Some(Anchor::Mark);
                     } else {
@@ -151,7 +150,7 @@ impl ReplicaSnapshot {
             Kind::Left { why, .. } => {
                 self.has_lost_lock = !matches!(why, LoggedWhy::Known(Why::Cancelled | Why::HandlerFailed))
                     && attempt.effect_answer.is_none();
-                if self.has_lost_lock && self.note(Anchor::Check).is_none() && scenery.has_line(Anchor::Check) {
+                if self.has_lost_lock && self.note(Anchor::Check).is_none() && config.has_line(Anchor::Check) {
                     self.marker = Some(Anchor::Release);
                     self.set_note(Anchor::Check, false.to_string());
                 }
@@ -165,17 +164,17 @@ impl ReplicaSnapshot {
         if verb == MessageVerb::Release && !self.has_grant { Some(Anchor::Acquire) } else { verb.anchor() }
     }
 
-    fn reach_work(&mut self, scenery: &StageConfig) {
+    fn reach_work(&mut self, config: &StageConfig) {
         self.marker = Some(Anchor::Work);
-        if scenery.has_line(Anchor::ReadMark) {
+        if config.has_line(Anchor::ReadMark) {
             self.set_note(Anchor::ReadMark, "no mark".to_owned());
         }
     }
 
     /// The payment lies behind the last check, so that check has passed.
-    fn reach_payment(&mut self, scenery: &StageConfig) {
+    fn reach_payment(&mut self, config: &StageConfig) {
         self.marker = Some(Anchor::Pay);
-        if scenery.has_line(Anchor::Check) {
+        if config.has_line(Anchor::Check) {
             self.set_note(Anchor::Check, true.to_string());
         }
     }
@@ -194,14 +193,14 @@ impl ReplicaSnapshot {
     }
 
     fn note_reply(&mut self, verb: MessageVerb, reply: Option<(String, MessageAnswer)>, store: StoreKind) {
-        if verb == MessageVerb::Acquire && self.wait == LockWait::GoesOn {
-            self.wait = LockWait::Over;
+        if verb == MessageVerb::Acquire && self.wait == LockWait::Waiting {
+            self.wait = LockWait::Ended;
         }
         let is_lease = matches!(store, StoreKind::LeaseKey | StoreKind::LeaseRow);
         if verb == MessageVerb::Acquire && is_lease {
             self.cleans_up = reply.is_none();
         }
-        let Some(anchor) = verb.anchor().filter(|_| !matches!(verb, MessageVerb::Upkeep(_))) else { return };
+        let Some(anchor) = verb.anchor().filter(|_| !matches!(verb, MessageVerb::Auxiliary(_))) else { return };
         let note = match (verb, reply) {
             // One node's reply decides nothing.
             _ if matches!(store, StoreKind::Nodes(_)) => return,
@@ -233,7 +232,7 @@ impl ReplicaSnapshot {
 pub(crate) fn is_retry(
     id: &AttemptId,
     attempts: &BTreeMap<AttemptId, Attempt>,
-    is_struck: &dyn Fn(&AttemptId) -> bool,
+    has_fault: &dyn Fn(&AttemptId) -> bool,
     has_expired: bool,
     is_on_timers: bool,
 ) -> bool {
@@ -242,7 +241,7 @@ pub(crate) fn is_retry(
         Some(Outcome::Executed) => false,
         Some(Outcome::Skipped) => other.replica == id.replica || (has_expired && !is_on_timers),
         Some(_) => !is_ignored_repeat(attempt),
-        None => is_struck(other) || (attempt.granted.is_some() && has_expired),
+        None => has_fault(other) || (attempt.granted.is_some() && has_expired),
     };
     attempts.iter().any(|(other, attempt)| other != id && attempt.slot.as_ref() == slot && has_failed(other, attempt))
 }

@@ -11,10 +11,10 @@ pub fn short_name(name: &str, all: &[&str]) -> String {
     if all.iter().all(|name| name.chars().count() <= WORD_LETTERS) {
         return name.to_owned();
     }
-    let telling: Vec<Vec<&str>> = all.iter().map(|name| telling_words(name, all)).collect();
+    let distinguishing: Vec<Vec<&str>> = all.iter().map(|name| distinguishing_words(name, all)).collect();
     for count in 1..=3 {
         for letters in (1..=WORD_LETTERS).rev() {
-            let mut short: Vec<String> = telling.iter().map(|words| last_words(words, count, letters)).collect();
+            let mut short: Vec<String> = distinguishing.iter().map(|words| last_words(words, count, letters)).collect();
             if can_be_told_apart(&short) {
                 return short.swap_remove(index);
             }
@@ -46,7 +46,7 @@ fn words(name: &str) -> Vec<&str> {
 }
 
 /// The words that not all names have in the same place, or else all words.
-fn telling_words<'a>(name: &'a str, all: &[&str]) -> Vec<&'a str> {
+fn distinguishing_words<'a>(name: &'a str, all: &[&str]) -> Vec<&'a str> {
     let own = words(name);
     let others: Vec<Vec<&str>> = all.iter().map(|other| words(other)).collect();
     let is_shared = |index: usize| {
@@ -54,8 +54,8 @@ fn telling_words<'a>(name: &'a str, all: &[&str]) -> Vec<&'a str> {
         others.iter().all(|other| other.get(index) == Some(&own[index]))
             || others.iter().all(|other| other.len() >= from_end && other[other.len() - from_end] == own[index])
     };
-    let telling: Vec<&str> = (0..own.len()).filter(|index| !is_shared(*index)).map(|index| own[index]).collect();
-    if telling.is_empty() { own } else { telling }
+    let distinguishing: Vec<&str> = (0..own.len()).filter(|index| !is_shared(*index)).map(|index| own[index]).collect();
+    if distinguishing.is_empty() { own } else { distinguishing }
 }
 
 /// Of each word, so many `letters` stay. A number keeps its end.

@@ -8,7 +8,7 @@ use domain::machine::LockState;
 use serde::Deserialize;
 
 use crate::clock::StageClock;
-use crate::{ClaimSnapshot, ClaimState, Frame, LockHolder, NodeSnapshot, StoreSnapshot, pills};
+use crate::{ClaimSnapshot, ClaimState, Frame, LockHolder, NodeSnapshot, StoreSnapshot, short_text};
 
 /// A key that disappears this close to the end of its lease has expired, and was not deleted.
 const EXPIRY_MARGIN_MS: i64 = 100;
@@ -77,9 +77,9 @@ impl StoreReader {
                 }
                 self.lock.clone_from(lock);
                 frame.store.fencing_token = epoch.or(frame.store.fencing_token);
-                let tenant = owner.as_ref().map(|owner| LockHolder {
+                let new_holder = owner.as_ref().map(|owner| LockHolder {
                     replica: owner.replica.clone(),
-                    token: token.as_ref().map(|token| pills::token(&token.to_string())).unwrap_or_default(),
+                    token: token.as_ref().map(|token| short_text::token(&token.to_string())).unwrap_or_default(),
                     since_ms: read_ms,
                     until_ms: ttl_ms.map(|ms| read_ms.saturating_add(ms)),
                     margin_ms,
@@ -89,19 +89,19 @@ impl StoreReader {
                 let is_skipped = clock.skips_within(until_us.saturating_sub(SKIP_LAG_US)..=until_us)
                     && frame.store.holder().is_some_and(|holder| holder.left_ms(clock.ms(until_us)) == Some(0));
                 let state = if is_skipped && *state == LockState::Free { LockState::Expired } else { *state };
-                read_lock(&mut frame.store, state, tenant, read_ms)
+                read_lock(&mut frame.store, state, new_holder, read_ms)
             }
             (Kind::Key { value, pttl_ms, .. }, Source::Store(Endpoint::Redis(number))) => {
-                let tenant = value.as_ref().and_then(|token| {
+                let new_holder = value.as_ref().and_then(|token| {
                     Some(LockHolder {
                         replica: self.senders.get(token)?.clone(),
-                        token: pills::token(token),
+                        token: short_text::token(token),
                         since_ms: read_ms,
                         until_ms: (*pttl_ms >= 0).then(|| read_ms.saturating_add(*pttl_ms)),
                         margin_ms,
                     })
                 });
-                read_key(frame.store.nodes.get_mut(usize::from(*number).checked_sub(1)?)?, tenant, read_ms)
+                read_key(frame.store.nodes.get_mut(usize::from(*number).checked_sub(1)?)?, new_holder, read_ms)
             }
             (Kind::Row { key, row: Some(row), .. }, _) => {
                 let state = claim_state(&event.kind)?;
@@ -140,14 +140,14 @@ pub(crate) fn claim_state(kind: &Kind) -> Option<ClaimState> {
 fn read_lock(
     store: &mut StoreSnapshot,
     state: LockState,
-    tenant: Option<LockHolder>,
+    new_holder: Option<LockHolder>,
     read_ms: i64,
 ) -> Option<StoreChange> {
     match (state, store.holder().cloned()) {
-        (LockState::Held, Some(holder)) if is_same(tenant.as_ref(), Some(&holder)) => {
-            renew(store.tenant.as_mut()?, tenant?)
+        (LockState::Held, Some(holder)) if is_same(new_holder.as_ref(), Some(&holder)) => {
+            renew(store.last_holder.as_mut()?, new_holder?)
         }
-        (LockState::Held, None) if tenant.is_none() && store.state() == LockState::Held => None,
+        (LockState::Held, None) if new_holder.is_none() && store.state() == LockState::Held => None,
         (LockState::Held, holder) => {
             // A lease that is taken over at once may never be read as expired.
             let has_run_out = holder.as_ref().is_some_and(|holder| holder.left_ms(read_ms) == Some(0));
@@ -155,7 +155,7 @@ fn read_lock(
                 expire(store, read_ms);
             }
             store.overwritten = holder.filter(|_| !has_run_out);
-            store.tenant = tenant;
+            store.last_holder = new_holder;
             store.deleted = None;
             store.path.push(LockState::Held);
             store.path.dedup();
@@ -168,7 +168,7 @@ fn read_lock(
         }
         (LockState::Free, holder) => {
             store.deleted = holder;
-            store.tenant = None;
+            store.last_holder = None;
             store.overwritten = None;
             store.path.push(LockState::Free);
             Some(StoreChange::Other)
@@ -184,23 +184,23 @@ fn renew(known: &mut LockHolder, read: LockHolder) -> Option<StoreChange> {
 }
 
 fn expire(store: &mut StoreSnapshot, read_ms: i64) {
-    let end_ms = |tenant: &LockHolder| tenant.end_ms().map_or(read_ms, |end_ms| end_ms.min(read_ms));
-    store.expired = store.tenant.as_ref().map(|tenant| (tenant.replica.clone(), end_ms(tenant)));
+    let end_ms = |holder: &LockHolder| holder.end_ms().map_or(read_ms, |end_ms| end_ms.min(read_ms));
+    store.expired = store.last_holder.as_ref().map(|holder| (holder.replica.clone(), end_ms(holder)));
     store.path.push(LockState::Expired);
 }
 
-fn read_key(node: &mut NodeSnapshot, tenant: Option<LockHolder>, read_ms: i64) -> Option<StoreChange> {
-    if is_same(tenant.as_ref(), node.tenant.as_ref()) {
-        return renew(node.tenant.as_mut()?, tenant?);
+fn read_key(node: &mut NodeSnapshot, new_holder: Option<LockHolder>, read_ms: i64) -> Option<StoreChange> {
+    if is_same(new_holder.as_ref(), node.holder.as_ref()) {
+        return renew(node.holder.as_mut()?, new_holder?);
     }
-    let left_ms = node.tenant.as_ref().and_then(|before| before.left_ms(read_ms));
-    let has_expired = tenant.is_none() && left_ms.is_some_and(|ms| ms < EXPIRY_MARGIN_MS);
-    node.has_voted_twice &= tenant.is_some();
-    node.tenant = tenant;
+    let left_ms = node.holder.as_ref().and_then(|before| before.left_ms(read_ms));
+    let has_expired = new_holder.is_none() && left_ms.is_some_and(|ms| ms < EXPIRY_MARGIN_MS);
+    node.has_voted_twice &= new_holder.is_some();
+    node.holder = new_holder;
     Some(if has_expired { StoreChange::KeyExpired } else { StoreChange::Other })
 }
 
 fn is_same(one: Option<&LockHolder>, other: Option<&LockHolder>) -> bool {
-    let identity = |tenant: &LockHolder| (tenant.replica.clone(), tenant.token.clone());
+    let identity = |holder: &LockHolder| (holder.replica.clone(), holder.token.clone());
     one.map(identity) == other.map(identity)
 }

@@ -1,8 +1,8 @@
 //! A puzzle's board: the goal, the lab's stage with the puzzle's controls, and the timeline with the moves so far. It
 //! loads its own data, so any page can add and remove it at any time.
 
+mod caption_line;
 mod goal;
-mod lines;
 mod state;
 
 use domain::tool::Tool;
@@ -34,8 +34,8 @@ pub(crate) fn board(id: &str, hooks: BoardHooks) -> AnyView {
     Effect::new(move |_| untrack(|| connect(board, hooks)));
     let has_run = move || state.log_complete.get();
     let stage = move |has_run| {
-        let slots = if has_run { controls::slots(state) } else { ControlSlots::default() };
-        view! { <Stage player=state.player view=state.view selected=state.selected slots /> }.into_any()
+        let control_slots = if has_run { controls::control_slots(state) } else { ControlSlots::default() };
+        view! { <Stage player=state.player view=state.view selected=state.selected control_slots /> }.into_any()
     };
     view! {
         <div class="lab pz with-scripts" data-puzzle=id.to_owned() data-ready=move || has_run() && board.is_at_rest()>
@@ -43,7 +43,7 @@ pub(crate) fn board(id: &str, hooks: BoardHooks) -> AnyView {
             <section class="panel stage" class:lab-waits=move || board.busy_text().is_some() aria-label="The puzzle’s run">
                 {rebuilt(has_run, stage)}
                 {timeline(board)}
-                {lines::caption(board)}
+                {caption_line::caption(board)}
             </section>
             {menu::open_menu(state)}
         </div>
@@ -62,13 +62,14 @@ fn timeline(board: PuzzleBoard) -> AnyView {
         let latest = board.latest.read();
         let moves =
             || latest.move_seqs.iter().zip(&latest.moves).map(|(seq, (who, label))| (*seq, who.clone(), label.clone()));
-        player.show.read().reels.iter().map(|reel| reel.timeline_with(moves())).collect()
+        player.animation.read().tracks.iter().map(|track| track.timeline_with(moves())).collect()
     });
     let alignment = memo(move || {
-        let has_skip = player.show.read().reels.iter().flat_map(|reel| &reel.frames).any(|frame| frame.skipped_ms > 0);
+        let has_skip =
+            player.animation.read().tracks.iter().flat_map(|track| &track.frames).any(|frame| frame.skipped_ms > 0);
         if has_skip { Alignment::Moments } else { Alignment::Order }
     });
-    below_stage(timelines, alignment.into(), TimelineControl::of_reels(player, true))
+    below_stage(timelines, alignment.into(), TimelineControl::of_tracks(player, true))
 }
 
 /// Brings the board to life in the browser.

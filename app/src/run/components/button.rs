@@ -18,7 +18,7 @@ pub(super) struct Appearance {
     why: Option<String>,
 }
 
-pub(super) fn face(icon: &'static str, label: &'static str) -> Appearance {
+pub(super) fn appearance(icon: &'static str, label: &'static str) -> Appearance {
     Appearance { icon, label, is_enabled: true, can_wait: false, why: None }
 }
 
@@ -38,19 +38,19 @@ impl Appearance {
 
 pub(super) fn button(
     class: &'static str,
-    face: impl Fn() -> Appearance + Send + Sync + 'static,
+    appearance: impl Fn() -> Appearance + Send + Sync + 'static,
     press: impl Fn() + Send + Sync + 'static,
 ) -> AnyView {
-    draw(class, memo(face), Callback::new(move |()| untrack(&press)))
+    draw(class, memo(appearance), Callback::new(move |()| untrack(&press)))
 }
 
-fn draw(class: &'static str, face: Memo<Appearance>, press: Callback<()>) -> AnyView {
-    let has_icon = !face.get_untracked().icon.is_empty();
+fn draw(class: &'static str, appearance: Memo<Appearance>, press: Callback<()>) -> AnyView {
+    let has_icon = !appearance.get_untracked().icon.is_empty();
     let icon = has_icon.then(
-        || view! { <svg class="ic" aria-hidden="true"><use href=move || format!("#i-{}", face.get().icon) /></svg> },
+        || view! { <svg class="ic" aria-hidden="true"><use href=move || format!("#i-{}", appearance.get().icon) /></svg> },
     );
     let state = use_context::<ViewState>();
-    let click = move |_| match face.get_untracked() {
+    let click = move |_| match appearance.get_untracked() {
         Appearance { is_enabled: true, .. } | Appearance { can_wait: true, .. } => press.run(()),
         Appearance { why, .. } => state.into_iter().for_each(|state| state.why_not.set(why.clone())),
     };
@@ -58,11 +58,11 @@ fn draw(class: &'static str, face: Memo<Appearance>, press: Callback<()>) -> Any
         <button
             type="button"
             class=format!("btn {class}")
-            aria-disabled=move || (!face.get().is_enabled).then_some("true")
-            title=move || face.get().why
+            aria-disabled=move || (!appearance.get().is_enabled).then_some("true")
+            title=move || appearance.get().why
             on:click=click
         >
-            {icon}<span>{reactive(move || face.get().label)}</span>
+            {icon}<span>{reactive(move || appearance.get().label)}</span>
         </button>
     }
     .into_any()

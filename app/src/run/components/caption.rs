@@ -2,12 +2,12 @@
 
 use leptos::prelude::*;
 
-use super::button::{button, face, when};
+use super::button::{appearance, button, when};
 use super::controls::control_button;
 use super::view_state::{ViewState, view_state};
+use crate::run::presentation::{Conclusion, OutcomeLine};
 use crate::run::state::controls;
 use crate::run::state::menu::Start;
-use crate::run::story::{Conclusion, OutcomeLine};
 use crate::stage::StageView;
 use crate::stage::controls::scrubber;
 use crate::stage::player::PlayMode;
@@ -18,19 +18,19 @@ use crate::ui::{memo, reactive};
 pub(super) fn CaptionLine() -> impl IntoView {
     let state = view_state();
     let player = state.player;
-    let ending = memo(move || {
+    let outcome_line = memo(move || {
         let breach = state.subject.read_value().first_breach().and_then(|breach| state.frame_of(breach.seq));
         let is_reached = player.is_at_end() || breach == Some(player.at.get());
-        state.ending.get().filter(|_| is_reached && state.busy_text().is_none())
+        state.outcome_line.get().filter(|_| is_reached && state.busy_text().is_none())
     });
     let text = memo(move || {
-        let sentence = state.busy_text().map(str::to_owned).or_else(|| ending.get()?.sentence);
-        sentence.unwrap_or_else(|| player.caption() + invitation(state))
+        let sentence = state.busy_text().map(str::to_owned).or_else(|| outcome_line.get()?.sentence);
+        sentence.unwrap_or_else(|| player.caption() + first_move_hint(state))
     });
-    let result = memo(move || ending.get().map(|ending| ending.result));
+    let result = memo(move || outcome_line.get().map(|outcome_line| outcome_line.result));
     // A screen reader hears what the learner's own move has caused, and is not interrupted during playback.
     let is_read_out =
-        move || player.pace.get() == PlayMode::Paused || (state.is_by_hand.get() && !state.is_replaying());
+        move || player.play_mode.get() == PlayMode::Paused || (state.is_by_hand.get() && !state.is_replaying());
     view! {
         <div class="lab-line">
             {state.view.switch()}
@@ -41,7 +41,7 @@ pub(super) fn CaptionLine() -> impl IntoView {
             {when(move || state.is_live() && !state.owner, || view! { <p class="lab-kicker">"You are watching live. Only its owner can change this run."</p> }.into_any())}
             <div class="lab-tools with-scripts">
                 {when(move || !state.is_live() || state.is_behind(), move || scrubber(player, Signal::stored(true)))}
-                {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, ending))}
+                {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, outcome_line))}
                 {when(move || state.is_live() && !state.is_by_hand.get(), move || on_timers(state))}
             </div>
             {waiting_clicks(state)}
@@ -61,7 +61,7 @@ fn waiting_clicks(state: ViewState) -> AnyView {
     view! { <p class="lab-queued" class:on=move || count() != 0 role="status">{text}</p> }.into_any()
 }
 
-fn invitation(state: ViewState) -> &'static str {
+fn first_move_hint(state: ViewState) -> &'static str {
     let is_untouched =
         state.with_live(|run| run.is_gated() && run.incident.is_none() && run.steps <= 1 && !run.slots.is_empty());
     match state.view.shown.get() {
@@ -81,12 +81,14 @@ pub(super) fn chip(result: Conclusion, replicas: usize) -> AnyView {
     }
 }
 
-fn by_hand(state: ViewState, ending: Memo<Option<OutcomeLine>>) -> AnyView {
-    let is_over = move || ending.read().is_some();
+fn by_hand(state: ViewState, outcome_line: Memo<Option<OutcomeLine>>) -> AnyView {
+    let is_over = move || outcome_line.read().is_some();
     let replay = move || {
         button(
             "btn-quiet lab-replay",
-            move || if state.is_behind() { face("last", "Skip to the end") } else { face("play", "Replay") },
+            move || {
+                if state.is_behind() { appearance("last", "Skip to the end") } else { appearance("play", "Replay") }
+            },
             move || if state.is_behind() { state.follow() } else { state.player.rewind(PlayMode::Reading) },
         )
     };
@@ -96,27 +98,32 @@ fn by_hand(state: ViewState, ending: Memo<Option<OutcomeLine>>) -> AnyView {
     }
     let undo = button(
         "lab-undo",
-        move || face("undo", "Undo").unless((!state.can_undo()).then(|| "There is no move to undo yet.".to_owned())),
+        move || {
+            appearance("undo", "Undo").unless((!state.can_undo()).then(|| "There is no move to undo yet.".to_owned()))
+        },
         move || state.undo(),
     );
-    let again = button("btn-quiet hide-s", || face("", "Start again"), move || state.start(Start::with(|_| ())));
+    let again = button("btn-quiet hide-s", || appearance("", "Start again"), move || state.start(Start::with(|_| ())));
     let is_offered = move || {
         !state.is_replaying()
             && state.busy_text().is_none()
             && state.with_live(|run| controls::next_tick(run, &state.schedule.read()).is_some())
     };
-    let next = move || button("btn-main", || face("", "Next tick"), move || state.next_tick());
-    let step_all = move || control_button(state, "lab-all", || face("", "Step all"), controls::step_all);
+    let next = move || button("btn-main", || appearance("", "Next tick"), move || state.next_tick());
+    let step_all = move || control_button(state, "lab-all", || appearance("", "Step all"), controls::step_all);
     // Step all comes last, so that it stays under the pointer while other buttons come and go.
     let has_step_all = move || state.setup.read().replicas.len() > 1 && !state.is_replaying();
     (replay, undo, again, when(move || is_over() || is_offered(), next), when(has_step_all, step_all)).into_any()
 }
 
 fn on_timers(state: ViewState) -> AnyView {
-    let pause = move || button("", || face("snow", "Pause the next holder"), move || state.act_on_job("pause-holder"));
+    let pause =
+        move || button("", || appearance("snow", "Pause the next holder"), move || state.act_on_job("pause-holder"));
     let hold = button(
         "lab-hold",
-        move || if state.is_behind() { face("last", "Back to live") } else { face("pause", "Hold the picture") },
+        move || {
+            if state.is_behind() { appearance("last", "Back to live") } else { appearance("pause", "Hold the picture") }
+        },
         move || if state.is_behind() { state.follow() } else { state.toggle_picture() },
     );
     (when(move || state.owner && !state.is_behind(), pause), hold).into_any()

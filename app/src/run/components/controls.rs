@@ -5,20 +5,20 @@ use domain::strategy::Anchor;
 use domain::tool::Tool;
 use leptos::prelude::*;
 
-use super::button::{Appearance, button, face, when};
-use super::menu::{Menu, opener};
+use super::button::{Appearance, appearance, button, when};
+use super::menu::{Menu, menu_button};
 use super::view_state::ViewState;
 use crate::run::puzzle::{PuzzleMove, sends_message};
 use crate::run::state::RunState;
 use crate::run::state::controls::{self, ActionOrReason};
 use crate::run::state::menu::MenuTarget;
 use crate::run::state::replica::{LabReplica, ProcessStatus};
-use crate::stage::marks::capitalized;
+use crate::stage::badges::capitalized;
 use crate::stage::{ControlSlots, WireTo};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
-pub(super) fn slots(state: ViewState) -> ControlSlots {
+pub(super) fn control_slots(state: ViewState) -> ControlSlots {
     if !state.owner {
         return ControlSlots::default();
     }
@@ -29,7 +29,7 @@ pub(super) fn slots(state: ViewState) -> ControlSlots {
         };
         when(move || state.with_live(|run| run.replicas.contains_key(&name)), move || more(state, "", target.clone()))
     };
-    let add = move |()| control_button(state, "btn-quiet", || face("plus", "Add"), controls::add_replica);
+    let add = move |()| control_button(state, "btn-quiet", || appearance("plus", "Add"), controls::add_replica);
     ControlSlots {
         replica: Some(Callback::new(move |name| of_replica(state, name))),
         store: Some(Callback::new(move |()| of_store(state))),
@@ -63,7 +63,7 @@ fn why_not(state: ViewState, control: impl FnOnce(&RunState) -> ActionOrReason) 
 pub(super) fn control_button(
     state: ViewState,
     class: &'static str,
-    look: impl Fn() -> Appearance + Send + Sync + 'static,
+    base_appearance: impl Fn() -> Appearance + Send + Sync + 'static,
     control: impl Fn(&RunState) -> ActionOrReason + Clone + Send + Sync + 'static,
 ) -> AnyView {
     let shown = control.clone();
@@ -75,7 +75,7 @@ pub(super) fn control_button(
         }
         state.press(control.clone());
     };
-    button(class, move || look().unless(why_not(state, &shown)).waiting_if(state.is_busy()), press)
+    button(class, move || base_appearance().unless(why_not(state, &shown)).waiting_if(state.is_busy()), press)
 }
 
 /// Selects a replica, and lets it make its next move if it waits for one.
@@ -101,13 +101,13 @@ fn of_replica(state: ViewState, name: String) -> AnyView {
     let pause = control_button(
         state,
         "lab-pause",
-        move || if is_paused() { face("play", "Resume") } else { face("snow", "Pause") },
+        move || if is_paused() { appearance("play", "Resume") } else { appearance("snow", "Pause") },
         of_card(controls::pause_or_resume),
     );
     let crash = control_button(
         state,
         "lab-crash",
-        move || face("power", if is_dead() { "Start" } else { "Crash" }),
+        move || appearance("power", if is_dead() { "Start" } else { "Crash" }),
         of_card(controls::crash_or_start),
     );
     let step = when(move || state.is_by_hand.get(), move || step_button(state, name));
@@ -121,10 +121,12 @@ fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
         run.replicas.get(&*name.read_value()).and_then(LabReplica::next_move).is_some_and(sends_message)
     };
     let lose = move |label, what| {
-        let look = move || {
-            face("", label).enabled_if(can_act(state) && with_shown(state, has_message)).waiting_if(state.is_busy())
+        let lose_appearance = move || {
+            appearance("", label)
+                .enabled_if(can_act(state) && with_shown(state, has_message))
+                .waiting_if(state.is_busy())
         };
-        button("pz-lose", look, move || state.click(PuzzleMove::Lose { replica: name.get_value(), what }))
+        button("pz-lose", lose_appearance, move || state.click(PuzzleMove::Lose { replica: name.get_value(), what }))
     };
     (lose("Lose request", Direction::Request), lose("Lose reply", Direction::Reply)).into_any()
 }
@@ -168,8 +170,9 @@ fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
 }
 
 fn of_store(state: ViewState) -> AnyView {
-    let pass = move || control_button(state, "lab-lease", || face("ff", "Let the lease run out"), controls::pass_lease);
-    let has_lease = move || state.player.show.read().reels.iter().any(|reel| reel.scenery.has_lease);
+    let pass =
+        move || control_button(state, "lab-lease", || appearance("ff", "Let the lease run out"), controls::pass_lease);
+    let has_lease = move || state.player.animation.read().tracks.iter().any(|track| track.config.has_lease);
     (state.offers(Tool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", MenuTarget::Store))
         .into_any()
 }
@@ -179,5 +182,10 @@ fn more(state: ViewState, class: &'static str, target: MenuTarget) -> AnyView {
         return ().into_any();
     }
     let label = format!("{}: more", state.peek(|run| target.title(run)));
-    opener(state, Menu::Of(target), class, view! { <Icon name="dots" /><span class="sr">{label}</span> }.into_any())
+    menu_button(
+        state,
+        Menu::Of(target),
+        class,
+        view! { <Icon name="dots" /><span class="sr">{label}</span> }.into_any(),
+    )
 }

@@ -4,7 +4,7 @@ use domain::grading::Night;
 use leptos::prelude::*;
 
 use super::app_result::{AppSentences, AppSummary};
-use super::button::{button, face};
+use super::button::{appearance, button};
 use super::menu::{Menu, picker};
 use super::view_state::ViewState;
 use crate::run::heading::{NightFinding, RunHeading, Subject};
@@ -47,7 +47,8 @@ pub(super) fn findings(state: ViewState, heading: RunHeading) -> AnyView {
 
 fn night(state: ViewState, NightFinding { night, why, at, .. }: NightFinding) -> AnyView {
     let text = with_code(if why.is_empty() { night.rule() } else { &why });
-    let jump = at.map(|seq| button("btn-s with-scripts", || face("", "Where it went wrong"), move || state.seek(seq)));
+    let jump =
+        at.map(|seq| button("btn-s with-scripts", || appearance("", "Where it went wrong"), move || state.seek(seq)));
     let after = format!("/after/{}", state.id.get_untracked());
     let (next, label) = match night {
         Night::BusyLock => ("#h-report".to_owned(), "To the result".to_owned()),

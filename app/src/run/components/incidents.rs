@@ -3,7 +3,7 @@
 use domain::incident::Incident;
 use leptos::prelude::*;
 
-use super::menu::{Menu, opener, picker};
+use super::menu::{Menu, menu_button, picker};
 use super::view_state::ViewState;
 use crate::run::state::menu::{MenuTarget, Start};
 use crate::ui::icons::Icon;
@@ -43,7 +43,7 @@ pub(super) fn incidents(state: ViewState) -> AnyView {
             {reactive(fleet)}
             {Incident::ALL.map(pill)}
             {picker(state, Menu::Of(MenuTarget::Incidents), "btn lab-pick lab-narrow", "Play an incident".into_any())}
-            {opener(state, Menu::Search, "btn lab-search with-scripts", view! { <Icon name="find" />"How can this break?" }.into_any())}
+            {menu_button(state, Menu::Search, "btn lab-search with-scripts", view! { <Icon name="find" />"How can this break?" }.into_any())}
         </form>
     }
     .into_any()

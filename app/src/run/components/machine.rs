@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use super::event_link::EventLink;
 use super::view_state::ViewState;
 use crate::run::machine::{DrawnArrow, MachineDrawing, MachineTrace, Orientation, Positions, StateBox, TransitionRow};
-use crate::stage::marks::badge;
+use crate::stage::badges::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{hue, memo, reactive};
 

@@ -42,7 +42,7 @@ impl Menu {
 }
 
 /// A button that opens and closes a menu.
-pub(super) fn opener(state: ViewState, menu: Menu, class: &'static str, content: AnyView) -> AnyView {
+pub(super) fn menu_button(state: ViewState, menu: Menu, class: &'static str, content: AnyView) -> AnyView {
     let key = menu.key();
     let kind = if matches!(menu, Menu::Of(_)) { "menu" } else { "dialog" };
     let menu = StoredValue::new(menu);
@@ -61,9 +61,9 @@ pub(super) fn opener(state: ViewState, menu: Menu, class: &'static str, content:
     .into_any()
 }
 
-/// An [`opener`] that looks like a drop-down list.
+/// An [`menu_button`] that looks like a drop-down list.
 pub(super) fn picker(state: ViewState, menu: Menu, class: &'static str, text: AnyView) -> AnyView {
-    opener(state, menu, class, view! { <span>{text}</span><Icon name="down" /> }.into_any())
+    menu_button(state, menu, class, view! { <span>{text}</span><Icon name="down" /> }.into_any())
 }
 
 /// A row of a panel that leads to another panel.
@@ -132,8 +132,8 @@ fn popover(state: ViewState, menu: Menu, searches: Searches) -> AnyView {
 
 fn list(state: ViewState, target: &MenuTarget) -> AnyView {
     let entries = state.peek(|run| target.entries(run, &state.schedule.get_untracked()));
-    let root = StoredValue::new(match state.rules {
-        Some(rules) => allowed(entries, &rules.latest.read_untracked().tools),
+    let root = StoredValue::new(match state.puzzle {
+        Some(puzzle) => allowed(entries, &puzzle.latest.read_untracked().tools),
         None => entries,
     });
     // The submenus that are open, each with its title. Only the last one is visible.

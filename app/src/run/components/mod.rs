@@ -1,4 +1,4 @@
-//! The lab and the page of a run. The components show what [`super::state`] and [`super::story`] compute, and call
+//! The lab and the page of a run. The components show what [`super::state`] and [`super::presentation`] compute, and call
 //! methods of [`view_state::ViewState`] when the reader clicks something.
 //!
 //! | module, from the top of the page | what it holds |
@@ -9,19 +9,20 @@
 //! | `controls` | the buttons on the stage |
 //! | `caption` | the caption, the outcome line, and the buttons beside them |
 //! | `incidents` | the row below the stage |
-//! | `drawer`, `transport`, `machine` | the drawer and its tabs |
+//! | `drawer`, `event_navigation`, `machine` | the drawer and its tabs |
 //! | `menu`, `tools`, `notice` | what opens above the page |
-//! | `view_state`, `drive`, `stream`, `keys` | the shared state, and what changes it |
+//! | `view_state`, `animation_loop`, `stream`, `keys` | the shared state, and what changes it |
 //! | `board` | the stage and its controls as a puzzle, for the lesson and the homework |
 
+mod animation_loop;
 pub(crate) mod app_result;
 pub(crate) mod board;
 mod button;
 mod caption;
 mod controls;
 mod drawer;
-mod drive;
 mod event_link;
+mod event_navigation;
 mod heading;
 mod incidents;
 mod keys;
@@ -34,5 +35,4 @@ mod setup;
 mod stream;
 mod strip;
 mod tools;
-mod transport;
 mod view_state;

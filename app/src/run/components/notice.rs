@@ -50,7 +50,7 @@ pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) ->
                     .get()
                     .filter(|(seq, _)| *seq > closed_seq.get() && state.notice.read().is_none())
                     .map(|(seq, problem)| {
-                        let title = words::whose(problem.whose).to_owned();
+                        let title = words::blame_heading(problem.whose).to_owned();
                         message("oct", title, problem.text, Some(Box::new(move || closed_seq.set(seq))))
                     })
             })}

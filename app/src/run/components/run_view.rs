@@ -6,10 +6,10 @@ use super::caption::CaptionLine;
 use super::drawer::Drawer;
 use super::notice::Notices;
 use super::view_state::ViewState;
-use super::{controls, drive, heading, incidents, keys, menu, setup, strip, tools};
+use super::{animation_loop, controls, heading, incidents, keys, menu, setup, strip, tools};
 use crate::run::data::RunPage;
 use crate::stage::Stage;
-use crate::timeline::{TimelineControl, below_stage, of_reels};
+use crate::timeline::{TimelineControl, below_stage, of_tracks};
 use crate::ui::memo;
 
 #[cfg(feature = "ssr")]
@@ -23,14 +23,23 @@ pub(crate) fn main(page: RunPage) -> AnyView {
     view! { <main id="main"><IslandRoot id="run"><RunView page /></IslandRoot></main> }.into_any()
 }
 
-#[island]
-pub(crate) fn RunView(page: RunPage) -> impl IntoView {
-    let mut page = page;
-    let Ok(poster) = serde_json::from_str(&page.poster) else { return "This run cannot be drawn.".into_any() };
+/// Hydrate the run view, if this page has one.
+#[cfg(feature = "hydrate")]
+pub fn hydrate() {
+    use wasm_bindgen::JsCast;
+    let Some(root) = document().get_element_by_id(ROOT).and_then(|root| root.dyn_into().ok()) else { return };
+    let page = crate::run::data::embedded().expect("the HTML and the WebAssembly should have the same version");
+    leptos::mount::hydrate_from(root, move || run_view(page)).forget();
+}
+
+fn run_view(mut page: RunPage) -> AnyView {
+    let Ok(initial_frame) = serde_json::from_str(&page.initial_frame) else {
+        return "This run cannot be drawn.".into_any();
+    };
     let heading = page.heading.clone();
     let previous_run = page.previous_run.take();
     let has_successor = page.has_successor;
-    let state = ViewState::new(page, poster);
+    let state = ViewState::new(page, initial_frame);
     provide_context(state);
     Effect::new(move |_| untrack(|| connect(state)));
     let breach = heading.subject.first_breach().map(|breach| (breach.promise, breach.seq));
@@ -45,8 +54,8 @@ pub(crate) fn RunView(page: RunPage) -> impl IntoView {
             <section class="panel stage" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
                 {strip::job_tabs(state)}
                 {strip::strip(state)}
-                <Stage player=state.player slots=controls::slots(state) view=state.view selected=state.selected breach />
-                {below_stage(of_reels(state.player), Signal::default(), TimelineControl::of_reels(state.player, false))}
+                <Stage player=state.player control_slots=controls::control_slots(state) view=state.view selected=state.selected breach />
+                {below_stage(of_tracks(state.player), Signal::default(), TimelineControl::of_tracks(state.player, false))}
                 <CaptionLine />
             </section>
             {below}
@@ -64,9 +73,9 @@ fn connect(state: ViewState) {
     state.view.keep_in_address();
     state.load();
     state.player.start();
-    drive::drive(state);
+    animation_loop::start(state);
     keys::listen(state);
-    Effect::new(move |_| state.let_head_follow());
+    Effect::new(move |_| state.sync_playhead());
     let steps = memo(move || state.with_live(|run| run.steps));
     Effect::watch(move || steps.get(), move |_, _, _| state.count_moves(), false);
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use leptos::prelude::*;
 
 use crate::run::test_case::{StepKind, StepLine, StoreLane, StoreRecord};
-use crate::stage::marks::badge;
+use crate::stage::badges::badge;
 use crate::ui::icons::Icon;
 use crate::ui::{hue, with_code};
 

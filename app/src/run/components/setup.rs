@@ -9,8 +9,8 @@ use domain::strategy::FIRST_VIEW;
 use film::{lock_title, strategy_title};
 use leptos::prelude::*;
 
-use super::button::{button, face};
-use super::menu::{Menu, link_to, opener, picker};
+use super::button::{appearance, button};
+use super::menu::{Menu, link_to, menu_button, picker};
 use super::view_state::{Notice, ViewState};
 use crate::run::state::menu::setup::{SIZES, Ticks};
 use crate::run::state::menu::{MenuTarget, Start};
@@ -31,7 +31,7 @@ pub(super) fn bar(state: ViewState) -> AnyView {
             {field("lab-narrow", "Replicas", picker(state, Menu::Of(MenuTarget::Sizes), "btn lab-pick", count))}
             {field("lab-check", "Bank’s check", picker(state, Menu::Of(MenuTarget::Checks), "btn lab-pick", check))}
             {retry(state)}
-            {opener(state, Menu::Setup, "btn lab-tune", view! { <Icon name="sliders" /><span>"Set-up"</span> }.into_any())}
+            {menu_button(state, Menu::Setup, "btn lab-tune", view! { <Icon name="sliders" /><span>"Set-up"</span> }.into_any())}
             {field("lab-ticks hide-s", "Ticks", ticks(state))}
             {picker(state, Menu::ThisRun, "btn lab-pick hide-s", "This run".into_any())}
         </section>
@@ -210,12 +210,12 @@ fn replicas(state: ViewState) -> AnyView {
     let count = move || state.setup.read().replicas.len();
     let fewer = button(
         "lab-page",
-        move || face("minus", "Fewer replicas").enabled_if(count() > 1),
+        move || appearance("minus", "Fewer replicas").enabled_if(count() > 1),
         move || state.start(Start::Replicas(count() - 1)),
     );
     let more = button(
         "lab-page",
-        move || face("plus", "More replicas").enabled_if(count() < Setup::MAX_LIVE_REPLICAS),
+        move || appearance("plus", "More replicas").enabled_if(count() < Setup::MAX_LIVE_REPLICAS),
         move || state.start(Start::Replicas(count() + 1)),
     );
     view! {

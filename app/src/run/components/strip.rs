@@ -6,11 +6,11 @@ use domain::promise::Promise;
 use film::{Focus, Frame};
 use leptos::prelude::*;
 
-use super::button::{button, face, when};
+use super::button::{appearance, button, when};
 use super::view_state::ViewState;
 use crate::run::heading::{BreachSummary, Subject};
+use crate::run::presentation::final_outcome;
 use crate::run::state::view::catalog;
-use crate::run::story::final_outcome;
 use crate::stage::player::PlayMode;
 use crate::ui::keyed::Keyed;
 use crate::ui::outcome::{self, Chip};
@@ -99,7 +99,7 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
             })
         });
         let so_far = memo(move || {
-            let is_replayed = state.player.pace.get() != PlayMode::Live && !state.player.is_at_end();
+            let is_replayed = state.player.play_mode.get() != PlayMode::Live && !state.player.is_at_end();
             let is_on_stage = match &*state.focus.read() {
                 Focus::Tick(shown) => shown.fire_ms == fire_ms,
                 Focus::Job(_) => true,
@@ -135,18 +135,18 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
     let earlier = move || {
         button(
             "btn-quiet lab-page",
-            move || face("prev", "Earlier ticks").enabled_if(start.get() > 0),
+            move || appearance("prev", "Earlier ticks").enabled_if(start.get() > 0),
             move || start.set(start.get().saturating_sub(TICKS)),
         )
     };
     let later = move || {
         button(
             "btn-quiet lab-page",
-            move || face("next", "Later ticks").enabled_if(start.get() < last_start()),
+            move || appearance("next", "Later ticks").enabled_if(start.get() < last_start()),
             move || start.set(last_start().min(start.get() + TICKS)),
         )
     };
-    let next = move || button("btn-quiet", || face("", "Next tick"), move || state.next_tick());
+    let next = move || button("btn-quiet", || appearance("", "Next tick"), move || state.next_tick());
     let has_pages = move || last_start() > 0;
     let shown =
         move || slots.read().iter().skip(start.get().min(last_start())).take(TICKS).cloned().collect::<Vec<_>>();

@@ -4,7 +4,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `projector` | makes the film from the log, and chooses the frame on the stage |
+//! | `playback` | makes the film from the log, and chooses the frame on the stage |
 //! | `playhead` | chooses the event that the drawer shows |
 //! | `queue` | keeps the learner's clicks in order |
 //! | `requests` | sends them, and loads the log |
@@ -24,17 +24,17 @@ use super::menu::Menu;
 pub(super) use super::stream::StreamStatus;
 use crate::run::data::{MoveHistory, RunPage};
 use crate::run::heading::{RunHeading, Subject};
+use crate::run::presentation::{InitialFrame, OutcomeLine};
 use crate::run::puzzle::PuzzleState;
 use crate::run::state::RunState;
 use crate::run::state::history::SeekableLog;
-use crate::run::story::{InitialFrame, OutcomeLine};
 use crate::stage::ViewChoice;
 use crate::stage::player::{PlayMode, Player};
 pub(crate) use crate::ui::client::http::Notice;
 use crate::ui::memo;
 
+mod playback;
 mod playhead;
-mod projector;
 mod queue;
 mod requests;
 #[cfg(test)]
@@ -90,12 +90,12 @@ pub(super) struct ViewState {
     /// The last event that the film knows.
     filmed_seq: StoredValue<u64>,
     /// The frame that belongs to the playhead.
-    frame_of_head: StoredValue<Option<usize>>,
-    pub ending: RwSignal<Option<OutcomeLine>>,
+    frame_of_playhead: StoredValue<Option<usize>>,
+    pub outcome_line: RwSignal<Option<OutcomeLine>>,
 
     /// `None` while the drawer is closed.
     pub tab: RwSignal<Option<Tab>>,
-    pub head: RwSignal<Playhead>,
+    pub playhead: RwSignal<Playhead>,
     /// Whether the drawer shows all jobs, and not only the one on the stage.
     pub all_schedules: RwSignal<bool>,
     /// The replica that keyboard shortcuts act on.
@@ -111,18 +111,18 @@ pub(super) struct ViewState {
     pub is_by_hand: Memo<bool>,
     pub moves: RwSignal<MoveHistory>,
     /// `None` unless the stage belongs to a puzzle.
-    pub rules: Option<PuzzleConnection>,
+    pub puzzle: Option<PuzzleConnection>,
 }
 
 impl ViewState {
-    pub(super) fn new(page: RunPage, poster: InitialFrame) -> ViewState {
+    pub(super) fn new(page: RunPage, initial_frame: InitialFrame) -> ViewState {
         let run = page.state;
         let history = StoredValue::new(SeekableLog::with_capacity(run.seq as usize));
         let title = RwSignal::new(run.title.clone());
         let live = RwSignal::new(run);
-        let focus = RwSignal::new(poster.focus);
+        let focus = RwSignal::new(initial_frame.focus);
         let requests = RwSignal::new(RequestQueue::default());
-        let player = Player::new(poster.show, if page.live { PlayMode::Live } else { PlayMode::Paused });
+        let player = Player::new(initial_frame.animation, if page.live { PlayMode::Live } else { PlayMode::Paused });
         ViewState {
             id: RwSignal::new(page.id),
             title,
@@ -141,10 +141,10 @@ impl ViewState {
             schedule: memo(move || focus.read().job().to_owned()),
             film: RwSignal::new(None),
             filmed_seq: StoredValue::new(0),
-            frame_of_head: StoredValue::new(None),
-            ending: RwSignal::new(poster.ending),
+            frame_of_playhead: StoredValue::new(None),
+            outcome_line: RwSignal::new(initial_frame.outcome_line),
             tab: RwSignal::new(None),
-            head: RwSignal::new(Playhead::End),
+            playhead: RwSignal::new(Playhead::End),
             all_schedules: RwSignal::new(false),
             selected: RwSignal::new(None),
             menu: RwSignal::new(None),
@@ -154,30 +154,31 @@ impl ViewState {
             setup: memo(move || requests::chosen_setup(&live.read(), &requests.read())),
             is_by_hand: memo(move || live.read().is_gated()),
             moves: RwSignal::default(),
-            rules: None,
+            puzzle: None,
         }
     }
 
     /// An empty stage. Its board gives it a run with [`ViewState::replace_run`].
-    pub(super) fn of_puzzle(rules: PuzzleConnection) -> ViewState {
+    pub(super) fn of_puzzle(puzzle: PuzzleConnection) -> ViewState {
         let page = RunPage {
             id: String::new(),
             state: RunState::default(),
             live: true,
             owner: true,
             heading: RunHeading { back: Default::default(), facts: Vec::new(), subject: Subject::Jobs, advice: None },
-            poster: String::new(),
+            initial_frame: String::new(),
             previous_run: None,
             has_successor: false,
             lacks: Lacks::default(),
         };
-        let poster = InitialFrame { focus: Focus::Job(String::new()), show: Animation::default(), ending: None };
-        ViewState { rules: Some(rules), ..ViewState::new(page, poster) }
+        let initial_frame =
+            InitialFrame { focus: Focus::Job(String::new()), animation: Animation::default(), outcome_line: None };
+        ViewState { puzzle: Some(puzzle), ..ViewState::new(page, initial_frame) }
     }
 
     pub(super) fn offers(self, tool: Tool) -> bool {
-        match self.rules {
-            Some(rules) => rules.latest.read_untracked().tools.contains(&tool),
+        match self.puzzle {
+            Some(puzzle) => puzzle.latest.read_untracked().tools.contains(&tool),
             // The lab has these faults in its menus.
             None => !matches!(tool, Tool::LoseMessage | Tool::RestartNode),
         }
@@ -228,7 +229,7 @@ impl ViewState {
 
     /// Appends events to the log. Those that it has already are ignored.
     pub(super) fn extend(self, events: Vec<Event>) {
-        self.wind_to(u64::MAX);
+        self.rewind_to(u64::MAX);
         if events.last().is_some_and(|event| event.seq > self.last_seq()) {
             self.live.write().extend(&events);
             if self.peek(|run| run.ended.is_some()) {
@@ -241,11 +242,11 @@ impl ViewState {
     /// Shows the run as it was before its latest `count` actions, while the server undoes them. 0 shows the present.
     pub(super) fn show_before(self, count: usize) {
         let seq = self.history.read_value().seq_before(count);
-        self.wind_to(seq.unwrap_or(u64::MAX));
+        self.rewind_to(seq.unwrap_or(u64::MAX));
         self.follow();
     }
 
-    fn wind_to(self, seq: u64) {
+    fn rewind_to(self, seq: u64) {
         let history = self.history.read_value();
         if self.log_complete.get_untracked()
             && self.last_seq() <= history.len()

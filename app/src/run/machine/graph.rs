@@ -109,14 +109,14 @@ fn grid_positions(edges: &[Edge], states: usize) -> Vec<GridPosition> {
 struct LongestPathSearch<'a> {
     edges: &'a [Edge],
     end: usize,
-    way: Vec<usize>,
+    path: Vec<usize>,
     best: Vec<usize>,
     left: u32,
 }
 
 impl LongestPathSearch<'_> {
     fn new(edges: &[Edge], end: usize) -> LongestPathSearch<'_> {
-        LongestPathSearch { edges, end, way: vec![0], best: Vec::new(), left: MAX_SEARCH_STEPS }
+        LongestPathSearch { edges, end, path: vec![0], best: Vec::new(), left: MAX_SEARCH_STEPS }
     }
 
     fn longest(mut self) -> Vec<usize> {
@@ -124,27 +124,27 @@ impl LongestPathSearch<'_> {
         self.best
     }
 
-    /// Counts the transitions that point backward along the path `way`.
-    fn back(&self, way: &[usize]) -> usize {
-        let at = |state: usize| way.iter().position(|other| *other == state);
+    /// Counts the transitions that point backward along the path `path`.
+    fn back(&self, path: &[usize]) -> usize {
+        let at = |state: usize| path.iter().position(|other| *other == state);
         self.edges.iter().filter(|edge| at(edge.from).zip(at(edge.to)).is_some_and(|(from, to)| from > to)).count()
     }
 
     fn extend_path(&mut self) {
-        let Some(at) = self.way.last().copied() else { return };
+        let Some(at) = self.path.last().copied() else { return };
         self.left = self.left.saturating_sub(1);
         if at == self.end {
-            let better = (self.way.len(), std::cmp::Reverse(self.back(&self.way)));
+            let better = (self.path.len(), std::cmp::Reverse(self.back(&self.path)));
             if better > (self.best.len(), std::cmp::Reverse(self.back(&self.best))) {
-                self.best.clone_from(&self.way);
+                self.best.clone_from(&self.path);
             }
             return;
         }
         for edge in self.edges.iter().filter(|edge| edge.from == at) {
-            if self.left > 0 && !self.way.contains(&edge.to) {
-                self.way.push(edge.to);
+            if self.left > 0 && !self.path.contains(&edge.to) {
+                self.path.push(edge.to);
                 self.extend_path();
-                self.way.pop();
+                self.path.pop();
             }
         }
     }

@@ -3,7 +3,7 @@
 use domain::guard::Guard;
 use leptos::prelude::*;
 
-use crate::run::state::view::figures;
+use crate::run::state::view::counters;
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
@@ -33,7 +33,7 @@ const KEYS: [(&str, &str); 19] = [
 fn terms() -> impl Iterator<Item = (&'static str, &'static str)> {
     let checks = Guard::ALL.map(|guard| (film::guard_title(Some(guard)), words::guard_text(guard)));
     let others =
-        [("Renew the lease", words::RENEW), ("Keep the lock at least", words::KEEP), ("Takeover", figures::TAKEOVER)];
+        [("Renew the lease", words::RENEW), ("Keep the lock at least", words::KEEP), ("Takeover", counters::TAKEOVER)];
     checks.into_iter().chain(others)
 }
 

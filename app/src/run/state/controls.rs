@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::RunState;
 use super::replica::ProcessStatus;
-use crate::run::story::final_outcome;
+use crate::run::presentation::final_outcome;
 
 /// The action of an enabled control, or the reason why it is disabled.
 pub type ActionOrReason = Result<Action, String>;

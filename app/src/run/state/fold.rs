@@ -9,9 +9,9 @@ use domain::setup::{Setup, StrategyName};
 use domain::strategy::LockAt;
 
 use super::RunState;
+use super::recent::{DoneMark, LoggedAction, RecordedPayment};
 use super::replica::{AttemptView, LabReplica, ProcessStatus};
 use super::setup_period::SetupPeriod;
-use super::track::{DoneMark, LoggedAction, RecordedPayment};
 
 impl RunState {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
@@ -34,7 +34,7 @@ impl RunState {
             Source::Store(endpoint) => self.push_of_store(event, *endpoint),
             Source::Sink(_) => self.push_of_sink(event),
             Source::Link { replica, endpoint } => {
-                self.wire.push_adapter_event(event, replica, *endpoint, &self.catalog)
+                self.command_log.push_adapter_event(event, replica, *endpoint, &self.catalog)
             }
         }
     }
@@ -111,8 +111,8 @@ impl RunState {
                 if *action == Action::Reset && self.judge.restarted_us() == at {
                     self.undone_seq = event.seq;
 
-                    self.track = Default::default();
-                    self.wire = Default::default();
+                    self.recent = Default::default();
+                    self.command_log = Default::default();
                     self.tables.audit.clear();
                 }
                 if let Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) = action {
@@ -122,8 +122,8 @@ impl RunState {
                         }
                     }
                 }
-                if let Some(cause) = LoggedAction::of_action(event.seq, at, action) {
-                    self.track.add_cause(cause);
+                if let Some(logged) = LoggedAction::of_action(event.seq, at, action) {
+                    self.recent.add_action(logged);
                 }
             }
             Kind::SlotFired { slot, .. } => self.note_slot(event, slot),
@@ -133,7 +133,7 @@ impl RunState {
             Kind::StepEnded { problem: Some(problem), .. } => {
                 // A refused action has changed nothing, so remove it from the moves.
                 if matches!(problem.whose, Blame::Yours | Blame::Nobody) {
-                    self.track.causes.retain(|cause| cause.seq != self.step_seq);
+                    self.recent.actions.retain(|logged| logged.seq != self.step_seq);
                     self.replicas.values_mut().for_each(|replica| replica.leaving = false);
                 }
                 self.trouble = Some((event.seq, problem.clone()));
@@ -170,7 +170,7 @@ impl RunState {
         let latest = self.slots.get(&slot.schedule);
         if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
             self.slots.insert(slot.schedule.clone(), slot.clone());
-            self.track.tick_seq = event.seq;
+            self.recent.tick_seq = event.seq;
         }
     }
 
@@ -189,13 +189,13 @@ impl RunState {
         if let Some(replica) = self.replicas.get_mut(name) {
             replica.track_retries(&event.kind);
         }
-        self.wire.push_replica_event(event, name, incarnation, machine);
+        self.command_log.push_replica_event(event, name, incarnation, machine);
         match &event.kind {
             Kind::CatalogBound { catalog } => {
                 self.replicas.entry(name.to_owned()).or_default().catalog = Some(catalog.clone())
             }
             Kind::MarkedDone { slot, .. } => {
-                self.track.add_done_mark(DoneMark { seq: event.seq, slot: slot.clone(), replica: name.to_owned() })
+                self.recent.add_done_mark(DoneMark { seq: event.seq, slot: slot.clone(), replica: name.to_owned() })
             }
             Kind::Ready => {
                 let replica = self.replicas.entry(name.to_owned()).or_default();
@@ -240,7 +240,7 @@ impl RunState {
                 self.late_repeat = Some((event.seq, slot.clone()));
             }
             let (attempt, slot, answer) = (attempt.clone(), slot.clone(), answer.clone());
-            self.track.add_effect(RecordedPayment { seq: event.seq, attempt, slot, epoch: *epoch, answer, nth: *nth });
+            self.recent.add_effect(RecordedPayment { seq: event.seq, attempt, slot, epoch: *epoch, answer, nth: *nth });
         }
     }
 

@@ -209,7 +209,8 @@ fn replica_entries(run: &RunState, name: &str, job: &str) -> Vec<MenuItem> {
     list.push(action(run, "Give it this tick again", "", Action::Fire(again)));
     let shifts =
         [-60_000, -5000, -1000, 0, 1000, 5000, 60_000].into_iter().filter(|ms| *ms != run.situation.clock(name));
-    let shift = |shift_ms| action(run, &words::signed(shift_ms), "", Action::Clock { replica: names(), shift_ms });
+    let shift =
+        |shift_ms| action(run, &words::signed_duration(shift_ms), "", Action::Clock { replica: names(), shift_ms });
     list.push(submenu("Shift its clock", shifts.map(shift)));
     let to_lock = submenu(&stores_title(run.lock_stores()), wire::to_lock(run, name));
     let to_others = other_stores(run).map(|store| submenu(&node_title(store), wire::link_entries(run, name, &[store])));

@@ -9,8 +9,8 @@
 //! | [`replica`] | each replica's process, and what it believes |
 //! | [`setup_period`] | the strategies and guards that the run had |
 //! | [`lock`] | locks as the stores report them |
-//! | [`track`] | the latest payments and moves |
-//! | [`wire`] | commands and effects with their answers |
+//! | [`recent`] | the latest payments and moves |
+//! | [`command_log`] | commands and effects with their answers |
 //! | [`controls`] | what the buttons on the stage do, or why they cannot |
 //! | [`tables`] | rows and keys as the stores report them |
 //! | [`menu`] | the actions that a replica, a network link or a store offers |
@@ -30,24 +30,24 @@ use domain::setup::{Gated, Setup};
 use domain::situation::Situation;
 use domain::strategy::Info;
 
+pub mod command_log;
 pub mod controls;
 mod fold;
 pub mod history;
 pub mod lock;
 pub mod menu;
+pub mod recent;
 pub mod replica;
 pub mod setup_period;
 pub mod tables;
-pub mod track;
 pub mod view;
-pub mod wire;
 
+use command_log::CommandLog;
 use lock::LockStatus;
+use recent::RecentActivity;
 use replica::LabReplica;
 use setup_period::SetupPeriod;
 use tables::StoreTables;
-use track::RecentActivity;
-use wire::CommandLog;
 
 /// The state of a run as of one event in its log. Times are in microseconds on the server's monotonic clock.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
@@ -81,8 +81,8 @@ pub struct RunState {
     has_lease_passed: bool,
     /// The latest slot of each cron schedule, by the schedule's name.
     pub slots: BTreeMap<String, Slot>,
-    pub track: RecentActivity,
-    pub wire: CommandLog,
+    pub recent: RecentActivity,
+    pub command_log: CommandLog,
     pub tables: StoreTables,
     pub situation: Situation,
     /// The latest tick that was paid again after a newer one had fired, with the event of that payment.

@@ -3,11 +3,11 @@
 
 use leptos::prelude::*;
 
-use super::layout::{self, ROOMY_HEIGHT};
-use super::marker::travelling;
+use super::layout::{self, TALL_HEIGHT};
+use super::marker::moving_marker;
 use super::{MachineDefinition, Marker};
+use crate::stage::badges::{classes, colour};
 use crate::stage::layout::StageContext;
-use crate::stage::marks::{classes, colour};
 use crate::ui::{client, memo, reactive, rebuilt};
 
 pub(super) type Point = (i32, i32);
@@ -123,7 +123,7 @@ impl Chart {
 
 /// The machine on a card, in the colour of its marker's replica.
 pub(in crate::stage) fn small(
-    scene: StageContext,
+    stage: StageContext,
     title: &'static str,
     machine: Memo<MachineDefinition>,
     marker: Memo<Marker>,
@@ -134,20 +134,20 @@ pub(in crate::stage) fn small(
     let markers = memo(move || vec![marker.get()]);
     let placed = memo(move || {
         let (x, y) = chart.read().state(marker.read().path.last()?)?.corner;
-        (room.get().1 >= ROOMY_HEIGHT && !marker.read().replica.is_empty()).then(|| (marker.get(), (x + 4, y - 4)))
+        (room.get().1 >= TALL_HEIGHT && !marker.read().replica.is_empty()).then(|| (marker.get(), (x + 4, y - 4)))
     });
     let draw = |text: String| {
         let width = 9 + 7 * text.chars().count() as i32;
         view! { <rect x="-8" y="-8" width=width height="16" rx="4" /><text x=width / 2 - 8 y="4">{text}</text> }
             .into_any()
     };
-    let face = move |name: String| rebuilt(move || scene.short_name(&name), draw);
+    let draw_marker = move |name: String| rebuilt(move || stage.short_name(&name), draw);
     let label = move || format!("{title}: {}", marker.read().path.last().unwrap_or(&"none yet"));
     view! {
         <div class=move || format!("st-machine {}", colour(&marker.read().replica)) node_ref=element>
             <svg class="chart" viewBox=move || chart.read().view_box() role="img" aria-label=label>
                 {reactive(move || chart.get().drawing(markers))}
-                {travelling(chart, placed, Callback::new(face))}
+                {moving_marker(chart, placed, Callback::new(draw_marker))}
             </svg>
         </div>
     }

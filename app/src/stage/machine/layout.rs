@@ -16,7 +16,7 @@ const LEAST_WIDTH_ACROSS: i32 = 760;
 const GAPS: Point = (158, 24);
 const SMALL_HEIGHT: i32 = 22;
 /// From this height on, a small machine has its ways out, its labels and its marker.
-pub(super) const ROOMY_HEIGHT: i32 = 64;
+pub(super) const TALL_HEIGHT: i32 = 64;
 
 /// The markers that a large state should have room for.
 #[derive(Clone, Copy)]
@@ -27,7 +27,7 @@ pub(super) struct MarkerGrid {
 
 impl MarkerGrid {
     /// The inset of the name, and the columns and lines of seats, in a state of this size.
-    fn grid(self, (width, height): Point) -> (Point, Point) {
+    fn dimensions(self, (width, height): Point) -> (Point, Point) {
         let grids = INSETS.map(|(left, top)| {
             ((left, top), ((width - left - 2) / (self.marker_width + 2), (height - top - 2) / LINE))
         });
@@ -38,35 +38,37 @@ impl MarkerGrid {
     /// The least height that seats all, but no more than `most` unless two markers need that.
     fn height(self, width: i32, most: i32) -> i32 {
         let is_enough = |height: &i32| {
-            let (_, (columns, lines)) = self.grid((width, *height));
+            let (_, (columns, lines)) = self.dimensions((width, *height));
             columns * lines >= if *height >= most { 2 } else { self.count.max(2) }
         };
         (LEAST_HEIGHT..most.max(4 * LINE)).find(is_enough).unwrap_or(most)
     }
 
     /// The centres of the seats for so many markers. There are fewer if they do not all fit.
-    pub(super) fn seats(self, state: &ChartState, markers: usize) -> Vec<Point> {
-        let ((left, top), (columns, lines)) = self.grid(state.size);
+    pub(super) fn positions(self, state: &ChartState, markers: usize) -> Vec<Point> {
+        let ((left, top), (columns, lines)) = self.dimensions(state.size);
         let columns = columns.max(1);
         let count = (markers as i32).min(columns * lines);
         let used_lines = (count + columns - 1) / columns;
         let x = state.corner.0 + left + self.marker_width / 2;
         let y = state.corner.1 + (top + state.size.1 - (used_lines - 1) * LINE) / 2;
-        (0..count).map(|seat| (x + seat % columns * (self.marker_width + 2), y + seat / columns * LINE)).collect()
+        (0..count)
+            .map(|position| (x + position % columns * (self.marker_width + 2), y + position / columns * LINE))
+            .collect()
     }
 
     fn state(self, name: &'static str, corner: Point, size: Point) -> ChartState {
-        let ((_, top), _) = self.grid(size);
+        let ((_, top), _) = self.dimensions(size);
         let y = corner.1 + if top > 0 { 16 } else { size.1 / 2 + 5 };
         ChartState { name, corner, size, label: ChartLabel::new(name, "start", (corner.0 + 9, y), size.0) }
     }
 }
 
-pub(super) fn large(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
+pub(super) fn large(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     if room.0 >= LEAST_WIDTH_ACROSS {
-        across(machine, zoomed(room, (900, 220)), crowd)
+        across(machine, zoomed(room, (900, 220)), grid)
     } else {
-        down(machine, (room.0.max(340), room.1.max(400)), crowd)
+        down(machine, (room.0.max(340), room.1.max(400)), grid)
     }
 }
 
@@ -77,61 +79,63 @@ pub(super) fn zoomed((width, height): Point, usual: Point) -> Point {
 }
 
 /// The way leads from left to right, with its labels above it. The ways out lie below.
-fn across(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
-    let count = machine.way.len() as i32;
+fn across(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
+    let count = machine.main_path.len() as i32;
     let gap = (room.0 / count / 5).min(56);
     let pitch = (room.0 + gap) / count;
-    let (falls, steps): (Vec<LabelledTransition>, Vec<LabelledTransition>) =
+    let (exit_arrows, steps): (Vec<LabelledTransition>, Vec<LabelledTransition>) =
         machine.arrows.iter().partition(|(from, _, to)| machine.exits.contains(from) || machine.exits.contains(to));
     let label_widths = (pitch - 8, pitch - 44);
     let height_of = |arrows: &[LabelledTransition], width, margin| {
         arrows.iter().map(|(_, label, _)| wrapped(label, width).len() as i32 * TEXT_LINE + margin).max().unwrap_or(0)
     };
     let above = height_of(&steps, label_widths.0, 2);
-    let between = height_of(&falls, label_widths.1, 8);
+    let between = height_of(&exit_arrows, label_widths.1, 8);
 
     // Where each arrow to or from a way out leaves the way. Of two at one state, the first has its label on the left.
-    let source = |(from, _, to): &LabelledTransition| machine.way.iter().position(|state| state == from || state == to);
-    let port = |fall: &LabelledTransition| {
-        let left = source(fall).unwrap_or(0) as i32 * pitch;
-        let mut siblings: Vec<_> = falls.iter().filter(|other| source(other) == source(fall)).collect();
-        siblings.sort_by_key(|(from, ..)| machine.way.contains(from));
+    let source =
+        |(from, _, to): &LabelledTransition| machine.main_path.iter().position(|state| state == from || state == to);
+    let port = |exit_arrow: &LabelledTransition| {
+        let left = source(exit_arrow).unwrap_or(0) as i32 * pitch;
+        let mut siblings: Vec<_> = exit_arrows.iter().filter(|other| source(other) == source(exit_arrow)).collect();
+        siblings.sort_by_key(|(from, ..)| machine.main_path.contains(from));
         match siblings[..] {
-            [first, _] if first == fall => (left + 12, "end"),
+            [first, _] if first == exit_arrow => (left + 12, "end"),
             [_, _] => (left + 46, "start"),
             _ => (left + 22, "start"),
         }
     };
     let mut spans: Vec<(&'static str, i32, i32)> = Vec::new();
     for (index, exit) in machine.exits.iter().enumerate().rev() {
-        let own = falls.iter().filter(|(from, _, to)| from == exit || to == exit);
-        let left = own.map(|fall| port(fall).0).min().unwrap_or(0) - 14;
+        let own = exit_arrows.iter().filter(|(from, _, to)| from == exit || to == exit);
+        let left = own.map(|exit_arrow| port(exit_arrow).0).min().unwrap_or(0) - 14;
         let right = spans.last().map_or((left + pitch + gap).min(room.0), |(_, next, _)| next - 8);
-        spans.push((exit, if index == 0 && crowd.count > 3 { 0 } else { left.min(right - pitch + 8).max(0) }, right));
+        spans.push((exit, if index == 0 && grid.count > 3 { 0 } else { left.min(right - pitch + 8).max(0) }, right));
     }
 
     let free = room.1 - above - between;
-    let mut height = crowd.height(pitch - gap, free - if spans.is_empty() { 0 } else { LEAST_HEIGHT });
+    let mut height = grid.height(pitch - gap, free - if spans.is_empty() { 0 } else { LEAST_HEIGHT });
     let mut exit_height =
-        spans.iter().map(|(_, left, right)| crowd.height(right - left, free - height)).max().unwrap_or(0);
+        spans.iter().map(|(_, left, right)| grid.height(right - left, free - height)).max().unwrap_or(0);
     let padding = ((free - height - exit_height) / 2).clamp(0, 14);
     height += padding;
     exit_height += if spans.is_empty() { 0 } else { padding };
     let top = above + (free - height - exit_height).max(0) / 2;
     let (bottom, exit_top) = (top + height, top + height + between);
 
-    let way =
-        (0..).zip(&machine.way).map(|(column, name)| crowd.state(name, (column * pitch, top), (pitch - gap, height)));
+    let main_path = (0..)
+        .zip(&machine.main_path)
+        .map(|(column, name)| grid.state(name, (column * pitch, top), (pitch - gap, height)));
     let exits =
-        spans.iter().map(|&(name, left, right)| crowd.state(name, (left, exit_top), (right - left, exit_height)));
+        spans.iter().map(|&(name, left, right)| grid.state(name, (left, exit_top), (right - left, exit_height)));
     let steps = (1..).zip(&steps).map(|(column, &(from, text, to))| {
         let (x, y) = (column * pitch, top + (height / 2).min(20));
         let mut label = ChartLabel::new(text, "middle", (x - gap / 2, top - 5), label_widths.0);
         label.at.1 -= (label.lines.len() as i32 - 1) * TEXT_LINE;
         ChartArrow { from, to, points: vec![(x - gap, y), (x, y)], label }
     });
-    let falls = falls.iter().map(|fall @ &(from, text, to)| {
-        let (x, anchor) = port(fall);
+    let exit_arrows = exit_arrows.iter().map(|exit_arrow @ &(from, text, to)| {
+        let (x, anchor) = port(exit_arrow);
         let label = ChartLabel::new(
             text,
             anchor,
@@ -142,18 +146,18 @@ fn across(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart 
         ChartArrow { from, to, points: ends.map(|y| (x, y)).into(), label }
     });
     let size = (room.0, room.1.max(exit_top + exit_height));
-    Chart { size, states: way.chain(exits).collect(), arrows: steps.chain(falls).collect() }
+    Chart { size, states: main_path.chain(exits).collect(), arrows: steps.chain(exit_arrows).collect() }
 }
 
 /// The way leads down the first column, and the second has the ways out.
-fn down(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
+fn down(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     let width = (room.0 - GAPS.0) / 2;
-    let rows = machine.way.len() as i32;
-    let pitch = ((room.1 + GAPS.1) / rows).max(crowd.height(width, 0) + GAPS.1);
+    let rows = machine.main_path.len() as i32;
+    let pitch = ((room.1 + GAPS.1) / rows).max(grid.height(width, 0) + GAPS.1);
     let size = (room.0, room.1.max(rows * pitch - GAPS.1));
     let rows_of = |exit: &'static str| {
         let sources = machine.arrows.iter().filter(move |(.., to)| *to == exit);
-        sources.filter_map(|(from, ..)| Some(machine.way.iter().position(|state| state == from)? as i32))
+        sources.filter_map(|(from, ..)| Some(machine.main_path.iter().position(|state| state == from)? as i32))
     };
     let mut states = Vec::new();
     let mut free_row = 0;
@@ -161,12 +165,12 @@ fn down(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
         // A way out that several states lead to stands beside all of them.
         let first = rows_of(exit).min().unwrap_or(0).max(free_row);
         free_row = rows_of(exit).fold(first, i32::max) + 1;
-        states.push(crowd.state(exit, (size.0 - width, first * pitch), (width, (free_row - first) * pitch - GAPS.1)));
+        states.push(grid.state(exit, (size.0 - width, first * pitch), (width, (free_row - first) * pitch - GAPS.1)));
     }
     let exits = states.clone();
-    for (row, name) in (0..).zip(&machine.way) {
+    for (row, name) in (0..).zip(&machine.main_path) {
         let is_shared = exits.iter().any(|exit| (exit.corner.1..exit.end().1).contains(&(row * pitch)));
-        states.push(crowd.state(name, (0, row * pitch), (if is_shared { width } else { size.0 }, pitch - GAPS.1)));
+        states.push(grid.state(name, (0, row * pitch), (if is_shared { width } else { size.0 }, pitch - GAPS.1)));
     }
     Chart::joined(size, states, machine, |from, text, to, is_two_way| {
         let (right, bottom) = from.end();
@@ -192,16 +196,16 @@ fn down(machine: &MachineDefinition, room: Point, crowd: MarkerGrid) -> Chart {
 /// The machine on a card. A low room has one row, which ends in the way out that `path` has taken. A narrow one shows
 /// the states around the current one.
 pub(super) fn small(machine: &MachineDefinition, room: Point, path: &[&'static str]) -> Chart {
-    let is_roomy = room.1 >= ROOMY_HEIGHT;
+    let is_tall = room.1 >= TALL_HEIGHT;
     let width = |name: &&str| width_of(name) + 9;
     let spare = |row: &[&str]| room.0 - row.iter().map(width).sum::<i32>() - 8 * (row.len() as i32 - 1);
-    let mut row = machine.way.clone();
-    let mut below = if is_roomy { machine.exits.clone() } else { Vec::new() };
+    let mut row = machine.main_path.clone();
+    let mut below = if is_tall { machine.exits.clone() } else { Vec::new() };
     if below.len() > 1 && spare(&row) < 0 {
         below.splice(1..1, row.pop());
     }
     if let [.., before, now] = path
-        && !is_roomy
+        && !is_tall
         && machine.exits.contains(now)
     {
         row.truncate(row.iter().position(|state| state == before).map_or(row.len() - 1, |index| index + 1));
@@ -214,11 +218,11 @@ pub(super) fn small(machine: &MachineDefinition, room: Point, path: &[&'static s
     }
 
     let gaps = (row.len() as i32 - 1).max(1);
-    let gap = (8 + spare(&row) / gaps).min(if is_roomy { 84 } else { 28 });
+    let gap = (8 + spare(&row) / gaps).min(if is_tall { 84 } else { 28 });
     let margin = (spare(&row) - (gap - 8) * gaps) / 2;
-    let top = (room.1 - if below.is_empty() { SMALL_HEIGHT } else { ROOMY_HEIGHT }) / 2;
+    let top = (room.1 - if below.is_empty() { SMALL_HEIGHT } else { TALL_HEIGHT }) / 2;
     let mut states = Vec::new();
-    let rows = [(&row, margin, top, gap), (&below, spare(&below) - margin, top + ROOMY_HEIGHT - SMALL_HEIGHT, 8)];
+    let rows = [(&row, margin, top, gap), (&below, spare(&below) - margin, top + TALL_HEIGHT - SMALL_HEIGHT, 8)];
     for (names, mut x, y, gap) in rows {
         for name in names {
             let label = ChartLabel::new(name, "middle", (x + width(name) / 2, y + 15), room.0);
@@ -228,11 +232,10 @@ pub(super) fn small(machine: &MachineDefinition, room: Point, path: &[&'static s
     }
     Chart::joined(room, states, machine, |from, text, to, is_two_way| {
         let ((x, y), (right, bottom)) = (from.centre(), from.end());
-        let label =
-            |at| ChartLabel::new(if is_roomy && width_of(text) < gap { text } else { "" }, "middle", at, room.0);
+        let label = |at| ChartLabel::new(if is_tall && width_of(text) < gap { text } else { "" }, "middle", at, room.0);
         if from == to {
             let points = vec![(x - 8, bottom), (x - 8, bottom + 9), (x + 8, bottom + 9), (x + 8, bottom)];
-            (points.into_iter().filter(|_| is_roomy).collect(), label((x, bottom + 20)))
+            (points.into_iter().filter(|_| is_tall).collect(), label((x, bottom + 20)))
         } else if to.corner.1 > bottom {
             // The further left an arrow leads, the further left and the higher it turns.
             let lane = ((x - to.centre().0) / 40).clamp(-1, 2);
@@ -259,7 +262,7 @@ mod tests {
         let setups = domain::strategy::ALL.iter().map(|info| Setup { strategy: info.name.into(), ..Setup::default() });
         setups
             .map(|setup| StageConfig::of(&setup))
-            .map(|scenery| MachineDefinition::of_replicas(scenery.outline(), &scenery, &Frame::default()))
+            .map(|config| MachineDefinition::of_replicas(config.outline(), &config, &Frame::default()))
     }
 
     fn assert_apart(chart: &Chart) {
@@ -277,16 +280,16 @@ mod tests {
         let rooms = (0..1300).step_by(70).flat_map(|width| (0..700).step_by(83).map(move |height| (width, height)));
         for (machine, room) in rooms.flat_map(|room| machines().map(move |machine| (machine, room))) {
             for (count, marker_width) in [(2, 24), (24, 24), (50, 38), (4, 45), (24, 59)] {
-                let crowd = MarkerGrid { count, marker_width };
-                let chart = large(&machine, room, crowd);
+                let grid = MarkerGrid { count, marker_width };
+                let chart = large(&machine, room, grid);
                 assert_apart(&chart);
                 assert_eq!(chart.arrows.len(), machine.arrows.len());
                 for state in &chart.states {
-                    let seats = crowd.seats(state, count as usize);
-                    assert!(seats.len() >= 2, "there is room for the selected replica and a count in {state:?}");
+                    let positions = grid.positions(state, count as usize);
+                    assert!(positions.len() >= 2, "there is room for the selected replica and a count in {state:?}");
                     let is_within =
                         |(x, y): &Point| x + marker_width / 2 < state.end().0 && y + MARKER_HEIGHT / 2 < state.end().1;
-                    assert!(seats.iter().all(is_within), "{state:?}");
+                    assert!(positions.iter().all(is_within), "{state:?}");
                 }
             }
         }
@@ -294,11 +297,11 @@ mod tests {
 
     #[test]
     fn twelve_replicas_can_skip_together_in_a_low_window() {
-        let crowd = MarkerGrid { count: 12, marker_width: 24 };
+        let grid = MarkerGrid { count: 12, marker_width: 24 };
         for machine in machines() {
-            let chart = large(&machine, (900, 220), crowd);
+            let chart = large(&machine, (900, 220), grid);
             let state = chart.state("Skipped").or(chart.state("Running")).unwrap();
-            assert_eq!((crowd.seats(state, 12).len(), chart.size), (12, (900, 220)), "{chart:?}");
+            assert_eq!((grid.positions(state, 12).len(), chart.size), (12, (900, 220)), "{chart:?}");
         }
     }
 

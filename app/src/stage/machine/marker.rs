@@ -4,7 +4,7 @@ use leptos::prelude::*;
 use leptos::svg;
 
 use super::chart::{Chart, Point, line};
-use crate::stage::marks::colour;
+use crate::stage::badges::colour;
 use crate::ui::rebuilt;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,7 +26,7 @@ type PlacedMarker = Option<(Marker, Point)>;
 
 impl Marker {
     /// The states that lead here from an earlier position. Empty if the marker has gone back.
-    fn way_from(&self, before: &Marker) -> Vec<&'static str> {
+    fn path_from(&self, before: &Marker) -> Vec<&'static str> {
         // A state stands twice only while its own arrow is being taken.
         let mut known = before.path.clone();
         known.dedup();
@@ -43,7 +43,7 @@ impl Marker {
 /// The line that a marker follows, measured from where it ends. `None` if it jumps.
 fn route(chart: &Chart, before: &PlacedMarker, now: &PlacedMarker) -> Option<String> {
     let ((old, start), (new, end)) = before.as_ref().zip(now.as_ref())?;
-    let states = new.way_from(old);
+    let states = new.path_from(old);
     if states.is_empty() || (states.len() == 1 && start == end) {
         return None;
     }
@@ -52,14 +52,18 @@ fn route(chart: &Chart, before: &PlacedMarker, now: &PlacedMarker) -> Option<Str
     Some(line([*start].into_iter().chain(arrows).chain([*end]).map(|(x, y)| (x - end.0, y - end.1))))
 }
 
-/// Draws a marker that travels to each new place. `face` draws it around the origin, given its replica's name.
-pub(super) fn travelling(chart: Memo<Chart>, placed: Memo<PlacedMarker>, face: Callback<String, AnyView>) -> AnyView {
+/// Draws a marker that travels to each new place. `draw_marker` draws it around the origin, given its replica's name.
+pub(super) fn moving_marker(
+    chart: Memo<Chart>,
+    placed: Memo<PlacedMarker>,
+    draw_marker: Callback<String, AnyView>,
+) -> AnyView {
     let trip = Memo::new(move |before: Option<&(PlacedMarker, Option<String>)>| {
         let now = placed.get();
         let route = before.and_then(|(before, _)| route(&chart.read_untracked(), before, &now));
         (now, route)
     });
-    let key = move || trip.get().0.map(|(marker, seat)| (marker.replica, seat, marker.path, marker.tries));
+    let key = move || trip.get().0.map(|(marker, position)| (marker.replica, position, marker.path, marker.tries));
     rebuilt(key, move |key| {
         let Some((replica, (x, y), ..)) = key else { return ().into_any() };
         let route = trip.get().1;
@@ -71,7 +75,7 @@ pub(super) fn travelling(chart: Memo<Chart>, placed: Memo<PlacedMarker>, face: C
             }
         });
         let class = format!("st-owner {}", colour(&replica));
-        view! { <g transform=format!("translate({x} {y})")><g class=class node_ref=badge>{face.run(replica)}</g></g> }
+        view! { <g transform=format!("translate({x} {y})")><g class=class node_ref=badge>{draw_marker.run(replica)}</g></g> }
             .into_any()
     })
 }
@@ -84,8 +88,8 @@ mod tests {
     fn a_marker_travels_forward_and_through_a_retry_but_jumps_back() {
         let marker = |path: &[&'static str], tries| Marker { path: path.to_vec(), tries, ..Marker::default() };
         let out = marker(&["Acquiring", "Skipped"], 1);
-        assert_eq!(out.way_from(&marker(&["Acquiring"], 1)), ["Acquiring", "Skipped"]);
-        assert_eq!(marker(&out.path, 2).way_from(&out), ["Skipped", "Acquiring", "Skipped"]);
-        assert!(marker(&["Acquiring"], 1).way_from(&out).is_empty());
+        assert_eq!(out.path_from(&marker(&["Acquiring"], 1)), ["Acquiring", "Skipped"]);
+        assert_eq!(marker(&out.path, 2).path_from(&out), ["Skipped", "Acquiring", "Skipped"]);
+        assert!(marker(&["Acquiring"], 1).path_from(&out).is_empty());
     }
 }

@@ -52,7 +52,7 @@ type LabelledTransition = (&'static str, &'static str, &'static str);
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct MachineDefinition {
     /// The states in the order in which they follow each other if all goes well.
-    way: Vec<&'static str>,
+    main_path: Vec<&'static str>,
     /// The other states, in the order of those that lead to them.
     exits: Vec<&'static str>,
     arrows: Vec<LabelledTransition>,
@@ -61,12 +61,12 @@ pub(super) struct MachineDefinition {
 impl MachineDefinition {
     /// Takes the states from the arrows, of which the first begins the way.
     fn new(arrows: Vec<LabelledTransition>, is_exit: impl Fn(&str) -> bool) -> MachineDefinition {
-        let mut machine = MachineDefinition { way: vec![arrows[0].0], exits: Vec::new(), arrows };
+        let mut machine = MachineDefinition { main_path: vec![arrows[0].0], exits: Vec::new(), arrows };
         for (.., state) in machine.arrows.clone() {
             match machine.has(state) {
                 true => {}
                 false if is_exit(state) => machine.exits.push(state),
-                false => machine.way.push(state),
+                false => machine.main_path.push(state),
             }
         }
         machine
@@ -75,7 +75,7 @@ impl MachineDefinition {
     /// The machine that the replicas move in. Without an `outline`, that is the task's.
     pub(super) fn of_replicas(
         outline: Option<&MachineOutline>,
-        scenery: &StageConfig,
+        config: &StageConfig,
         frame: &Frame,
     ) -> MachineDefinition {
         if let Some(outline) = outline {
@@ -86,7 +86,7 @@ impl MachineDefinition {
         }
         let exits = [Skipped, Lost, Failed];
         let mut arrows = WITH_LOCK.to_vec();
-        if !scenery.has_lock() {
+        if !config.has_lock() {
             // Without a lock the ways out are rare, so they take no room until they are used.
             arrows = WITHOUT_LOCK.to_vec();
             arrows.retain(|(.., to)| !exits.contains(to) || frame.replicas.iter().any(|one| one.state() == *to));
@@ -115,20 +115,20 @@ impl MachineDefinition {
     }
 
     fn has(&self, state: &str) -> bool {
-        self.way.contains(&state) || self.exits.contains(&state)
+        self.main_path.contains(&state) || self.exits.contains(&state)
     }
 
     /// Where a replica is in a machine that was made with the same `outline`.
     pub(super) fn marker(
         &self,
         outline: Option<&MachineOutline>,
-        scenery: &StageConfig,
+        config: &StageConfig,
         frame: &Frame,
         of: &ReplicaSnapshot,
     ) -> Marker {
         let mut path: Vec<&'static str> = match outline {
             Some(outline) => [vec![Scheduled.name()], outline.path(of)].concat(),
-            None if scenery.has_lock() || of.path.is_empty() => {
+            None if config.has_lock() || of.path.is_empty() => {
                 of.shown_path().into_iter().map(TaskState::name).collect()
             }
             // Without a lock, a replica that waits before its first line has not begun the job.
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn a_dead_holder_leaves_its_state_with_the_next_tick() {
-        let scenery = StageConfig::of(&domain::setup::Setup::by_hand());
+        let config = StageConfig::of(&domain::setup::Setup::by_hand());
         let dead = ReplicaSnapshot {
             health: film::Health::Crashed,
             tick: Some(0),
@@ -164,8 +164,8 @@ mod tests {
         };
         for (ticks, state) in [(vec![1], "Running"), (vec![1, 2], "Scheduled")] {
             let frame = Frame { ticks, ..Frame::default() };
-            let machine = MachineDefinition::of_replicas(scenery.outline(), &scenery, &frame);
-            assert_eq!(machine.marker(scenery.outline(), &scenery, &frame, &dead).path.last(), Some(&state));
+            let machine = MachineDefinition::of_replicas(config.outline(), &config, &frame);
+            assert_eq!(machine.marker(config.outline(), &config, &frame, &dead).path.last(), Some(&state));
         }
     }
 }

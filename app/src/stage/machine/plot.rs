@@ -10,11 +10,11 @@ use leptos::prelude::*;
 
 use super::chart::{Chart, Point};
 use super::layout::{self, MARKER_HEIGHT, MarkerGrid};
-use super::marker::travelling;
+use super::marker::moving_marker;
 use super::{MachineDefinition, Marker};
+use crate::stage::badges::classes;
 use crate::stage::layout::StageContext;
-use crate::stage::marks::classes;
-use crate::stage::replica::standing;
+use crate::stage::replica::status_label;
 use crate::ui::keyed::Keyed;
 use crate::ui::{client, memo, reactive, rebuilt};
 
@@ -26,41 +26,41 @@ const USUAL_MARKER_WIDTH: i32 = 38;
 #[derive(Clone, Default, PartialEq)]
 struct MarkerLayout {
     /// Each replica's seat, and whether it has that to itself.
-    seats: BTreeMap<String, (Point, bool)>,
+    positions: BTreeMap<String, (Point, bool)>,
     /// The seats with a count, and the replicas that each stands for.
-    crowds: Vec<(Point, Vec<String>)>,
+    overflow_badges: Vec<(Point, Vec<String>)>,
 }
 
 #[derive(Clone, Copy)]
 struct Plot {
-    scene: StageContext,
+    stage: StageContext,
     markers: Memo<Vec<Marker>>,
-    seating: Memo<MarkerLayout>,
+    marker_layout: Memo<MarkerLayout>,
     marker_width: Memo<i32>,
 }
 
-pub(in crate::stage) fn plot(scene: StageContext, outline: Option<&'static MachineOutline>) -> AnyView {
+pub(in crate::stage) fn plot(stage: StageContext, outline: Option<&'static MachineOutline>) -> AnyView {
     let machine =
-        memo(move || MachineDefinition::of_replicas(outline, &scene.scenery.read_value(), &scene.frame.read()));
+        memo(move || MachineDefinition::of_replicas(outline, &stage.config.read_value(), &stage.frame.read()));
     let markers = memo(move || {
-        let (scenery, frame) = (scene.scenery.read_value(), scene.frame.read());
-        let marker = |replica| machine.read().marker(outline, &scenery, &frame, replica);
-        frame.present(&scenery).into_iter().map(marker).collect::<Vec<_>>()
+        let (config, frame) = (stage.config.read_value(), stage.frame.read());
+        let marker = |replica| machine.read().marker(outline, &config, &frame, replica);
+        frame.present(&config).into_iter().map(marker).collect::<Vec<_>>()
     });
     let marker_width = memo(move || {
-        let letters = scene.short_names.read().iter().map(|(_, name)| name.chars().count()).max();
+        let letters = stage.short_names.read().iter().map(|(_, name)| name.chars().count()).max();
         17 + 7 * letters.unwrap_or(1) as i32
     });
     let (element, room) = client::measured(USUAL_ROOM);
     let count = memo(move || markers.read().len() as i32);
-    let crowd = move || MarkerGrid { count: count.get(), marker_width: marker_width.get() };
-    let chart = memo(move || layout::large(&machine.read(), room.get(), crowd()));
-    let seating = memo(move || seating(scene, &chart.read(), crowd(), &markers.read()));
-    let plot = Plot { scene, markers, seating, marker_width };
+    let grid = move || MarkerGrid { count: count.get(), marker_width: marker_width.get() };
+    let chart = memo(move || layout::large(&machine.read(), room.get(), grid()));
+    let marker_layout = memo(move || marker_layout(stage, &chart.read(), grid(), &markers.read()));
+    let plot = Plot { stage, markers, marker_layout, marker_width };
     let marker = move |name: String| {
         let own = name.clone();
-        let placed = memo(move || Some((plot.marker(&own)?, seating.read().seats.get(&own)?.0)));
-        plot.button(name, travelling(chart, placed, Callback::new(move |name| plot.face(name))))
+        let placed = memo(move || Some((plot.marker(&own)?, marker_layout.read().positions.get(&own)?.0)));
+        plot.button(name, moving_marker(chart, placed, Callback::new(move |name| plot.badge(name))))
     };
     let has_wide_markers = move || marker_width.get() > USUAL_MARKER_WIDTH;
     view! {
@@ -68,8 +68,8 @@ pub(in crate::stage) fn plot(scene: StageContext, outline: Option<&'static Machi
             <ul class="sr" aria-label="States">{reactive(move || plot.in_words(&machine.read()))}</ul>
             <svg class="chart" viewBox=move || chart.read().view_box() role="toolbar" aria-label="Replicas">
                 <g aria-hidden="true">{reactive(move || chart.get().drawing(markers))}</g>
-                <Keyed each=move || scene.names() key=Clone::clone children=marker />
-                <Keyed each=move || seating.get().crowds key=Clone::clone children=move |(seat, names)| plot.crowd(seat, names) />
+                <Keyed each=move || stage.names() key=Clone::clone children=marker />
+                <Keyed each=move || marker_layout.get().overflow_badges key=Clone::clone children=move |(position, names)| plot.overflow_badge(position, names) />
             </svg>
         </div>
     }
@@ -81,30 +81,32 @@ fn names_in(markers: &[Marker], state: &str) -> Vec<String> {
 }
 
 /// The icon and the word of a fault that has struck the replica.
-fn fault(scene: StageContext, name: &str) -> Option<(&'static str, &'static str)> {
-    let frame = scene.frame.read();
-    let (icon, word) = standing(frame.replica(name)?, &frame, scene.cast());
+fn fault(stage: StageContext, name: &str) -> Option<(&'static str, &'static str)> {
+    let frame = stage.frame.read();
+    let (icon, word) = status_label(frame.replica(name)?, &frame, stage.workload());
     let has_faulty_wire = frame.faults.iter().filter_map(film::link_of).any(|(from, _)| from == name);
     icon.zip(Some(word)).or(has_faulty_wire.then_some(("cut", "Faulty wire")))
 }
 
 /// The selected replica is the last to disappear in a count, and then those that a fault has struck.
-fn seating(scene: StageContext, chart: &Chart, crowd: MarkerGrid, markers: &[Marker]) -> MarkerLayout {
-    let mut seating = MarkerLayout::default();
+fn marker_layout(stage: StageContext, chart: &Chart, grid: MarkerGrid, markers: &[Marker]) -> MarkerLayout {
+    let mut marker_layout = MarkerLayout::default();
     for state in &chart.states {
         let mut names = names_in(markers, state.name);
-        let seats = crowd.seats(state, names.len());
-        if let Some(last) = seats.last().filter(|_| seats.len() < names.len()) {
+        let positions = grid.positions(state, names.len());
+        if let Some(last) = positions.last().filter(|_| positions.len() < names.len()) {
             let mut ranked = names.clone();
-            ranked.sort_by_key(|name| Reverse((scene.is_selected(name), fault(scene, name).is_some())));
-            let counted = ranked.split_off(seats.len() - 1);
+            ranked.sort_by_key(|name| Reverse((stage.is_selected(name), fault(stage, name).is_some())));
+            let counted = ranked.split_off(positions.len() - 1);
             names.retain(|name| ranked.contains(name));
-            seating.seats.extend(counted.iter().map(|name| (name.clone(), (*last, false))));
-            seating.crowds.push((*last, counted));
+            marker_layout.positions.extend(counted.iter().map(|name| (name.clone(), (*last, false))));
+            marker_layout.overflow_badges.push((*last, counted));
         }
-        seating.seats.extend(names.into_iter().zip(seats).map(|(name, seat)| (name, (seat, true))));
+        marker_layout
+            .positions
+            .extend(names.into_iter().zip(positions).map(|(name, position)| (name, (position, true))));
     }
-    seating
+    marker_layout
 }
 
 impl Plot {
@@ -113,7 +115,7 @@ impl Plot {
     }
 
     fn title(self, name: &str) -> String {
-        fault(self.scene, name).map_or_else(|| name.to_owned(), |(_, word)| format!("{name} ({})", word.to_lowercase()))
+        fault(self.stage, name).map_or_else(|| name.to_owned(), |(_, word)| format!("{name} ({})", word.to_lowercase()))
     }
 
     fn in_words(self, machine: &MachineDefinition) -> AnyView {
@@ -123,17 +125,18 @@ impl Plot {
             let names = if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };
             view! { <li>{format!("{state}: {names}")}</li> }.into_any()
         };
-        machine.way.iter().chain(&machine.exits).map(item).collect_view().into_any()
+        machine.main_path.iter().chain(&machine.exits).map(item).collect_view().into_any()
     }
 
     /// The markers share one stop of the Tab key, and the arrow keys move among them.
     fn button(self, name: String, content: AnyView) -> AnyView {
-        let scene = self.scene;
-        let replica = scene.replica(name.clone());
+        let stage = self.stage;
+        let replica = stage.replica(name.clone());
         let name = StoredValue::new(name);
         let marker = memo(move || self.marker(&name.read_value()).unwrap_or_default());
         let class = move || {
-            let is_counted = self.seating.read().seats.get(&*name.read_value()).is_some_and(|(_, is_own)| !is_own);
+            let is_counted =
+                self.marker_layout.read().positions.get(&*name.read_value()).is_some_and(|(_, is_own)| !is_own);
             let replica = replica.read();
             classes(
                 "fleet-marker",
@@ -147,7 +150,7 @@ impl Plot {
         };
         let state = move || marker.read().path.last().copied().unwrap_or_default();
         let is_tab_stop =
-            move || scene.selection().or_else(|| scene.names().into_iter().next()) == Some(name.get_value());
+            move || stage.selection().or_else(|| stage.names().into_iter().next()) == Some(name.get_value());
         view! {
             <g
                 class=class
@@ -155,10 +158,10 @@ impl Plot {
                 data-replica=name.get_value()
                 data-state=state
                 aria-label=move || format!("{}: {}", self.title(&name.read_value()), state())
-                aria-pressed=move || scene.is_selected(&name.read_value()).to_string()
+                aria-pressed=move || stage.is_selected(&name.read_value()).to_string()
                 tabindex=move || if is_tab_stop() { "0" } else { "-1" }
-                on:click=move |_| scene.selected.set(Some(name.get_value()))
-                on:keydown=move |event| on_key(scene, &name.get_value(), &event)
+                on:click=move |_| stage.selected.set(Some(name.get_value()))
+                on:keydown=move |event| on_key(stage, &name.get_value(), &event)
             >
                 {content}
             </g>
@@ -166,23 +169,23 @@ impl Plot {
         .into_any()
     }
 
-    fn face(self, name: String) -> AnyView {
+    fn badge(self, name: String) -> AnyView {
         let draw = move |(text, width, fault): (String, i32, Option<(&'static str, &'static str)>)| {
             let sign = fault.map(|(icon, _)| {
                 view! { <circle cx=width / 2 - 2 cy="-10" r="7" /><use class="fleet-sign" href=format!("#i-{icon}") x=width / 2 - 7 y="-15" width="10" height="10" /> }
             });
             (square("fleet-ring", width, 3), square("", width, 0), view! { <text y="5">{text}</text> }, sign).into_any()
         };
-        let key = move || (self.scene.short_name(&name), self.marker_width.get(), fault(self.scene, &name));
+        let key = move || (self.stage.short_name(&name), self.marker_width.get(), fault(self.stage, &name));
         rebuilt(key, draw)
     }
 
     /// Each click selects the next of the replicas.
-    fn crowd(self, (x, y): Point, names: Vec<String>) -> AnyView {
+    fn overflow_badge(self, (x, y): Point, names: Vec<String>) -> AnyView {
         let count = format!("+{}", names.len());
         let select = move |_| {
-            let selected = self.scene.selection();
-            self.scene
+            let selected = self.stage.selection();
+            self.stage
                 .selected
                 .set(names.iter().filter(|name| Some(*name) > selected.as_ref()).min().or(names.first()).cloned());
         };
@@ -201,8 +204,8 @@ fn square(class: &'static str, width: i32, margin: i32) -> AnyView {
     view! { <rect class=class x=-width / 2 y=-height / 2 width=width height=height rx=6 + margin /> }.into_any()
 }
 
-fn on_key(scene: StageContext, name: &str, event: &KeyboardEvent) {
-    let names = scene.names();
+fn on_key(stage: StageContext, name: &str, event: &KeyboardEvent) {
+    let names = stage.names();
     let Some(at) = names.iter().position(|other| other == name) else { return };
     let to = match event.key().as_str() {
         _ if event.alt_key() || event.ctrl_key() || event.meta_key() => return,
@@ -214,6 +217,6 @@ fn on_key(scene: StageContext, name: &str, event: &KeyboardEvent) {
         _ => return,
     };
     event.prevent_default();
-    scene.selected.set(Some(names[to].clone()));
+    stage.selected.set(Some(names[to].clone()));
     client::focus(&format!(".fleet-marker[data-replica={:?}]", names[to]));
 }

@@ -6,7 +6,7 @@ use domain::machine::{LockState, TaskState};
 use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
 
-use super::{CaptionContext, listed};
+use super::{CaptionContext, join_names};
 use crate::{
     BankRefusal, ClaimState, LockWait, MessageAnswer, MessageVerb, PaymentSnapshot, StoreKind, WorkloadKind, span,
 };
@@ -21,11 +21,11 @@ impl CaptionContext<'_> {
         let stuck = stuck.filter(|message| message.replica == *name).count();
         match verb {
             MessageVerb::Look if frame.who.len() > 1 && self.is_claim() => {
-                format!("{} read the row of this tick.", listed(&frame.who))
+                format!("{} read the row of this tick.", join_names(&frame.who))
             }
-            _ if frame.who.len() > 1 => format!("{} send the same command to {store}.", listed(&frame.who)),
-            MessageVerb::Upkeep(command) => {
-                format!("{name} tries to {}, but the request gets stuck.", purpose(command).0)
+            _ if frame.who.len() > 1 => format!("{} send the same command to {store}.", join_names(&frame.who)),
+            MessageVerb::Auxiliary(command) => {
+                format!("{name} tries to {}, but the request gets stuck.", describe_command(command).0)
             }
             MessageVerb::Pay if frame.messages.iter().all(|message| message.is_stuck) => {
                 format!("{name} sends the payment, but it gets stuck in the network.")
@@ -36,7 +36,10 @@ impl CaptionContext<'_> {
                 format!("{name} tries to claim the tick, unless the version has changed.")
             }
             MessageVerb::Acquire if self.is_quorum() && stuck > 0 => {
-                format!("{name} asks all five nodes, but the network holds back {} of the requests.", number(stuck))
+                format!(
+                    "{name} asks all five nodes, but the network holds back {} of the requests.",
+                    number_in_words(stuck)
+                )
             }
             MessageVerb::Acquire if self.is_quorum() => {
                 format!("{name} asks all five nodes for the lock, and needs three.")
@@ -44,15 +47,17 @@ impl CaptionContext<'_> {
             MessageVerb::Acquire if stuck > 0 => {
                 format!("{name} asks for the lock, but the request gets stuck in the network.")
             }
-            MessageVerb::Acquire if self.scenery.has_line(Anchor::Look) && self.scenery.store != StoreKind::Holder => {
+            MessageVerb::Acquire if self.config.has_line(Anchor::Look) && self.config.store != StoreKind::Holder => {
                 format!("{name} was told “free”, so it writes its owner token.")
             }
             MessageVerb::Acquire => format!("{name} asks {store} for the lock."),
             MessageVerb::Rescue => format!("{name} tries to take the claim over from its silent owner."),
             MessageVerb::MarkSending => format!("{name} notes in the row that the payment is about to leave."),
-            MessageVerb::Pay => match self.replica.fencing_token.filter(|_| self.scenery.is_fenced()) {
+            MessageVerb::Pay => match self.replica.fencing_token.filter(|_| self.config.is_fenced()) {
                 Some(token) => format!("{name} sends the payment, together with its fencing token {token}."),
-                None if self.scenery.cast == WorkloadKind::Jobs && self.scenery.guards.contains(&Guard::UniqueSlot) => {
+                None if self.config.workload == WorkloadKind::Jobs
+                    && self.config.guards.contains(&Guard::UniqueSlot) =>
+                {
                     format!("{name} sends the payment, with the tick’s time as its idempotency key.")
                 }
                 None if self.is_paid() => {
@@ -75,34 +80,36 @@ impl CaptionContext<'_> {
         let claim = frame.store.claims.last().filter(|_| self.is_claim());
         match (verb, answer, claim) {
             (MessageVerb::Pay, ..) => {
-                frame.bank.payments.last().map(|payment| self.settled(payment)).unwrap_or_default()
+                frame.bank.payments.last().map(|payment| self.bank_decision(payment)).unwrap_or_default()
             }
             (MessageVerb::Acquire, ..) if self.is_quorum() => self.votes(),
-            (MessageVerb::Upkeep(command), MessageAnswer::Error, _) => {
-                format!("{name} tries to {}, and gets an error.", purpose(command).0)
+            (MessageVerb::Auxiliary(command), MessageAnswer::Error, _) => {
+                format!("{name} tries to {}, and gets an error.", describe_command(command).0)
             }
             (
-                MessageVerb::Upkeep(
+                MessageVerb::Auxiliary(
                     command @ (CommandName::Renew | CommandName::Publish | CommandName::Confirm | CommandName::Expire),
                 ),
                 MessageAnswer::No,
                 _,
-            ) => format!("{name} tries to {}, but {store} says no.", purpose(command).0),
-            (MessageVerb::Upkeep(CommandName::Renew), ..) if self.replica.script.is_some() => self.renewed_by_script(),
-            (MessageVerb::Upkeep(command), ..) if frame.running() > self.before.running() => {
-                format!("{name} {}, and starts the job.", purpose(command).1)
+            ) => format!("{name} tries to {}, but {store} says no.", describe_command(command).0),
+            (MessageVerb::Auxiliary(CommandName::Renew), ..) if self.replica.script.is_some() => {
+                self.renewed_by_script()
             }
-            (MessageVerb::Upkeep(command), ..) => format!("{name} {}.", purpose(command).1),
+            (MessageVerb::Auxiliary(command), ..) if frame.running() > self.before.running() => {
+                format!("{name} {}, and starts the job.", describe_command(command).1)
+            }
+            (MessageVerb::Auxiliary(command), ..) => format!("{name} {}.", describe_command(command).1),
             (_, MessageAnswer::Error, _) => format!("{name} gets an error instead of an answer."),
             (MessageVerb::Look, _, Some(claim)) => {
                 format!("{name} reads that the tick is “{}”, at version {}.", claim.state().name(), claim.version)
             }
             (MessageVerb::Look, ..) if self.replica.has_grant => self.acquired(answer),
-            (MessageVerb::Look, MessageAnswer::No, _) if self.scenery.store != StoreKind::Holder => {
+            (MessageVerb::Look, MessageAnswer::No, _) if self.config.store != StoreKind::Holder => {
                 format!("There is no key, so {name} concludes that the lock is free.")
             }
-            (MessageVerb::Look, ..) => match self.rival() {
-                Some(rival) => format!("{name} finds {rival}’s owner token, so the lock is taken."),
+            (MessageVerb::Look, ..) => match self.other_holder() {
+                Some(other_holder) => format!("{name} finds {other_holder}’s owner token, so the lock is taken."),
                 None => format!("{name} has read the lock."),
             },
             (MessageVerb::Rescue, _, Some(claim)) if claim.state() == ClaimState::Doubtful => {
@@ -126,10 +133,10 @@ impl CaptionContext<'_> {
                 format!("Somebody else has taken over, so {name} changes nothing.")
             }
             (MessageVerb::Complete, ..) => format!("{store} has recorded that the job is done."),
-            (MessageVerb::Release, MessageAnswer::No, _) if self.scenery.store == StoreKind::Hidden => {
+            (MessageVerb::Release, MessageAnswer::No, _) if self.config.store == StoreKind::Hidden => {
                 format!("{name} is told that the lock was no longer its own.")
             }
-            (MessageVerb::Release, ..) if self.scenery.store == StoreKind::Hidden => {
+            (MessageVerb::Release, ..) if self.config.store == StoreKind::Hidden => {
                 format!("{name}’s release returns.")
             }
             (MessageVerb::Release, ..) => self.released(answer),
@@ -157,36 +164,36 @@ impl CaptionContext<'_> {
         let is_leased = frame.store.holder().is_some_and(|holder| holder.until_ms.is_some());
         let start = if self.replica.is_running { ", and starts the job" } else { "" };
         match (&frame.store.overwritten, is_leased) {
-            _ if self.replica.wait == LockWait::GoesOn => {
+            _ if self.replica.wait == LockWait::Waiting => {
                 format!(
                     "{store} tells {name} no, so {name} waits. It keeps asking for up to {}.",
-                    span(self.scenery.wait_ms)
+                    span(self.config.wait_ms)
                 )
             }
-            _ if !self.replica.has_grant && answer == MessageAnswer::No => match self.rival() {
-                Some(rival) => format!("{rival} holds the lock, so {store} tells {name} no."),
+            _ if !self.replica.has_grant && answer == MessageAnswer::No => match self.other_holder() {
+                Some(other_holder) => format!("{other_holder} holds the lock, so {store} tells {name} no."),
                 None => format!("{store} tells {name} no."),
             },
             _ if !self.replica.has_grant && frame.store.is_held_by(name) => {
                 format!("{store} now has {name} as the holder.")
             }
             _ if !self.replica.has_grant => format!("{store} has answered, but {name} does not have the lock yet."),
-            _ if self.replica.script.is_some() && self.rival().is_some() => {
+            _ if self.replica.script.is_some() && self.other_holder().is_some() => {
                 format!("The lock is taken, but your script says yes, so {name} gets it too{start}.")
             }
-            (Some(old), _) if frame.store.is_held_by(name) && self.scenery.store == StoreKind::PlainKey => {
+            (Some(old), _) if frame.store.is_held_by(name) && self.config.store == StoreKind::PlainKey => {
                 format!(
                     "{store} overwrites {old}’s owner token and says OK, and {old} never hears of it.",
                     old = old.replica
                 )
             }
-            _ if self.scenery.store == StoreKind::PlainKey => {
+            _ if self.config.store == StoreKind::PlainKey => {
                 format!("{name}’s owner token is in the Redis key now, so {name} believes that it may start the job.")
             }
             _ if frame.running() > 1 && self.before.store.state() == LockState::Free => {
                 format!("The lock looks free, so {name} gets it and starts, although the job is already running.")
             }
-            _ if self.scenery.is_fenced() && self.replica.fencing_token.is_some() => {
+            _ if self.config.is_fenced() && self.replica.fencing_token.is_some() => {
                 format!(
                     "{name} gets the lock with fencing token {}{start}.",
                     self.replica.fencing_token.unwrap_or_default()
@@ -195,7 +202,7 @@ impl CaptionContext<'_> {
             _ if self.before.store.state() == LockState::Expired => {
                 format!("The old lease is over, so {name} gets a new one{start}.")
             }
-            _ if self.replica.wait == LockWait::Over => format!("{name} has kept asking, and now it gets the lock."),
+            _ if self.replica.wait == LockWait::Ended => format!("{name} has kept asking, and now it gets the lock."),
             (_, true) => format!("{name} gets the lock, with a time limit{start}."),
             _ => format!("{name} gets the lock{start}."),
         }
@@ -206,7 +213,7 @@ impl CaptionContext<'_> {
         let start = if self.replica.is_running { "and starts the job" } else { "so the lock is its own" };
         // The lab may read a node only after that node has answered.
         let grants = frame.messages.iter().filter(|one| one.replica == *name && one.reply.as_deref() == Some("OK"));
-        let votes = number(frame.store.votes(name).max(grants.count()));
+        let votes = number_in_words(frame.store.votes(name).max(grants.count()));
         match (1..).zip(&frame.store.nodes).find(|(_, node)| node.has_voted_twice) {
             Some((node, _)) if self.replica.has_grant => {
                 format!("Node {node} says OK a second time, so now two replicas each count a majority.")
@@ -218,15 +225,15 @@ impl CaptionContext<'_> {
 
     fn released(&self, answer: MessageAnswer) -> String {
         let CaptionContext { name, frame, .. } = self;
-        let has_key_left = frame.store.nodes.iter().any(|node| node.tenant.is_some());
-        match (self.rival(), frame.store.holder()) {
-            (Some(rival), None)
+        let has_key_left = frame.store.nodes.iter().any(|node| node.holder.is_some());
+        match (self.other_holder(), frame.store.holder()) {
+            (Some(other_holder), None)
                 if !self.is_quorum()
                     && answer == MessageAnswer::Yes
-                    && self.scenery.store != StoreKind::Holder
+                    && self.config.store != StoreKind::Holder
                     && frame.store.deleted.is_some() =>
             {
-                format!("The release cannot tell whose lock it is, so {name} has just freed {rival}’s lock.")
+                format!("The release cannot tell whose lock it is, so {name} has just freed {other_holder}’s lock.")
             }
             _ if self.is_quorum() && !self.replica.has_grant => {
                 format!("{name} has handed its nodes back, and skips this tick.")
@@ -243,7 +250,7 @@ impl CaptionContext<'_> {
             (_, Some(holder)) if holder.replica != *name => {
                 format!("The lock is {}’s now, so {name}’s release leaves it alone.", holder.replica)
             }
-            (_, Some(_)) if self.scenery.keeps_lock => {
+            (_, Some(_)) if self.config.keeps_lock => {
                 format!("{name} is done, but the lock is kept for its minimum time.")
             }
             (None, _) if self.replica.script.is_some() && frame.store.state() == LockState::Held => {
@@ -253,7 +260,7 @@ impl CaptionContext<'_> {
             _ if self.is_quorum() && has_key_left => format!("{name} deletes its own keys wherever it can reach them."),
             _ if !self.before.store.is_held_by(name)
                 && answer == MessageAnswer::No
-                && self.scenery.store != StoreKind::Holder =>
+                && self.config.store != StoreKind::Holder =>
             {
                 format!("{name} no longer had the lock, so its release changes nothing.")
             }
@@ -275,10 +282,10 @@ impl CaptionContext<'_> {
     fn was_holder(&self) -> bool {
         let store = &self.before.store;
         let has_expired = store.expired.as_ref().is_some_and(|(owner, _)| owner == self.name);
-        has_expired || store.tenant.iter().chain(&store.deleted).any(|tenant| tenant.replica == self.name)
+        has_expired || store.last_holder.iter().chain(&store.deleted).any(|holder| holder.replica == self.name)
     }
 
-    fn settled(&self, payment: &PaymentSnapshot) -> String {
+    fn bank_decision(&self, payment: &PaymentSnapshot) -> String {
         let name = self.name;
         let token = payment.fencing_token.unwrap_or_default();
         match payment.nth {
@@ -310,8 +317,10 @@ impl CaptionContext<'_> {
             MessageVerb::Acquire if self.is_quorum() && self.replica.has_grant => {
                 format!("{name} stops waiting for the rest, because it has its majority.")
             }
-            MessageVerb::Upkeep(command) => format!("{name} has tried to {}, but hears nothing.", purpose(command).0),
-            MessageVerb::Pay if self.scenery.has_line(Anchor::ReadMark) => {
+            MessageVerb::Auxiliary(command) => {
+                format!("{name} has tried to {}, but hears nothing.", describe_command(command).0)
+            }
+            MessageVerb::Pay if self.config.has_line(Anchor::ReadMark) => {
                 format!(
                     "{name} never hears from the bank and cannot tell whether it has paid, so it writes no done mark."
                 )
@@ -322,12 +331,12 @@ impl CaptionContext<'_> {
     }
 }
 
-fn number(count: usize) -> String {
+fn number_in_words(count: usize) -> String {
     ["none", "one", "two", "three", "four", "all"].get(count).map_or_else(|| count.to_string(), |word| (*word).into())
 }
 
 /// What a command without a line of its own sets out to do, and that it does so.
-fn purpose(command: CommandName) -> (&'static str, &'static str) {
+fn describe_command(command: CommandName) -> (&'static str, &'static str) {
     match command {
         CommandName::Renew => ("renew its lease", "renews its lease"),
         CommandName::Mint => ("draw a fencing token", "draws a fencing token"),

@@ -6,9 +6,9 @@ use domain::ids::Endpoint;
 use domain::machine::TaskState;
 use domain::strategy::Anchor;
 
-use super::{CaptionContext, capitalized, listed};
-use crate::pills::exact_span;
-use crate::wires::link_of;
+use super::{CaptionContext, capitalized, join_names};
+use crate::in_flight::link_of;
+use crate::short_text::exact_span;
 use crate::{StoreKind, WorkloadKind, endpoint_title};
 
 impl CaptionContext<'_> {
@@ -81,7 +81,7 @@ impl CaptionContext<'_> {
                 format!("{} is back, but empty.", self.title(*store))
             }
             Fault::Pause { process } | Fault::Kill { process } | Fault::Restart { process } => match process {
-                ProcessName::Store(store) => format!("{} is back{}.", self.title(*store), self.lock_in(*store)),
+                ProcessName::Store(store) => format!("{} is back{}.", self.title(*store), self.lock_status_in(*store)),
                 ProcessName::Replica(name) => format!("{name} is back."),
             },
             Fault::Hold { direction, .. } => {
@@ -94,7 +94,7 @@ impl CaptionContext<'_> {
             }
             Fault::LoseReply { .. } => format!("The reply from {far} never reaches {near}."),
             Fault::Clock { replica, .. } => format!("{replica}’s clock is right again."),
-            Fault::Failover { node } => format!("The standby has taken over{}.", self.lock_in(*node)),
+            Fault::Failover { node } => format!("The standby has taken over{}.", self.lock_status_in(*node)),
             Fault::NodeClock { .. } | Fault::Terminate { .. } | Fault::ErrorReply { .. } => self.fault_begins(fault),
         })
     }
@@ -103,7 +103,7 @@ impl CaptionContext<'_> {
     pub(super) fn title(&self, endpoint: Endpoint) -> String {
         match endpoint {
             Endpoint::Redis(node)
-                if self.scenery.stores.len() > 1 && self.scenery.cast != WorkloadKind::Application =>
+                if self.config.stores.len() > 1 && self.config.workload != WorkloadKind::Application =>
             {
                 format!("node {node}")
             }
@@ -114,15 +114,16 @@ impl CaptionContext<'_> {
 
     /// Names both ends of the links that the frame's faults are on.
     fn link_ends(&self) -> (String, String) {
-        let mut ends: Vec<Endpoint> = self.frame.news.iter().filter_map(link_of).map(|(_, to)| to).collect();
+        let mut ends: Vec<Endpoint> = self.frame.changed_faults.iter().filter_map(link_of).map(|(_, to)| to).collect();
         ends.sort();
         ends.dedup();
         if let Some(primary) = ends.first().and_then(|end| end.primary()) {
             return (self.title(primary), "its standby".to_owned());
         }
         // An application is also cut off from the stores that it does not use.
-        if self.scenery.cast == WorkloadKind::Application && ends.iter().any(|end| self.scenery.stores.contains(end)) {
-            ends.retain(|end| self.scenery.stores.contains(end));
+        if self.config.workload == WorkloadKind::Application && ends.iter().any(|end| self.config.stores.contains(end))
+        {
+            ends.retain(|end| self.config.stores.contains(end));
         }
         let nodes = ends.iter().filter(|end| matches!(end, Endpoint::Redis(_))).count();
         let title = |end: &Endpoint| match nodes == usize::from(Endpoint::REDIS_NODES) {
@@ -131,13 +132,13 @@ impl CaptionContext<'_> {
         };
         let mut titles: Vec<String> = ends.iter().map(title).collect();
         titles.dedup();
-        (listed(&self.frame.who), listed(&titles))
+        (join_names(&self.frame.who), join_names(&titles))
     }
 
     /// What has become of the lock, if it is in this store and the lab can read it.
-    fn lock_in(&self, store: Endpoint) -> String {
+    fn lock_status_in(&self, store: Endpoint) -> String {
         let is_known =
-            self.scenery.stores == [store] && !matches!(self.scenery.store, StoreKind::Catalog | StoreKind::Hidden);
+            self.config.stores == [store] && !matches!(self.config.store, StoreKind::Catalog | StoreKind::Hidden);
         match self.frame.store.holder() {
             _ if !is_known => String::new(),
             Some(holder) => format!(", and {} still has the lock", holder.replica),
@@ -148,17 +149,17 @@ impl CaptionContext<'_> {
     fn paused(&self) -> String {
         let name = self.name;
         match self.replica.marker {
-            _ if self.scenery.cast != WorkloadKind::Jobs || self.replica.state() == TaskState::Skipped => {
+            _ if self.config.workload != WorkloadKind::Jobs || self.replica.state() == TaskState::Skipped => {
                 format!("{name} is paused.")
             }
             _ if self.replica.state().is_final() => format!("{name} is paused now, with its job already behind it."),
             Some(Anchor::Pay) if self.replica.note(Anchor::Pay).is_none() => {
                 format!("Just before the next line, {name}’s whole JVM pauses, as in a long garbage collection.")
             }
-            Some(Anchor::Pay | Anchor::Release) if self.scenery.has_lock() => {
+            Some(Anchor::Pay | Anchor::Release) if self.config.has_lock() => {
                 format!("{name} pauses just before it can release the lock.")
             }
-            Some(Anchor::Work | Anchor::Check) if self.scenery.has_line(Anchor::Check) => {
+            Some(Anchor::Work | Anchor::Check) if self.config.has_line(Anchor::Check) => {
                 format!("{name}’s whole JVM pauses, with its check still ahead.")
             }
             _ => format!("{name}’s whole JVM pauses."),

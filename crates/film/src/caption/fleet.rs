@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use domain::machine::TaskState;
 use domain::outcome::TickOutcome;
 
-use super::listed;
+use super::join_names;
 use crate::{BankRefusal, Frame, FrameChange, MessageVerb, ReplicaSnapshot, StageConfig, StoreKind};
 
 /// How far a replica has come. The sentences follow this order.
@@ -25,32 +25,35 @@ enum ReplicaAction {
     Wakes,
     Prepares,
     Asks,
-    HearsNothing,
+    TimesOut,
     CleansUp,
-    StaysOut,
+    Skips,
 }
 
 /// `frame` stands for the frames of `group`.
-pub(crate) fn of(scenery: &StageConfig, before: &Frame, group: &[Frame], frame: &Frame) -> String {
+pub(crate) fn of(config: &StageConfig, before: &Frame, group: &[Frame], frame: &Frame) -> String {
     let absent = ReplicaSnapshot::default();
-    let mut doers: BTreeMap<(ReplicaAction, bool), Vec<String>> = BTreeMap::new();
+    let mut replicas_by_action: BTreeMap<(ReplicaAction, bool), Vec<String>> = BTreeMap::new();
     for replica in frame.replicas.iter().filter(|replica| frame.who.contains(&replica.name)) {
         let old = before.replica(&replica.name).unwrap_or(&absent);
-        let deed = at_bank(before, frame, &replica.name).unwrap_or_else(|| deed(old, replica, group));
-        doers.entry((deed, replica.is_retry && replica.tries > old.tries)).or_default().push(replica.name.clone());
+        let action = action_at_bank(before, frame, &replica.name).unwrap_or_else(|| action_of(old, replica, group));
+        replicas_by_action
+            .entry((action, replica.is_retry && replica.tries > old.tries))
+            .or_default()
+            .push(replica.name.clone());
     }
-    let sentence = |((deed, is_retry), names): ((ReplicaAction, bool), Vec<String>)| {
+    let sentence = |((action, is_retry), names): ((ReplicaAction, bool), Vec<String>)| {
         let count = names.len();
-        let subject = if count == frame.replicas.len() { format!("All {count} replicas") } else { listed(&names) };
+        let subject = if count == frame.replicas.len() { format!("All {count} replicas") } else { join_names(&names) };
         let form = usize::from(count > 1);
         let retry = if is_retry { ["retries, and ", "retry, and "][form] } else { "" };
-        let result = if deed == ReplicaAction::Pays { repeats(frame) } else { String::new() };
-        format!("{subject} {retry}{}{result}.", words(deed, scenery.store)[form])
+        let result = if action == ReplicaAction::Pays { repeats(frame) } else { String::new() };
+        format!("{subject} {retry}{}{result}.", words(action, config.store)[form])
     };
-    doers.into_iter().map(sentence).collect::<Vec<_>>().join(" ")
+    replicas_by_action.into_iter().map(sentence).collect::<Vec<_>>().join(" ")
 }
 
-fn at_bank(before: &Frame, frame: &Frame, name: &str) -> Option<ReplicaAction> {
+fn action_at_bank(before: &Frame, frame: &Frame, name: &str) -> Option<ReplicaAction> {
     let payment = frame.bank.payments.iter().skip(before.bank.payments.len()).find(|one| one.replica == name)?;
     Some(match payment.nth {
         Ok(_) => ReplicaAction::Pays,
@@ -59,7 +62,7 @@ fn at_bank(before: &Frame, frame: &Frame, name: &str) -> Option<ReplicaAction> {
     })
 }
 
-fn deed(old: &ReplicaSnapshot, replica: &ReplicaSnapshot, group: &[Frame]) -> ReplicaAction {
+fn action_of(old: &ReplicaSnapshot, replica: &ReplicaSnapshot, group: &[Frame]) -> ReplicaAction {
     let changes: Vec<FrameChange> =
         group.iter().filter(|one| one.who.contains(&replica.name)).map(|one| one.change).collect();
     let is_new_grant = replica.has_grant && (!old.has_grant || replica.tries > old.tries);
@@ -68,8 +71,8 @@ fn deed(old: &ReplicaSnapshot, replica: &ReplicaSnapshot, group: &[Frame]) -> Re
         _ if changes.contains(&FrameChange::GivesUp) => ReplicaAction::GivesUp,
         TaskState::Skipped if replica.has_grant => ReplicaAction::GivesUp,
         state if is_new_grant && !state.is_final() => ReplicaAction::GetsLock,
-        _ if changes.iter().any(|change| matches!(change, FrameChange::TimedOut(_))) => ReplicaAction::HearsNothing,
-        TaskState::Skipped => ReplicaAction::StaysOut,
+        _ if changes.iter().any(|change| matches!(change, FrameChange::TimedOut(_))) => ReplicaAction::TimesOut,
+        TaskState::Skipped => ReplicaAction::Skips,
         TaskState::Lost | TaskState::Failed => ReplicaAction::Fails,
         _ if changes.contains(&FrameChange::Sent(MessageVerb::Pay)) => ReplicaAction::SendsPayment,
         _ if old.is_running && replica.is_running && changes.contains(&FrameChange::Sent(MessageVerb::MarkSending)) => {
@@ -86,9 +89,9 @@ fn deed(old: &ReplicaSnapshot, replica: &ReplicaSnapshot, group: &[Frame]) -> Re
 }
 
 /// What one replica does, and what several do.
-fn words(deed: ReplicaAction, store: StoreKind) -> [&'static str; 2] {
+fn words(action: ReplicaAction, store: StoreKind) -> [&'static str; 2] {
     let is_claim = store == StoreKind::Claim;
-    match deed {
+    match action {
         ReplicaAction::GivesUp => ["gives up", "give up"],
         ReplicaAction::GetsLock if is_claim => ["claims the tick", "each claim the tick"],
         ReplicaAction::GetsLock => ["gets the lock", "each get the lock"],
@@ -109,11 +112,11 @@ fn words(deed: ReplicaAction, store: StoreKind) -> [&'static str; 2] {
         ReplicaAction::Prepares => ["is about to ask for the lock", "are about to ask for the lock"],
         ReplicaAction::Asks if is_claim => ["tries to claim the tick", "try to claim the tick"],
         ReplicaAction::Asks => ["asks for the lock", "ask for the lock"],
-        ReplicaAction::HearsNothing => ["gets no answer in time", "get no answer in time"],
+        ReplicaAction::TimesOut => ["gets no answer in time", "get no answer in time"],
         ReplicaAction::CleansUp => {
             ["tries to clean up, in case it got the lock", "try to clean up, in case they got the lock"]
         }
-        ReplicaAction::StaysOut => ["has to skip the tick", "have to skip the tick"],
+        ReplicaAction::Skips => ["has to skip the tick", "have to skip the tick"],
     }
 }
 

@@ -19,7 +19,7 @@ use crate::{
 };
 
 struct CaptionContext<'a> {
-    scenery: &'a StageConfig,
+    config: &'a StageConfig,
     before: &'a Frame,
     frame: &'a Frame,
     /// The replica that the change is about. If there are several, the first.
@@ -28,25 +28,25 @@ struct CaptionContext<'a> {
     store: &'a str,
 }
 
-pub(crate) fn of(scenery: &StageConfig, before: &Frame, frame: &Frame) -> String {
+pub(crate) fn of(config: &StageConfig, before: &Frame, frame: &Frame) -> String {
     let nobody = ReplicaSnapshot::default();
     let replica = frame.who.first().and_then(|name| frame.replica(name)).unwrap_or(&nobody);
-    let scenery = scenery.of_replica(&replica.name);
+    let config = config.of_replica(&replica.name);
     // After a change of the set-up, a command may go to another store than the one on the stage.
     let command = frame.messages.iter().find(|message| message.replica == replica.name && message.to != Endpoint::Bank);
-    let store = command.map_or(scenery.store_name.as_str(), |message| crate::endpoint_title(message.to));
-    let context = CaptionContext { scenery, before, frame, replica, name: &replica.name, store };
+    let store = command.map_or(config.store_name.as_str(), |message| crate::endpoint_title(message.to));
+    let context = CaptionContext { config, before, frame, replica, name: &replica.name, store };
     context.sentence()
 }
 
 impl CaptionContext<'_> {
     fn sentence(&self) -> String {
         let CaptionContext { name, store, frame, .. } = self;
-        let all = listed(&frame.who);
-        let is_application = self.scenery.cast == WorkloadKind::Application;
+        let all = join_names(&frame.who);
+        let is_application = self.config.workload == WorkloadKind::Application;
         let tick = frame.tick_name(self.replica.tick.unwrap_or(frame.ticks.len().saturating_sub(1)));
         match frame.change {
-            FrameChange::Waiting if self.scenery.cast == WorkloadKind::Calls => {
+            FrameChange::Waiting if self.config.workload == WorkloadKind::Calls => {
                 "Nobody has asked for the lock yet.".into()
             }
             FrameChange::Waiting => "The timers are set for the next tick.".into(),
@@ -56,7 +56,7 @@ impl CaptionContext<'_> {
             }
             FrameChange::Starts if is_application => format!("{name} begins its job for the tick of {tick}."),
             FrameChange::Ends if is_application => format!("{name}’s job ends."),
-            FrameChange::GoesBy => "The tick goes by without a payment.".into(),
+            FrameChange::TickUnpaid => "The tick goes by without a payment.".into(),
             FrameChange::Opening if frame.replicas.len() == 1 => {
                 "It is one second before the tick, and the timer is set.".into()
             }
@@ -82,28 +82,28 @@ impl CaptionContext<'_> {
             }
             FrameChange::ArrivesLate => format!("The request that {name} sent earlier finally arrives."),
             FrameChange::Starts if frame.who.len() > 1 => format!("{all} start adding up the same invoices."),
-            FrameChange::Starts if self.scenery.has_line(Anchor::ReadMark) => {
+            FrameChange::Starts if self.config.has_line(Anchor::ReadMark) => {
                 format!("This tick has no done mark, so {name} starts adding up the invoices.")
             }
-            FrameChange::Starts if self.replica.wait == LockWait::Over && self.is_paid() => {
+            FrameChange::Starts if self.replica.wait == LockWait::Ended && self.is_paid() => {
                 format!("The lock doesn’t say that this tick is already paid, so {name} starts the job.")
             }
             FrameChange::Starts => format!("{name} starts adding up the invoices."),
-            FrameChange::HasWorked => format!("{name} has added up the invoices, and is about to check its lease."),
+            FrameChange::WorkDone => format!("{name} has added up the invoices, and is about to check its lease."),
             FrameChange::Checked => self.checked(),
             FrameChange::GivesUp => self.gives_up(),
-            FrameChange::Ends => match lock_left_behind(self.scenery, frame, self.replica) {
+            FrameChange::Ends => match lock_left_behind(self.config, frame, self.replica) {
                 Some(remark) => format!("{} {remark}", self.ends()),
                 None => self.ends(),
             },
             FrameChange::FindsDone => format!("{name} finds the done mark of this tick, so it doesn’t pay again."),
             FrameChange::MarksDone => format!("{name} writes the done mark of this tick."),
             // This one was written when its frames were joined.
-            FrameChange::Together => frame.caption.clone(),
+            FrameChange::FleetMove => frame.caption.clone(),
             FrameChange::StillBusy => {
-                format!("{all} {} still busy with the job, and cannot start it again.", self.verb("is", "are"))
+                format!("{all} {} still busy with the job, and cannot start it again.", self.verb_form("is", "are"))
             }
-            FrameChange::Misses => format!("{all} {} up too late for a tick.", self.verb("wakes", "wake")),
+            FrameChange::Misses => format!("{all} {} up too late for a tick.", self.verb_form("wakes", "wake")),
             FrameChange::Resumed => format!("{name} wakes up, with no idea that any time has passed."),
             FrameChange::Joined => format!("{name} joins the other replicas."),
             FrameChange::Drains => format!("A deployment asks {all} to finish up and leave."),
@@ -120,13 +120,13 @@ impl CaptionContext<'_> {
             FrameChange::Expired => self.expired(),
             FrameChange::StoreChanged => self.store_changed(),
             FrameChange::Paused | FrameChange::Crashed | FrameChange::StoreDown(_) | FrameChange::FaultBegins => {
-                frame.news.first().map(|fault| self.fault_begins(fault)).unwrap_or_default()
+                frame.changed_faults.first().map(|fault| self.fault_begins(fault)).unwrap_or_default()
             }
             FrameChange::StoreBack(_) | FrameChange::FaultEnds => {
-                frame.news.first().map(|fault| self.fault_ends(fault)).unwrap_or_default()
+                frame.changed_faults.first().map(|fault| self.fault_ends(fault)).unwrap_or_default()
             }
             FrameChange::Dropped => format!("The network works again for {all}, but what was stuck in it is lost."),
-            FrameChange::Outsider(to) => format!("Somebody else sends a command to {}.", self.title(to)),
+            FrameChange::ExternalCommand(to) => format!("Somebody else sends a command to {}.", self.title(to)),
             FrameChange::ScriptsLost(node) => format!("The Lua scripts that {} had cached are gone.", self.title(node)),
             FrameChange::SetupChanged => "The set-up changes. A job that has begun keeps its settings.".into(),
             FrameChange::Calls(call) => match &self.replica.journal.other_lock {
@@ -135,14 +135,14 @@ impl CaptionContext<'_> {
             },
             FrameChange::Returns(call, answer) => self.returns(call, answer),
             FrameChange::Traffic | FrameChange::TrafficStuck => self.traffic(),
-            FrameChange::Struck(blow) => blow.caption(name),
+            FrameChange::AppFault(blow) => blow.caption(name),
             FrameChange::ReportsLoss => format!("The library tells {name} that its lock is lost."),
             FrameChange::AdapterFailed => format!("{name}’s lock adapter has failed."),
         }
     }
 
     /// Picks the form of a verb that fits the number of the frame's replicas.
-    fn verb(&self, one: &'static str, several: &'static str) -> &'static str {
+    fn verb_form(&self, one: &'static str, several: &'static str) -> &'static str {
         if self.frame.who.len() > 1 { several } else { one }
     }
 
@@ -152,15 +152,15 @@ impl CaptionContext<'_> {
     }
 
     fn is_quorum(&self) -> bool {
-        matches!(self.scenery.store, StoreKind::Nodes(_))
+        matches!(self.config.store, StoreKind::Nodes(_))
     }
 
     fn is_claim(&self) -> bool {
-        self.scenery.store == StoreKind::Claim
+        self.config.store == StoreKind::Claim
     }
 
     /// The replica that held the lock before this frame, unless that is the frame's own replica.
-    fn rival(&self) -> Option<&str> {
+    fn other_holder(&self) -> Option<&str> {
         self.before.store.holder().map(|holder| holder.replica.as_str()).filter(|holder| *holder != self.name)
     }
 
@@ -168,14 +168,14 @@ impl CaptionContext<'_> {
         let tick = self.replica.tick.unwrap_or_default();
         let is_repeat = self.before.replicas.iter().any(|other| other.tick == Some(tick));
         match tick {
-            _ if self.replica.is_retry => format!("{all} {} the tick.", self.verb("retries", "retry")),
+            _ if self.replica.is_retry => format!("{all} {} the tick.", self.verb_form("retries", "retry")),
             _ if self.replica.is_fired_again => {
                 format!("Somebody sees that the tick is unpaid, and fires it again on {all}.")
             }
             _ if is_repeat && self.frame.replicas.iter().any(|other| other.script.is_some()) => {
                 format!("{all} is late, and only now gets the same tick.")
             }
-            _ if is_repeat => format!("Now {all} {} the same tick.", self.verb("gets", "get")),
+            _ if is_repeat => format!("Now {all} {} the same tick.", self.verb_form("gets", "get")),
             0 => format!("It is {}, and the tick fires on {all}.", self.frame.tick_name(0)),
             _ => format!("The next tick fires on {all}."),
         }
@@ -194,7 +194,9 @@ impl CaptionContext<'_> {
         let name = self.name;
         match self.before.replica(name).and_then(|replica| replica.marker) {
             _ if !self.replica.has_lost_lock => format!("{name} breaks off its job."),
-            Some(Anchor::Pay) if self.frame.store.tenant.as_ref().is_some_and(|tenant| tenant.until_ms.is_some()) => {
+            Some(Anchor::Pay)
+                if self.frame.store.last_holder.as_ref().is_some_and(|holder| holder.until_ms.is_some()) =>
+            {
                 format!("By now {name}’s lease is as good as over, so it stops waiting for the bank.")
             }
             Some(Anchor::Pay) => {
@@ -203,7 +205,7 @@ impl CaptionContext<'_> {
             _ if self.frame.store.expired.as_ref().is_some_and(|(owner, _)| owner == name) => {
                 format!("{name} sees that its lease is over, and doesn’t pay.")
             }
-            _ if self.scenery.has_line(Anchor::Check) => {
+            _ if self.config.has_line(Anchor::Check) => {
                 format!("{name}’s check fails this time, so {name} does not pay.")
             }
             _ => format!("{name} stops without paying."),
@@ -222,7 +224,7 @@ impl CaptionContext<'_> {
                 format!("The tick is paid, which is all that {name} wanted.")
             }
             TaskState::Skipped if is_doubtful => format!("{name} leaves the tick for a person to look at."),
-            TaskState::Skipped if self.replica.wait == LockWait::Over && !self.replica.has_grant => {
+            TaskState::Skipped if self.replica.wait == LockWait::Ended && !self.replica.has_grant => {
                 format!("{name} has waited as long as it may, so it gives up, and skips this tick.")
             }
             TaskState::Skipped => format!("{name} skips this tick."),
@@ -264,16 +266,16 @@ impl CaptionContext<'_> {
 }
 
 /// Says so if a replica has finished without an answer to its release, and the store still has its lock.
-pub(crate) fn lock_left_behind(scenery: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot) -> Option<String> {
+pub(crate) fn lock_left_behind(config: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot) -> Option<String> {
     let ReplicaSnapshot { name, .. } = replica;
-    let has_tried = replica.state().is_final() && replica.port == Some(Anchor::Release);
+    let has_tried = replica.state().is_final() && replica.sending_line == Some(Anchor::Release);
     // The last reading of a store that is down says nothing about the present.
-    let is_held = frame.store.is_held_by(name) && !scenery.stores.iter().all(|store| frame.is_down(*store));
-    if !has_tried || !is_held || replica.is_release_confirmed(scenery.store) {
+    let is_held = frame.store.is_held_by(name) && !config.stores.iter().all(|store| frame.is_down(*store));
+    if !has_tried || !is_held || replica.is_release_confirmed(config.store) {
         return None;
     }
-    let store = &scenery.store_name;
-    let info = scenery.strategy.split('/').next().and_then(strategy::info);
+    let store = &config.store_name;
+    let info = config.strategy.split('/').next().and_then(strategy::info);
     Some(match info.map(|info| info.lock_at) {
         Some(LockAt::RowLock) => format!("{store} still holds the row, and has not confirmed {name}’s COMMIT."),
         _ => format!("{store} still has {name} as the holder, and has not confirmed its release."),
@@ -287,7 +289,7 @@ pub(crate) fn capitalized(text: &str) -> String {
     first.map_or_else(|| text.to_owned(), |first| first.to_uppercase().chain(letters).collect())
 }
 
-pub(crate) fn listed(names: &[String]) -> String {
+pub(crate) fn join_names(names: &[String]) -> String {
     match names {
         [] => String::new(),
         [one] => one.clone(),

@@ -32,10 +32,12 @@ impl CaptionContext<'_> {
             return format!("{name} talks to {store}.");
         };
         let word = message.command.split_whitespace().next().unwrap_or("command");
-        match (&message.reply, self.rival(), &frame.store.deleted) {
+        match (&message.reply, self.other_holder(), &frame.store.deleted) {
             (None, ..) => format!("{name}’s {word} gets stuck in the network."),
             (Some(_), ..) if message.is_stuck => format!("{name}’s {word} has arrived, but the reply gets stuck."),
-            (_, Some(rival), Some(_)) => format!("{store} runs {name}’s {word}, and {rival}’s lock is gone."),
+            (_, Some(other_holder), Some(_)) => {
+                format!("{store} runs {name}’s {word}, and {other_holder}’s lock is gone.")
+            }
             (Some(reply), ..) => format!("{store} answers {name}’s {word} with “{reply}”."),
         }
     }

@@ -70,7 +70,7 @@ struct Replay<'a, S: Strategy> {
     case: &'a Case,
     attempt: &'static str,
     machine: S,
-    store: &'a mut <S::Op as Op>::StoreSnapshot,
+    store: &'a mut <S::Op as Op>::Store,
     now: At,
     log: Log,
     commands: usize,
@@ -85,7 +85,7 @@ struct Replay<'a, S: Strategy> {
 }
 
 impl<'a, S: Strategy> Replay<'a, S> {
-    fn new(case: &'a Case, attempt: &'static str, store: &'a mut <S::Op as Op>::StoreSnapshot) -> Self {
+    fn new(case: &'a Case, attempt: &'static str, store: &'a mut <S::Op as Op>::Store) -> Self {
         let mut log = Log::new(json!(case.setup));
         log.due(1000, attempt, 1).task(1000, attempt, TaskState::Due);
         let token = Token(attempt.to_owned());
@@ -270,7 +270,7 @@ fn releases(strategy: &str, replies: &[Reply]) -> Log {
 }
 
 fn state_of_a(log: &Log) -> &'static str {
-    film(log).scenery.outline().unwrap().path(&last(log).replicas[0]).pop().unwrap()
+    film(log).config.outline().unwrap().path(&last(log).replicas[0]).pop().unwrap()
 }
 
 #[test]

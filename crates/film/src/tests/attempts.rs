@@ -43,8 +43,8 @@ fn a_rollback_does_not_hide_the_command_that_was_refused() {
             command.text = "a statement".to_owned();
         }
     }
-    let show = Animation::of(film(&log));
-    let last = show.last_command(0, usize::MAX).and_then(|frame| frame.commands().next_back());
+    let animation = Animation::of(film(&log));
+    let last = animation.last_command(0, usize::MAX).and_then(|frame| frame.commands().next_back());
     assert_eq!(last.and_then(|message| message.verb), Some(MessageVerb::Acquire));
 }
 
@@ -110,29 +110,33 @@ fn a_holder_that_is_too_late_to_start_ends_at_its_release() {
 
 #[test]
 fn runs_side_by_side_wait_for_each_other() {
-    let beat = |replica: &str, moment| SyncPoint {
+    let sync_point = |replica: &str, moment| SyncPoint {
         moment,
         replica: replica.to_owned(),
         caption: String::new(),
         code: Vec::new(),
         run: None,
     };
-    let beats = [
-        beat("", SyncMoment::Start),
-        beat("A", SyncMoment::Settled),
-        beat("B", SyncMoment::Settled),
-        beat("", SyncMoment::End),
+    let sync_points = [
+        sync_point("", SyncMoment::Start),
+        sync_point("A", SyncMoment::Settled),
+        sync_point("B", SyncMoment::Settled),
+        sync_point("", SyncMoment::End),
     ];
     let (whole, mut alone) = (in_turn(EffectAnswer::Accepted), under("none"));
     alone.pays(10, "A.1.1", 1, EffectAnswer::Accepted);
-    let cuts = |alone: &Log| -> Vec<Vec<usize>> {
-        let show = Animation::together(vec![film(&whole), film(alone)], &beats);
-        assert_eq!(show.reels[0].frames.len(), show.cuts.last().unwrap().frames[0] + 1, "later frames are withheld");
-        show.cuts.into_iter().map(|cut| cut.frames).collect()
+    let steps = |alone: &Log| -> Vec<Vec<usize>> {
+        let animation = Animation::together(vec![film(&whole), film(alone)], &sync_points);
+        assert_eq!(
+            animation.tracks[0].frames.len(),
+            animation.steps.last().unwrap().frames[0] + 1,
+            "later frames are withheld"
+        );
+        animation.steps.into_iter().map(|step| step.frames).collect()
     };
-    assert_eq!(cuts(&alone), [[0, 0], [4, 4]], "B may still pay in the second run");
+    assert_eq!(steps(&alone), [[0, 0], [4, 4]], "B may still pay in the second run");
     alone.ended(600);
-    assert_eq!(cuts(&alone), [[0, 0], [4, 4], [9, 4], [10, 5]]);
+    assert_eq!(steps(&alone), [[0, 0], [4, 4], [9, 4], [10, 5]]);
 }
 
 #[test]
@@ -149,7 +153,7 @@ fn runs_side_by_side_share_the_clock_that_has_come_furthest() {
         code: Vec::new(),
         run: None,
     };
-    assert_eq!(Animation::together([10, 13, 10].map(skipping).into(), &[end]).latest_reel(0), Some(1));
+    assert_eq!(Animation::together([10, 13, 10].map(skipping).into(), &[end]).latest_track(0), Some(1));
 }
 
 #[test]
@@ -168,14 +172,19 @@ fn time_passes_for_a_lock_that_does_not_expire_beside_one_that_does() {
     };
     let paused = SyncPoint { moment: SyncMoment::Paused, replica: "A".to_owned(), ..expired.clone() };
     let turns = [0, 1].map(|run| SyncPoint { run: Some(run), ..paused.clone() });
-    let in_turn = Animation::together(vec![skipping(LockState::Held); 2], &turns).cuts;
-    let moved = |cut: &crate::AnimationStep| (cut.turn, cut.frames.iter().map(|frame| *frame > 0).collect::<Vec<_>>());
+    let in_turn = Animation::together(vec![skipping(LockState::Held); 2], &turns).steps;
+    let moved =
+        |step: &crate::AnimationStep| (step.turn, step.frames.iter().map(|frame| *frame > 0).collect::<Vec<_>>());
     assert_eq!([moved(&in_turn[0]), moved(&in_turn[1])], [(Some(0), vec![true, false]), (Some(1), vec![true, true])]);
-    let beats = [paused, expired];
-    assert_eq!(Animation::together(vec![skipping(LockState::Held)], &beats).cuts.len(), 1, "alone, nothing expires");
-    let show = Animation::together([LockState::Expired, LockState::Held].map(skipping).into(), &beats);
+    let sync_points = [paused, expired];
     assert_eq!(
-        [0, 1].map(|reel| show.frame(reel, 1).unwrap().change),
+        Animation::together(vec![skipping(LockState::Held)], &sync_points).steps.len(),
+        1,
+        "alone, nothing expires"
+    );
+    let animation = Animation::together([LockState::Expired, LockState::Held].map(skipping).into(), &sync_points);
+    assert_eq!(
+        [0, 1].map(|track| animation.frame(track, 1).unwrap().change),
         [FrameChange::Expired, FrameChange::TimeSkips(600_000)]
     );
 }
@@ -293,7 +302,7 @@ fn renewals_share_a_frame_until_one_fails() {
     for (ms, count) in [(1000, 1), (2000, 1), (3000, 1), (7000, 0)] {
         log.command(ms, "A.1.1", "renew", Reply::Redis(Param::Int(count)));
     }
-    let renew = MessageVerb::Upkeep(domain::event::CommandName::Renew);
+    let renew = MessageVerb::Auxiliary(domain::event::CommandName::Renew);
     assert_eq!(
         changes(&log)[before..],
         [FrameChange::Replied(renew, MessageAnswer::Yes), FrameChange::Replied(renew, MessageAnswer::No)]

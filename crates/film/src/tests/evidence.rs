@@ -7,7 +7,11 @@ fn on_link(kind: &str, endpoint: &str) -> serde_json::Value {
 }
 
 fn kept(log: &Log) -> Vec<(KeepReason, String)> {
-    last(log).kept.into_iter().map(|(fate, message)| (fate, message.reply.unwrap_or_default())).collect()
+    last(log)
+        .kept_messages
+        .into_iter()
+        .map(|(keep_reason, message)| (keep_reason, message.reply.unwrap_or_default()))
+        .collect()
 }
 
 #[test]
@@ -35,12 +39,12 @@ fn a_lost_answer_of_the_bank_never_reaches_the_replica() {
 
 #[test]
 fn a_request_behind_a_cut_ends_as_late_or_lost() {
-    for (drop, fate) in [(false, KeepReason::Late), (true, KeepReason::Lost)] {
+    for (drop, keep_reason) in [(false, KeepReason::Late), (true, KeepReason::Lost)] {
         let cut = on_link("cut", "redis-1");
         let mut log = under("redis-set-nx");
         log.fault(1, &cut).due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Unknown);
         log.step(500, json!({ "heal": { "replica": ["A"], "endpoint": ["redis-1"], "drop": drop } }));
-        assert_eq!(kept(log.heal(500, &cut)), [(fate, String::new())]);
+        assert_eq!(kept(log.heal(500, &cut)), [(keep_reason, String::new())]);
     }
 }
 

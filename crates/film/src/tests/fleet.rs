@@ -14,13 +14,13 @@ fn fleet(strategy: &str, size: usize) -> (Log, Vec<String>) {
 }
 
 #[test]
-fn a_crowd_stays_out_in_one_frame() {
+fn replicas_that_skip_share_one_frame() {
     let (mut log, attempts) = fleet("redis-set-nx", 50);
     for attempt in &attempts[1..] {
         log.command(20, attempt, "acquire", Reply::Redis(Param::Null)).task(20, attempt, TaskState::Skipped);
         log.by(20, attempt, "finished", json!({ "slot": slot(1), "outcome": "skipped", "why": "busy" }));
     }
-    assert_eq!(changes(&log), [FrameChange::Due, FrameChange::Together]);
+    assert_eq!(changes(&log), [FrameChange::Due, FrameChange::FleetMove]);
     let last = last(&log);
     assert_eq!(last.caption, "R11, R12 and 47 others have to skip the tick.");
     assert_eq!(last.tallies[0].commands, 49);
@@ -65,7 +65,7 @@ fn any_order_gives_a_short_film_with_every_payment_the_fault_and_the_largest_ove
 
 #[test]
 fn a_lock_that_may_not_follow_its_outline_has_none() {
-    let has_outline = |setup| film(&Log::new(setup)).scenery.outline().is_some();
+    let has_outline = |setup| film(&Log::new(setup)).config.outline().is_some();
     assert!(has_outline(json!({ "strategy": "redis-set-nx" })));
     assert!(!has_outline(json!({ "strategy": "redis-set-nx/plain-del" })));
     assert!(!has_outline(json!({ "strategy": "redis-set-nx", "replica": { "B": { "strategy": "redlock" } } })));

@@ -63,22 +63,26 @@ fn each_tick_has_the_listing_of_its_own_set_up() {
     let setup =
         json!({ "strategy": "pg-lease", "schedules": [nightly], "replica": { "B": { "handler": "stubborn" } } });
     log.due(10, "A.1.1", 1).json(20, "runner", "set", json!({ "change": {}, "setup": setup })).due(30, "B.1.1", 2);
-    assert!(!tick(&log, 1).scenery.has_lock());
-    let scenery = tick(&log, 2).scenery;
-    assert_eq!(scenery.lines[0].text, r#"@Scheduled(cron = "0 0 2 * * *")"#);
-    assert_eq!(["A", "B"].map(|name| scenery.of_replica(name).has_line(Anchor::Check)), [true, false]);
+    assert!(!tick(&log, 1).config.has_lock());
+    let config = tick(&log, 2).config;
+    assert_eq!(config.lines[0].text, r#"@Scheduled(cron = "0 0 2 * * *")"#);
+    assert_eq!(["A", "B"].map(|name| config.of_replica(name).has_line(Anchor::Check)), [true, false]);
 }
 
 #[test]
-fn cards_go_to_the_pinned_the_struck_and_the_holder() {
+fn cards_go_to_pinned_then_faulted_replicas_then_the_holder() {
     let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C", "D", "E"] }));
     log.holds(10, "C.1.1", 1).strike(20, "pause", "C").strike(30, "kill", "D").holds(4000, "E.1.1", 1);
     let names = |letters: &str| letters.chars().map(String::from).collect::<Vec<_>>();
-    let seats = |pinned, seated| last(&log).seats(&film(&log).scenery, &names(pinned), &names(seated)).concat();
-    assert_eq!([seats("", ""), seats("", "AC"), seats("B", "CE"), seats("ABD", "")], ["CE", "EC", "CB", "BD"]);
-    assert_eq!(seats("A", "CE"), "AC", "A is never on the right");
-    let Film { scenery, frames, .. } = film(&log);
-    assert_eq!(frames[0].seats(&scenery, &[], &names("CE")), ["A", "B"]);
+    let card_replicas =
+        |pinned, seated| last(&log).card_replicas(&film(&log).config, &names(pinned), &names(seated)).concat();
+    assert_eq!(
+        [card_replicas("", ""), card_replicas("", "AC"), card_replicas("B", "CE"), card_replicas("ABD", "")],
+        ["CE", "EC", "CB", "BD"]
+    );
+    assert_eq!(card_replicas("A", "CE"), "AC", "A is never on the right");
+    let Film { config, frames, .. } = film(&log);
+    assert_eq!(frames[0].card_replicas(&config, &[], &names("CE")), ["A", "B"]);
 }
 
 #[test]

@@ -115,6 +115,6 @@ fn a_deployment_is_no_crash() {
 
 #[test]
 fn a_setting_does_not_hide_the_statement_behind_it() {
-    assert_eq!(crate::pills::traffic("SET LOCAL lock_timeout = '3s'; delete from t"), "delete from t");
-    assert_eq!(crate::pills::traffic("set local lock_timeout = '3s'"), "set local lock_timeout = '3s'");
+    assert_eq!(crate::short_text::traffic("SET LOCAL lock_timeout = '3s'; delete from t"), "delete from t");
+    assert_eq!(crate::short_text::traffic("set local lock_timeout = '3s'"), "set local lock_timeout = '3s'");
 }

@@ -18,7 +18,7 @@ fn timeline(log: &Log) -> Timeline {
     film(log).timeline
 }
 
-fn story(log: &Log) -> String {
+fn as_text(log: &Log) -> String {
     timeline(log).list(None).join("\n")
 }
 
@@ -27,15 +27,15 @@ fn drawing(log: &Log) -> Drawing {
 }
 
 /// The time of day at which each item of a kind begins.
-fn times(log: &Log, sign: MarkKind) -> Vec<String> {
-    let marks = timeline(log).marks.into_iter().filter(|mark| (mark.sign, mark.edge) == (sign, ItemEdge::Begins));
+fn times(log: &Log, kind: MarkKind) -> Vec<String> {
+    let marks = timeline(log).marks.into_iter().filter(|mark| (mark.kind, mark.edge) == (kind, ItemEdge::Begins));
     marks.map(|mark| time_of_day(mark.time_ms)).collect()
 }
 
-fn places(drawing: &Drawing, sign: MarkKind) -> Vec<f32> {
-    let shapes = drawing.shapes.iter().filter(|shape| shape.sign == sign).map(|shape| shape.x.start);
-    let labels = drawing.labels.iter().filter(|label| label.sign == sign).map(|label| label.x);
-    if sign.is_bar() || shapes.clone().next().is_some() { shapes.collect() } else { labels.collect() }
+fn places(drawing: &Drawing, kind: MarkKind) -> Vec<f32> {
+    let shapes = drawing.shapes.iter().filter(|shape| shape.kind == kind).map(|shape| shape.x.start);
+    let labels = drawing.labels.iter().filter(|label| label.kind == kind).map(|label| label.x);
+    if kind.is_bar() || shapes.clone().next().is_some() { shapes.collect() } else { labels.collect() }
 }
 
 fn elapse(ms: u64) -> serde_json::Value {
@@ -69,7 +69,7 @@ fn moves_are_named_in_order_however_long_the_learner_thought() {
         begin(&log, "A", "wait");
         let timeline = Track::from(film(&log)).timeline_with(moves.into_iter());
         let drawing = TimelineStack::aligned(&[timeline], WIDTH, alignment).draw(0, None);
-        let names: Vec<_> = drawing.labels.iter().filter(|label| label.sign == MarkKind::Move).collect();
+        let names: Vec<_> = drawing.labels.iter().filter(|label| label.kind == MarkKind::Move).collect();
         let texts: Vec<&str> = names.iter().map(|label| label.text.as_str()).collect();
         assert_eq!(texts, ["1. A: acquire", "2. A: pause", "3. B: crash", "4. A: wait"]);
         assert!(names.windows(2).all(|two| two[0].y == two[1].y && two[0].x + two[0].width <= two[1].x), "{names:?}");
@@ -91,7 +91,7 @@ fn a_bar_ends_close_to_the_move_that_ends_it() {
     log.fault(20, &crash).heal(30, &crash).store_reports(40, LockState::Free, None);
     let timeline = Track::from(film(&log)).timeline_with([restart].into_iter());
     let drawing = TimelineStack::aligned(&[timeline], WIDTH, Alignment::Order).draw(0, None);
-    let hold = drawing.shapes.iter().find(|shape| shape.sign == MarkKind::Hold).unwrap();
+    let hold = drawing.shapes.iter().find(|shape| shape.kind == MarkKind::Hold).unwrap();
     let before = places(&drawing, MarkKind::Move)[0] - hold.x.start;
     assert!(before > (hold.x.end - hold.x.start) / 2.0, "{before} of {:?}", hold.x);
 }
@@ -104,7 +104,7 @@ fn a_tick_is_not_called_unpaid_while_its_job_goes_on() {
         if let Some(fault) = fault {
             log.strike(20, fault, "A");
         }
-        let story = story(log.ended(100));
+        let story = as_text(log.ended(100));
         assert_eq!(story.contains("never paid"), is_unpaid, "{story}");
     }
 }
@@ -116,7 +116,7 @@ fn a_lease_that_is_shortened_says_so() {
     if let Kind::StoreSays { ttl_ms, .. } = &mut log.events.last_mut().unwrap().kind {
         *ttl_ms = Some(1000);
     }
-    assert!(story(&log).contains("A’s lease, 3 s cut to 1 s"), "{}", story(&log));
+    assert!(as_text(&log).contains("A’s lease, 3 s cut to 1 s"), "{}", as_text(&log));
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn a_redis_key_names_its_fencing_token_if_the_bank_checks_that() {
     for (guard, read_ms, is_named) in [(&["max-seen"][..], 11, true), (&["max-seen"], 5000, true), (&[], 11, false)] {
         let mut log = Log::new(json!({ "strategy": "redis-set-nx", "guard": guard }));
         log.due(10, "A.1.1", 1).by(12, "A.1.1", "granted", json!({ "token": "a", "epoch": 7, "nodes": ["redis-1"] }));
-        let story = story(log.store_reports(read_ms, LockState::Held, Some("A.1.1")));
+        let story = as_text(log.store_reports(read_ms, LockState::Held, Some("A.1.1")));
         assert!(story.contains("A’s key") && story.contains("token 7") == is_named, "read at {read_ms} ms: {story}");
     }
 }
@@ -134,7 +134,7 @@ fn a_release_without_a_job_is_named_once() {
     let mut log = under("redis-set-nx");
     log.due(10, "A.1.1", 1).store_reports(11, LockState::Held, Some("A.1.1"));
     log.command(20, "A.1.1", "release", Reply::Unknown).command(30, "A.1.1", "release", Reply::Unknown);
-    let story = story(log.holds(100, "B.1.1", 1).command(200, "B.1.1", "release", Reply::Unknown));
+    let story = as_text(log.holds(100, "B.1.1", 1).command(200, "B.1.1", "release", Reply::Unknown));
     assert!(story.contains("A: releases the unused lock") && story.matches("unused").count() == 1, "{story}");
 }
 
@@ -143,7 +143,7 @@ fn a_lost_reply_is_named_before_the_release_that_it_causes() {
     let mut log = under("redis-set-nx");
     log.due(10, "A.1.1", 1).store_reports(11, LockState::Held, Some("A.1.1"));
     log.command(1000, "A.1.1", "acquire", Reply::Unknown).command(1100, "A.1.1", "release", Reply::Unknown);
-    let story = story(log.finished(1200, "A.1.1", 1, Outcome::Skipped));
+    let story = as_text(log.finished(1200, "A.1.1", 1, Outcome::Skipped));
     let order =
         ["A: gets no answer in time, so it cleans up", "A: skips"].map(|words| story.find(words).expect(&story));
     assert!(order.is_sorted(), "{story}");
@@ -155,7 +155,7 @@ fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
     log.holds(10, "A.1.1", 1).step(100, elapse(1000));
     assert!(times(&log, MarkKind::Unlocked).is_empty());
     log.holds(200, "B.1.1", 1);
-    let story = story(&log);
+    let story = as_text(&log);
     assert!(story.contains("A: without the lock") && !story.contains("B: without the lock"), "{story}");
     assert!(story.contains("overwritten by B") && story.contains("two jobs at once"), "{story}");
 }
@@ -194,7 +194,7 @@ fn every_kind_of_fault_is_named() {
         let fault = fault_of_kind(kind);
         let mut log = under("pg-lease");
         log.holds(10, "A.1.1", 1).fault(20, &fault);
-        assert!(story(&log).contains(words), "{words:?} is not in {}", story(&log));
+        assert!(as_text(&log).contains(words), "{words:?} is not in {}", as_text(&log));
         assert_eq!(drawing(&log).missing_labels, 0, "{kind}");
     }
 }
@@ -206,11 +206,11 @@ fn a_request_that_gets_stuck_is_named_once() {
     for endpoint in ["redis-1", "bank"] {
         log.fault(20, &json!({ "fault_kind": "cut", "replica": "A", "endpoint": endpoint }));
     }
-    assert!(!story(&log).contains("stuck"));
+    assert!(!as_text(&log).contains("stuck"));
     for (ms, command) in [(30, "renew"), (40, "renew"), (50, "release")] {
         log.command(ms, "A.1.1", command, Reply::Unknown);
     }
-    let story = story(log.paying(60, "A.1.1", 1));
+    let story = as_text(log.paying(60, "A.1.1", 1));
     for request in ["renewal", "release", "payment"] {
         assert_eq!(story.matches(&format!("A: its {request} gets stuck")).count(), 1, "{story}");
     }
@@ -221,7 +221,7 @@ fn a_renewal_after_the_expiry_is_not_named_as_stuck() {
     let mut log = under("redis-set-nx");
     log.holds(10, "A.1.1", 1).fault(20, &json!({ "fault_kind": "cut", "replica": "A", "endpoint": "redis-1" }));
     log.step(100, elapse(600_000)).store_reports(110, LockState::Expired, None);
-    let story = story(log.command(120, "A.1.1", "renew", Reply::Unknown));
+    let story = as_text(log.command(120, "A.1.1", "renew", Reply::Unknown));
     assert!(story.contains("A: without the lock") && !story.contains("stuck"), "{story}");
 }
 
@@ -230,10 +230,10 @@ fn an_overlap_reaches_only_from_one_of_its_jobs_to_the_other() {
     for (one, other) in [("A", "B"), ("B", "C")] {
         let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
         let drawing = drawing(log.holds(10, &format!("{one}.1.1"), 1).holds(20, &format!("{other}.1.1"), 1));
-        let band = drawing.shapes.iter().find(|shape| shape.sign == MarkKind::Overlap).unwrap();
+        let band = drawing.shapes.iter().find(|shape| shape.kind == MarkKind::Overlap).unwrap();
         let covered = drawing.lanes.iter().filter(|lane| (band.y..band.y + band.height).contains(&lane.y));
         assert_eq!(covered.flat_map(|lane| &lane.replicas).collect::<Vec<_>>(), [one, other]);
-        let labels: Vec<_> = drawing.labels.iter().filter(|label| label.sign == MarkKind::Overlap).collect();
+        let labels: Vec<_> = drawing.labels.iter().filter(|label| label.kind == MarkKind::Overlap).collect();
         assert!(labels.len() == 1 && labels[0].y > band.y - 20.0, "{labels:?} is far from {band:?}");
     }
 }
@@ -247,7 +247,7 @@ fn a_late_renewal_is_blamed_only_if_the_holder_has_sent_none() {
         if holder_renews {
             log.sent(5000, "B.1.1", "renew", Endpoint::Redis(1));
         }
-        let story = story(log.store_reports(6000, LockState::Held, Some("B.1.1")));
+        let story = as_text(log.store_reports(6000, LockState::Held, Some("B.1.1")));
         assert_eq!(story.contains("extended by A’s renewal"), !holder_renews, "{story}");
     }
 }
@@ -257,7 +257,7 @@ fn a_pause_lasts_as_long_as_on_the_stage() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).strike(20, "pause", "A").step(30, elapse(600_000));
     log.process(1093, "A.1.1", domain::event::ProcessState::Continued);
-    assert!(story(&log).contains("A: paused for 10 min"), "{}", story(&log));
+    assert!(as_text(&log).contains("A: paused for 10 min"), "{}", as_text(&log));
 }
 
 #[test]
@@ -267,9 +267,9 @@ fn a_clock_that_is_set_back_makes_a_break_and_the_axis_goes_on() {
     log.add(200, Source::Runner, Kind::TimeSet { time_ms: 3_600_000 });
     log.pays(210, "B.1.1", 60, EffectAnswer::Accepted).step(300, elapse(1_800_000));
     let drawing = drawing(&log);
-    let order = [MarkKind::Paid, MarkKind::ClockSet, MarkKind::PaidAgain].map(|sign| places(&drawing, sign)[0]);
+    let order = [MarkKind::Paid, MarkKind::ClockSet, MarkKind::PaidAgain].map(|kind| places(&drawing, kind)[0]);
     assert!(order[0] < order[1] && order[1] < order[2], "{order:?}");
-    assert!(story(&log).contains("01:00:00.0: clock set back to 01:00"), "{}", story(&log));
+    assert!(as_text(&log).contains("01:00:00.0: clock set back to 01:00"), "{}", as_text(&log));
     let times = TimelineStack::new(&[timeline(&log)], WIDTH).times();
     assert!(times.is_sorted_by(|a, b| a.0 < b.0), "{times:?}");
     assert_eq!(times.iter().filter(|(_, text)| text == "01:10").count(), 2, "{times:?}");
@@ -334,7 +334,7 @@ fn a_phone_names_a_short_retry_and_at_least_two_times() {
         let mut log = under("pg-lease");
         log.holds(10, "A.1.1", 1).strike(20, "kill", "A").step(30, elapse(minutes * 60_000));
         let stack = TimelineStack::new(&[timeline(log.pays(100, "B.1.1", 1, EffectAnswer::Accepted))], PHONE_WIDTH);
-        assert!(stack.draw(0, None).labels.iter().any(|label| label.sign == MarkKind::Retry), "{}", story(&log));
+        assert!(stack.draw(0, None).labels.iter().any(|label| label.kind == MarkKind::Retry), "{}", as_text(&log));
         assert!(stack.times().len() >= 2, "{minutes} min: {:?}", stack.times());
     }
 }
@@ -401,7 +401,7 @@ fn replicas_of_a_fleet_that_do_the_same_share_a_lane() {
     }
     let lanes = |log: &Log| drawing(log).lanes.into_iter().map(|lane| lane.text).collect::<Vec<_>>();
     assert_eq!(lanes(&log), ["A", "Postgres", "B–H"]);
-    assert!(drawing(&log).labels.iter().any(|label| label.sign == MarkKind::Skip && label.text.ends_with("×7")));
+    assert!(drawing(&log).labels.iter().any(|label| label.kind == MarkKind::Skip && label.text.ends_with("×7")));
     assert_eq!(lanes(log.strike(40, "kill", "H")), ["A", "Postgres", "H", "B–G"]);
 }
 
@@ -418,7 +418,7 @@ fn the_first_ticks_of_a_long_run_keep_every_replica_of_a_fleet() {
     let index = LogIndex::of(&log.events);
     let window = TickIndex::of(&log.events, &index).around(JOB, 0, 5);
     let (timeline, _) = window.timeline(&log.events, &index, &log.results(), None).unwrap();
-    assert_eq!(timeline.items().iter().filter(|item| item.sign == MarkKind::Skip).count(), 5 * 24);
+    assert_eq!(timeline.items().iter().filter(|item| item.kind == MarkKind::Skip).count(), 5 * 24);
     assert_eq!(timeline.ticks_left_out, (0, 25));
 }
 
@@ -433,7 +433,7 @@ fn a_window_counts_the_ticks_that_it_leaves_out() {
     for (number, left_out) in [(0, (0, 14)), (10, (8, 6)), (19, (14, 0)), (99, (14, 0))] {
         let (timeline, _) = ticks.around(JOB, number, 6).timeline(&log.events, &index, &log.results(), None).unwrap();
         assert_eq!(timeline.ticks_left_out, left_out);
-        assert_eq!(timeline.marks.iter().filter(|mark| mark.sign == MarkKind::Paid).count(), 6, "around {number}");
+        assert_eq!(timeline.marks.iter().filter(|mark| mark.kind == MarkKind::Paid).count(), 6, "around {number}");
     }
 }
 
@@ -461,7 +461,7 @@ fn a_window_does_not_take_the_release_of_a_later_tick_for_a_loss() {
         let index = LogIndex::of(&log.events);
         let window = TickIndex::of(&log.events, &index).around(JOB, 0, 1);
         let (timeline, _) = window.timeline(&log.events, &index, &log.results(), None).unwrap();
-        let count = |sign| timeline.items().iter().filter(|item| item.sign == sign).count();
+        let count = |kind| timeline.items().iter().filter(|item| item.kind == kind).count();
         assert_eq!((count(MarkKind::Hold), count(MarkKind::Loss)), (holds, 0), "{:#?}", timeline.list(None));
     }
 }
@@ -471,21 +471,22 @@ fn even_the_shortest_words_of_a_late_payment_name_its_tick() {
     let mut log = under("none");
     log.due(10, "A.1.1", 1).entered(11, "A.1.1").pays(100, "B.1.1", 2, EffectAnswer::Accepted);
     log.paying(200, "A.1.1", 1).settled(201, "A.1.1", 1, EffectAnswer::Accepted);
-    let payments = timeline(&log).marks.into_iter().filter(|mark| mark.sign == MarkKind::Paid);
+    let payments = timeline(&log).marks.into_iter().filter(|mark| mark.kind == MarkKind::Paid);
     assert_eq!(payments.map(|mut mark| mark.words.pop().unwrap()).collect::<Vec<_>>(), ["pays", "pays for 00:01"]);
 }
 
 #[test]
-fn a_show_that_ends_early_keeps_nothing_of_the_ending() {
+fn an_animation_that_ends_early_keeps_nothing_of_the_ending() {
     let mut log = under("none");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).pays(100, "B.1.1", 1, EffectAnswer::Accepted).ended(200);
-    let mut show = Animation::of(film(&log));
-    let whole = TimelineStack::new(&[show.reels[0].timeline.clone()], WIDTH);
-    let paid_again = show.reels[0].timeline.marks.iter().find(|mark| mark.sign == MarkKind::PaidAgain).unwrap().frame;
-    let shown = |cut| places(&whole.draw(0, show.position(0, cut)), MarkKind::PaidAgain).len();
+    let mut animation = Animation::of(film(&log));
+    let whole = TimelineStack::new(&[animation.tracks[0].timeline.clone()], WIDTH);
+    let paid_again =
+        animation.tracks[0].timeline.marks.iter().find(|mark| mark.kind == MarkKind::PaidAgain).unwrap().frame;
+    let shown = |step| places(&whole.draw(0, animation.position(0, step)), MarkKind::PaidAgain).len();
     assert_eq!((shown(paid_again - 1), shown(paid_again)), (0, 1));
-    show.end_at(paid_again - 1);
-    let sent = serde_json::to_string(&show.reels[0].timeline).unwrap();
+    animation.end_at(paid_again - 1);
+    let sent = serde_json::to_string(&animation.tracks[0].timeline).unwrap();
     assert!(sent.contains("\"Paid\"") && !sent.contains("again"), "{sent}");
 }
 

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use super::columns::{Alignment, MarkColumn, columns};
 use super::items::{TimelineItem, items};
-use super::labels::{SYMBOL, room_for, text_width};
+use super::labels::{SYMBOL, text_width, width_for};
 use super::{Lane, MarkKind, Timeline};
 use crate::{span, time_of_day};
 
@@ -68,15 +68,15 @@ struct SpaceRequest {
     lane: Option<usize>,
     /// If it begins a hold: the lane of the holder, whose job is about to begin.
     holder: Option<usize>,
-    sign: Option<MarkKind>,
+    kind: Option<MarkKind>,
     /// If it ends a bar: the mark that began it.
     first: Option<usize>,
 }
 
 impl SpaceRequest {
-    fn width(&self, room: LabelSize) -> f32 {
+    fn width(&self, label_size: LabelSize) -> f32 {
         let [long, short, symbol] = self.widths;
-        match room {
+        match label_size {
             LabelSize::Long => long,
             LabelSize::Short => short,
             LabelSize::Symbols { spread } => symbol + (short - symbol).max(0.0) * spread,
@@ -92,26 +92,26 @@ impl Axis {
         let span_ms = end_ms.abs_diff(start_ms);
         let is_scaled = span_ms >= SHORTEST_SCALED_MS && !alignment.ignores_time(runs);
         let mut lanes = Vec::new();
-        let wishes: Vec<Vec<SpaceRequest>> =
-            (0..).zip(runs).map(|(run, of)| wishes(run, of, is_scaled, &mut lanes)).collect();
-        let place = |room, px_per_ms| {
+        let space_requests: Vec<Vec<SpaceRequest>> =
+            (0..).zip(runs).map(|(run, of)| space_requests(run, of, is_scaled, &mut lanes)).collect();
+        let place = |label_size, px_per_ms| {
             let mut axis = Axis { width, places: Vec::new(), marks: Vec::new(), px_per_ms };
-            axis.place(&columns, &wishes, lanes.len(), end_ms, room);
+            axis.place(&columns, &space_requests, lanes.len(), end_ms, label_size);
             axis
         };
         let full_scale = if is_scaled { width / span_ms as f32 } else { 0.0 };
         // The names of a learner's moves come first, and time gets what they leave.
-        let has_moves = wishes.iter().flatten().any(|wish| wish.sign == Some(MarkKind::Move));
+        let has_moves = space_requests.iter().flatten().any(|request| request.kind == Some(MarkKind::Move));
         let least_scale = |share: f32| full_scale * if has_moves { SHARE_BESIDE_MOVES } else { share };
-        let fits = |(room, share): &(LabelSize, f32)| place(*room, least_scale(*share)).end() <= width;
-        let (room, share) =
+        let fits = |(label_size, share): &(LabelSize, f32)| place(*label_size, least_scale(*share)).end() <= width;
+        let (label_size, share) =
             SCALED_SHARES.into_iter().find(fits).unwrap_or((LabelSize::Symbols { spread: 0.0 }, SCALED_SHARES[1].1));
         let mut scales = least_scale(share)..full_scale;
         for _ in 0..10 {
             let middle = scales.start.midpoint(scales.end);
-            scales = if place(room, middle).end() <= width { middle..scales.end } else { scales.start..middle };
+            scales = if place(label_size, middle).end() <= width { middle..scales.end } else { scales.start..middle };
         }
-        let mut axis = place(room, scales.start);
+        let mut axis = place(label_size, scales.start);
         axis.stretch((width / axis.end()).min(MAX_STRETCH));
         axis
     }
@@ -119,44 +119,45 @@ impl Axis {
     fn place(
         &mut self,
         columns: &[MarkColumn],
-        wishes: &[Vec<SpaceRequest>],
+        space_requests: &[Vec<SpaceRequest>],
         lanes: usize,
         end_ms: i64,
-        room: LabelSize,
+        label_size: LabelSize,
     ) {
-        self.marks = wishes.iter().map(|run| vec![0.0; run.len()]).collect();
+        self.marks = space_requests.iter().map(|run| vec![0.0; run.len()]).collect();
         let mut free = vec![0.0f32; lanes];
         // Where the latest payment of each run ends. A tick that crossed it would seem to be the one that is paid.
-        let mut paid = vec![0.0f32; wishes.len()];
+        let mut paid = vec![0.0f32; space_requests.len()];
         let mut last = (columns.first().map_or(end_ms, |column| column.time_ms), 0.0);
         for column in columns {
             let in_time = last.1 + self.px_per_ms * column.time_ms.abs_diff(last.0) as f32;
             let mut x = in_time;
             for &(run, mark) in &column.marks {
-                let wish = wishes[run][mark];
-                let end_of_bar = |first: usize| self.marks[run][first] + wishes[run][first].width(room);
-                let bar_end = wish.first.filter(|first| !column.marks.contains(&(run, *first))).map(end_of_bar);
-                let step = if self.places.is_empty() { 0.0 } else { wish.step };
-                x = x.max(last.1 + step).max(bar_end.or(wish.lane.map(|lane| free[lane])).unwrap_or(0.0));
-                x = x.max(wish.holder.map_or(0.0, |lane| free[lane] - STEP));
-                if wish.sign == Some(MarkKind::Tick) {
+                let request = space_requests[run][mark];
+                let end_of_bar = |first: usize| self.marks[run][first] + space_requests[run][first].width(label_size);
+                let bar_end = request.first.filter(|first| !column.marks.contains(&(run, *first))).map(end_of_bar);
+                let step = if self.places.is_empty() { 0.0 } else { request.step };
+                x = x.max(last.1 + step).max(bar_end.or(request.lane.map(|lane| free[lane])).unwrap_or(0.0));
+                x = x.max(request.holder.map_or(0.0, |lane| free[lane] - STEP));
+                if request.kind == Some(MarkKind::Tick) {
                     x = x.max(paid[run]);
                 }
                 // A bar that a move ends gets its room before that move, so that its end stands close to its cause.
-                if wish.sign == Some(MarkKind::Move) {
-                    let caused = wishes[run][mark + 1..].iter().take_while(|next| next.sign != Some(MarkKind::Move));
+                if request.kind == Some(MarkKind::Move) {
+                    let caused =
+                        space_requests[run][mark + 1..].iter().take_while(|next| next.kind != Some(MarkKind::Move));
                     let ended = caused.filter_map(|next| next.first).filter(|first| *first < mark);
                     x = ended.map(end_of_bar).fold(x, f32::max);
                 }
             }
             for &(run, mark) in &column.marks {
-                let wish = wishes[run][mark];
-                let end = x + wish.width(room);
+                let request = space_requests[run][mark];
+                let end = x + request.width(label_size);
                 self.marks[run][mark] = x;
-                if let Some(lane) = wish.lane {
+                if let Some(lane) = request.lane {
                     free[lane] = free[lane].max(end);
                 }
-                if matches!(wish.sign, Some(MarkKind::Paid | MarkKind::PaidAgain | MarkKind::Refused)) {
+                if matches!(request.kind, Some(MarkKind::Paid | MarkKind::PaidAgain | MarkKind::Refused)) {
                     paid[run] = paid[run].max(end);
                 }
             }
@@ -200,7 +201,7 @@ impl Axis {
         if self.px_per_ms == 0.0 {
             let tick = run.first_tick_ms().unwrap_or(start_ms);
             let first = name(run, run.reading_ms(tick), 1000);
-            let is_set = run.marks.iter().any(|mark| mark.sign == MarkKind::ClockSet);
+            let is_set = run.marks.iter().any(|mark| mark.kind == MarkKind::ClockSet);
             let within = format!("all within {} s, not to scale", end_ms.abs_diff(start_ms) / 1000 + 1);
             let text = match run.zero_ms {
                 _ if is_set => first,
@@ -224,7 +225,7 @@ impl Axis {
     }
 
     fn times_every(&self, step_ms: i64, run: &Timeline, start_ms: i64, end_ms: i64) -> Vec<(f32, String)> {
-        let sets = run.marks.iter().filter(|mark| mark.sign == MarkKind::ClockSet).map(|mark| mark.time_ms);
+        let sets = run.marks.iter().filter(|mark| mark.kind == MarkKind::ClockSet).map(|mark| mark.time_ms);
         let edges: Vec<i64> = [start_ms].into_iter().chain(sets).chain([end_ms.saturating_add(1)]).collect();
         let mut times: Vec<(f32, String)> = Vec::new();
         for part in edges.windows(2) {
@@ -269,52 +270,57 @@ impl Axis {
 fn end_ms(runs: &[&Timeline], start_ms: i64) -> i64 {
     let end_ms = runs.iter().filter(|run| !run.marks.is_empty()).map(|run| run.end_ms).max().unwrap_or(start_ms);
     let running =
-        runs.iter().flat_map(|run| run.items()).filter(|item| item.sign == MarkKind::Hold && item.last.is_none());
+        runs.iter().flat_map(|run| run.items()).filter(|item| item.kind == MarkKind::Hold && item.last.is_none());
     let is_near = |until_ms: &i64| until_ms.saturating_sub(end_ms) <= end_ms.saturating_sub(start_ms);
     running.filter_map(|item| item.until_ms).filter(is_near).fold(end_ms, i64::max)
 }
 
-fn wishes<'a>(run: usize, of: &'a Timeline, is_scaled: bool, lanes: &mut Vec<(usize, &'a Lane)>) -> Vec<SpaceRequest> {
-    let mut wishes = vec![SpaceRequest { step: STEP, ..SpaceRequest::default() }; of.marks.len()];
+fn space_requests<'a>(
+    run: usize,
+    of: &'a Timeline,
+    is_scaled: bool,
+    lanes: &mut Vec<(usize, &'a Lane)>,
+) -> Vec<SpaceRequest> {
+    let mut space_requests = vec![SpaceRequest { step: STEP, ..SpaceRequest::default() }; of.marks.len()];
     let mut latest: BTreeMap<usize, TimelineItem> = BTreeMap::new();
     for item in items(&of.marks, None) {
         let lane = lanes.iter().position(|lane| *lane == (run, item.lane)).unwrap_or_else(|| {
             lanes.push((run, item.lane));
             lanes.len() - 1
         });
-        let is_repeat = latest.get(&lane).is_some_and(|last| (last.sign, last.words) == (item.sign, item.words));
-        let wish = &mut wishes[item.first];
-        wish.sign = Some(item.sign);
-        if item.sign == MarkKind::Renewal || (item.sign == MarkKind::Skip && is_repeat && is_scaled) {
-            wish.step = 0.0;
+        let is_repeat = latest.get(&lane).is_some_and(|last| (last.kind, last.words) == (item.kind, item.words));
+        let request = &mut space_requests[item.first];
+        request.kind = Some(item.kind);
+        if item.kind == MarkKind::Renewal || (item.kind == MarkKind::Skip && is_repeat && is_scaled) {
+            request.step = 0.0;
             continue;
         }
         let [long, short] =
-            [item.words.first(), item.words.last()].map(|words| words.map_or(0.0, |words| room_for(item.sign, words)));
-        wish.widths = match item.sign {
+            [item.words.first(), item.words.last()].map(|words| words.map_or(0.0, |words| width_for(item.kind, words)));
+        request.widths = match item.kind {
             MarkKind::Overlap | MarkKind::Fault => [SYMBOL; 3],
             MarkKind::Down | MarkKind::Release | MarkKind::Expiry | MarkKind::Tick => [0.0; 3],
             // A short bar that made room for all its words would look as if it had lasted long.
-            _ if item.sign.is_bar() && is_scaled => [short.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
-            _ if item.sign.is_bar() => [long.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
+            _ if item.kind.is_bar() && is_scaled => [short.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
+            _ if item.kind.is_bar() => [long.max(SYMBOL), short.max(SYMBOL), SYMBOL / 2.0],
             _ if *item.lane == Lane::Lock => [short, short, SYMBOL],
             _ => [long, short, SYMBOL],
         };
         let is_in_lane = !matches!(
-            item.sign,
+            item.kind,
             MarkKind::Overlap | MarkKind::Fault | MarkKind::Down | MarkKind::Release | MarkKind::Expiry
         );
-        wish.lane = is_in_lane.then_some(lane);
+        request.lane = is_in_lane.then_some(lane);
         let is_holders = |(of_run, lane): &(usize, &Lane)| {
             *of_run == run && matches!(lane, Lane::Replica(name) if Some(name) == of.marks[item.first].holder.as_ref())
         };
-        wish.holder = lanes.iter().position(is_holders);
+        request.holder = lanes.iter().position(is_holders);
         if let Some(last) = item.last {
-            wishes[last].first = Some(item.first);
+            space_requests[last].first = Some(item.first);
         }
         latest.insert(lane, item);
     }
-    wishes
+    space_requests
 }
 
 /// A time on an axis whose times are `step_ms` apart.

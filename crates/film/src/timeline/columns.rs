@@ -49,8 +49,8 @@ pub(super) fn columns(runs: &[&Timeline], alignment: Alignment) -> Vec<MarkColum
     };
     let key = |&(run, index): &(usize, usize)| {
         let mark: &Mark = &runs[run].marks[index];
-        let sign = if mark.sign.is_job() { MarkKind::Job } else { mark.sign };
-        (mark.edge, sign, &mark.lane, &mark.holder)
+        let kind = if mark.kind.is_job() { MarkKind::Job } else { mark.kind };
+        (mark.edge, kind, &mark.lane, &mark.holder)
     };
     let is_same = |one: &MarkColumn, other: &MarkColumn| {
         one.time_ms.abs_diff(other.time_ms) <= noise_ms

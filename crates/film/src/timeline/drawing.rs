@@ -4,7 +4,7 @@
 
 use super::axis::Axis;
 use super::items::{TimelineItem, items};
-use super::labels::{self, LabelPlacement, LabelRequest, PlacedLabels, TimelineLabel, is_pill, room_for, text_width};
+use super::labels::{self, LabelPlacement, LabelRequest, PlacedLabels, TimelineLabel, is_pill, text_width, width_for};
 use super::lanes::Lanes;
 use super::{Alignment, ItemEdge, Lane, Mark, MarkKind, Timeline, TimelinePosition, Until};
 use crate::span;
@@ -51,7 +51,7 @@ pub struct LaneName {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Shape {
-    pub sign: MarkKind,
+    pub kind: MarkKind,
     /// Empty for a point.
     pub x: std::ops::Range<f32>,
     pub y: f32,
@@ -77,7 +77,7 @@ struct LaneItem {
 
 /// The parts of one lane, and the spots of their labels.
 struct LaneLayout {
-    parts: Vec<LaneItem>,
+    lane_items: Vec<LaneItem>,
     placed: PlacedLabels,
     rows: usize,
 }
@@ -135,7 +135,7 @@ impl TimelineStack {
         marks.map(|(mark, x)| (*x, mark.seq, mark.frame)).collect()
     }
 
-    fn pen(&self, run: usize) -> RunRenderer<'_> {
+    fn renderer(&self, run: usize) -> RunRenderer<'_> {
         let Lanes { timeline, members } = &self.runs[run];
         RunRenderer { stack: self, timeline, members, places: &self.axis.marks[run] }
     }
@@ -144,36 +144,37 @@ impl TimelineStack {
     pub fn now(&self, run: usize, position: TimelinePosition) -> Option<f32> {
         let marks = &self.runs.get(run)?.timeline.marks;
         Some(match position.hides_rest {
-            true => self.pen(run).reach(position, &items(marks, Some(position.until))),
-            false => self.pen(run).now(position),
+            true => self.renderer(run).open_bars_end(position, &items(marks, Some(position.until))),
+            false => self.renderer(run).now(position),
         })
     }
 
     /// Draws one run. Each lane is as high as it will be at the end, so that the picture stays put while it grows.
     pub fn draw(&self, run: usize, position: Option<TimelinePosition>) -> Drawing {
         let Some(lanes) = self.runs.get(run) else { return Drawing::default() };
-        let pen = self.pen(run);
+        let renderer = self.renderer(run);
         let hides =
             |position: &TimelinePosition| lanes.timeline.marks.iter().any(|mark| !position.until.includes(mark));
         let partial = position
             .filter(|position| position.hides_rest && (hides(position) || position.time_ms < lanes.timeline.end_ms));
         let mut drawing = Drawing { height: LANE_GAP, ..Drawing::default() };
-        let names = pen.lanes(lanes);
+        let names = renderer.lanes(lanes);
         let first_replica = names.iter().position(|(lane, _)| matches!(lane, Lane::Replica(_))).unwrap_or(0);
         for (index, (lane, name)) in names.into_iter().enumerate() {
-            let hosts: &[MarkKind] = match lane {
+            let hosted_kinds: &[MarkKind] = match lane {
                 Lane::Replica(_) if index == 0 => &[MarkKind::Overlap, MarkKind::Tick, MarkKind::Unpaid],
                 Lane::Replica(_) => &[MarkKind::Overlap],
                 _ => &[],
             };
-            let whole = pen.fill(&lane, hosts, None);
+            let whole = renderer.lay_out_lane(&lane, hosted_kinds, None);
             let least = (whole.rows, whole.placed.rows_beside);
-            let filled = if partial.is_some() { pen.fill(&lane, hosts, partial) } else { whole };
-            drawing.add(name, filled, least, index <= first_replica);
+            let lane_layout =
+                if partial.is_some() { renderer.lay_out_lane(&lane, hosted_kinds, partial) } else { whole };
+            drawing.add(name, lane_layout, least, index <= first_replica);
         }
-        let jobs: Vec<Shape> = drawing.shapes.iter().filter(|shape| shape.sign.is_job()).cloned().collect();
+        let jobs: Vec<Shape> = drawing.shapes.iter().filter(|shape| shape.kind.is_job()).cloned().collect();
         for shape in &mut drawing.shapes {
-            match shape.sign {
+            match shape.kind {
                 MarkKind::Overlap => {
                     let within = jobs.iter().filter(|job| job.x.start <= shape.x.end && shape.x.start <= job.x.end);
                     let top = within.clone().map(|job| job.y).fold(shape.y, f32::min);
@@ -186,7 +187,7 @@ impl TimelineStack {
                 _ => {}
             }
         }
-        drawing.shapes.sort_by_key(|shape| layer(shape.sign));
+        drawing.shapes.sort_by_key(|shape| layer(shape.kind));
         drawing.now =
             position.filter(|position| position.hides_rest || hides(position)).and_then(|at| self.now(run, at));
         drawing.moments = self.moments(run);
@@ -194,12 +195,12 @@ impl TimelineStack {
     }
 }
 
-fn layer(sign: MarkKind) -> u8 {
-    match sign {
+fn layer(kind: MarkKind) -> u8 {
+    match kind {
         MarkKind::Overlap | MarkKind::Tick | MarkKind::Unpaid | MarkKind::Breach => 0,
         MarkKind::Unlocked => 2,
         MarkKind::Pause => 3,
-        _ if sign.is_bar() => 1,
+        _ if kind.is_bar() => 1,
         _ => 4,
     }
 }
@@ -222,14 +223,14 @@ impl RunRenderer<'_> {
         if let Some(store) = &self.timeline.store {
             all.insert(all.len().min(1), (Lane::Lock, named(store)));
         }
-        let is_tick = |mark: &Mark| matches!(mark.sign, MarkKind::Tick | MarkKind::Unpaid);
+        let is_tick = |mark: &Mark| matches!(mark.kind, MarkKind::Tick | MarkKind::Unpaid);
         let mut top =
-            self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.sign != MarkKind::Overlap);
+            self.timeline.marks.iter().filter(|mark| mark.lane == Lane::Top && mark.kind != MarkKind::Overlap);
         // The axis names a lone tick, and compared runs save the height of this lane if they can. Among many ticks, a
         // name needs it to be unambiguous.
-        let has_many_ticks = top.clone().filter(|mark| mark.sign == MarkKind::Tick).count() > 2;
+        let has_many_ticks = top.clone().filter(|mark| mark.kind == MarkKind::Tick).count() > 2;
         let has_news = self.stack.runs.len() == 1 && top.clone().count() > 1;
-        if top.clone().any(|mark| mark.sign == MarkKind::Move) {
+        if top.clone().any(|mark| mark.kind == MarkKind::Move) {
             all.insert(0, (Lane::Top, named("Moves")));
         } else if has_many_ticks || has_news || top.any(|mark| !is_tick(mark)) {
             all.insert(0, (Lane::Top, named(if self.timeline.marks.iter().any(is_tick) { "Ticks" } else { "" })));
@@ -248,18 +249,18 @@ impl RunRenderer<'_> {
     }
 
     /// Where a bar will end.
-    fn last_place(&self, item: &TimelineItem) -> f32 {
+    fn end_x(&self, item: &TimelineItem) -> f32 {
         let marks = &self.timeline.marks;
         let is_end = |mark: &Mark| mark.item == marks[item.first].item && mark.edge == ItemEdge::Ends;
         marks.iter().position(is_end).map_or(f32::INFINITY, |last| self.places[last])
     }
 
     /// How far the bars reach that have not ended. One that has just begun has room for its shortest words.
-    fn reach(&self, position: TimelinePosition, items: &[TimelineItem]) -> f32 {
+    fn open_bars_end(&self, position: TimelinePosition, items: &[TimelineItem]) -> f32 {
         let open = items.iter().filter(|item| {
             item.last.is_none()
                 && matches!(
-                    item.sign,
+                    item.kind,
                     MarkKind::Job
                         | MarkKind::Retry
                         | MarkKind::Hold
@@ -268,15 +269,15 @@ impl RunRenderer<'_> {
                         | MarkKind::Wait
                 )
         });
-        let room = |item: &TimelineItem| item.words.last().map_or(STUB, |words| room_for(item.sign, words));
-        let ends = open.map(|item| (self.places[item.first] + room(item)).min(self.last_place(item)));
+        let label_width = |item: &TimelineItem| item.words.last().map_or(STUB, |words| width_for(item.kind, words));
+        let ends = open.map(|item| (self.places[item.first] + label_width(item)).min(self.end_x(item)));
         ends.fold(self.now(position), f32::max).min(self.stack.axis.width)
     }
 
     /// The highest lane in which a job runs at the mark with this index.
     fn topmost_job(&self, index: usize, items: &[TimelineItem]) -> Option<&String> {
         let runs = |item: &&TimelineItem| {
-            item.sign.is_job() && item.first <= index && item.last.is_none_or(|end| index <= end)
+            item.kind.is_job() && item.first <= index && item.last.is_none_or(|end| index <= end)
         };
         let has_job = |name: &&String| {
             items.iter().filter(runs).any(|job| matches!(job.lane, Lane::Replica(other) if other == *name))
@@ -285,53 +286,53 @@ impl RunRenderer<'_> {
         names.clone().find(has_job).or(names.next())
     }
 
-    /// `hosts` are the items of the top lane whose labels stand beside this lane. Among those, the axis names the first tick.
-    fn fill(&self, lane: &Lane, hosts: &[MarkKind], position: Option<TimelinePosition>) -> LaneLayout {
+    /// `hosted_kinds` are the items of the top lane whose labels stand beside this lane. Among those, the axis names the first tick.
+    fn lay_out_lane(&self, lane: &Lane, hosted_kinds: &[MarkKind], position: Option<TimelinePosition>) -> LaneLayout {
         let end = TimelinePosition { until: Until::Event(u64::MAX), time_ms: self.timeline.end_ms, hides_rest: false };
         let all = self.timeline.items();
         let items = items(&self.timeline.marks, position.map(|position| position.until));
-        let now = self.reach(position.unwrap_or(end), &items);
-        let mut ticks = self.timeline.marks.iter().filter(|mark| mark.sign == MarkKind::Tick).map(|mark| mark.item);
+        let now = self.open_bars_end(position.unwrap_or(end), &items);
+        let mut ticks = self.timeline.marks.iter().filter(|mark| mark.kind == MarkKind::Tick).map(|mark| mark.item);
         let (first_tick, has_more_ticks) = (ticks.next(), ticks.next().is_some());
-        let is_own = |item: &TimelineItem| match item.sign {
-            MarkKind::Tick if hosts.contains(&item.sign) => Some(self.timeline.marks[item.first].item) != first_tick,
-            MarkKind::Unpaid if hosts.contains(&item.sign) => has_more_ticks,
+        let is_own = |item: &TimelineItem| match item.kind {
+            MarkKind::Tick if hosted_kinds.contains(&item.kind) => {
+                Some(self.timeline.marks[item.first].item) != first_tick
+            }
+            MarkKind::Unpaid if hosted_kinds.contains(&item.kind) => has_more_ticks,
             MarkKind::Overlap => {
                 matches!(lane, Lane::Replica(name) if self.topmost_job(item.first, &all) == Some(name))
             }
             _ => item.lane == lane,
         };
-        let mut parts: Vec<LaneItem> = Vec::new();
+        let mut lane_items: Vec<LaneItem> = Vec::new();
         for item in items.into_iter().filter(is_own) {
-            let mut part = self.part(&item, now, &parts);
-            if hosts.contains(&item.sign) {
-                (part.request.stays_beside, part.request.is_optional) = (true, false);
+            let mut lane_item = self.lane_item(&item, now, &lane_items);
+            if hosted_kinds.contains(&item.kind) {
+                (lane_item.request.stays_beside, lane_item.request.is_optional) = (true, false);
             }
-            let rest = self.rest_of_hold(&item, &part, position.unwrap_or(end).time_ms, position.is_none());
-            parts.push(part);
-            parts.extend(rest);
+            let rest = self.rest_of_hold(&item, &lane_item, position.unwrap_or(end).time_ms, position.is_none());
+            lane_items.push(lane_item);
+            lane_items.extend(rest);
         }
-        let requests: Vec<LabelRequest> = parts.iter().map(|part| part.request.clone()).collect();
+        let requests: Vec<LabelRequest> = lane_items.iter().map(|lane_item| lane_item.request.clone()).collect();
         let rows = requests.iter().map(|request| request.row + 1).max().unwrap_or(1);
-        LaneLayout { placed: labels::place(&requests, self.stack.axis.width), parts, rows }
+        LaneLayout { placed: labels::place(&requests, self.stack.axis.width), lane_items, rows }
     }
 
-    fn part(&self, item: &TimelineItem, now: f32, earlier: &[LaneItem]) -> LaneItem {
+    fn lane_item(&self, item: &TimelineItem, now: f32, earlier: &[LaneItem]) -> LaneItem {
         let axis = &self.stack.axis;
         let mark = &self.timeline.marks[item.first];
         let start = self.places[item.first];
         let end = match (item.last, item.until_ms) {
-            _ if !item.sign.is_bar() => start,
+            _ if !item.kind.is_bar() => start,
             (Some(last), _) => self.places[last],
             // Nobody takes it up again, so its words may have the room behind it.
-            (None, None) if item.sign == MarkKind::Doubt => axis.width,
-            (None, until_ms) => {
-                now.min(until_ms.map_or(now, |ms| axis.x(ms))).min(self.last_place(item)).max(start + STUB)
-            }
+            (None, None) if item.kind == MarkKind::Doubt => axis.width,
+            (None, until_ms) => now.min(until_ms.map_or(now, |ms| axis.x(ms))).min(self.end_x(item)).max(start + STUB),
         };
-        let is_solid = |sign| matches!(sign, MarkKind::Job | MarkKind::Retry | MarkKind::Hold | MarkKind::Doubt);
-        let here = earlier.iter().map(|part| &part.request).filter(|bar| is_solid(bar.sign));
-        let row = match is_solid(item.sign) {
+        let is_solid = |kind| matches!(kind, MarkKind::Job | MarkKind::Retry | MarkKind::Hold | MarkKind::Doubt);
+        let here = earlier.iter().map(|lane_item| &lane_item.request).filter(|bar| is_solid(bar.kind));
+        let row = match is_solid(item.kind) {
             true => (0..).find(|row| here.clone().all(|bar| bar.row != *row || bar.x.end <= start + 0.5)),
             // A point belongs to the bar that ends next.
             false => {
@@ -340,17 +341,17 @@ impl RunRenderer<'_> {
         };
         let replica = if let Lane::Replica(name) = item.lane { Some(name) } else { mark.holder.as_ref() };
         let is_optional = matches!(
-            item.sign,
+            item.kind,
             MarkKind::Job | MarkKind::Hold | MarkKind::Down | MarkKind::Release | MarkKind::Tick | MarkKind::Renewal
         );
         LaneItem {
             request: LabelRequest {
-                sign: item.sign,
+                kind: item.kind,
                 words: item.words.to_vec(),
                 x: start..end.min(axis.width),
                 row: row.unwrap_or(0),
                 is_optional,
-                stays_beside: item.sign == MarkKind::Fault,
+                stays_beside: item.kind == MarkKind::Fault,
             },
             replica: replica.cloned(),
             seq: mark.seq,
@@ -364,7 +365,7 @@ impl RunRenderer<'_> {
     fn rest_of_hold(&self, item: &TimelineItem, hold: &LaneItem, now_ms: i64, is_whole: bool) -> Option<LaneItem> {
         let axis = &self.stack.axis;
         let (words, end) = match item.until_ms {
-            _ if item.sign != MarkKind::Hold || item.last.is_some() => return None,
+            _ if item.kind != MarkKind::Hold || item.last.is_some() => return None,
             Some(until_ms) if until_ms > now_ms => {
                 (format!("{} left", span(until_ms.abs_diff(now_ms))), axis.x(until_ms))
             }
@@ -388,7 +389,7 @@ impl Drawing {
     fn add(
         &mut self,
         name: LaneName,
-        LaneLayout { parts, placed, rows }: LaneLayout,
+        LaneLayout { lane_items, placed, rows }: LaneLayout,
         least: (usize, usize),
         is_above: bool,
     ) {
@@ -399,38 +400,40 @@ impl Drawing {
             true => top - 1.0 - (row + 1) as f32 * ROW_HEIGHT,
             false => top + lane_height + 1.0 + row as f32 * ROW_HEIGHT,
         };
-        for (index, LaneItem { request, replica, seq, is_ahead, is_open, is_earlier }) in parts.into_iter().enumerate()
+        for (index, LaneItem { request, replica, seq, is_ahead, is_open, is_earlier }) in
+            lane_items.into_iter().enumerate()
         {
-            let LabelRequest { sign, x, row, .. } = request;
-            let spot = &placed.spots[index];
+            let LabelRequest { kind, x, row, .. } = request;
+            let placement = &placed.positions[index];
             let y = top + row as f32 * (LANE_HEIGHT + LANE_GAP);
             let mut shape =
-                Shape { sign, x, y, height: LANE_HEIGHT, replica: replica.clone(), is_ahead, is_open, is_earlier };
-            if sign == MarkKind::Fault {
-                let row = spot.as_ref().and_then(|spot| spot.beside).unwrap_or(0);
+                Shape { kind, x, y, height: LANE_HEIGHT, replica: replica.clone(), is_ahead, is_open, is_earlier };
+            if kind == MarkKind::Fault {
+                let row = placement.as_ref().and_then(|placement| placement.beside).unwrap_or(0);
                 (shape.y, shape.height) = (row_top(row) + if is_above { ROW_HEIGHT - 1.0 } else { 1.0 }, 0.0);
             }
-            let is_replaced =
-                is_pill(sign) && layer(sign) > 0 && spot.as_ref().is_some_and(|spot| spot.beside.is_none());
+            let is_replaced = is_pill(kind)
+                && layer(kind) > 0
+                && placement.as_ref().is_some_and(|placement| placement.beside.is_none());
             if placed.has_symbol[index] && !is_replaced {
                 self.shapes.push(shape);
             }
-            let Some(spot) = spot else { continue };
+            let Some(placement) = placement else { continue };
             let edge = if is_above { y } else { y + LANE_HEIGHT };
-            let (middle, place) = match spot.beside {
+            let (middle, place) = match placement.beside {
                 None => (y + LANE_HEIGHT / 2.0, LabelPlacement::InLane),
                 Some(row) => {
-                    let needs_line = !matches!(sign, MarkKind::Fault | MarkKind::Overlap);
+                    let needs_line = !matches!(kind, MarkKind::Fault | MarkKind::Overlap);
                     (row_top(row) + ROW_HEIGHT / 2.0, LabelPlacement::Beside(needs_line.then_some(edge)))
                 }
             };
-            let (text, offset) = (spot.text.clone(), spot.left - spot.x);
+            let (text, offset) = (placement.text.clone(), placement.left - placement.x);
             self.labels.push(TimelineLabel {
-                sign,
+                kind,
                 text,
-                x: spot.x,
+                x: placement.x,
                 offset,
-                width: spot.width,
+                width: placement.width,
                 y: middle,
                 place,
                 replica,

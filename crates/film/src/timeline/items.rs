@@ -13,7 +13,7 @@ pub struct TimelineItem<'a> {
     pub first: usize,
     pub last: Option<usize>,
     pub lane: &'a Lane,
-    pub sign: MarkKind,
+    pub kind: MarkKind,
     pub words: &'a [String],
     pub until_ms: Option<i64>,
 }
@@ -22,12 +22,12 @@ pub(super) fn items(marks: &[Mark], until: Option<Until>) -> Vec<TimelineItem<'_
     let mut items: Vec<TimelineItem> = Vec::new();
     let mut indices = BTreeMap::new();
     for (index, mark) in marks.iter().enumerate().filter(|(_, mark)| until.is_none_or(|until| until.includes(mark))) {
-        let Mark { lane, sign, words, until_ms, .. } = mark;
+        let Mark { lane, kind, words, until_ms, .. } = mark;
         if mark.edge == ItemEdge::Begins {
             indices.insert(mark.item, items.len());
-            items.push(TimelineItem { first: index, last: None, lane, sign: *sign, words, until_ms: *until_ms });
+            items.push(TimelineItem { first: index, last: None, lane, kind: *kind, words, until_ms: *until_ms });
         } else if let Some(item) = indices.get(&mark.item).map(|index| &mut items[*index]) {
-            item.sign = *sign;
+            item.kind = *kind;
             item.until_ms = until_ms.or(item.until_ms);
             item.last = item.last.or((mark.edge == ItemEdge::Ends).then_some(index));
             if !words.is_empty() {
@@ -58,7 +58,7 @@ impl Timeline {
                 Lane::Replica(name) => members.iter().find(|names| names[0] == *name).map(|names| names.join(", ")),
             };
             let who = who.map(|name| format!(", {name}")).unwrap_or_default();
-            let what = match (item.sign, item.words.first()) {
+            let what = match (item.kind, item.words.first()) {
                 // The line before has said so, and only the length would be news.
                 (MarkKind::Down, _) if item.last.is_none() && !mark.is_earlier => return None,
                 (MarkKind::Unlocked, None) => "loses the lock while it is paused",

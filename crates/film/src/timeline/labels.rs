@@ -16,7 +16,7 @@ const MAX_ROWS: usize = 8;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct TimelineLabel {
-    pub sign: MarkKind,
+    pub kind: MarkKind,
     pub text: String,
     /// The place that it names. The label begins `offset` pixels to the right of that.
     pub x: f32,
@@ -47,7 +47,7 @@ pub enum TextAnchor {
 /// A point or a bar that asks for a label.
 #[derive(Clone, Debug)]
 pub(super) struct LabelRequest {
-    pub sign: MarkKind,
+    pub kind: MarkKind,
     pub words: Vec<String>,
     pub x: Range<f32>,
     /// The row within the lane. A lane has several if its bars overlap.
@@ -71,7 +71,7 @@ pub(super) struct LabelPosition {
 
 pub(super) struct PlacedLabels {
     /// One for each request.
-    pub spots: Vec<Option<LabelPosition>>,
+    pub positions: Vec<Option<LabelPosition>>,
     /// For each request, whether its symbol has room. A renewal gives way to everything else.
     pub has_symbol: Vec<bool>,
     pub rows_beside: usize,
@@ -95,8 +95,8 @@ impl TimelineLabel {
     /// Where its text is anchored, if not in its middle. The width is an estimate, and plain words should stay close to
     /// what they name.
     pub fn edge(&self) -> Option<(TextAnchor, f32)> {
-        match self.sign {
-            sign if is_pill(sign) || matches!(sign, MarkKind::Overlap | MarkKind::Unlocked) => None,
+        match self.kind {
+            kind if is_pill(kind) || matches!(kind, MarkKind::Overlap | MarkKind::Unlocked) => None,
             _ if self.offset < -PADDING - 0.5 => Some((TextAnchor::Right, self.offset + self.width - PADDING)),
             _ => Some((TextAnchor::Left, self.offset + PADDING)),
         }
@@ -104,9 +104,9 @@ impl TimelineLabel {
 }
 
 /// Whether the label takes the place of the point's symbol.
-pub(super) fn is_pill(sign: MarkKind) -> bool {
+pub(super) fn is_pill(kind: MarkKind) -> bool {
     matches!(
-        sign,
+        kind,
         MarkKind::Paid
             | MarkKind::PaidAgain
             | MarkKind::Refused
@@ -118,18 +118,18 @@ pub(super) fn is_pill(sign: MarkKind) -> bool {
 }
 
 /// How far from its place the label of a point or bar begins.
-fn indent(sign: MarkKind) -> f32 {
-    match sign {
+fn indent(kind: MarkKind) -> f32 {
+    match kind {
         MarkKind::Pause => SYMBOL + 2.0,
         MarkKind::Tick | MarkKind::Expiry | MarkKind::Release | MarkKind::ClockSet | MarkKind::Loss => 2.0,
-        _ if sign.is_bar() || is_pill(sign) => 0.0,
+        _ if kind.is_bar() || is_pill(kind) => 0.0,
         _ => SYMBOL,
     }
 }
 
 /// The room that an item with these words needs in its lane.
-pub(super) fn room_for(sign: MarkKind, words: &str) -> f32 {
-    indent(sign) + text_width(words) + 2.0 * PADDING + 2.0
+pub(super) fn width_for(kind: MarkKind, words: &str) -> f32 {
+    indent(kind) + text_width(words) + 2.0 * PADDING + 2.0
 }
 
 /// The stretches of one row that are taken.
@@ -154,52 +154,52 @@ pub(super) fn place(requests: &[LabelRequest], width: f32) -> PlacedLabels {
     let mut lane = LabelPlacer { requests, width, rows, beside: Vec::new() };
     let mut order: Vec<usize> = (0..requests.len()).collect();
     order.sort_by_key(|index| rank(&requests[*index]));
-    let mut spots: Vec<Option<LabelPosition>> = vec![None; requests.len()];
+    let mut positions: Vec<Option<LabelPosition>> = vec![None; requests.len()];
     let mut has_symbol = vec![true; requests.len()];
     for &index in &order {
-        let LabelRequest { sign, x, row, .. } = &requests[index];
-        if *sign == MarkKind::Renewal {
+        let LabelRequest { kind, x, row, .. } = &requests[index];
+        if *kind == MarkKind::Renewal {
             let symbol = x.start - SYMBOL / 2.0..x.start + SYMBOL / 2.0;
             has_symbol[index] = lane.rows[*row].is_free(&symbol);
             lane.rows[*row].0.extend(has_symbol[index].then_some(symbol));
         } else if !requests[index].stays_beside {
-            spots[index] = lane.within(index, is_named(requests, &spots, index));
+            positions[index] = lane.within(index, is_named(requests, &positions, index));
         }
     }
     let mut missing = 0;
     for index in order {
         let request = &requests[index];
-        let has_own_bar = request.sign == MarkKind::Fault;
-        let is_needed = spots[index].is_none() && !request.is_optional && !request.words.is_empty();
-        if is_needed && (has_own_bar || !is_named(requests, &spots, index)) {
-            spots[index] = lane.beside(request);
-            missing += usize::from(spots[index].is_none());
+        let has_own_bar = request.kind == MarkKind::Fault;
+        let is_needed = positions[index].is_none() && !request.is_optional && !request.words.is_empty();
+        if is_needed && (has_own_bar || !is_named(requests, &positions, index)) {
+            positions[index] = lane.beside(request);
+            missing += usize::from(positions[index].is_none());
         }
     }
-    PlacedLabels { spots, has_symbol, rows_beside: lane.beside.len(), missing }
+    PlacedLabels { positions, has_symbol, rows_beside: lane.beside.len(), missing }
 }
 
 /// The order in which requests choose their room.
 fn rank(request: &LabelRequest) -> u8 {
-    match request.sign {
+    match request.kind {
         MarkKind::Renewal => 6,
         MarkKind::Tick if request.stays_beside => 1,
         MarkKind::Release | MarkKind::Tick | MarkKind::Down => 5,
         MarkKind::Overlap => 4,
         MarkKind::Job | MarkKind::Retry | MarkKind::Hold => 3,
         MarkKind::Fault => 0,
-        sign if sign.is_bar() => 2,
+        kind if kind.is_bar() => 2,
         _ => 1,
     }
 }
 
 /// Whether something of the same kind has a label with the same words in this lane.
-fn is_named(requests: &[LabelRequest], spots: &[Option<LabelPosition>], index: usize) -> bool {
+fn is_named(requests: &[LabelRequest], positions: &[Option<LabelPosition>], index: usize) -> bool {
     let own = &requests[index];
     requests
         .iter()
-        .zip(spots)
-        .any(|(other, spot)| spot.is_some() && (other.sign, &other.words) == (own.sign, &own.words))
+        .zip(positions)
+        .any(|(other, placement)| placement.is_some() && (other.kind, &other.words) == (own.kind, &own.words))
 }
 
 impl LabelPlacer<'_> {
@@ -208,12 +208,12 @@ impl LabelPlacer<'_> {
         let own = &self.requests[index];
         let mut others = self.requests.iter().enumerate().filter(|(at, other)| *at != index && other.row == own.row);
         others.any(|(at, other)| {
-            let taken = match other.sign {
+            let taken = match other.kind {
                 _ if other.stays_beside => return false,
                 MarkKind::Renewal | MarkKind::Release | MarkKind::Down => return false,
                 // These lie on top of a job.
-                MarkKind::Pause | MarkKind::Unlocked if own.sign.is_job() => other.x.clone(),
-                _ if other.sign.is_bar() && (at < index || own.sign.is_bar()) => return false,
+                MarkKind::Pause | MarkKind::Unlocked if own.kind.is_job() => other.x.clone(),
+                _ if other.kind.is_bar() && (at < index || own.kind.is_bar()) => return false,
                 MarkKind::Tick | MarkKind::Expiry | MarkKind::ClockSet | MarkKind::Loss => {
                     other.x.start..other.x.start + 1.0
                 }
@@ -225,19 +225,19 @@ impl LabelPlacer<'_> {
 
     /// A repeated point takes its shortest words, because the first one has said the rest.
     fn within(&mut self, index: usize, is_repeat: bool) -> Option<LabelPosition> {
-        let LabelRequest { sign, words, x, row, .. } = &self.requests[index];
-        let skipped = if is_repeat && !sign.is_bar() { words.len().saturating_sub(1) } else { 0 };
+        let LabelRequest { kind, words, x, row, .. } = &self.requests[index];
+        let skipped = if is_repeat && !kind.is_bar() { words.len().saturating_sub(1) } else { 0 };
         for text in &words[skipped..] {
             let width = text_width(text) + 2.0 * PADDING;
-            let mut lefts = vec![x.start + indent(*sign)];
-            if matches!(sign, MarkKind::Expiry | MarkKind::Loss) {
-                lefts.insert(usize::from(*sign == MarkKind::Loss), x.start - width - 2.0);
+            let mut lefts = vec![x.start + indent(*kind)];
+            if matches!(kind, MarkKind::Expiry | MarkKind::Loss) {
+                lefts.insert(usize::from(*kind == MarkKind::Loss), x.start - width - 2.0);
             }
-            let end = if sign.is_bar() { x.end.min(self.width) } else { self.width };
+            let end = if kind.is_bar() { x.end.min(self.width) } else { self.width };
             // The words of an end may lie on the bar that it ends, but must leave room for the holder's name.
-            let bar = self.requests[..index].iter().rfind(|bar| bar.sign == MarkKind::Hold && bar.row == *row);
+            let bar = self.requests[..index].iter().rfind(|bar| bar.kind == MarkKind::Hold && bar.row == *row);
             let first_words =
-                bar.map(|bar| bar.x.start + bar.words.last().map_or(0.0, |name| room_for(bar.sign, name)));
+                bar.map(|bar| bar.x.start + bar.words.last().map_or(0.0, |name| width_for(bar.kind, name)));
             for left in lefts {
                 let label = left..left + width;
                 let start = if left < x.start { first_words.unwrap_or(0.0) } else { 0.0 };
@@ -257,14 +257,14 @@ impl LabelPlacer<'_> {
     /// Takes the nearest row in which any of the words fit.
     fn beside(&mut self, request: &LabelRequest) -> Option<LabelPosition> {
         let x =
-            if request.sign == MarkKind::Overlap { request.x.start.midpoint(request.x.end) } else { request.x.start };
+            if request.kind == MarkKind::Overlap { request.x.start.midpoint(request.x.end) } else { request.x.start };
         for row in 0..MAX_ROWS {
             for text in &request.words {
                 let width = text_width(text) + 2.0 * PADDING;
                 let mut lefts = vec![x - PADDING, x + PADDING - width];
-                if request.sign == MarkKind::Overlap {
+                if request.kind == MarkKind::Overlap {
                     lefts.insert(0, x - width / 2.0);
-                } else if matches!(request.sign, MarkKind::Tick | MarkKind::Unpaid) {
+                } else if matches!(request.kind, MarkKind::Tick | MarkKind::Unpaid) {
                     // What the tick brings needs the room behind it.
                     lefts = vec![x - width, x];
                 }
@@ -272,7 +272,7 @@ impl LabelPlacer<'_> {
                     let left = left.min(self.width - width).max(-PADDING);
                     // A fault's bar lies in the same row as its words.
                     let end =
-                        if request.sign == MarkKind::Fault { request.x.end.max(left + width) } else { left + width };
+                        if request.kind == MarkKind::Fault { request.x.end.max(left + width) } else { left + width };
                     if self.beside.get(row).is_none_or(|taken| taken.is_free(&(left..end))) {
                         self.beside.resize(self.beside.len().max(row + 1), LabelRow::default());
                         self.beside[row].0.push(left..end);

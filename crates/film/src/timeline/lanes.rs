@@ -1,7 +1,7 @@
 //! Decides on the lanes of the replicas. In a fleet, those that do the same share one.
 
 use super::{ItemEdge, Lane, Mark, MarkKind, Timeline};
-use crate::{FLEET, short_name};
+use crate::{MIN_FLEET_SIZE, short_name};
 
 /// Replicas do a thing at the same time if they are at most this far apart, or a twentieth of the whole timeline.
 const SAME_TIME_MS: u64 = 2000;
@@ -29,7 +29,7 @@ impl Lanes {
                 own.len() == others.len()
                     && own.iter().zip(others).all(|(a, b)| is_alike(&marks[*a], &marks[*b], slack_ms))
             };
-            match lanes.iter_mut().find(|lane| timeline.replicas.len() >= FLEET && does_the_same(&lane[0].1)) {
+            match lanes.iter_mut().find(|lane| timeline.replicas.len() >= MIN_FLEET_SIZE && does_the_same(&lane[0].1)) {
                 Some(lane) => lane.push((name, own)),
                 None => lanes.push(vec![(name, own)]),
             }
@@ -63,21 +63,21 @@ impl Lanes {
 
 /// Replicas that get a tick late do so in waves, which stay apart however quickly they follow each other.
 fn is_alike(one: &Mark, other: &Mark, slack_ms: u64) -> bool {
-    let slack_ms = if one.sign == MarkKind::Late { 0 } else { slack_ms };
+    let slack_ms = if one.kind == MarkKind::Late { 0 } else { slack_ms };
     // The words of an end have a duration, which is never quite the same.
     let says_the_same = one.edge == ItemEdge::Ends || one.words == other.words;
-    (one.edge, one.sign) == (other.edge, other.sign) && says_the_same && one.time_ms.abs_diff(other.time_ms) <= slack_ms
+    (one.edge, one.kind) == (other.edge, other.kind) && says_the_same && one.time_ms.abs_diff(other.time_ms) <= slack_ms
 }
 
 /// Leaves one of each mark: a bar reaches from the first replica's beginning to the last one's end.
 fn share(marks: &[Mark], lane: &[(&String, Vec<usize>)], kept: &mut [Option<Mark>]) {
     for (step, first) in lane[0].1.iter().enumerate() {
         let all = || lane.iter().map(|(_, indices)| indices[step]);
-        let Mark { item, edge, sign, lane: own, .. } = marks[*first].clone();
+        let Mark { item, edge, kind, lane: own, .. } = marks[*first].clone();
         let chosen = if edge == ItemEdge::Ends { all().max() } else { all().min() }.unwrap_or(*first);
         all().for_each(|index| kept[index] = None);
         let mut mark = Mark { item, lane: own, ..marks[chosen].clone() };
-        if !sign.is_bar() {
+        if !kind.is_bar() {
             mark.words.iter_mut().for_each(|words| *words += &format!(" ×{}", lane.len()));
         }
         kept[chosen] = Some(mark);

@@ -60,7 +60,8 @@ pub struct Mark {
     pub item: usize,
     pub edge: ItemEdge,
     pub lane: Lane,
-    pub sign: MarkKind,
+    #[serde(rename = "sign")]
+    pub kind: MarkKind,
     /// Ways to name the item, the longest first. If there are none, those of its earlier marks stay.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub words: Vec<String>,
@@ -122,7 +123,9 @@ pub enum MarkKind {
     Refused,
     Crash,
     /// A fault that has no duration.
-    Blow,
+    #[serde(rename = "Blow")]
+    #[strum(serialize = "blow")]
+    InstantFault,
     Renewal,
     Expiry,
     Release,
@@ -185,9 +188,9 @@ impl Timeline {
         self.ticks_and_faults().eq(other.ticks_and_faults())
     }
 
-    fn ticks_and_faults(&self) -> impl Iterator<TimelineItem = (MarkKind, &Lane)> {
-        let begun = self.marks.iter().filter(|mark| mark.edge == ItemEdge::Begins).map(|mark| (mark.sign, &mark.lane));
-        begun.filter(|(sign, _)| matches!(sign, MarkKind::Tick | MarkKind::Pause | MarkKind::Crash | MarkKind::Fault))
+    fn ticks_and_faults(&self) -> impl Iterator<Item = (MarkKind, &Lane)> {
+        let begun = self.marks.iter().filter(|mark| mark.edge == ItemEdge::Begins).map(|mark| (mark.kind, &mark.lane));
+        begun.filter(|(kind, _)| matches!(kind, MarkKind::Tick | MarkKind::Pause | MarkKind::Crash | MarkKind::Fault))
     }
 
     /// Removes what a later frame shows. `time_ms` is the time of this one.
@@ -208,7 +211,7 @@ impl Timeline {
     }
 
     fn first_tick_ms(&self) -> Option<i64> {
-        self.marks.iter().find(|mark| mark.sign == MarkKind::Tick).map(|mark| mark.time_ms)
+        self.marks.iter().find(|mark| mark.kind == MarkKind::Tick).map(|mark| mark.time_ms)
     }
 
     /// Marks the event at which a user's lock broke a promise. `time_ms` is that event's time on the stage.
@@ -222,7 +225,7 @@ impl Timeline {
             item: self.marks.iter().map(|mark| mark.item + 1).max().unwrap_or(0),
             edge: ItemEdge::Begins,
             lane: Lane::Top,
-            sign: MarkKind::Breach,
+            kind: MarkKind::Breach,
             words: vec![format!("{name}: {}", promise.meaning()), name],
             until_ms: None,
             holder: None,
@@ -233,7 +236,7 @@ impl Timeline {
 
     /// What the clock reads at a time of a mark. The two differ once the clock has been set.
     fn reading_ms(&self, time_ms: i64) -> i64 {
-        let set = self.marks.iter().rfind(|mark| mark.sign == MarkKind::ClockSet && mark.time_ms <= time_ms);
+        let set = self.marks.iter().rfind(|mark| mark.kind == MarkKind::ClockSet && mark.time_ms <= time_ms);
         let shift_ms = set.and_then(|mark| Some(mark.until_ms?.saturating_sub(mark.time_ms)));
         time_ms.saturating_add(shift_ms.unwrap_or(0))
     }

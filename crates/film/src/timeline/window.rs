@@ -9,7 +9,7 @@ use domain::outcome::TickResult;
 
 use super::{ItemEdge, Mark, MarkKind, Timeline};
 use crate::excerpt::LogExcerpt;
-use crate::focus::{era, first_events};
+use crate::focus::{first_events, range_between_resets};
 use crate::order::in_order;
 use crate::{Focus, LogIndex, StageClock};
 
@@ -31,13 +31,15 @@ pub struct TickWindow {
 
 impl TickIndex {
     pub fn of(log: &[Event], index: &LogIndex) -> TickIndex {
-        let outline = index.outline(log);
+        let main_events = index.without_details(log);
         let mut ticks = Vec::new();
         let mut next = 0;
-        while next < outline.len() {
-            let part = era(&outline, next);
-            let of_part = first_events(&outline, part.clone(), |_| true).into_iter();
-            ticks.extend(of_part.map(|(first, slot)| (outline[first].seq, outline[part.start].seq, slot.clone())));
+        while next < main_events.len() {
+            let part = range_between_resets(&main_events, next);
+            let of_part = first_events(&main_events, part.clone(), |_| true).into_iter();
+            ticks.extend(
+                of_part.map(|(first, slot)| (main_events[first].seq, main_events[part.start].seq, slot.clone())),
+            );
             next = part.end.max(next) + 1;
         }
         TickIndex(ticks)
@@ -115,7 +117,7 @@ impl TickWindow {
         timeline.ticks_left_out = self.left_out;
         // A slow reading of the store can begin before the next tick, and yet find that tick's hold.
         let is_next =
-            |mark: &mut Mark| (mark.sign, mark.edge) == (MarkKind::Hold, ItemEdge::Begins) && self.left_out.1 > 0;
+            |mark: &mut Mark| (mark.kind, mark.edge) == (MarkKind::Hold, ItemEdge::Begins) && self.left_out.1 > 0;
         if timeline.marks.pop_if(is_next).is_some() {
             timeline.end_ms = timeline.marks.last().map_or(timeline.end_ms, |mark| mark.time_ms);
         }

@@ -5,7 +5,7 @@ use leptos::html::Section;
 use leptos::prelude::*;
 
 use super::{BoardHooks, PuzzleBoard};
-use crate::run::components::button::{button, face, when};
+use crate::run::components::button::{appearance, button, when};
 use crate::run::puzzle::{GoalStatus, PuzzleCommand, PuzzleRound, PuzzleState, WayStatus};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt, with_code};
@@ -20,11 +20,11 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
     };
     let is_won = move || shown.read().is_won();
     let is_free = move || !board.stage.is_replaying() && board.busy_text().is_none();
-    let kicker = memo(move || kicker(&shown.read()));
+    let status_title = memo(move || status_title_of(&shown.read()));
     let icon = |is_won| view! { <Icon name=if is_won { "check" } else { "flag" } /> }.into_any();
     let ways = memo(move || shown.read().ways.clone());
     let conclusion = memo(move || shown.read().text.clone().filter(|_| is_won()));
-    let moral = move || conclusion.get().map(|text| view! { <p>{with_code(&text)}</p> });
+    let conclusion_text = move || conclusion.get().map(|text| view! { <p>{with_code(&text)}</p> });
     // In the lesson, the button that has led here is gone.
     Effect::new(move |_| {
         let has_no_focus = matches!(document().query_selector(":focus"), Ok(None));
@@ -41,7 +41,7 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
     let show_me = move || {
         button(
             "btn-quiet pz-show",
-            move || face("", "Show me").enabled_if(is_free()),
+            move || appearance("", "Show me").enabled_if(is_free()),
             move || send(PuzzleCommand::ShowMe),
         )
     };
@@ -64,12 +64,12 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
         };
         button(
             "pz-next-hint",
-            move || face("", label()),
+            move || appearance("", label()),
             move || number.set(if is_last() { 0 } else { number.get() + 1 }),
         )
     };
     let another =
-        move || button("pz-another", || face("", "Find another way"), move || send(PuzzleCommand::StartAgain));
+        move || button("pz-another", || appearance("", "Find another way"), move || send(PuzzleCommand::StartAgain));
     let sequel = move || {
         let label = move || shown.read().sequel.clone();
         view! {
@@ -87,12 +87,12 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
     view! {
         <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
             <div class="pz-aim">
-                <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{kicker}</p>
+                <p class="pz-kicker" role="status">{rebuilt(is_won, icon)}{status_title}</p>
                 {when(move || !shown.read().goal.is_empty(), move || view! { <h2>{reactive(move || shown.read().goal.clone())}</h2> }.into_any())}
             </div>
             {reactive(move || list(ways.get()))}
             {when(is_open, move || hooks.intro.map(|intro| intro.run(())).into_any())}
-            <div class="pz-moral" role="status">{reactive(moral)}</div>
+            <div class="pz-moral" role="status">{reactive(conclusion_text)}</div>
             <div class="pz-hints" role="status">{reactive(hint)}</div>
             <div class="pz-acts">
                 {when(move || !hints.read().is_empty(), next_hint)}
@@ -107,8 +107,8 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
     .into_any()
 }
 
-fn kicker(state: &PuzzleState) -> &'static str {
-    match state.stand {
+fn status_title_of(state: &PuzzleState) -> &'static str {
+    match state.goal_status {
         GoalStatus::Solved if state.round == PuzzleRound::Shown => "That’s how",
         GoalStatus::Solved => "You did it",
         GoalStatus::Prevented => "No harm done",

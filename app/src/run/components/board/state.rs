@@ -9,15 +9,15 @@ use serde_json::json;
 use crate::run::components::view_state::{Notice, PendingRequest, PuzzleConnection, QueuedRequest, ViewState};
 use crate::run::puzzle::{PuzzleCommand, PuzzleState};
 use crate::stage::player::PlayMode;
-use crate::stage::screening::RunStatus;
+use crate::stage::run_status::RunStatus;
 use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::{performance_ms, reveal, sleep};
 
 /// How often a board asks for what has happened without a move, such as a timeout.
-const LOOK_INTERVAL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// After this long without a command, the board lets its session close. That makes room for others, and happens well
 /// before a lease would run out by itself. The next move opens another session.
-const ATTENTION_MS: f64 = 120_000.0;
+const IDLE_LIMIT_MS: f64 = 120_000.0;
 const HIDDEN_WAIT_MS: i32 = 500;
 
 #[derive(Clone, Copy)]
@@ -29,7 +29,7 @@ pub(super) struct PuzzleBoard {
     /// The latest answer whose last frame the stage has reached. Results come from here, so that none is given away.
     pub shown: Memo<PuzzleState>,
     wait: RwSignal<Option<RunStatus>>,
-    commanded_ms: StoredValue<f64>,
+    last_command_ms: StoredValue<f64>,
 }
 
 impl PuzzleBoard {
@@ -44,7 +44,7 @@ impl PuzzleBoard {
         let shown = Memo::new(move |before: Option<&PuzzleState>| match (before, latest.get()) {
             (Some(before), now) if !stage.player.is_at_end() && before.run == now.run => before.clone(),
             (Some(before), now) if !stage.player.is_at_end() => {
-                PuzzleState { goal: now.goal, round: now.round, stand: Default::default(), ..before.clone() }
+                PuzzleState { goal: now.goal, round: now.round, goal_status: Default::default(), ..before.clone() }
             }
             (_, now) => now,
         });
@@ -54,7 +54,7 @@ impl PuzzleBoard {
             latest,
             shown,
             wait: RwSignal::new(None),
-            commanded_ms: StoredValue::new(0.0),
+            last_command_ms: StoredValue::new(0.0),
         };
         itself.set_value(Some(board));
         board
@@ -63,16 +63,16 @@ impl PuzzleBoard {
     /// Call this in the browser only.
     pub fn connect(self) {
         self.stage.player.start();
-        Effect::new(move |_| self.stage.let_head_follow());
+        Effect::new(move |_| self.stage.sync_playhead());
         self.send(PuzzleCommand::Look);
         self.send(PuzzleCommand::Open);
         let look = move || {
-            let is_attended = performance_ms() - self.commanded_ms.get_value() < ATTENTION_MS && !document().hidden();
-            if is_attended && self.stage.requests.read_untracked().is_empty() {
+            let is_in_use = performance_ms() - self.last_command_ms.get_value() < IDLE_LIMIT_MS && !document().hidden();
+            if is_in_use && self.stage.requests.read_untracked().is_empty() {
                 self.send(PuzzleCommand::Look);
             }
         };
-        if let Ok(timer) = set_interval_with_handle(look, LOOK_INTERVAL) {
+        if let Ok(timer) = set_interval_with_handle(look, POLL_INTERVAL) {
             on_cleanup(move || timer.clear());
         }
     }
@@ -108,7 +108,7 @@ impl PuzzleBoard {
         };
         let Some(answer) = self.ask(&request, command, count).await else { return Ok(()) };
         if !request.is_poll() {
-            self.commanded_ms.set_value(performance_ms());
+            self.last_command_ms.set_value(performance_ms());
         }
         self.wait.set(None);
         untrack(|| self.take(answer?, command))
@@ -158,11 +158,11 @@ impl PuzzleBoard {
                 stage.follow();
             }
             stage.extend(events);
-            stage.roll();
+            stage.advance_film();
         }
         if matches!(command, PuzzleCommand::ShowMe | PuzzleCommand::Sequel) && !answer.moves.is_empty() {
             stage.player.jump(stage.frame_of(answer.opening_seq).unwrap_or(0));
-            stage.player.pace.set(PlayMode::Reading);
+            stage.player.play_mode.set(PlayMode::Reading);
             reveal(".pz");
         }
         stage.moves.write().moves = answer.moves.len();

@@ -3,11 +3,11 @@
 use leptos::prelude::*;
 
 use super::Tab;
-use crate::run::components::button::{button, face, when};
+use crate::run::components::button::{appearance, button, when};
 use crate::run::components::view_state::{Playhead, ViewState, view_state};
 use crate::run::state::RunState;
 use crate::run::state::view::rows::{self, CommandRow};
-use crate::stage::marks::badge;
+use crate::stage::badges::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{client, highlight, memo, reactive, rebuilt};
 
@@ -34,17 +34,21 @@ struct CommandPage {
 
 impl CommandPage {
     fn of(run: &RunState, job: Option<String>) -> CommandPage {
-        let has_older = run.wire.total as usize > run.wire.rows.len();
-        let from = run.wire.rows.front().map(|row| row.seq).filter(|_| has_older).unwrap_or(0);
-        let moves = run.track.causes.iter().filter(|cause| cause.seq > from);
+        let has_older = run.command_log.total as usize > run.command_log.rows.len();
+        let from = run.command_log.rows.front().map(|row| row.seq).filter(|_| has_older).unwrap_or(0);
+        let moves = run.recent.actions.iter().filter(|logged| logged.seq > from);
         let who = if run.is_lab { "You" } else { "The script" };
-        let moves = moves.map(|cause| ListRow::Move {
-            seq: cause.seq,
-            at_us: cause.at_us,
-            text: format!("{who}: {}", cause.text),
+        let moves = moves.map(|logged| ListRow::Move {
+            seq: logged.seq,
+            at_us: logged.at_us,
+            text: format!("{who}: {}", logged.text),
         });
-        let mut rows: Vec<ListRow> =
-            rows::wire(run, job.as_deref()).into_iter().map(Box::new).map(ListRow::Command).chain(moves).collect();
+        let mut rows: Vec<ListRow> = rows::command_rows(run, job.as_deref())
+            .into_iter()
+            .map(Box::new)
+            .map(ListRow::Command)
+            .chain(moves)
+            .collect();
         rows.sort_by_key(|row| row.moment().0);
         CommandPage { rows, from, until: run.seq, job }
     }
@@ -73,7 +77,7 @@ pub(super) fn Commands() -> impl IntoView {
     // The page stays while the playhead moves within it, so that selecting a row moves no other row.
     let page = Memo::new(move |before: Option<&CommandPage>| {
         let job = (!state.all_schedules.get()).then(|| state.schedule.get());
-        let Playhead::At(seq) = state.head.get() else { return state.with_live(|run| CommandPage::of(run, job)) };
+        let Playhead::At(seq) = state.playhead.get() else { return state.with_live(|run| CommandPage::of(run, job)) };
         let fits = |page: &CommandPage| page.job == job && (page.from..=page.until).contains(&seq);
         let kept = before
             .cloned()
@@ -89,9 +93,9 @@ pub(super) fn Commands() -> impl IntoView {
     };
     Effect::watch(move || selected_seq.get(), move |_, _, _| request_animation_frame(reveal), true);
     let earlier =
-        move || button("btn-quiet", || face("up", "Earlier commands"), move || state.seek(page.get().from - 1));
+        move || button("btn-quiet", || appearance("up", "Earlier commands"), move || state.seek(page.get().from - 1));
     let later =
-        move || button("btn-quiet", || face("down", "Later commands"), move || state.seek(page.get().until + 1));
+        move || button("btn-quiet", || appearance("down", "Later commands"), move || state.seek(page.get().until + 1));
     let heads = ["time", "from", "to", "purpose", "command", "reply", "took"].map(|head| view! { <th>{head}</th> });
     let has_earlier = move || page.read().from > 0;
     let has_later = move || page.read().until < state.with_live(|run| run.seq);
@@ -153,7 +157,7 @@ fn details(state: ViewState, line: Option<CommandRow>) -> AnyView {
     };
     let machine = (!machine.is_empty())
         .then(|| view! { " · sent in the state "<button class="link" on:click=show_state>{machine}</button> });
-    let copy = button("btn-quiet lab-page", || face("copy", "Copy"), move || client::copy_to_clipboard(&text));
+    let copy = button("btn-quiet lab-page", || appearance("copy", "Copy"), move || client::copy_to_clipboard(&text));
     view! {
         <p class="row">{badge(&name)}<b>{purpose}</b><code class="muted grow">{params}</code>{copy}</p>
         <pre inner_html=code></pre>

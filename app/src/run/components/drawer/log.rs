@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use crate::run::components::event_link::EventLink;
 use crate::run::components::view_state::view_state;
 use crate::run::state::view::rows::{self, LogLine};
-use crate::stage::marks::badge;
+use crate::stage::badges::badge;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
 

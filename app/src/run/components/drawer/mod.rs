@@ -3,18 +3,18 @@
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 
-use super::button::{button, face};
+use super::button::{appearance, button};
 use super::menu::visible;
 use super::view_state::view_state;
 use crate::run::heading::Subject;
 use crate::ui::{client, rebuilt};
 
 mod commands;
+mod data_tables;
 mod log;
 mod machine;
 mod scenario;
 mod schedules;
-mod sheets;
 mod timeline;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -63,7 +63,7 @@ impl Tab {
         let content = match self {
             Tab::Timeline => view! { <timeline::TimelinePanel /> }.into_any(),
             Tab::Commands => view! { <commands::Commands /> }.into_any(),
-            Tab::Rows => view! { <sheets::Sheets /> }.into_any(),
+            Tab::Rows => view! { <data_tables::DataTables /> }.into_any(),
             Tab::Machine => view! { <machine::Machine /> }.into_any(),
             Tab::Schedules => view! { <schedules::Schedules /> }.into_any(),
             Tab::Output => view! { <log::Log keeps=log::is_output /> }.into_any(),
@@ -117,7 +117,7 @@ pub(super) fn Drawer() -> impl IntoView {
     };
     let toggle = button(
         "btn-quiet lab-handle",
-        move || if state.tab.get().is_some() { face("down", "Close") } else { face("up", "Open") },
+        move || if state.tab.get().is_some() { appearance("down", "Close") } else { appearance("up", "Open") },
         move || if state.tab.get().is_some() { state.tab.set(None) } else { open(latest.get()) },
     );
     view! {

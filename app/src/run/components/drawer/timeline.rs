@@ -6,10 +6,10 @@ use leptos::prelude::*;
 
 use crate::run::components::button::when;
 use crate::run::components::event_link::EventLink;
-use crate::run::components::transport::{PlayheadPosition, Transport};
+use crate::run::components::event_navigation::{EventNavigation, PlayheadPosition};
 use crate::run::components::view_state::{ViewState, view_state};
-use crate::run::state::view::figures::{self, VerdictCounter};
-use crate::run::story;
+use crate::run::presentation;
+use crate::run::state::view::counters::{self, VerdictCounter};
 use crate::stage::player::PlayMode;
 use crate::timeline::{TimelineControl, TimelineRow, Timelines, ticks};
 use crate::ui::icons::Icon;
@@ -83,7 +83,7 @@ fn read(state: ViewState, window: &TickWindow, others: &[TickWindow]) -> ShownTi
     let read_all = |shared: Option<&StageClock>| {
         let of_window = |window: &TickWindow| {
             let (timeline, clock) = state.with_filmed(|log, index, ticks| {
-                story::timeline(window, log, index, ticks, &state.subject.read_value(), shared)
+                presentation::timeline(window, log, index, ticks, &state.subject.read_value(), shared)
             })?;
             Some((window.job.clone(), timeline, clock))
         };
@@ -111,13 +111,13 @@ fn control(state: ViewState, shown: Memo<ShownTimelines>, is_inside: Memo<bool>)
         Some(TimelinePosition {
             until: Until::Event(seq),
             time_ms,
-            hides_rest: player.pace.get() != PlayMode::Paused && !player.is_at_end(),
+            hides_rest: player.play_mode.get() != PlayMode::Paused && !player.is_at_end(),
         })
     };
     let step = move |changes: isize| {
-        let cut = player.at.get().checked_add_signed(changes).filter(|cut| *cut <= player.last());
-        match (cut, state.focus.get()) {
-            (Some(cut), _) => player.seek(cut),
+        let next = player.at.get().checked_add_signed(changes).filter(|step| *step <= player.last());
+        match (next, state.focus.get()) {
+            (Some(next), _) => player.seek(next),
             (None, Focus::Tick(tick)) => state.show_neighbour(&tick, changes),
             (None, Focus::Job(_)) => {}
         }
@@ -138,7 +138,7 @@ fn bar(state: ViewState, shows_list: RwSignal<bool>) -> AnyView {
     let has_jobs = move || state.with_live(|run| run.slots.len() > 1);
     view! {
         <header class="tl-bar">
-            <Transport />
+            <EventNavigation />
             {when(has_jobs, move || switch("All jobs", state.all_schedules))}
             {state.peek(|run| !run.is_of_application()).then(|| counters(state))}
             <span class="grow"></span>
@@ -157,7 +157,7 @@ fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
 
 /// The counters that the outcome does not cover.
 fn counters(state: ViewState) -> AnyView {
-    let counters = memo(move || state.with(figures::of_lock));
+    let counters = memo(move || state.with(counters::of_lock));
     let counter = move |VerdictCounter { value, name, title, harm, event }| {
         view! { <span class:bad=harm title=title><b>{value}</b>" "{name}" "{event.map(|seq| view! { <EventLink seq /> })}</span> }
     };
@@ -171,7 +171,7 @@ fn pages(state: ViewState, window: Memo<TickWindow>, centre: RwSignal<usize>, co
         let numbers = window.read_untracked().numbers();
         let start = if is_later { numbers.end } else { numbers.start.saturating_sub(count) };
         // The next tick of a live run would take the picture back to the present.
-        state.player.pace.set(PlayMode::Paused);
+        state.player.play_mode.set(PlayMode::Paused);
         centre.set((start + count / 3).min(if is_later { usize::MAX } else { numbers.start.saturating_sub(1) }));
     };
     let button = move |is_later: bool| {

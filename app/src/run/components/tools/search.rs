@@ -7,7 +7,7 @@ use domain::setup::Setup;
 use leptos::prelude::*;
 use serde_json::json;
 
-use crate::run::components::button::{button, face};
+use crate::run::components::button::{appearance, button};
 use crate::run::components::view_state::{Notice, ViewState};
 use crate::run::data::{RealRun, SearchReport};
 use crate::ui::client::http::{self, RequestBody};
@@ -37,7 +37,7 @@ impl Searches {
             self.ask();
         }
         let scope = move || self.answers.read().iter().flatten().next().map(|report| items(&report.scope));
-        let again = move || face("redo", "Search again").enabled_if(self.answers.read().len() == Harm::ALL.len());
+        let again = move || appearance("redo", "Search again").enabled_if(self.answers.read().len() == Harm::ALL.len());
         view! {
             {Harm::ALL.into_iter().enumerate().map(|(index, harm)| self.row(harm, index)).collect_view()}
             <details><summary>"What was searched"</summary><ul class="ink2">{reactive(scope)}</ul></details>

@@ -7,18 +7,18 @@ use super::{Playhead, ViewState};
 
 impl ViewState {
     /// Moves the playhead, and leaves the stage as it is.
-    pub(super) fn place_head(self, head: Playhead) {
+    pub(super) fn place_playhead(self, head: Playhead) {
         let run = match head {
             Playhead::End => None,
             Playhead::At(seq) => Some(self.history.read_value().move_to(seq, self.scrubbed.write().take())),
         };
-        self.frame_of_head.set_value(None);
+        self.frame_of_playhead.set_value(None);
         self.scrubbed.set(run);
-        self.head.set(head);
+        self.playhead.set(head);
     }
 
     pub(crate) fn is_at_end(self) -> bool {
-        self.head.get() == Playhead::End
+        self.playhead.get() == Playhead::End
     }
 
     /// Stops at an event, in the drawer and on the stage.
@@ -34,7 +34,7 @@ impl ViewState {
     fn stop_at(self, seq: u64, focus_of: impl Fn(u64) -> Focus) {
         if self.log_complete.get_untracked() {
             let seq = seq.clamp(1, self.last_seq().max(1));
-            self.place_head(Playhead::At(seq));
+            self.place_playhead(Playhead::At(seq));
             self.show_frame_of(seq, focus_of(seq));
         }
     }
@@ -42,6 +42,6 @@ impl ViewState {
     /// Move the playhead by a number of events. If it reaches the last event, it follows the end of the run again.
     pub(crate) fn step(self, by: i64) {
         let to = self.with(|run| run.seq).saturating_add_signed(by);
-        if to >= self.last_seq() { self.follow() } else { self.stop_at(to, |seq| self.focus_in_passing(seq)) }
+        if to >= self.last_seq() { self.follow() } else { self.stop_at(to, |seq| self.focus_while_stepping(seq)) }
     }
 }

@@ -19,7 +19,7 @@ use crate::run::state::history::SeekableLog;
 use crate::run::state::menu::Start;
 use crate::run::state::{RunState, controls};
 use crate::stage::StageView;
-use crate::stage::marks::capitalized;
+use crate::stage::badges::capitalized;
 use crate::stage::player::PlayMode;
 use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::{query_parameter, replace_address};
@@ -64,8 +64,8 @@ impl ViewState {
     /// Shows where the Undos at the head of the queue will lead.
     fn show_undos(self) {
         let moves = self.requests.read_untracked().leading_undos();
-        self.show_before(match self.rules {
-            Some(rules) => rules.latest.read_untracked().action_counts.iter().rev().take(moves).sum(),
+        self.show_before(match self.puzzle {
+            Some(puzzle) => puzzle.latest.read_untracked().action_counts.iter().rev().take(moves).sum(),
             None => moves,
         });
     }
@@ -78,7 +78,7 @@ impl ViewState {
     }
 
     fn move_of(self, action: Value) -> QueuedRequest {
-        match self.rules {
+        match self.puzzle {
             Some(_) => QueuedRequest::Puzzle(PuzzleCommand::Move(PuzzleMove::Act(action))),
             None => QueuedRequest::Move("actions", action, None),
         }
@@ -165,27 +165,27 @@ impl ViewState {
                 }
             }
         }
-        let sending = match self.rules {
-            Some(rules) => rules.send.run(request),
+        let sending = match self.puzzle {
+            Some(puzzle) => puzzle.send.run(request),
             None => Box::pin(self.send(request)),
         };
         spawn_local(async move {
             let result = sending.await;
             // A puzzle's board may have been removed meanwhile.
             if let Some(request) = self.requests.try_update(|requests| requests.finish(number)).flatten() {
-                untrack(|| self.conclude(&request, result));
+                untrack(|| self.finish_request(&request, result));
             }
         });
     }
 
-    fn conclude(self, request: &QueuedRequest, mut result: Result<(), Notice>) {
+    fn finish_request(self, request: &QueuedRequest, mut result: Result<(), Notice>) {
         let has_failed = result.is_err() && !request.is_poll();
         let shows_past = matches!(request, QueuedRequest::Undo(_)) || self.requests.read().leading_undos() > 0;
         match (&mut result, request) {
             (Err(notice), _) if has_failed && self.requests.write().fail() => {
                 notice.title.push_str(", so your later clicks were not sent");
             }
-            (Ok(()), _) if request.is_move() && self.rules.is_none() => self.moves.write().moves += 1,
+            (Ok(()), _) if request.is_move() && self.puzzle.is_none() => self.moves.write().moves += 1,
             _ => {}
         }
         if let QueuedRequest::Move(_, _, Some(report)) = request {
@@ -204,7 +204,7 @@ impl ViewState {
         match request {
             QueuedRequest::Load => self.load_all().await,
             QueuedRequest::Start(start) => self.start_again(&start).await,
-            QueuedRequest::Undo(count) => self.take_back(count).await,
+            QueuedRequest::Undo(count) => self.undo_moves(count).await,
             QueuedRequest::Move(route, body, _) => self.post_move(route, &body).await,
             // The board sends the one, and the other has become a move by now.
             QueuedRequest::Puzzle(_) | QueuedRequest::Press(_) => Ok(()),
@@ -241,7 +241,7 @@ impl ViewState {
 
     /// Goes to the moment that the page's address names.
     fn open(self) {
-        self.project(self.focus.get_untracked());
+        self.update_film(self.focus.get_untracked());
         self.player.jump(usize::MAX);
         let is_known = |name: &String| self.peek(|run| run.catalog.iter().any(|job| job.name == *name));
         if let Some(job) = query_parameter("schedule").filter(is_known) {
@@ -256,7 +256,7 @@ impl ViewState {
         }
     }
 
-    async fn take_back(self, count: usize) -> Result<(), Notice> {
+    async fn undo_moves(self, count: usize) -> Result<(), Notice> {
         let is_wanted = self.while_wanted();
         let answer: Value = http::json("POST", &self.api(&format!("back?count={count}")), RequestBody::Empty).await?;
         if is_wanted() {
@@ -281,7 +281,7 @@ impl ViewState {
             self.player.rewind(PlayMode::Quick);
         }
         // Whoever asks for a fleet wants to see all of it.
-        if matches!(start, Start::Replicas(film::FLEET..)) {
+        if matches!(start, Start::Replicas(film::MIN_FLEET_SIZE..)) {
             self.view.chosen.update(|view| _ = view.take_if(|view| *view == StageView::Code));
         }
         // The address may name the previous run, or one of its events.
@@ -329,7 +329,7 @@ impl ViewState {
 
     /// Asks the server which moves can be undone, because the log does not say that.
     pub(crate) fn count_moves(self) {
-        if !self.owner || self.rules.is_some() || untrack(|| !self.is_by_hand.get() || self.is_busy()) {
+        if !self.owner || self.puzzle.is_some() || untrack(|| !self.is_by_hand.get() || self.is_busy()) {
             return;
         }
         let moment = move || (self.id.get_untracked(), self.peek(|run| run.steps));

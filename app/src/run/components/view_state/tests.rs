@@ -7,7 +7,7 @@ use domain::action::Action;
 use domain::outcome::TickOutcome;
 
 use super::*;
-use crate::run::story::Conclusion;
+use crate::run::presentation::Conclusion;
 use sample::{Log, SETTLE};
 
 /// Runs `test` on a lab whose first tick was paid twice.
@@ -16,7 +16,7 @@ fn with_lab(setup: Setup, test: impl FnOnce(ViewState, Log)) {
     log.none_slot(1000.0, SETTLE, &["A", "B"]);
     Owner::new().with(|| {
         let page = RunPage::new(String::new(), &log.events, true, true);
-        let state = ViewState::new(page.clone(), serde_json::from_str(&page.poster).unwrap());
+        let state = ViewState::new(page.clone(), serde_json::from_str(&page.initial_frame).unwrap());
         state.log_complete.set(true);
         receive(state, &log);
         test(state, log);
@@ -25,11 +25,11 @@ fn with_lab(setup: Setup, test: impl FnOnce(ViewState, Log)) {
 
 fn receive(state: ViewState, log: &Log) {
     state.extend(log.events.clone());
-    state.roll();
+    state.advance_film();
 }
 
 fn outcome(state: ViewState) -> Option<TickOutcome> {
-    let Conclusion::Paid(summary) = state.ending.get()?.result else { return None };
+    let Conclusion::Paid(summary) = state.outcome_line.get()?.result else { return None };
     Some(summary.outcome)
 }
 
@@ -51,16 +51,16 @@ fn stage_follows_new_ticks_unless_the_picture_is_held() {
 #[test]
 fn stage_and_drawer_lead_each_other() {
     with_lab(Setup::live(), |state, mut log| {
-        let seq = state.peek(|run| run.track.effects[1].seq) + 1;
+        let seq = state.peek(|run| run.recent.effects[1].seq) + 1;
         log.none_slot(6000.0, SETTLE, &["A"]);
         receive(state, &log);
         state.seek(seq);
-        state.let_head_follow();
-        assert_eq!(state.head.get(), Playhead::At(seq));
+        state.sync_playhead();
+        assert_eq!(state.playhead.get(), Playhead::At(seq));
         assert_eq!(state.player.frame(0).unwrap().bank.payments.len(), 2);
         state.player.seek(1);
-        state.let_head_follow();
-        assert!(state.with(|run| run.track.effects.is_empty()));
+        state.sync_playhead();
+        assert!(state.with(|run| run.recent.effects.is_empty()));
     });
 }
 
@@ -70,7 +70,7 @@ fn scrubbing_keeps_the_job_and_picking_an_event_shows_its_own() {
         log.none_slot(3000.0, "dispatch-orders", &["A"]);
         log.none_slot(6000.0, SETTLE, &["A"]);
         receive(state, &log);
-        let of_other_job = state.peek(|run| run.track.effects[2].clone());
+        let of_other_job = state.peek(|run| run.recent.effects[2].clone());
         state.seek_in_job(of_other_job.seq, None);
         state.step(-1);
         assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(1)));
@@ -87,6 +87,6 @@ fn undo_takes_back_the_outcome_and_the_commands() {
         log.due(4000.0, "A", SETTLE);
         receive(state, &log);
         assert_eq!(outcome(state), None);
-        assert_eq!(state.peek(|run| crate::run::state::view::rows::wire(run, None)), []);
+        assert_eq!(state.peek(|run| crate::run::state::view::rows::command_rows(run, None)), []);
     });
 }

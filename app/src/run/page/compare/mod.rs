@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::short_id;
 use crate::run::data::ComparedRun;
 use crate::run::state::setup_period::SetupPeriod;
-use crate::run::state::view::figures::{VerdictCounter, whole_figures};
+use crate::run::state::view::counters::{VerdictCounter, whole_run_counters};
 
 pub(crate) mod choose;
 mod table;
@@ -78,8 +78,8 @@ fn summary(runs: &[ComparedRun; 2]) -> String {
     }
 }
 
-fn figure_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (VerdictCounter, VerdictCounter)> {
-    let [a, b] = runs.each_ref().map(|run| whole_figures(&run.state));
+fn counter_pairs(runs: &[ComparedRun; 2]) -> impl Iterator<Item = (VerdictCounter, VerdictCounter)> {
+    let [a, b] = runs.each_ref().map(|run| whole_run_counters(&run.state));
     a.into_iter().zip(b)
 }
 

@@ -2,9 +2,9 @@
 
 use leptos::prelude::*;
 
-use super::{figure_pairs, outcome_of, run_link, setup_differences};
+use super::{counter_pairs, outcome_of, run_link, setup_differences};
 use crate::run::data::ComparedRun;
-use crate::run::state::view::figures::VerdictCounter;
+use crate::run::state::view::counters::VerdictCounter;
 use crate::run::state::{RunState, setup_period};
 use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
@@ -12,7 +12,7 @@ use crate::ui::{with_code, words};
 
 /// On the stage's clock, which also counts skipped time.
 fn duration(run: &RunState) -> String {
-    words::short(run.ms_with_skips().saturating_mul(1000))
+    words::short_duration(run.ms_with_skips().saturating_mul(1000))
 }
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
@@ -31,12 +31,12 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
         group_heading("Verdict of the whole run"),
         outcome_row(runs),
     ]);
-    rows.extend(figure_pairs(runs).map(|(a, b)| {
+    rows.extend(counter_pairs(runs).map(|(a, b)| {
         // Metric names are singular or plural depending on the value ("overlap", "overlaps"). If the two runs differ,
         // use the plural.
         let name = if a.name.len() >= b.name.len() { a.name } else { b.name };
         let agreement = Agreement::between(&a.value, &b.value);
-        row(name, [figure_cell(&runs[0], a), figure_cell(&runs[1], b)], Some(agreement))
+        row(name, [counter_cell(&runs[0], a), counter_cell(&runs[1], b)], Some(agreement))
     }));
     view! {
         <table class="cmp-t">
@@ -86,14 +86,14 @@ fn row(name: &str, [first, second]: [AnyView; 2], agreement: Option<Agreement>) 
     .into_any()
 }
 
-fn figure_cell(run: &ComparedRun, figure: VerdictCounter) -> AnyView {
-    let value = match figure.event {
+fn counter_cell(run: &ComparedRun, counter: VerdictCounter) -> AnyView {
+    let value = match counter.event {
         Some(seq) => {
             let title = format!("Show event #{seq}, the most recent occurrence");
-            view! { <a href=format!("/runs/{}?at={seq}", run.id) title=title>{figure.value}</a> }.into_any()
+            view! { <a href=format!("/runs/{}?at={seq}", run.id) title=title>{counter.value}</a> }.into_any()
         }
-        None => figure.value.into_any(),
+        None => counter.value.into_any(),
     };
-    let icon = figure.harm.then(|| view! { <Icon name="oct" small=true /> });
-    view! { <td class=if figure.harm { "num bad b" } else { "num" }>{icon}{value}</td> }.into_any()
+    let icon = counter.harm.then(|| view! { <Icon name="oct" small=true /> });
+    view! { <td class=if counter.harm { "num bad b" } else { "num" }>{icon}{value}</td> }.into_any()
 }

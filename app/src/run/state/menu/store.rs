@@ -63,7 +63,12 @@ fn process_entries(run: &RunState, store: Endpoint) -> Vec<MenuItem> {
         (_, Endpoint::Redis(_)) => {
             let jumps = [1000, 5000, 60_000, 600_000, -5000].map(|ms| {
                 let how = if ms > 0 { "keys expire earlier" } else { "keys expire later" };
-                action(run, &words::signed(ms), how, Action::Node(NodeAction::ClockShift { clock_shift: store, ms }))
+                action(
+                    run,
+                    &words::signed_duration(ms),
+                    how,
+                    Action::Node(NodeAction::ClockShift { clock_shift: store, ms }),
+                )
             });
             let forget = own("Forget its scripts", "SCRIPT FLUSH", Action::Node(NodeAction::ScriptFlush(store)));
             vec![pause, crash, submenu("Let its clock jump", jumps), forget]

@@ -3,11 +3,11 @@
 //!
 //! | module | what it computes |
 //! |---|---|
-//! | [`figures`] | the counters that summarise the verdict |
+//! | [`counters`] | the counters that summarise the verdict |
 //! | [`rows`] | the contents of the drawer |
 
 pub mod catalog;
-pub mod figures;
+pub mod counters;
 pub mod rows;
 
 /// Format an epoch for appending to a label, such as `" fencing token 7"`. Returns an empty string for `None`.

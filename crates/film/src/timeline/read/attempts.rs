@@ -11,7 +11,7 @@ use domain::machine::Outcome;
 use domain::outcome::{TickOutcome, TickResult};
 use domain::strategy::{Anchor, WAITING};
 
-use super::{ItemHandle, NAMED_MS, TimelineReader, words};
+use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
 use crate::clock;
 use crate::focus::slot_of;
 use crate::order::MAX_LAG_US;
@@ -92,7 +92,7 @@ impl AttemptTracker {
 }
 
 impl TimelineReader<'_> {
-    pub(super) fn follow_attempts(&mut self, event: &Event) {
+    pub(super) fn handle_attempt_event(&mut self, event: &Event) {
         self.attempts.processes.apply(event);
         self.note_tick(event);
         if let Some(id) = event.kind.attempt() {
@@ -106,8 +106,8 @@ impl TimelineReader<'_> {
             Kind::GatePassed { attempt, .. } => _ = self.attempts.gates.remove(&attempt.replica),
             Kind::Sent { attempt: Some(id), command, .. } if command.name == CommandName::Acquire => {
                 self.attempts.unanswered.remove(id);
-                self.ask_again(&id.replica);
-                if self.holds.is_taken_from(&id.replica) {
+                self.forget_lost_locks(&id.replica);
+                if self.holds.is_held_by_other_than(&id.replica) {
                     self.wait(&id.replica);
                 }
             }
@@ -120,13 +120,13 @@ impl TimelineReader<'_> {
                 self.begin_job(&attempt.replica, Some(attempt), lock, self.attempts.retries.contains(attempt));
             }
             Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } => {
-                self.settle(attempt, slot, *epoch, answer, *nth)
+                self.mark_bank_decision(attempt, slot, *epoch, answer, *nth)
             }
             Kind::EffectAnswered { attempt, answer: EffectAnswer::Unknown, .. }
-                if self.scenery.cast == WorkloadKind::Jobs =>
+                if self.config.workload == WorkloadKind::Jobs =>
             {
                 let mut names = words(["gets no answer from the bank", "no answer"]);
-                if self.scenery.of_replica(&attempt.replica).has_line(Anchor::ReadMark) {
+                if self.config.of_replica(&attempt.replica).has_line(Anchor::ReadMark) {
                     names.insert(0, "gets no answer from the bank, so it writes no done mark".to_owned());
                 }
                 self.explain(attempt, MarkKind::Note, names);
@@ -144,7 +144,7 @@ impl TimelineReader<'_> {
                     self.attempts.ticks[tick].lost += 1;
                     self.begin_at(
                         &attempt.replica,
-                        MarkKind::Blow,
+                        MarkKind::InstantFault,
                         words(["the failover loses its payment", "payment lost"]),
                     );
                 }
@@ -160,7 +160,7 @@ impl TimelineReader<'_> {
             return;
         }
         if let Some(time_ms) = self.clock.timers_ms(*at_us)
-            && self.timeline.reading_ms(self.now_ms).saturating_sub(time_ms) >= NAMED_MS.cast_signed()
+            && self.timeline.reading_ms(self.now_ms).saturating_sub(time_ms) >= MIN_LABELLED_MS.cast_signed()
         {
             self.set_clock("the timers skip no time:", time_ms);
         }
@@ -177,51 +177,51 @@ impl TimelineReader<'_> {
 
     pub(super) fn mark_unpaid(&mut self, results: &[TickResult]) {
         let is_unpaid = |result: &&TickResult| {
-            result.outcome == Some(TickOutcome::Never) && result.slot.schedule == self.scenery.schedule
+            result.outcome == Some(TickOutcome::Never) && result.slot.schedule == self.config.schedule
         };
         let unpaid: Vec<usize> =
             results.iter().filter(is_unpaid).filter_map(|result| self.attempts.tick(&result.slot)).collect();
         for tick in unpaid {
-            let point = ItemHandle { sign: MarkKind::Unpaid, ..self.attempts.ticks[tick].point.clone() };
+            let point = ItemHandle { kind: MarkKind::Unpaid, ..self.attempts.ticks[tick].point.clone() };
             let TickMark { fire_ms, .. } = self.attempts.ticks[tick];
             let is_own = |attempt: &&Attempt| attempt.slot.as_ref().is_some_and(|slot| slot.fire_ms == fire_ms);
             // A script may stop a run in the middle of the job, which would still have paid.
-            let goes_on = |(id, attempt)| is_own(&attempt) && attempt.is_inside() && !self.is_struck(id);
-            if self.scenery.cast == WorkloadKind::Jobs && self.attempts.all.iter().any(goes_on) {
+            let goes_on = |(id, attempt)| is_own(&attempt) && attempt.is_inside() && !self.has_fault(id);
+            if self.config.workload == WorkloadKind::Jobs && self.attempts.all.iter().any(goes_on) {
                 continue;
             }
             // An application reports no skips, so nothing else shows that its replicas stayed out.
-            let is_left_out = self.scenery.cast == WorkloadKind::Application
+            let is_left_out = self.config.workload == WorkloadKind::Application
                 && !self.attempts.all.values().filter(is_own).any(|attempt| attempt.entered.is_some());
-            let fate = if is_left_out { "no replica runs it" } else { "never paid" };
-            self.change(&point, vec![format!("{}: {fate}", self.attempts.tick_name(tick)), "never paid".to_owned()]);
+            let result = if is_left_out { "no replica runs it" } else { "never paid" };
+            self.change(&point, vec![format!("{}: {result}", self.attempts.tick_name(tick)), "never paid".to_owned()]);
         }
     }
 
-    fn is_struck(&self, id: &AttemptId) -> bool {
-        self.faults.is_struck(&id.replica)
+    fn has_fault(&self, id: &AttemptId) -> bool {
+        self.faults.has_fault(&id.replica)
             || self.attempts.processes.of_attempt(id).is_some_and(|process| process.gone.is_some())
     }
 
     fn become_due(&mut self, id: &AttemptId, slot: &Slot, by_timer: bool) {
         self.attempts.due.insert(id.clone());
-        let is_struck = |other: &AttemptId| self.is_struck(other);
-        if replicas::is_retry(id, &self.attempts.all, &is_struck, self.holds.has_expired, self.scenery.is_on_timers) {
+        let has_fault = |other: &AttemptId| self.has_fault(other);
+        if replicas::is_retry(id, &self.attempts.all, &has_fault, self.holds.has_expired, self.config.is_on_timers) {
             self.attempts.retries.insert(id.clone());
             return;
         }
         let Some(tick) = self.attempts.tick(slot).map(|tick| &self.attempts.ticks[tick]) else { return };
         let late_ms = self.now_ms.abs_diff(tick.point.since_ms);
-        let is_on_its_own = by_timer || self.scenery.cast == WorkloadKind::Application;
+        let is_on_its_own = by_timer || self.config.workload == WorkloadKind::Application;
         let is_other_job =
             |(other, attempt): (&AttemptId, &Attempt)| other != id && attempt.slot.as_ref() == Some(slot);
         // An application reports no skips. As for the judge, a job that begins well after another is a retry.
-        if late_ms >= NAMED_MS
-            && self.scenery.cast == WorkloadKind::Application
+        if late_ms >= MIN_LABELLED_MS
+            && self.config.workload == WorkloadKind::Application
             && self.attempts.all.iter().any(is_other_job)
         {
             self.attempts.retries.insert(id.clone());
-        } else if late_ms >= NAMED_MS {
+        } else if late_ms >= MIN_LABELLED_MS {
             let names = vec![format!("gets the tick {} late", span(late_ms)), format!("{} late", span(late_ms))];
             self.begin_at(&id.replica, MarkKind::Late, names);
         } else if late_ms > if is_on_its_own { MAX_LAG_US / 1000 } else { 0 } && self.items > tick.items {
@@ -234,7 +234,7 @@ impl TimelineReader<'_> {
         let attempt = self.attempts.all.get(id).filter(|_| self.attempts.follows(id));
         let Some(attempt) = attempt.filter(|attempt| attempt.entered.is_none()) else { return };
         // A quorum lock can do without the answers of some nodes.
-        let is_unanswered = self.attempts.unanswered.contains(id) && self.scenery.stores.len() == 1;
+        let is_unanswered = self.attempts.unanswered.contains(id) && self.config.stores.len() == 1;
         let names = match attempt.granted {
             None if is_unanswered => ["gets no answer in time, so it cleans up", "no answer, cleans up"],
             _ => ["releases the unused lock", "releases"],
@@ -243,14 +243,14 @@ impl TimelineReader<'_> {
     }
 
     pub(super) fn wait(&mut self, replica: &str) {
-        if self.scenery.cast == WorkloadKind::Calls || self.scenery.of_replica(replica).wait_ms > 0 {
+        if self.config.workload == WorkloadKind::Calls || self.config.of_replica(replica).wait_ms > 0 {
             self.begin_wait(replica, "waits", "for the lock");
         }
     }
 
     /// Even a replica that never waits for a claim gives a silent owner the time for one more heartbeat.
     fn wait_to_ask_again(&mut self, id: &AttemptId) {
-        if self.scenery.store == StoreKind::Claim && self.scenery.of_replica(&id.replica).wait_ms == 0 {
+        if self.config.store == StoreKind::Claim && self.config.of_replica(&id.replica).wait_ms == 0 {
             let verb = if self.attempts.retries.contains(id) { "retries, and waits" } else { "waits" };
             self.begin_wait(&id.replica, verb, "for a sign of life");
         } else {
@@ -274,7 +274,14 @@ impl TimelineReader<'_> {
         }
     }
 
-    fn settle(&mut self, id: &AttemptId, slot: &Slot, fencing_token: Option<u64>, answer: &EffectAnswer, nth: u32) {
+    fn mark_bank_decision(
+        &mut self,
+        id: &AttemptId,
+        slot: &Slot,
+        fencing_token: Option<u64>,
+        answer: &EffectAnswer,
+        nth: u32,
+    ) {
         // The payments of later ticks come with their jobs, in a later window.
         if self.attempts.ticks.last().is_none_or(|last| last.fire_ms < slot.fire_ms)
             && self.attempts.tick(slot).is_none()
@@ -282,7 +289,7 @@ impl TimelineReader<'_> {
             return;
         }
         self.attempts.settled.insert(id.clone());
-        let token = fencing_token.filter(|_| self.scenery.is_fenced());
+        let token = fencing_token.filter(|_| self.config.is_fenced());
         let refusal = |why: &str, short: &str| {
             let token = token.map(|token| format!(" {token}")).unwrap_or_default();
             (
@@ -290,7 +297,7 @@ impl TimelineReader<'_> {
                 vec![format!("the bank refuses: fencing token{token} {why}"), format!("bank refuses: {short}")],
             )
         };
-        let (sign, names) = match answer {
+        let (kind, names) = match answer {
             EffectAnswer::Accepted => self.pay(id, slot, token, nth),
             EffectAnswer::Rejected(Guard::UniqueSlot) => {
                 (MarkKind::Refused, words(["the bank ignores the repeat: same idempotency key", "repeat ignored"]))
@@ -300,16 +307,16 @@ impl TimelineReader<'_> {
             EffectAnswer::GuardUnreachable(_) => refusal("cannot be checked", "no check"),
             EffectAnswer::Unknown => return,
         };
-        self.begin_at(&id.replica, sign, names);
+        self.begin_at(&id.replica, kind, names);
     }
 
     fn pay(&self, id: &AttemptId, slot: &Slot, token: Option<u64>, nth: u32) -> (MarkKind, Vec<String>) {
         let tick = self.attempts.tick(slot);
         let lost = tick.map_or(0, |tick| self.attempts.ticks[tick].lost);
-        let (sign, again) =
+        let (kind, again) =
             if nth.saturating_sub(lost) > 1 { (MarkKind::PaidAgain, " again") } else { (MarkKind::Paid, "") };
         let what = match tick {
-            Some(tick) if tick + 1 == self.attempts.ticks.len() && (tick == 0 || sign == MarkKind::Paid) => {
+            Some(tick) if tick + 1 == self.attempts.ticks.len() && (tick == 0 || kind == MarkKind::Paid) => {
                 String::new()
             }
             Some(tick) => format!(" the {}", self.attempts.tick_name(tick)),
@@ -318,23 +325,23 @@ impl TimelineReader<'_> {
         let mut long = format!("pays{what}{again}");
         long.extend(token.map(|token| format!(", fencing token {token}")));
         let sent_us = self.attempts.all.get(id).and_then(|attempt| attempt.effect_sent_us);
-        let way_ms = sent_us.map_or(0, |us| self.now_ms.abs_diff(self.clock.ms(us)));
-        if way_ms >= NAMED_MS && self.scenery.cast == WorkloadKind::Jobs {
-            long += &format!(", sent {} earlier", span(way_ms));
+        let transit_ms = sent_us.map_or(0, |us| self.now_ms.abs_diff(self.clock.ms(us)));
+        if transit_ms >= MIN_LABELLED_MS && self.config.workload == WorkloadKind::Jobs {
+            long += &format!(", sent {} earlier", span(transit_ms));
         }
         // A bare "pays" would seem to be for the tick that it stands behind.
         let earlier = tick.filter(|tick| tick + 1 < self.attempts.ticks.len());
         let time = earlier.map(|tick| self.attempts.frame.tick_name(tick)).filter(|name| name.contains(':'));
         let which = time.map(|time| format!(" for {time}")).unwrap_or_default();
-        (sign, vec![long, format!("pays{again}{which}")])
+        (kind, vec![long, format!("pays{again}{which}")])
     }
 
     fn leave(&mut self, id: &AttemptId, why: &LoggedWhy) {
         self.end_jobs(&id.replica, Some(id));
         let has_sent = self.attempts.all.get(id).is_some_and(|attempt| attempt.effect_sent_us.is_some());
-        let (LoggedWhy::Known(why), WorkloadKind::Jobs) = (why, self.scenery.cast) else { return };
+        let (LoggedWhy::Known(why), WorkloadKind::Jobs) = (why, self.config.workload) else { return };
         let reason = match why {
-            Why::GrantExpired if self.scenery.has_lease => "its lease is over",
+            Why::GrantExpired if self.config.has_lease => "its lease is over",
             Why::GrantExpired => "its time is up",
             Why::LockLost | Why::SessionLost => "it has lost the lock",
             Why::HandlerFailed => "the job fails",
@@ -354,7 +361,7 @@ impl TimelineReader<'_> {
         let has_waited = self.attempts.waits.contains_key(&id.replica) && !self.jobs.runs_on(&id.replica);
         self.stop_waiting(&id.replica);
         let has_entered = self.attempts.all.get(id).is_some_and(|attempt| attempt.entered.is_some());
-        if has_entered || outcome == Outcome::Executed || self.scenery.cast != WorkloadKind::Jobs {
+        if has_entered || outcome == Outcome::Executed || self.config.workload != WorkloadKind::Jobs {
             return;
         }
         let verb = match self.attempts.retries.contains(id) {
@@ -369,7 +376,7 @@ impl TimelineReader<'_> {
     fn reason(&self, why: &LoggedWhy) -> Option<&'static str> {
         let LoggedWhy::Known(why) = why else { return Some("no answer") };
         Some(match why {
-            Why::Busy if self.scenery.store == StoreKind::Claim => "the tick is claimed",
+            Why::Busy if self.config.store == StoreKind::Claim => "the tick is claimed",
             Why::Busy => "the lock is taken",
             Why::NoQuorum => "no majority",
             Why::NotLeader => "not the leader",
@@ -392,23 +399,23 @@ impl TimelineReader<'_> {
     }
 
     /// Names why an attempt ends without a payment, unless that has been done.
-    fn explain(&mut self, id: &AttemptId, sign: MarkKind, names: Vec<String>) {
+    fn explain(&mut self, id: &AttemptId, kind: MarkKind, names: Vec<String>) {
         if self.attempts.explained.insert(id.clone()) {
-            self.begin_at(&id.replica, sign, names);
+            self.begin_at(&id.replica, kind, names);
         }
     }
 
     /// Where in its job a replica is, as the end of "paused, …".
     pub(super) fn place_in_job(&self, replica: &str) -> Option<&'static str> {
-        let attempt = self.attempts.open(replica).filter(|_| self.scenery.cast == WorkloadKind::Jobs)?;
-        let scenery = self.scenery.of_replica(replica);
-        let checks = scenery.rules.checks && scenery.has_lock();
+        let attempt = self.attempts.open(replica).filter(|_| self.config.workload == WorkloadKind::Jobs)?;
+        let config = self.config.of_replica(replica);
+        let checks = config.rules.checks && config.has_lock();
         Some(match self.attempts.gates.get(replica) {
             Some(Gate::Effect) if checks => "just after it checked its lock",
             Some(Gate::Effect) => "just before it pays",
-            _ if attempt.granted.is_none() && scenery.has_lock() => "while it asks for the lock",
+            _ if attempt.granted.is_none() && config.has_lock() => "while it asks for the lock",
             _ if attempt.effect_sent_us.is_none() && attempt.left.is_none() && checks => "before it checks its lock",
-            _ if attempt.effect_answer.is_some() && scenery.has_lock() => "just before its release",
+            _ if attempt.effect_answer.is_some() && config.has_lock() => "just before its release",
             _ => return None,
         })
     }

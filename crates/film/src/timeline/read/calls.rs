@@ -8,7 +8,7 @@ use domain::strategy::own::protocol::Loss;
 
 use super::{TimelineReader, words};
 use crate::timeline::MarkKind;
-use crate::{MessageAnswer, MessageVerb, pills};
+use crate::{MessageAnswer, MessageVerb, short_text};
 
 #[derive(Default)]
 pub(super) struct CallTracker {
@@ -21,7 +21,7 @@ pub(super) struct CallTracker {
 }
 
 impl TimelineReader<'_> {
-    pub(super) fn follow_calls(&mut self, event: &Event) {
+    pub(super) fn handle_call_event(&mut self, event: &Event) {
         let name = event.replica().unwrap_or_default();
         match &event.kind {
             Kind::StepBegan { action: Action::Call(call), .. } => self.calls.next = Some(call.clone()),
@@ -36,7 +36,7 @@ impl TimelineReader<'_> {
                 command.known().into_iter().for_each(|command| self.end_call(name, command, reply));
             }
             Kind::AdapterTraffic { direction: Direction::Request, text, is_held: true, .. } => {
-                let command = pills::clipped(text.split_whitespace().next().unwrap_or("request"), 12);
+                let command = short_text::clipped(text.split_whitespace().next().unwrap_or("request"), 12);
                 self.calls.stuck.entry(name.to_owned()).or_insert(command);
             }
             Kind::FaultEnded {
@@ -46,7 +46,7 @@ impl TimelineReader<'_> {
                 if let Some(command) = self.calls.stuck.remove(replica) {
                     self.begin_at(
                         replica,
-                        MarkKind::Blow,
+                        MarkKind::InstantFault,
                         vec![format!("its {command} arrives late"), format!("late {command}")],
                     );
                 }
@@ -56,14 +56,14 @@ impl TimelineReader<'_> {
     }
 
     fn report_loss(&mut self, replica: &str, lock: Option<String>) {
-        if lock.is_none_or(|lock| lock == self.scenery.schedule) {
+        if lock.is_none_or(|lock| lock == self.config.schedule) {
             self.begin_at(replica, MarkKind::Note, words(["is told that its lock is lost", "told: lost"]));
         }
     }
 
     fn call(&mut self, Call { replica, request, lock, .. }: &Call) {
         let default = self.setup.catalog().into_iter().next().map(|job| job.name);
-        let other = lock.clone().or(default).filter(|lock| *lock != self.scenery.schedule);
+        let other = lock.clone().or(default).filter(|lock| *lock != self.config.schedule);
         match (request, other) {
             (Request::Cancel, _) => _ = self.begin_at(replica, MarkKind::Note, words(["cancels its call", "cancels"])),
             (_, Some(other)) => _ = self.calls.other_locks.insert(replica.clone(), other),
@@ -71,7 +71,7 @@ impl TimelineReader<'_> {
                 self.calls.other_locks.remove(replica);
                 match request {
                     Request::Acquire { wait_ms, .. } => {
-                        self.ask_again(replica);
+                        self.forget_lost_locks(replica);
                         if *wait_ms > 0 {
                             self.wait(replica);
                         }
@@ -88,21 +88,21 @@ impl TimelineReader<'_> {
 
     fn end_call(&mut self, replica: &str, command: CommandName, reply: &Reply) {
         let Some(verb) = MessageVerb::of(command) else { return };
-        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
+        let (text, answer) = short_text::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
         if let Some(lock) = self.calls.other_locks.get(replica) {
             let names = vec![format!("{command}() of “{lock}”: {text}"), "another lock".to_owned()];
             self.begin_at(replica, MarkKind::Note, names);
             return;
         }
         self.stop_waiting(replica);
-        let sign = match (verb, answer) {
+        let kind = match (verb, answer) {
             (MessageVerb::Acquire, MessageAnswer::Yes) if !self.jobs.runs_on(replica) => {
-                return self.begin_job(replica, None, &self.scenery.schedule.clone(), false);
+                return self.begin_job(replica, None, &self.config.schedule.clone(), false);
             }
             (MessageVerb::Release, MessageAnswer::Yes) => return,
             (MessageVerb::Acquire, MessageAnswer::No) => MarkKind::Skip,
             _ => MarkKind::Note,
         };
-        self.begin_at(replica, sign, vec![format!("{command}(): {text}"), text]);
+        self.begin_at(replica, kind, vec![format!("{command}(): {text}"), text]);
     }
 }

@@ -8,8 +8,8 @@ use domain::application::{BankError, Note, Strike, Trial};
 use domain::event::{Event, Fault, Kind, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 
-use super::{ItemHandle, NAMED_MS, TimelineReader, words};
-use crate::caption::listed;
+use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
+use crate::caption::join_names;
 use crate::timeline::{Lane, MarkKind};
 use crate::{StoreKind, WorkloadKind, endpoint_title, exact_span, link_of, pause_span, span};
 
@@ -21,7 +21,7 @@ pub(super) struct FaultTracker {
     /// The bar of each paused replica, and where in its job the pause began.
     pauses: BTreeMap<String, (ItemHandle, Option<&'static str>)>,
     down: BTreeMap<String, ItemHandle>,
-    lasting: Vec<FaultBar>,
+    bars: Vec<FaultBar>,
     /// Those of their faults that have not ended.
     pub in_force: Vec<Fault>,
     trial: Option<Trial>,
@@ -41,26 +41,26 @@ impl FaultTracker {
     }
 
     /// When a replica's process ended, unless a fault on its links may have hidden that from its store.
-    pub fn noticed_end_ms(&self, replica: &str) -> Option<i64> {
-        let is_hidden = self.lasting.iter().any(|lasting| lasting.all[0].replica() == Some(replica));
+    pub fn visible_exit_ms(&self, replica: &str) -> Option<i64> {
+        let is_hidden = self.bars.iter().any(|fault_bar| fault_bar.all[0].replica() == Some(replica));
         self.down.get(replica).filter(|_| !is_hidden).map(|bar| bar.since_ms)
     }
 
-    pub fn is_struck(&self, replica: &str) -> bool {
+    pub fn has_fault(&self, replica: &str) -> bool {
         self.is_paused(replica) || self.down.contains_key(replica)
     }
 }
 
 impl TimelineReader<'_> {
-    pub(super) fn follow_faults(&mut self, event: &Event) {
+    pub(super) fn handle_fault_event(&mut self, event: &Event) {
         match &event.kind {
             Kind::FaultBegan { what, .. } => self.begin_fault(what),
             Kind::FaultEnded { what, .. } => self.end_fault(what),
             Kind::Process { process: ProcessName::Replica(name), state, .. } => self.change_process(name, *state),
             Kind::StepBegan { action, .. } => self.begin_step(action),
-            Kind::Application { note } => self.follow_note(note),
+            Kind::Application { note } => self.handle_note(note),
             Kind::AdapterFailed { name, .. } => {
-                self.begin_at(name, MarkKind::Blow, words(["its lock adapter fails", "adapter fails"]));
+                self.begin_at(name, MarkKind::InstantFault, words(["its lock adapter fails", "adapter fails"]));
             }
             _ => {}
         }
@@ -70,27 +70,27 @@ impl TimelineReader<'_> {
         match fault {
             Fault::Pause { process: ProcessName::Replica(name) } => self.pause(name),
             Fault::Restart { process: ProcessName::Replica(name) }
-                if self.scenery.cast == WorkloadKind::Application =>
+                if self.config.workload == WorkloadKind::Application =>
             {
-                self.begin_at(name, MarkKind::Blow, words(["is asked to shut down", "told to stop"]));
+                self.begin_at(name, MarkKind::InstantFault, words(["is asked to shut down", "told to stop"]));
             }
             Fault::Kill { process: ProcessName::Replica(name) }
             | Fault::Restart { process: ProcessName::Replica(name) } => {
                 self.stop(name, MarkKind::Crash, words(["crashes"]));
             }
             Fault::Terminate { replica } => {
-                self.begin_at(replica, MarkKind::Blow, words(["Postgres ends its sessions", "sessions end"]));
+                self.begin_at(replica, MarkKind::InstantFault, words(["Postgres ends its sessions", "sessions end"]));
             }
             Fault::ErrorReply { replica, endpoint, error } => {
                 let names = vec![format!("{} answers with {error}", self.title(*endpoint)), "gets an error".to_owned()];
-                self.begin_at(replica, MarkKind::Blow, names);
+                self.begin_at(replica, MarkKind::InstantFault, names);
             }
             Fault::NodeClock { node, shift_ms } => {
                 let way = if *shift_ms < 0 { "back" } else { "ahead" };
                 let long =
                     format!("the clock of {} jumps {} {way}", self.title(*node), exact_span(shift_ms.unsigned_abs()));
-                self.holds.blow = Some("the clock jump");
-                self.begin(self.store_lane(), MarkKind::Blow, vec![long, "clock jumps".to_owned()]);
+                self.holds.store_fault = Some("the clock jump");
+                self.begin(self.store_lane(), MarkKind::InstantFault, vec![long, "clock jumps".to_owned()]);
             }
             Fault::Pause { .. }
             | Fault::Kill { .. }
@@ -100,11 +100,11 @@ impl TimelineReader<'_> {
             | Fault::Delay { .. }
             | Fault::Hold { .. }
             | Fault::LoseReply { .. }
-            | Fault::Clock { .. } => self.begin_lasting(fault),
+            | Fault::Clock { .. } => self.begin_fault_bar(fault),
         }
     }
 
-    fn begin_lasting(&mut self, fault: &Fault) {
+    fn begin_fault_bar(&mut self, fault: &Fault) {
         self.faults.in_force.push(fault.clone());
         // A standby's link has its primary in the place of a replica.
         let is_of_standby = link_of(fault).is_some_and(|(_, to)| to.primary().is_some());
@@ -113,9 +113,9 @@ impl TimelineReader<'_> {
             None => self.store_lane(),
         };
         match fault {
-            Fault::Kill { .. } => self.holds.blow = Some("the outage"),
-            Fault::Restart { .. } => self.holds.blow = Some("the restart"),
-            Fault::Failover { .. } => self.holds.blow = Some("the failover"),
+            Fault::Kill { .. } => self.holds.store_fault = Some("the outage"),
+            Fault::Restart { .. } => self.holds.store_fault = Some("the restart"),
+            Fault::Failover { .. } => self.holds.store_fault = Some("the failover"),
             _ => {}
         }
         let is_alike = |other: &FaultBar| {
@@ -127,29 +127,29 @@ impl TimelineReader<'_> {
             };
             other.bar.lane == lane && link_of(fault).is_some() && is_same_way && is_recent
         };
-        match self.faults.lasting.iter().position(is_alike) {
+        match self.faults.bars.iter().position(is_alike) {
             Some(index) => {
-                let mut lasting = self.faults.lasting.remove(index);
-                lasting.all.push(fault.clone());
-                lasting.in_force += 1;
-                lasting.words = self.fault_words(&lasting.all);
-                self.change(&lasting.bar, lasting.words.clone());
-                self.faults.lasting.push(lasting);
+                let mut fault_bar = self.faults.bars.remove(index);
+                fault_bar.all.push(fault.clone());
+                fault_bar.in_force += 1;
+                fault_bar.words = self.fault_words(&fault_bar.all);
+                self.change(&fault_bar.bar, fault_bar.words.clone());
+                self.faults.bars.push(fault_bar);
             }
             None => {
                 let words = self.fault_words(std::slice::from_ref(fault));
                 let bar = self.begin(lane, MarkKind::Fault, words.clone());
-                self.faults.lasting.push(FaultBar { bar, all: vec![fault.clone()], in_force: 1, words });
+                self.faults.bars.push(FaultBar { bar, all: vec![fault.clone()], in_force: 1, words });
             }
         }
     }
 
     fn end_fault(&mut self, fault: &Fault) {
         self.faults.in_force.retain(|other| other != fault);
-        let Some(index) = self.faults.lasting.iter().rposition(|lasting| lasting.all.contains(fault)) else { return };
-        self.faults.lasting[index].in_force -= 1;
-        if self.faults.lasting[index].in_force == 0 {
-            let FaultBar { bar, mut words, .. } = self.faults.lasting.remove(index);
+        let Some(index) = self.faults.bars.iter().rposition(|fault_bar| fault_bar.all.contains(fault)) else { return };
+        self.faults.bars[index].in_force -= 1;
+        if self.faults.bars[index].in_force == 0 {
+            let FaultBar { bar, mut words, .. } = self.faults.bars.remove(index);
             let has_length = matches!(fault, Fault::Cut { .. } | Fault::Hold { .. } | Fault::Pause { .. });
             if let Some(time) = self.duration(&bar).filter(|_| has_length) {
                 words.insert(0, format!("{} for {time}", words[0]));
@@ -212,25 +212,25 @@ impl TimelineReader<'_> {
     fn far_ends(&self, faults: &[Fault]) -> String {
         let mut ends: Vec<Endpoint> = faults.iter().filter_map(link_of).map(|(_, to)| to).collect();
         // A replica is also cut off from the stores that it does not use.
-        let is_used = |end: &Endpoint| *end == Endpoint::Bank || self.scenery.stores.contains(end);
+        let is_used = |end: &Endpoint| *end == Endpoint::Bank || self.config.stores.contains(end);
         if ends.iter().any(is_used) {
             ends.retain(is_used);
         }
         ends.sort();
         let (nodes, others): (Vec<Endpoint>, Vec<Endpoint>) =
-            ends.into_iter().partition(|end| matches!(end, Endpoint::Redis(_)) && self.scenery.stores.len() > 1);
+            ends.into_iter().partition(|end| matches!(end, Endpoint::Redis(_)) && self.config.stores.len() > 1);
         let numbers: Vec<String> = nodes.iter().map(|node| self.title(*node).replace("node ", "")).collect();
         let nodes = match nodes.as_slice() {
             [] => None,
             [only] => Some(self.title(*only)),
-            all if all.len() == self.scenery.stores.len() => Some("all nodes".to_owned()),
-            _ => Some(format!("nodes {}", listed(&numbers))),
+            all if all.len() == self.config.stores.len() => Some("all nodes".to_owned()),
+            _ => Some(format!("nodes {}", join_names(&numbers))),
         };
-        listed(&nodes.into_iter().chain(others.into_iter().map(|end| self.title(end))).collect::<Vec<_>>())
+        join_names(&nodes.into_iter().chain(others.into_iter().map(|end| self.title(end))).collect::<Vec<_>>())
     }
 
     fn title(&self, endpoint: Endpoint) -> String {
-        match (endpoint, self.scenery.store) {
+        match (endpoint, self.config.store) {
             (Endpoint::Redis(node), StoreKind::Nodes(_)) | (Endpoint::Redis(node @ 2..), _) => format!("node {node}"),
             _ => endpoint_title(endpoint).to_owned(),
         }
@@ -241,7 +241,7 @@ impl TimelineReader<'_> {
     }
 
     fn pause(&mut self, replica: &str) {
-        if !self.faults.is_struck(replica) {
+        if !self.faults.has_fault(replica) {
             let place = self.place_in_job(replica);
             let bar = self.begin_at(replica, MarkKind::Pause, pause_words(None, place));
             self.faults.pauses.insert(replica.to_owned(), (bar, place));
@@ -251,22 +251,22 @@ impl TimelineReader<'_> {
     fn end_pause(&mut self, replica: &str) {
         if let Some((bar, place)) = self.faults.pauses.remove(replica) {
             // The replica's card names the same time.
-            let duration = Some(self.now_ms.abs_diff(bar.since_ms)).filter(|ms| *ms >= NAMED_MS).map(pause_span);
+            let duration = Some(self.now_ms.abs_diff(bar.since_ms)).filter(|ms| *ms >= MIN_LABELLED_MS).map(pause_span);
             self.end(&bar, pause_words(duration, place));
         }
     }
 
-    fn stop(&mut self, replica: &str, sign: MarkKind, names: Vec<String>) {
+    fn stop(&mut self, replica: &str, kind: MarkKind, names: Vec<String>) {
         if self.faults.down.contains_key(replica) {
             return;
         }
         self.end_pause(replica);
         self.stop_waiting(replica);
         // An application's process takes a moment to die, and as for the judge, its jobs last until then.
-        if self.scenery.cast != WorkloadKind::Application {
+        if self.config.workload != WorkloadKind::Application {
             self.end_jobs(replica, None);
         }
-        self.begin_at(replica, sign, names);
+        self.begin_at(replica, kind, names);
         let bar = self.begin_at(replica, MarkKind::Down, words(["down"]));
         self.faults.down.insert(replica.to_owned(), bar);
     }
@@ -295,26 +295,34 @@ impl TimelineReader<'_> {
     }
 
     fn begin_step(&mut self, action: &Action) {
-        let outsider = |to: Endpoint| {
+        let external_command = |to: Endpoint| {
             vec![format!("somebody else sends a command to {}", self.title(to)), "outside command".to_owned()]
         };
         match action {
             Action::Drain(drain) => {
                 for name in &drain.replica {
-                    self.begin_at(name, MarkKind::Blow, words(["a deployment asks it to leave", "asked to leave"]));
+                    self.begin_at(
+                        name,
+                        MarkKind::InstantFault,
+                        words(["a deployment asks it to leave", "asked to leave"]),
+                    );
                 }
             }
             Action::Cancel(names) => {
                 names.iter().for_each(|name| {
-                    _ = self.begin_at(name, MarkKind::Blow, words(["its job is cancelled", "cancelled"]))
+                    _ = self.begin_at(name, MarkKind::InstantFault, words(["its job is cancelled", "cancelled"]))
                 });
             }
-            Action::Sql(_) => _ = self.begin(self.store_lane(), MarkKind::Blow, outsider(Endpoint::Postgres)),
-            Action::Redis { node, .. } => _ = self.begin(self.store_lane(), MarkKind::Blow, outsider(*node)),
+            Action::Sql(_) => {
+                _ = self.begin(self.store_lane(), MarkKind::InstantFault, external_command(Endpoint::Postgres))
+            }
+            Action::Redis { node, .. } => {
+                _ = self.begin(self.store_lane(), MarkKind::InstantFault, external_command(*node))
+            }
             Action::Node(NodeAction::ScriptFlush(_)) => {
                 self.begin(
                     self.store_lane(),
-                    MarkKind::Blow,
+                    MarkKind::InstantFault,
                     words(["the cached Lua scripts are gone", "scripts gone"]),
                 );
             }
@@ -323,7 +331,7 @@ impl TimelineReader<'_> {
     }
 
     /// The faults that only an application's run has.
-    fn follow_note(&mut self, note: &Note) {
+    fn handle_note(&mut self, note: &Note) {
         let (replica, names) = match note {
             Note::Trial { trial } => return self.faults.trial = Some(*trial),
             Note::Strike { strike: Strike::Flush, .. } => (None, words(["Redis loses all its keys", "keys lost"])),
@@ -345,7 +353,7 @@ impl TimelineReader<'_> {
             _ => return,
         };
         let lane = replica.map_or(Lane::Top, |name| self.lane(name));
-        self.begin(lane, MarkKind::Blow, names);
+        self.begin(lane, MarkKind::InstantFault, names);
     }
 }
 

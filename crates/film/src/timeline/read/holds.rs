@@ -8,7 +8,7 @@ use domain::ids::AttemptId;
 use domain::machine::LockState;
 use domain::strategy::LockAt;
 
-use super::{ItemHandle, NAMED_MS, TimelineReader, words};
+use super::{ItemHandle, MIN_LABELLED_MS, TimelineReader, words};
 use crate::order::MAX_LAG_US;
 use crate::store::{StoreChange, StoreReader, claim_state};
 use crate::timeline::{Lane, MarkKind};
@@ -31,7 +31,7 @@ pub(super) struct HoldTracker {
     /// The replicas whose release has no answer yet.
     releasing: BTreeSet<String>,
     /// What has struck the store since the latest hold began, as the end of "lost in …".
-    pub blow: Option<&'static str>,
+    pub store_fault: Option<&'static str>,
     /// Whether the latest hold has ended by its expiry.
     pub has_expired: bool,
     /// After how long Postgres ends an idle session that has a lock.
@@ -61,7 +61,7 @@ impl OpenHold {
     /// Takes note of the lease's real end.
     fn end_at(&mut self, end_ms: i64) {
         let ms = end_ms.saturating_sub(self.bar.since_ms).max(0).unsigned_abs();
-        let is_cut = self.lease_ms.is_some_and(|lease_ms| ms.saturating_add(NAMED_MS) < lease_ms);
+        let is_cut = self.lease_ms.is_some_and(|lease_ms| ms.saturating_add(MIN_LABELLED_MS) < lease_ms);
         self.cut_ms = is_cut.then(|| ms.saturating_add(500) / 1000 * 1000);
     }
 }
@@ -71,7 +71,7 @@ impl HoldTracker {
         self.nodes.0.note_tokens(event);
     }
 
-    pub fn is_taken_from(&self, replica: &str) -> bool {
+    pub fn is_held_by_other_than(&self, replica: &str) -> bool {
         self.open.values().any(|hold| hold.holder.as_deref() != Some(replica))
     }
 
@@ -82,17 +82,17 @@ impl HoldTracker {
 
     /// The holder of a quorum lock, if this node has its key.
     pub fn holder_on(&self, node: u8) -> Option<&str> {
-        let tenant = self.nodes.1.store.nodes.get(usize::from(node).checked_sub(1)?)?.tenant.as_ref()?;
-        Some(&tenant.replica)
+        let holder = self.nodes.1.store.nodes.get(usize::from(node).checked_sub(1)?)?.holder.as_ref()?;
+        Some(&holder.replica)
     }
 }
 
 impl TimelineReader<'_> {
-    pub(super) fn follow_holds(&mut self, event: &Event) {
-        let kind = self.scenery.store;
+    pub(super) fn handle_hold_event(&mut self, event: &Event) {
+        let store = self.config.store;
         match &event.kind {
-            _ if self.timeline.store.is_none() || kind == StoreKind::Catalog => {}
-            Kind::Row { key, row: Some(row), .. } if kind == StoreKind::Claim => {
+            _ if self.timeline.store.is_none() || store == StoreKind::Catalog => {}
+            Kind::Row { key, row: Some(row), .. } if store == StoreKind::Claim => {
                 let owner = row.get("owner").and_then(|owner| owner.as_str()?.parse::<AttemptId>().ok());
                 claim_state(&event.kind).into_iter().for_each(|state| self.read_claim(key, state, owner.clone()));
             }
@@ -103,11 +103,11 @@ impl TimelineReader<'_> {
                 }
             }
             Kind::Key { .. } => self.read_key(event),
-            Kind::Granted { attempt, lock, epoch, .. } if kind == StoreKind::Hidden => {
+            Kind::Granted { attempt, lock, epoch, .. } if store == StoreKind::Hidden => {
                 self.end_hold(lock, Some((MarkKind::Loss, vec![format!("passes to {}", attempt.replica)])));
                 self.begin_hold(lock, Some(&attempt.replica), None, *epoch, None);
             }
-            Kind::Granted { attempt, lock, epoch: Some(token), .. } if self.scenery.is_fenced() => {
+            Kind::Granted { attempt, lock, epoch: Some(token), .. } if self.config.is_fenced() => {
                 self.add_fencing_token(lock, &attempt.replica, *token);
             }
             Kind::SessionOpened { settings, .. } => {
@@ -129,7 +129,7 @@ impl TimelineReader<'_> {
                 if let Some(id) = attempt.as_ref().filter(|_| is_own && is_first) {
                     self.name_release_without_job(id);
                 }
-                if is_own && kind == StoreKind::Hidden {
+                if is_own && store == StoreKind::Hidden {
                     self.end_hold(lock, Some((MarkKind::Release, words(["released"]))));
                 }
             }
@@ -146,9 +146,9 @@ impl TimelineReader<'_> {
         let has_expired = store.path[known.min(store.path.len())..].contains(&LockState::Expired);
         let expiry_ms = store.expired.as_ref().map_or(self.now_ms, |(_, end_ms)| *end_ms);
         self.holds.has_expired = store.state() == LockState::Expired;
-        if self.scenery.store == StoreKind::Claim {
+        if self.config.store == StoreKind::Claim {
             // After a failover, no row reports that it is gone.
-            let is_gone = before.is_some() && store.state() == LockState::Free && self.holds.blow.is_some();
+            let is_gone = before.is_some() && store.state() == LockState::Free && self.holds.store_fault.is_some();
             if is_gone && !self.holds.is_released(lock) {
                 self.end_early(lock, None);
             }
@@ -160,7 +160,7 @@ impl TimelineReader<'_> {
             return;
         }
         let identity =
-            |tenant: Option<&LockHolder>| tenant.map(|tenant| (tenant.replica.clone(), tenant.token.clone()));
+            |holder: Option<&LockHolder>| holder.map(|holder| (holder.replica.clone(), holder.token.clone()));
         let is_held = store.state() == LockState::Held;
         if has_expired {
             self.at_time(expiry_ms, |reader| reader.end_hold(lock, Some((MarkKind::Expiry, words(["expires"])))));
@@ -171,7 +171,7 @@ impl TimelineReader<'_> {
         if self.holds.open.contains_key(lock) {
             self.move_end(lock, until_ms, shift == Some(StoreChange::Renewed));
         } else if is_held {
-            self.begin_hold(lock, store.holder().map(|tenant| tenant.replica.as_str()), until_ms, fencing_token, None);
+            self.begin_hold(lock, store.holder().map(|holder| holder.replica.as_str()), until_ms, fencing_token, None);
         }
     }
 
@@ -180,7 +180,7 @@ impl TimelineReader<'_> {
         let Some(hold) = self.holds.open.get_mut(lock) else { return };
         if hold.fencing_token != Some(token) && hold.holder.as_deref() == Some(replica) {
             hold.fencing_token = Some(token);
-            self.rename(lock);
+            self.update_hold_label(lock);
         }
     }
 
@@ -195,17 +195,17 @@ impl TimelineReader<'_> {
         hold.until_ms = until_ms;
         until_ms.into_iter().for_each(|end_ms| hold.end_at(end_ms));
         let holder = hold.holder.clone().unwrap_or_default();
-        self.rename(lock);
+        self.update_hold_label(lock);
         // A user's library renews in the background, and tells nobody.
-        if has_grown && (self.scenery.cast == WorkloadKind::Calls || self.setup.strategy.own().is_some()) {
+        if has_grown && (self.config.workload == WorkloadKind::Calls || self.setup.strategy.own().is_some()) {
             self.renew(&holder);
         } else if has_grown && let Some(name) = self.foreign_renewer(lock) {
             self.begin(
                 Lane::Lock,
-                MarkKind::Blow,
+                MarkKind::InstantFault,
                 vec![format!("extended by {name}’s renewal"), format!("extended by {name}")],
             );
-        } else if is_shorter && self.scenery.keeps_lock {
+        } else if is_shorter && self.config.keeps_lock {
             self.begin(Lane::Lock, MarkKind::Note, words(["released, but kept for its minimum time", "kept"]));
         }
     }
@@ -214,7 +214,7 @@ impl TimelineReader<'_> {
     fn foreign_renewer(&self, lock: &str) -> Option<&str> {
         let hold = self.holds.open.get(lock)?;
         let grows_only_by_renewal = matches!(self.lock_at(), LockAt::Keys { .. } | LockAt::LocksRow);
-        if !grows_only_by_renewal || self.holds.blow.is_some() || self.is_of_other_tick(hold) {
+        if !grows_only_by_renewal || self.holds.store_fault.is_some() || self.is_of_other_tick(hold) {
             return None;
         }
         self.requests.only_renewer(hold.bar.since_ms).filter(|name| Some(*name) != hold.holder.as_deref())
@@ -226,20 +226,20 @@ impl TimelineReader<'_> {
         if self.is_of_other_tick(hold) {
             return self.end_hold(lock, None);
         }
-        let (sign, names) = self.ending(hold, next);
+        let (kind, names) = self.ending(hold, next);
         let holder = hold.holder.as_deref().unwrap_or_default();
         // The lab may read the store much later, but a release and the end of a session free a lock at once.
-        let end_ms = match sign {
+        let end_ms = match kind {
             MarkKind::Release if self.holds.releasing.contains(holder) => None,
             MarkKind::Release => self.holds.releases.get(holder).copied(),
-            _ => self.faults.noticed_end_ms(holder).filter(|_| self.lives_in_session()),
+            _ => self.faults.visible_exit_ms(holder).filter(|_| self.lives_in_session()),
         };
-        self.at_time(end_ms.unwrap_or(i64::MAX), |reader| reader.end_hold(lock, Some((sign, names))));
+        self.at_time(end_ms.unwrap_or(i64::MAX), |reader| reader.end_hold(lock, Some((kind, names))));
     }
 
     /// A timeline of some ticks lacks the commands of the others, so it cannot tell why their holds change or end.
     fn is_of_other_tick(&self, hold: &OpenHold) -> bool {
-        let belongs_to_a_tick = self.scenery.cast == WorkloadKind::Jobs && self.lock_at() != LockAt::LeaseObject;
+        let belongs_to_a_tick = self.config.workload == WorkloadKind::Jobs && self.lock_at() != LockAt::LeaseObject;
         belongs_to_a_tick && hold.attempt.as_ref().is_some_and(|id| !self.attempts.follows(id))
     }
 
@@ -247,18 +247,19 @@ impl TimelineReader<'_> {
         let releases = &self.holds.releases;
         let holder = hold.holder.as_deref().unwrap_or_default();
         let is_recent = |ms: i64| self.now_ms.abs_diff(ms) <= MAX_LAG_US / 1000;
-        let has_believed = |name: &str| self.scenery.cast == WorkloadKind::Calls || self.attempts.has_grant(name);
-        let stranger = releases.iter().find(|(name, ms)| {
-            *name != holder && (is_recent(**ms) || self.holds.releasing.contains(*name)) && has_believed(name)
+        let believes_it_holds =
+            |name: &str| self.config.workload == WorkloadKind::Calls || self.attempts.has_grant(name);
+        let other_releaser = releases.iter().find(|(name, ms)| {
+            *name != holder && (is_recent(**ms) || self.holds.releasing.contains(*name)) && believes_it_holds(name)
         });
-        let names = match (self.holds.blow, stranger, next) {
+        let names = match (self.holds.store_fault, other_releaser, next) {
             _ if releases.get(holder).is_some_and(|ms| is_recent(*ms)) => {
                 return (MarkKind::Release, words(["released"]));
             }
-            (Some(blow), ..) if matches!(self.scenery.store, StoreKind::Nodes(_)) => {
-                vec![format!("majority lost in {blow}"), "majority lost".to_owned()]
+            (Some(store_fault), ..) if matches!(self.config.store, StoreKind::Nodes(_)) => {
+                vec![format!("majority lost in {store_fault}"), "majority lost".to_owned()]
             }
-            (Some(blow), ..) => vec![format!("lost in {blow}"), "lost".to_owned()],
+            (Some(store_fault), ..) => vec![format!("lost in {store_fault}"), "lost".to_owned()],
             _ if releases.contains_key(holder) => return (MarkKind::Release, words(["released"])),
             _ if self.lives_in_session() => words(["ends with its session", "session ends"]),
             (_, Some((name, _)), _) => vec![format!("freed by {name}’s release"), format!("freed by {name}")],
@@ -269,7 +270,7 @@ impl TimelineReader<'_> {
     }
 
     fn read_key(&mut self, event: &Event) {
-        let StoreKind::Nodes(nodes) = self.scenery.store else { return };
+        let StoreKind::Nodes(nodes) = self.config.store else { return };
         let (reader, frame) = &mut self.holds.nodes;
         frame.store.nodes.resize(usize::from(nodes), NodeSnapshot::default());
         reader.apply(frame, event, self.clock);
@@ -278,7 +279,7 @@ impl TimelineReader<'_> {
         if votes > hold.votes {
             hold.votes = votes;
             let lock = lock.clone();
-            self.rename(&lock);
+            self.update_hold_label(&lock);
         }
     }
 
@@ -290,7 +291,7 @@ impl TimelineReader<'_> {
                 if claim == Some(state) && (holder == owner || state == ClaimState::Doubtful) => {}
             (ClaimState::Sending, Some((holder, _))) if holder == owner => {
                 self.holds.open.entry(lock.to_owned()).and_modify(|hold| hold.claim = Some(state));
-                self.rename(lock);
+                self.update_hold_label(lock);
             }
             (ClaimState::Claimed | ClaimState::Sending, _) => {
                 self.end_hold(lock, Some((MarkKind::Loss, words(["taken over"]))));
@@ -298,7 +299,7 @@ impl TimelineReader<'_> {
             }
             (ClaimState::Doubtful, known) => {
                 self.end_hold(lock, None);
-                known.and_then(|(holder, _)| holder).into_iter().for_each(|holder| self.lose_lock(&holder, lock));
+                known.and_then(|(holder, _)| holder).into_iter().for_each(|holder| self.note_lock_lost(&holder, lock));
                 self.begin_hold(lock, None, None, None, Some(state));
             }
             (_, None) => {}
@@ -307,7 +308,7 @@ impl TimelineReader<'_> {
             (ClaimState::Done | ClaimState::Failed, _) => {
                 // It was “sending” only for a moment, so that word must not name the whole bar.
                 self.holds.open.entry(lock.to_owned()).and_modify(|hold| hold.claim = Some(state));
-                self.rename(lock);
+                self.update_hold_label(lock);
                 self.end_hold(lock, None);
                 let name = state.name();
                 self.begin(Lane::Lock, MarkKind::Note, vec![format!("the row stays “{name}”"), format!("“{name}”")]);
@@ -324,19 +325,19 @@ impl TimelineReader<'_> {
         claim: Option<ClaimState>,
     ) {
         let planned_ms = holder.map(|name| self.setup.of_replica(name).lease_ms);
-        let measured_ms = until_ms.filter(|_| self.is_rolling).map(|ms| ms.abs_diff(self.now_ms));
+        let measured_ms = until_ms.filter(|_| self.is_recording).map(|ms| ms.abs_diff(self.now_ms));
         // The lab reads a lease a moment after it has begun. But a user's script may set any length.
         let is_planned =
             |ms: u64| planned_ms.filter(|planned| planned.abs_diff(ms) <= (planned / 5).min(LATE_READING_MS));
-        let sign = if claim == Some(ClaimState::Doubtful) { MarkKind::Doubt } else { MarkKind::Hold };
+        let kind = if claim == Some(ClaimState::Doubtful) { MarkKind::Doubt } else { MarkKind::Hold };
         let fencing_token = holder.and_then(|name| self.attempts.fencing_token(name)).or(fencing_token);
         let hold = OpenHold {
-            bar: self.begin(Lane::Lock, sign, Vec::new()),
+            bar: self.begin(Lane::Lock, kind, Vec::new()),
             holder: holder.map(str::to_owned),
             attempt: None,
             until_ms,
             lease_ms: measured_ms.map(|ms| is_planned(ms).unwrap_or(ms)),
-            fencing_token: fencing_token.filter(|_| self.scenery.is_fenced()),
+            fencing_token: fencing_token.filter(|_| self.config.is_fenced()),
             renewals: 0,
             is_released: false,
             cut_ms: None,
@@ -347,10 +348,10 @@ impl TimelineReader<'_> {
         let mark = self.last_mark();
         (mark.words, mark.until_ms, mark.holder) = (names, until_ms, hold.holder.clone());
         self.holds.open.insert(lock.to_owned(), hold);
-        self.holds.blow = None;
+        self.holds.store_fault = None;
         if let Some(holder) = holder {
             self.holds.releases.remove(holder);
-            self.give_lock(holder, lock);
+            self.note_lock_acquired(holder, lock);
         }
     }
 
@@ -362,11 +363,11 @@ impl TimelineReader<'_> {
             hold.end_at(self.now_ms);
         }
         self.end(&hold.bar, self.hold_words(&hold));
-        let Some((sign, names)) = ending else { return };
-        let point = self.begin(Lane::Lock, sign, names);
+        let Some((kind, names)) = ending else { return };
+        let point = self.begin(Lane::Lock, kind, names);
         self.last_mark().time_ms = point.since_ms.max(hold.bar.since_ms);
-        if let Some(holder) = hold.holder.filter(|_| sign != MarkKind::Release) {
-            self.lose_lock(&holder, lock);
+        if let Some(holder) = hold.holder.filter(|_| kind != MarkKind::Release) {
+            self.note_lock_lost(&holder, lock);
         }
     }
 
@@ -385,10 +386,10 @@ impl TimelineReader<'_> {
         let lock = lock.clone();
         self.begin(Lane::Lock, MarkKind::Renewal, words(["renewed"]));
         self.last_mark().holder = Some(replica.to_owned());
-        self.rename(&lock);
+        self.update_hold_label(&lock);
     }
 
-    fn rename(&mut self, lock: &str) {
+    fn update_hold_label(&mut self, lock: &str) {
         if let Some(hold) = self.holds.open.get(lock) {
             let (bar, names, until_ms) = (hold.bar.clone(), self.hold_words(hold), hold.until_ms);
             self.change(&bar, names);
@@ -398,7 +399,7 @@ impl TimelineReader<'_> {
 
     /// Whether the lock ends as soon as its holder's connection does.
     fn lives_in_session(&self) -> bool {
-        self.lock_at().binding().is_some() && !self.scenery.has_lease
+        self.lock_at().binding().is_some() && !self.config.has_lease
     }
 
     fn lock_at(&self) -> LockAt {
@@ -422,12 +423,12 @@ impl TimelineReader<'_> {
             LockAt::ZooKeeperQueue | LockAt::Nowhere => "lock",
         };
         let name = format!("{holder}’s {noun}");
-        let mut parts = vec![match (self.scenery.store, hold.claim) {
+        let mut parts = vec![match (self.config.store, hold.claim) {
             (StoreKind::Nodes(nodes), _) if hold.votes > 0 => format!("{name}, set on {} of {nodes} nodes", hold.votes),
             (_, Some(ClaimState::Sending)) => format!("{name}: “sending”"),
             _ => name.clone(),
         }];
-        let ends_by_itself = self.scenery.has_lease && !matches!(self.lock_at(), LockAt::Keys { .. });
+        let ends_by_itself = self.config.has_lease && !matches!(self.lock_at(), LockAt::Keys { .. });
         let limit = if hold.is_released && hold.renewals == 0 { "up to " } else { "" };
         let cut = hold.cut_ms.map(|ms| format!(" cut to {}", span(ms))).unwrap_or_default();
         parts.extend(hold.lease_ms.map(|ms| format!("{limit}{}{cut}", span(ms))));

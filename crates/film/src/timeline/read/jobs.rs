@@ -14,7 +14,7 @@ pub(super) struct JobTracker {
     /// The bar of the present overlap, and the most jobs that it has had.
     overlap: Option<(ItemHandle, usize)>,
     /// The replicas that have lost a lock since they last asked for it, each with that lock.
-    losers: Vec<(String, String)>,
+    lost_locks: Vec<(String, String)>,
 }
 
 struct RunningJob {
@@ -42,13 +42,13 @@ impl JobTracker {
 
 impl TimelineReader<'_> {
     pub(super) fn begin_job(&mut self, replica: &str, attempt: Option<&AttemptId>, lock: &str, is_retry: bool) {
-        let sign = if is_retry { MarkKind::Retry } else { MarkKind::Job };
-        let bar = self.begin_at(replica, sign, self.job_words(is_retry, None));
+        let kind = if is_retry { MarkKind::Retry } else { MarkKind::Job };
+        let bar = self.begin_at(replica, kind, self.job_words(is_retry, None));
         let (replica, lock) = (replica.to_owned(), lock.to_owned());
-        let has_lost = self.jobs.losers.contains(&(replica.clone(), lock.clone()));
+        let has_lost = self.jobs.lost_locks.contains(&(replica.clone(), lock.clone()));
         self.jobs.running.push(RunningJob { replica, attempt: attempt.cloned(), lock, bar, unlocked: None });
         if has_lost {
-            self.unlock(self.jobs.running.len() - 1);
+            self.mark_unlocked(self.jobs.running.len() - 1);
         }
         self.count_jobs();
     }
@@ -59,13 +59,13 @@ impl TimelineReader<'_> {
             |job: &mut RunningJob| job.replica == replica && attempt.is_none_or(|id| job.attempt.as_ref() == Some(id));
         for job in self.jobs.running.extract_if(.., ends).collect::<Vec<_>>() {
             job.unlocked.iter().for_each(|bar| self.end(bar, Vec::new()));
-            self.end(&job.bar, self.job_words(job.bar.sign == MarkKind::Retry, self.duration(&job.bar)));
+            self.end(&job.bar, self.job_words(job.bar.kind == MarkKind::Retry, self.duration(&job.bar)));
         }
         self.count_jobs();
     }
 
     fn job_words(&self, is_retry: bool, duration: Option<String>) -> Vec<String> {
-        let [long, verb, short] = match self.scenery.cast {
+        let [long, verb, short] = match self.config.workload {
             WorkloadKind::Calls => ["holds the lock", "holds", "holds"],
             // Aegis cannot tell whether an application retries, or whether its timer was late.
             WorkloadKind::Application if is_retry => ["runs the tick again", "runs again,", "rerun"],
@@ -80,7 +80,7 @@ impl TimelineReader<'_> {
 
     /// Callers of a lock may both believe that they hold it, without any promise being broken.
     fn count_jobs(&mut self) {
-        let count = if self.scenery.cast == WorkloadKind::Calls { 0 } else { self.jobs.running.len() };
+        let count = if self.config.workload == WorkloadKind::Calls { 0 } else { self.jobs.running.len() };
         let names = || vec![if count == 2 { "two jobs at once".to_owned() } else { format!("{count} jobs at once") }];
         match self.jobs.overlap.take() {
             None if count > 1 => self.jobs.overlap = Some((self.begin(Lane::Top, MarkKind::Overlap, names()), count)),
@@ -94,38 +94,38 @@ impl TimelineReader<'_> {
     }
 
     /// The lab has seen a replica's lock end, and the replica has not released it.
-    pub(super) fn lose_lock(&mut self, replica: &str, lock: &str) {
-        self.jobs.losers.push((replica.to_owned(), lock.to_owned()));
+    pub(super) fn note_lock_lost(&mut self, replica: &str, lock: &str) {
+        self.jobs.lost_locks.push((replica.to_owned(), lock.to_owned()));
         for index in 0..self.jobs.running.len() {
             let job = &self.jobs.running[index];
             if job.replica == replica && collide(&job.lock, lock) {
-                self.unlock(index);
+                self.mark_unlocked(index);
             }
         }
     }
 
     /// The lab has seen that a replica has the lock, and so that nobody else has.
-    pub(super) fn give_lock(&mut self, replica: &str, lock: &str) {
-        self.ask_again(replica);
+    pub(super) fn note_lock_acquired(&mut self, replica: &str, lock: &str) {
+        self.forget_lost_locks(replica);
         for index in 0..self.jobs.running.len() {
             let job = &mut self.jobs.running[index];
             if !collide(&job.lock, lock) {
                 continue;
             }
             if job.replica != replica {
-                self.unlock(index);
+                self.mark_unlocked(index);
             } else if let Some(bar) = job.unlocked.take() {
                 self.end(&bar, Vec::new());
             }
         }
     }
 
-    pub(super) fn ask_again(&mut self, replica: &str) {
-        self.jobs.losers.retain(|(name, _)| name != replica);
+    pub(super) fn forget_lost_locks(&mut self, replica: &str) {
+        self.jobs.lost_locks.retain(|(name, _)| name != replica);
     }
 
     /// Under a pause the bar has no room for words, so it gets them when its replica goes on.
-    fn unlock(&mut self, index: usize) {
+    fn mark_unlocked(&mut self, index: usize) {
         let job = &self.jobs.running[index];
         if job.unlocked.is_none() {
             let names = if self.faults.is_paused(&job.replica) { Vec::new() } else { words(["without the lock"]) };
@@ -145,7 +145,7 @@ impl TimelineReader<'_> {
                 && let Some(bar) = job.unlocked.take()
             {
                 self.end(&bar, Vec::new());
-                self.unlock(index);
+                self.mark_unlocked(index);
             }
         }
     }

@@ -29,19 +29,19 @@ use crate::order::in_order;
 use crate::{Frame, StageClock, StageConfig, StoreKind, WorkloadKind, lock_title, span, time_of_day};
 
 /// Shorter times are mostly noise, so no label names them.
-const NAMED_MS: u64 = 1000;
+const MIN_LABELLED_MS: u64 = 1000;
 
 struct TimelineReader<'a> {
     timeline: Timeline,
     clock: &'a StageClock,
     setup: Setup,
-    scenery: StageConfig,
+    config: StageConfig,
     /// The event that is being read, the frame that shows it, and its time.
     seq: u64,
     frame: usize,
     now_ms: i64,
     /// `false` during the lead-in, of which only the bars stay that have not ended.
-    is_rolling: bool,
+    is_recording: bool,
     items: usize,
     attempts: attempts::AttemptTracker,
     jobs: jobs::JobTracker,
@@ -56,7 +56,7 @@ struct TimelineReader<'a> {
 struct ItemHandle {
     item: usize,
     lane: Lane,
-    sign: MarkKind,
+    kind: MarkKind,
     since_ms: i64,
 }
 
@@ -75,7 +75,7 @@ pub(crate) fn read(
     }
     // How long a script takes to set up its first tick is noise.
     let earliest_ms = if clock.is_scripted { clock.origin_ms } else { i64::MIN };
-    let earlier = reader.open();
+    let earlier = reader.end_lead_in();
     let mut latest_ms = earliest_ms;
     let is_end = |event: &Event| matches!(event.kind, Kind::BrokenOff { .. } | Kind::Ended { .. });
     let (running, rest) = events.split_at(events.iter().position(|(_, event)| is_end(event)).unwrap_or(events.len()));
@@ -127,30 +127,30 @@ fn words<const N: usize>(all: [&str; N]) -> Vec<String> {
 
 impl<'a> TimelineReader<'a> {
     fn new(excerpt: &LogExcerpt, clock: &'a StageClock) -> TimelineReader<'a> {
-        let scenery = StageConfig::of_job(&excerpt.first_setup, excerpt.job, excerpt.cast());
-        let store = match (scenery.cast, scenery.store) {
+        let config = StageConfig::of_job(&excerpt.first_setup, excerpt.job, excerpt.workload());
+        let store = match (config.workload, config.store) {
             (WorkloadKind::Application, _) | (WorkloadKind::Calls, StoreKind::Hidden) => None,
             _ if excerpt.first_setup.strategy != excerpt.setup.strategy => Some("Lock".to_owned()),
             (_, StoreKind::Catalog) => Some("No lock".to_owned()),
             (_, StoreKind::Nodes(nodes)) => Some(format!("{nodes} × Redis")),
             (_, StoreKind::Hidden) => Some("Lock".to_owned()),
-            _ => Some(scenery.store_name.clone()),
+            _ => Some(config.store_name.clone()),
         };
         let replicas = excerpt.setup.replicas.clone();
         TimelineReader {
             timeline: Timeline {
                 replicas,
                 store,
-                zero_ms: (scenery.cast == WorkloadKind::Calls).then_some(0),
+                zero_ms: (config.workload == WorkloadKind::Calls).then_some(0),
                 ..Timeline::default()
             },
             clock,
             setup: excerpt.first_setup.clone(),
-            scenery,
+            config,
             seq: 0,
             frame: 0,
             now_ms: clock.origin_ms,
-            is_rolling: false,
+            is_recording: false,
             items: 0,
             attempts: Default::default(),
             jobs: Default::default(),
@@ -164,12 +164,12 @@ impl<'a> TimelineReader<'a> {
     fn apply(&mut self, time_ms: i64, event: &Event) {
         self.seq = event.seq;
         self.now_ms = time_ms;
-        self.follow_faults(event);
-        self.follow_holds(event);
-        self.follow_requests(event);
-        match self.scenery.cast {
-            WorkloadKind::Calls => self.follow_calls(event),
-            WorkloadKind::Jobs | WorkloadKind::Application => self.follow_attempts(event),
+        self.handle_fault_event(event);
+        self.handle_hold_event(event);
+        self.handle_request_event(event);
+        match self.config.workload {
+            WorkloadKind::Calls => self.handle_call_event(event),
+            WorkloadKind::Jobs | WorkloadKind::Application => self.handle_attempt_event(event),
         }
         match &event.kind {
             Kind::Set { setup, change } => {
@@ -177,7 +177,7 @@ impl<'a> TimelineReader<'a> {
                     self.forget_holds();
                 }
                 self.setup.clone_from(setup);
-                self.scenery = StageConfig::of_job(setup, &self.scenery.schedule, self.scenery.cast);
+                self.config = StageConfig::of_job(setup, &self.config.schedule, self.config.workload);
                 if self.attempts.has_tick() {
                     let lock = change.strategy.as_ref().map(|name| format!("new lock: {}", lock_title(name)));
                     self.begin(Lane::Top, MarkKind::Note, lock.into_iter().chain(words(["new set-up"])).collect());
@@ -203,12 +203,12 @@ impl<'a> TimelineReader<'a> {
     }
 
     /// Ends the lead-in. Returns the number of marks that it has left.
-    fn open(&mut self) -> usize {
+    fn end_lead_in(&mut self) -> usize {
         let marks = &mut self.timeline.marks;
         let ended: BTreeSet<usize> =
             marks.iter().filter(|mark| mark.edge == ItemEdge::Ends).map(|mark| mark.item).collect();
-        marks.retain(|mark| mark.sign.is_bar() && !ended.contains(&mark.item));
-        self.is_rolling = true;
+        marks.retain(|mark| mark.kind.is_bar() && !ended.contains(&mark.item));
+        self.is_recording = true;
         self.timeline.end_ms = i64::MIN;
         marks.len()
     }
@@ -218,14 +218,14 @@ impl<'a> TimelineReader<'a> {
         let marks = &mut self.timeline.marks;
         let start_ms = marks.get(earlier).map_or(self.clock.origin_ms, |mark| mark.time_ms);
         for mark in &mut marks[..earlier] {
-            mark.is_earlier = mark.time_ms.saturating_add_unsigned(NAMED_MS) <= start_ms;
+            mark.is_earlier = mark.time_ms.saturating_add_unsigned(MIN_LABELLED_MS) <= start_ms;
             mark.time_ms = start_ms;
         }
         marks.iter_mut().for_each(|mark| mark.time_ms = mark.time_ms.max(start_ms));
         marks.sort_by_key(|mark| mark.time_ms);
         let last_ms = marks.iter().rfind(|mark| mark.edge != ItemEdge::Changes).map_or(start_ms, |mark| mark.time_ms);
         let goes_on = |item: &super::TimelineItem| {
-            matches!(item.sign, MarkKind::Job | MarkKind::Retry | MarkKind::Pause | MarkKind::Wait | MarkKind::Hold)
+            matches!(item.kind, MarkKind::Job | MarkKind::Retry | MarkKind::Pause | MarkKind::Wait | MarkKind::Hold)
                 && item.last.is_none()
         };
         let end_ms = if self.timeline.items().iter().any(goes_on) { self.now_ms } else { self.timeline.end_ms };
@@ -242,29 +242,29 @@ impl<'a> TimelineReader<'a> {
     }
 
     /// Adds a point, or begins a bar.
-    fn begin(&mut self, lane: Lane, sign: MarkKind, words: Vec<String>) -> ItemHandle {
-        let begun = ItemHandle { item: self.items, lane, sign, since_ms: self.now_ms };
+    fn begin(&mut self, lane: Lane, kind: MarkKind, words: Vec<String>) -> ItemHandle {
+        let handle = ItemHandle { item: self.items, lane, kind, since_ms: self.now_ms };
         self.items += 1;
-        self.mark(&begun, ItemEdge::Begins, words);
-        begun
+        self.mark(&handle, ItemEdge::Begins, words);
+        handle
     }
 
-    fn begin_at(&mut self, replica: &str, sign: MarkKind, words: Vec<String>) -> ItemHandle {
+    fn begin_at(&mut self, replica: &str, kind: MarkKind, words: Vec<String>) -> ItemHandle {
         let lane = self.lane(replica);
-        self.begin(lane, sign, words)
+        self.begin(lane, kind, words)
     }
 
-    fn change(&mut self, begun: &ItemHandle, words: Vec<String>) {
-        self.mark(begun, ItemEdge::Changes, words);
+    fn change(&mut self, handle: &ItemHandle, words: Vec<String>) {
+        self.mark(handle, ItemEdge::Changes, words);
     }
 
-    fn end(&mut self, begun: &ItemHandle, words: Vec<String>) {
-        self.mark(begun, ItemEdge::Ends, words);
+    fn end(&mut self, handle: &ItemHandle, words: Vec<String>) {
+        self.mark(handle, ItemEdge::Ends, words);
     }
 
     /// How long a bar has lasted, if that is worth naming. Tenths of a second would differ from run to run.
-    fn duration(&self, begun: &ItemHandle) -> Option<String> {
-        let ms = Some(self.now_ms.abs_diff(begun.since_ms)).filter(|ms| *ms >= NAMED_MS)?;
+    fn duration(&self, handle: &ItemHandle) -> Option<String> {
+        let ms = Some(self.now_ms.abs_diff(handle.since_ms)).filter(|ms| *ms >= MIN_LABELLED_MS)?;
         Some(match ms.saturating_add(500) / 1000 {
             // A busy machine adds a second or two to a skipped minute.
             60..=64 => "1 min".to_owned(),
@@ -272,15 +272,15 @@ impl<'a> TimelineReader<'a> {
         })
     }
 
-    fn mark(&mut self, begun: &ItemHandle, edge: ItemEdge, words: Vec<String>) {
+    fn mark(&mut self, handle: &ItemHandle, edge: ItemEdge, words: Vec<String>) {
         self.timeline.marks.push(Mark {
             seq: self.seq,
             frame: self.frame,
-            time_ms: self.now_ms.max(begun.since_ms),
-            item: begun.item,
+            time_ms: self.now_ms.max(handle.since_ms),
+            item: handle.item,
             edge,
-            lane: begun.lane.clone(),
-            sign: begun.sign,
+            lane: handle.lane.clone(),
+            kind: handle.kind,
             words,
             until_ms: None,
             holder: None,

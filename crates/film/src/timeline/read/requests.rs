@@ -8,8 +8,8 @@ use domain::ids::{AttemptId, Endpoint};
 
 use super::TimelineReader;
 use crate::WorkloadKind;
+use crate::in_flight::blocks;
 use crate::timeline::MarkKind;
-use crate::wires::blocks;
 
 #[derive(Default)]
 pub(super) struct RequestTracker {
@@ -29,11 +29,11 @@ impl RequestTracker {
 }
 
 impl TimelineReader<'_> {
-    pub(super) fn follow_requests(&mut self, event: &Event) {
-        let Some(id) = event.kind.attempt().filter(|_| self.scenery.cast == WorkloadKind::Jobs) else { return };
+    pub(super) fn handle_request_event(&mut self, event: &Event) {
+        let Some(id) = event.kind.attempt().filter(|_| self.config.workload == WorkloadKind::Jobs) else { return };
         let is_blocked = |to: &Endpoint| blocks(&self.faults.in_force, &id.replica, *to, Direction::Request);
         // A quorum lock can do without some of its nodes.
-        let is_cut_off = |to: &Endpoint| is_blocked(to) && self.scenery.stores.iter().all(is_blocked);
+        let is_cut_off = |to: &Endpoint| is_blocked(to) && self.config.stores.iter().all(is_blocked);
         let stuck = match &event.kind {
             Kind::EffectSent { within: None, .. } => is_blocked(&Endpoint::Bank).then_some("payment"),
             Kind::Sent { command, .. } if command.name == CommandName::Release => {

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::run::components::view_state::{ViewState, view_state};
 use crate::run::state::view::catalog::{self, TimerBinding};
-use crate::stage::marks::badge;
+use crate::stage::badges::badge;
 use crate::ui::client::http::Notice;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};

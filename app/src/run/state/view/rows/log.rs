@@ -3,9 +3,9 @@
 use domain::application::Note;
 use domain::event::{Event, Kind, LoggedName, ProcessState, Source};
 
-use super::wire::result;
+use super::commands::result;
+use crate::run::state::command_log::CommandReply;
 use crate::run::state::view::epoch_words;
-use crate::run::state::wire::CommandReply;
 use crate::ui::words;
 
 /// An event as a line of the log.

@@ -1,9 +1,9 @@
 //! The contents of the drawer: commands, tables, keys and events. All values come straight from the event log.
 
+mod commands;
+mod data_tables;
 mod log;
-mod sheets;
-mod wire;
 
+pub use commands::{CommandRow, command, command_rows, result};
+pub use data_tables::{DataCell, DataTable, data_tables};
 pub use log::{LogLine, log_line};
-pub use sheets::{DataCell, DataTable, sheets};
-pub use wire::{CommandRow, command, result, wire};

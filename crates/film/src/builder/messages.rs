@@ -11,20 +11,20 @@ use crate::LearnerScriptCall;
 use crate::replicas::bank_reply;
 use crate::{
     AMOUNT, BankRefusal, FrameChange, KeepReason, MessageAnswer, MessageVerb, PaymentSnapshot, StoreKind, WireMessage,
-    WorkloadKind, euros, pills,
+    WorkloadKind, euros, short_text,
 };
 
-const RENEW: MessageVerb = MessageVerb::Upkeep(CommandName::Renew);
+const RENEW: MessageVerb = MessageVerb::Auxiliary(CommandName::Renew);
 
 impl FilmBuilder {
     pub(super) fn send(&mut self, name: &str, command: &StoreCommand) {
         let Some(verb) = command.name.known().and_then(MessageVerb::of) else { return };
-        let mut text = pills::command(command.name.known(), &command.text, &command.params, self.short_commands);
-        let mut statement = pills::statement(&command.text, &command.params);
+        let mut text = short_text::command(command.name.known(), &command.text, &command.params, self.short_commands);
+        let mut statement = short_text::statement(&command.text, &command.params);
         if self.has_scripts
             && let Some(script) = command.name.known().and_then(Script::of)
         {
-            text = pills::script_call(&command.params);
+            text = short_text::script_call(&command.params);
             statement.clone_from(&command.text);
             self.replica(name).script = Some(LearnerScriptCall {
                 name: script.placeholder().to_owned(),
@@ -33,18 +33,19 @@ impl FilmBuilder {
             });
         }
         // A quorum lock repeats its release on the nodes that have not answered.
-        let is_repeat = self
-            .has_heard(name, |heard, reply| heard == verb && (reply.to == command.to || verb == MessageVerb::Release));
-        let was_stuck = self.wires.is_stuck(name, command.to);
+        let is_repeat = self.has_seen_reply(name, |heard, reply| {
+            heard == verb && (reply.to == command.to || verb == MessageVerb::Release)
+        });
+        let was_stuck = self.in_flight.is_stuck(name, command.to);
         let key = (name.to_owned(), Some(command.command));
         let message = WireMessage { statement, ..WireMessage::request(name, command.to, text) };
-        let travelling = self.wires.send(key, verb, message, &self.now.faults);
+        let in_transit = self.in_flight.send(key, verb, message, &self.current.faults);
         let is_shown = match verb {
-            MessageVerb::Upkeep(_) => travelling.is_none() && !was_stuck,
+            MessageVerb::Auxiliary(_) => in_transit.is_none() && !was_stuck,
             _ => !is_repeat,
         };
         if is_shown {
-            self.join_frame(FrameChange::Sent(verb), name, travelling);
+            self.begin_or_merge_frame(FrameChange::Sent(verb), name, in_transit);
         }
     }
 
@@ -52,18 +53,18 @@ impl FilmBuilder {
         if matches!(reply, Reply::Adapter { line, .. } if protocol::Loss::parse(line).is_some()) {
             return self.begin_frame(FrameChange::ReportsLoss, Some(name), None);
         }
-        let Some((verb, command)) = self.wires.answer(&(name.to_owned(), Some(id))) else { return };
-        let (text, answer) = pills::reply_to(verb, &command.command, reply).unzip();
+        let Some((verb, command)) = self.in_flight.answer(&(name.to_owned(), Some(id))) else { return };
+        let (text, answer) = short_text::reply_to(verb, &command.command, reply).unzip();
         // The replica may notice the loss before the link reports it.
-        if answer.is_none() && self.will_lose_reply(name, command.to) && !self.wires.is_stuck(name, command.to) {
+        if answer.is_none() && self.will_lose_reply(name, command.to) && !self.in_flight.is_stuck(name, command.to) {
             self.lose_reply_to(command.clone());
         }
         if let Some(script) = &mut self.replica(name).script {
             script.reply.clone_from(&text);
         }
         // A quorum lock also releases and renews on nodes that are down.
-        let is_unheard = matches!(answer, None | Some(MessageAnswer::Error));
-        if matches!(verb, MessageVerb::Release | RENEW) && is_unheard && !self.now.store.nodes.is_empty() {
+        let is_unanswered = matches!(answer, None | Some(MessageAnswer::Error));
+        if matches!(verb, MessageVerb::Release | RENEW) && is_unanswered && !self.current.store.nodes.is_empty() {
             return;
         }
         let message = WireMessage { reply: text, ..command };
@@ -78,53 +79,54 @@ impl FilmBuilder {
         }
         // A night gives a waiting replica only a few tries, and a wrong script may change the key in any of them.
         if !self.has_scripts
-            && self
-                .has_heard(name, |heard, reply| heard == verb && reply.to == message.to && reply.reply == message.reply)
+            && self.has_seen_reply(name, |heard, reply| {
+                heard == verb && reply.to == message.to && reply.reply == message.reply
+            })
         {
             return;
         }
-        self.heard.entry(name.to_owned()).or_default().push((verb, message.clone()));
+        self.seen_replies.entry(name.to_owned()).or_default().push((verb, message.clone()));
         match answer {
-            None => self.join_frame(FrameChange::TimedOut(verb), name, None),
+            None => self.begin_or_merge_frame(FrameChange::TimedOut(verb), name, None),
             // A claim's first look may only insert the row. The look that follows counts as its repeat.
-            Some(MessageAnswer::No) if verb == MessageVerb::Look && self.film.scenery.store == StoreKind::Claim => {}
-            Some(answer) => self.join_frame(FrameChange::Replied(verb, answer), name, Some(message)),
+            Some(MessageAnswer::No) if verb == MessageVerb::Look && self.film.config.store == StoreKind::Claim => {}
+            Some(answer) => self.begin_or_merge_frame(FrameChange::Replied(verb, answer), name, Some(message)),
         }
     }
 
     /// Renewals with nothing between them share a frame, which shows the latest.
     fn renew(&mut self, name: &str, message: WireMessage) {
         let change = FrameChange::Replied(RENEW, MessageAnswer::Yes);
-        self.now.store.was_renewed = true;
+        self.current.store.was_renewed = true;
         let is_next_round = self.last().messages.iter().any(|shown| shown.to == message.to);
         if self.last().shows(change, name) && is_next_round {
             self.film.frames.pop();
         }
-        self.join_frame(change, name, Some(message));
+        self.begin_or_merge_frame(change, name, Some(message));
     }
 
-    fn has_heard(&self, name: &str, is: impl Fn(MessageVerb, &WireMessage) -> bool) -> bool {
-        self.heard.get(name).is_some_and(|heard| heard.iter().any(|(verb, reply)| is(*verb, reply)))
+    fn has_seen_reply(&self, name: &str, is: impl Fn(MessageVerb, &WireMessage) -> bool) -> bool {
+        self.seen_replies.get(name).is_some_and(|heard| heard.iter().any(|(verb, reply)| is(*verb, reply)))
     }
 
     pub(super) fn pay(&mut self, name: &str, fencing_token: Option<u64>) {
         let tick = self.replica(name).tick.unwrap_or_default();
-        let scenery = &self.film.scenery;
+        let config = &self.film.config;
         let amount = euros(AMOUNT);
         let command = match fencing_token {
-            _ if scenery.cast == WorkloadKind::Application => "pay".to_owned(),
-            Some(token) if scenery.is_fenced() => format!("pay {amount}\nfencing token {token}"),
-            _ if scenery.guards.contains(&Guard::UniqueSlot) => {
-                format!("pay {amount}\nidempotency key {}", self.now.tick_name(tick))
+            _ if config.workload == WorkloadKind::Application => "pay".to_owned(),
+            Some(token) if config.is_fenced() => format!("pay {amount}\nfencing token {token}"),
+            _ if config.guards.contains(&Guard::UniqueSlot) => {
+                format!("pay {amount}\nidempotency key {}", self.current.tick_name(tick))
             }
             _ => format!("pay {amount}"),
         };
         let message = WireMessage::request(name, Endpoint::Bank, command);
-        let travelling = self.wires.send((name.to_owned(), None), MessageVerb::Pay, message, &self.now.faults);
-        self.begin_frame(FrameChange::Sent(MessageVerb::Pay), Some(name), travelling);
+        let in_transit = self.in_flight.send((name.to_owned(), None), MessageVerb::Pay, message, &self.current.faults);
+        self.begin_frame(FrameChange::Sent(MessageVerb::Pay), Some(name), in_transit);
     }
 
-    pub(super) fn settle(&mut self, event: &Event) {
+    pub(super) fn handle_bank_decision(&mut self, event: &Event) {
         let Kind::EffectSettled { attempt, lock, slot, epoch, answer, nth } = &event.kind else { return };
         let nth = match answer {
             EffectAnswer::Accepted => Ok(*nth),
@@ -136,11 +138,11 @@ impl FilmBuilder {
         };
         let highest = self.highest_tokens.entry(lock.clone()).or_default();
         *highest = epoch.filter(|_| nth.is_ok()).max(*highest);
-        self.now.bank.highest_token = *highest;
+        self.current.bank.highest_token = *highest;
         let Some(tick) = self.tick_of(slot) else { return };
         let name = &attempt.replica;
-        let time_ms = self.now.time_ms;
-        self.now.bank.payments.push(PaymentSnapshot {
+        let time_ms = self.current.time_ms;
+        self.current.bank.payments.push(PaymentSnapshot {
             seq: event.seq,
             time_ms,
             replica: name.clone(),
@@ -150,14 +152,14 @@ impl FilmBuilder {
         });
         self.note_payment(name, answer);
         let reply = bank_reply(answer);
-        if self.wires.holds_reply(&(name.clone(), None), reply, &self.now.faults).is_some() {
+        if self.in_flight.holds_reply(&(name.clone(), None), reply, &self.current.faults).is_some() {
             return self.begin_frame(FrameChange::ReplyStuck(MessageVerb::Pay), Some(name), None);
         }
         let message =
             WireMessage { reply: Some(reply.to_owned()), ..WireMessage::request(name, Endpoint::Bank, String::new()) };
-        let is_lost = self.will_lose_reply(name, Endpoint::Bank) || self.wires.is_lost(&(name.clone(), None));
+        let is_lost = self.will_lose_reply(name, Endpoint::Bank) || self.in_flight.is_lost(&(name.clone(), None));
         if is_lost {
-            self.wires.lose_reply(name, Endpoint::Bank);
+            self.in_flight.lose_reply(name, Endpoint::Bank);
             self.keep(KeepReason::Lost, message.clone());
         }
         let message = (self.replica(name).is_alive() && !is_lost).then_some(message);

@@ -8,13 +8,13 @@ use film::{ClaimState, Frame, StageConfig, StoreKind, WorkloadKind, time_of_day}
 type HistoryLine = (&'static str, String);
 
 /// The one thing that matters most. The timeline has the rest.
-pub(super) fn line(scenery: &StageConfig, frame: &Frame) -> Option<HistoryLine> {
+pub(super) fn line(config: &StageConfig, frame: &Frame) -> Option<HistoryLine> {
     let store = &frame.store;
-    let endpoint = scenery.stores.first().copied().unwrap_or(Endpoint::Postgres);
-    if scenery.stores.len() <= 1 && frame.is_down(endpoint) {
+    let endpoint = config.stores.first().copied().unwrap_or(Endpoint::Postgres);
+    if config.stores.len() <= 1 && frame.is_down(endpoint) {
         return Some(("power", "It is down".to_owned()));
     }
-    if scenery.stores.len() <= 1 && frame.is_frozen(endpoint) {
+    if config.stores.len() <= 1 && frame.is_frozen(endpoint) {
         return Some(("snow", "It is paused".to_owned()));
     }
     if frame.faults.iter().filter_map(film::link_of).any(|(_, to)| to.primary() == Some(endpoint)) {
@@ -29,19 +29,20 @@ pub(super) fn line(scenery: &StageConfig, frame: &Frame) -> Option<HistoryLine> 
     if let Some(owner) = &store.lost_session {
         return Some(("open", format!("{owner}’s lock ended with its session")));
     }
-    if let Some(line) = frame.past_faults.iter().rev().find_map(|fault| of_fault(scenery, frame, fault)) {
+    if let Some(line) = frame.past_faults.iter().rev().find_map(|fault| of_fault(config, frame, fault)) {
         return Some(line);
     }
-    if let Some(old) = store.overwritten.as_ref().filter(|_| scenery.store == StoreKind::PlainKey) {
+    if let Some(old) = store.overwritten.as_ref().filter(|_| config.store == StoreKind::PlainKey) {
         return Some(("open", format!("{}’s owner token {} was overwritten", old.replica, old.token)));
     }
     let (owner, at_ms) = store.expired.as_ref()?;
-    let what = if scenery.store == StoreKind::Claim { "claim" } else { "lease" };
-    let when = if scenery.cast == WorkloadKind::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
+    let what = if config.store == StoreKind::Claim { "claim" } else { "lease" };
+    let when =
+        if config.workload == WorkloadKind::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
     Some(("clock", format!("{owner}’s {what} expired{when}")))
 }
 
-fn of_fault(scenery: &StageConfig, frame: &Frame, fault: &Fault) -> Option<HistoryLine> {
+fn of_fault(config: &StageConfig, frame: &Frame, fault: &Fault) -> Option<HistoryLine> {
     let (store, icon, what) = match fault {
         Fault::Kill { process: ProcessName::Store(Endpoint::Redis(_)) } if !frame.store.nodes.is_empty() => {
             return restarted_nodes(frame);
@@ -50,7 +51,7 @@ fn of_fault(scenery: &StageConfig, frame: &Frame, fault: &Fault) -> Option<Histo
             (*store, "power", "restarted, and lost its keys")
         }
         Fault::Kill { process: ProcessName::Store(store) } | Fault::Restart { process: ProcessName::Store(store) } => {
-            let what = match scenery.store {
+            let what = match config.store {
                 StoreKind::LeaseRow | StoreKind::Claim => "restarted, and kept its rows",
                 _ => "restarted",
             };
@@ -59,7 +60,7 @@ fn of_fault(scenery: &StageConfig, frame: &Frame, fault: &Fault) -> Option<Histo
         Fault::Pause { process: ProcessName::Store(store) } => (*store, "snow", "was paused"),
         Fault::Failover { node } => (*node, "redo", "failed over to its standby"),
         Fault::NodeClock { node, .. } => (*node, "clock", "had a clock jump"),
-        Fault::Terminate { replica, .. } if scenery.stores.contains(&Endpoint::Postgres) => {
+        Fault::Terminate { replica, .. } if config.stores.contains(&Endpoint::Postgres) => {
             return Some(("cut", format!("It ended {replica}’s sessions")));
         }
         // The wire to a node has no room to say so beside a message.
@@ -69,8 +70,8 @@ fn of_fault(scenery: &StageConfig, frame: &Frame, fault: &Fault) -> Option<Histo
         _ => return None,
     };
     let name = match store {
-        _ if !scenery.stores.contains(&store) || frame.is_down(store) => return None,
-        _ if scenery.stores.len() == 1 => "It".to_owned(),
+        _ if !config.stores.contains(&store) || frame.is_down(store) => return None,
+        _ if config.stores.len() == 1 => "It".to_owned(),
         Endpoint::Redis(number) if !frame.store.nodes.is_empty() => format!("Node {number}"),
         _ => film::endpoint_title(store).to_owned(),
     };
@@ -84,9 +85,11 @@ fn restarted_nodes(frame: &Frame) -> Option<HistoryLine> {
         frame.past_faults.contains(&Fault::Kill { process: ProcessName::Store(store) }) && !frame.is_down(store)
     };
     let back = || (1..).zip(&frame.store.nodes).filter(|(number, _)| is_back(*number));
-    let has_loss = back().any(|(_, node)| node.forgot.is_some());
-    let numbers: Vec<String> =
-        back().filter(|(_, node)| node.forgot.is_some() == has_loss).map(|(number, _)| number.to_string()).collect();
+    let has_loss = back().any(|(_, node)| node.lost_key_of.is_some());
+    let numbers: Vec<String> = back()
+        .filter(|(_, node)| node.lost_key_of.is_some() == has_loss)
+        .map(|(number, _)| number.to_string())
+        .collect();
     let text = match numbers.as_slice() {
         [] => return None,
         [one] if has_loss => format!("Node {one} restarted, and lost its key"),
@@ -115,8 +118,8 @@ mod tests {
             ("pg-lease", "It restarted, and kept its rows"),
             ("pg-row-lock", "It restarted"),
         ] {
-            let scenery = StageConfig::of(&Setup { strategy: strategy.into(), ..Setup::by_hand() });
-            assert_eq!(line(&scenery, &frame), Some(("power", words.to_owned())));
+            let config = StageConfig::of(&Setup { strategy: strategy.into(), ..Setup::by_hand() });
+            assert_eq!(line(&config, &frame), Some(("power", words.to_owned())));
         }
     }
 }

@@ -32,7 +32,8 @@ pub struct StageConfig {
     pub guards: Vec<Guard>,
     #[serde(default)]
     pub rules: JobBehaviour,
-    pub cast: WorkloadKind,
+    #[serde(rename = "cast")]
+    pub workload: WorkloadKind,
     pub is_on_timers: bool,
     /// Whether all replicas use the same lock, which is not broken on purpose.
     #[serde(default)]
@@ -105,12 +106,14 @@ impl StageConfig {
         StageConfig::of_job(setup, setup.catalog().first().map_or("", |job| &job.name), WorkloadKind::Jobs)
     }
 
-    pub(crate) fn of_job(setup: &Setup, job: &str, cast: WorkloadKind) -> StageConfig {
+    pub(crate) fn of_job(setup: &Setup, job: &str, workload: WorkloadKind) -> StageConfig {
         let job =
             setup.catalog().into_iter().find(|listed| listed.name == job).unwrap_or_else(|| Schedule::new(job, ""));
-        let common = StageConfig::common(setup, &job, cast);
-        let own =
-            setup.replica.keys().map(|name| (name.clone(), StageConfig::common(&setup.of_replica(name), &job, cast)));
+        let common = StageConfig::common(setup, &job, workload);
+        let own = setup
+            .replica
+            .keys()
+            .map(|name| (name.clone(), StageConfig::common(&setup.of_replica(name), &job, workload)));
         StageConfig { exceptions: own.filter(|(_, own)| own.lines != common.lines).collect(), ..common }
     }
 
@@ -119,14 +122,14 @@ impl StageConfig {
         self.exceptions.iter().find(|(of, _)| of == name).map_or(self, |(_, own)| own)
     }
 
-    fn common(setup: &Setup, job: &Schedule, cast: WorkloadKind) -> StageConfig {
+    fn common(setup: &Setup, job: &Schedule, workload: WorkloadKind) -> StageConfig {
         let info = setup.info(&setup.strategy);
         let body = info.map_or(listing::GENERAL, |info| info.listing(setup.strategy.variant.as_deref()));
         // What goes wrong with a key that is read before it is written has nothing to do with its expiry.
         let looks_first = body.iter().any(|(anchor, _)| *anchor == Anchor::Look);
         let store = match info.map_or(LockAt::Hidden, |info| info.lock_at) {
             LockAt::Nowhere => StoreKind::Catalog,
-            LockAt::Keys { nodes: 1, .. } if looks_first || cast == WorkloadKind::Calls => StoreKind::PlainKey,
+            LockAt::Keys { nodes: 1, .. } if looks_first || workload == WorkloadKind::Calls => StoreKind::PlainKey,
             LockAt::Keys { nodes: 1, .. } => StoreKind::LeaseKey,
             LockAt::Keys { nodes, .. } => StoreKind::Nodes(nodes),
             LockAt::LocksRow => StoreKind::LeaseRow,
@@ -151,10 +154,10 @@ impl StageConfig {
             ignores_cron: ignores_cron(job, setup),
             replicas: setup.replicas.clone(),
             store,
-            store_name: store_name(stores, cast),
+            store_name: store_name(stores, workload),
             stores: stores.to_vec(),
             has_lease: info.is_some_and(|info| info.has_lease),
-            cast,
+            workload,
             is_on_timers: setup.cron && setup.start_time.is_none(),
             wait_ms: setup.acquire_timeout_ms,
             keeps_lock: setup.lock_at_least_ms > 0,
@@ -304,11 +307,11 @@ fn method(job: &str) -> String {
 }
 
 /// An application may have several stores, which share one card.
-fn store_name(stores: &[Endpoint], cast: WorkloadKind) -> String {
+fn store_name(stores: &[Endpoint], workload: WorkloadKind) -> String {
     match stores {
-        [_, ..] if cast == WorkloadKind::Application => {
+        [_, ..] if workload == WorkloadKind::Application => {
             let titles: Vec<String> = stores.iter().map(|store| crate::endpoint_title(*store).to_owned()).collect();
-            crate::caption::capitalized(&crate::caption::listed(&titles))
+            crate::caption::capitalized(&crate::caption::join_names(&titles))
         }
         _ => crate::endpoint_title(stores.first().copied().unwrap_or(Endpoint::Postgres)).into(),
     }
@@ -321,10 +324,10 @@ mod tests {
     #[test]
     fn only_the_code_of_a_run_on_timers_shows_the_built_in_period() {
         for cron in [true, false] {
-            let scenery = StageConfig::of(&Setup { cron, ..Setup::by_hand() });
-            assert_eq!(scenery.lines.iter().any(|line| line.text.contains("*/5 * * * * *")), cron);
-            assert_eq!(scenery.cron, "*/5 * * * * *", "the row in Postgres never holds a placeholder");
-            assert_eq!(scenery.ignores_cron, !cron);
+            let config = StageConfig::of(&Setup { cron, ..Setup::by_hand() });
+            assert_eq!(config.lines.iter().any(|line| line.text.contains("*/5 * * * * *")), cron);
+            assert_eq!(config.cron, "*/5 * * * * *", "the row in Postgres never holds a placeholder");
+            assert_eq!(config.ignores_cron, !cron);
         }
     }
 
@@ -348,10 +351,10 @@ mod tests {
     #[test]
     fn the_retry_of_a_script_gets_a_line_unless_the_job_has_its_own() {
         for retry in [false, true] {
-            let mut scenery = StageConfig::of(&Setup { retry, ..Setup::by_hand() });
-            scenery.add_retry();
-            assert_eq!(scenery.lines.iter().filter(|line| line.text.contains("retry")).count(), 1);
-            assert_eq!(scenery.has_line(Anchor::Mark), retry);
+            let mut config = StageConfig::of(&Setup { retry, ..Setup::by_hand() });
+            config.add_retry();
+            assert_eq!(config.lines.iter().filter(|line| line.text.contains("retry")).count(), 1);
+            assert_eq!(config.has_line(Anchor::Mark), retry);
         }
     }
 
@@ -366,9 +369,9 @@ mod tests {
     fn every_listing_sends_what_the_bank_checks() {
         for info in domain::strategy::ALL {
             for (guard, call) in [(Guard::UniqueSlot, "pay(total, tickTime())"), (Guard::MaxSeen, ".fence)")] {
-                let scenery =
+                let config =
                     StageConfig::of(&Setup { strategy: info.name.into(), guard: vec![guard], ..Setup::default() });
-                assert!(scenery.lines[scenery.line_of(Anchor::Pay)].text.contains(call), "{}", info.name);
+                assert!(config.lines[config.line_of(Anchor::Pay)].text.contains(call), "{}", info.name);
             }
         }
     }

@@ -9,10 +9,10 @@
 //! | `programs` | what a user's application or lock does |
 //! | `faults` | pauses, crashes, link faults and failing stores |
 //! | `evidence` | what stays on the stage after it has happened |
-//! | `blows` | the faults that only an application's run has |
+//! | `app_faults` | the faults that only an application's run has |
 
+mod app_faults;
 mod attempts;
-mod blows;
 mod evidence;
 mod faults;
 mod messages;
@@ -33,12 +33,12 @@ use crate::clock::{self, OPENING_MS, StageClock};
 use crate::excerpt::{LogExcerpt, covers};
 use crate::fleet::StepScope;
 use crate::focus::slot_of;
+use crate::in_flight::InFlightMessages;
 use crate::order::{MAX_LAG_US, in_order};
 use crate::store::{StoreChange, StoreReader};
-use crate::wires::InFlightMessages;
 use crate::{
-    FLEET, Film, Focus, Frame, FrameChange, Health, MessageVerb, NodeSnapshot, ReplicaSnapshot, StageConfig, StoreKind,
-    Tail, Tally, WireMessage, WorkloadKind, caption, fleet, timeline,
+    Film, Focus, Frame, FrameChange, Health, MIN_FLEET_SIZE, MessageVerb, NodeSnapshot, ReplicaSnapshot, StageConfig,
+    StoreKind, Tail, Tally, WireMessage, WorkloadKind, caption, fleet, timeline,
 };
 
 /// A lease that runs out after this long without a change gets a frame halfway, in which it counts down.
@@ -50,16 +50,16 @@ pub(crate) struct FilmBuilder {
     /// Whether the replicas send a learner's scripts.
     has_scripts: bool,
     /// The picture after the latest event.
-    now: Frame,
+    current: Frame,
     focus: Focus,
     /// `false` during the lead-in, which makes no frames.
-    is_rolling: bool,
+    is_recording: bool,
     attempts: BTreeMap<AttemptId, Attempt>,
     processes: Processes,
     /// The attempt that each replica's card shows.
-    shown: BTreeMap<String, AttemptId>,
+    shown_attempts: BTreeMap<String, AttemptId>,
     /// The attempts of a fleet that find the lock taken.
-    extras: BTreeSet<AttemptId>,
+    skipped_attempts: BTreeSet<AttemptId>,
     /// The unanswered requests of a user's program, each with the `seq` of its entry in the journal.
     requests: BTreeMap<programs::RequestId, u64>,
     /// The lock of a call that names none.
@@ -69,54 +69,54 @@ pub(crate) struct FilmBuilder {
     highest_tokens: BTreeMap<LockName, Option<u64>>,
     /// The event with which the latest step began.
     step_seq: u64,
-    stride: StepScope,
+    step_scope: StepScope,
     is_in_lockstep: bool,
     /// The indices of the frames that must not be joined with earlier ones, each with the step that began there.
     breaks: BTreeMap<usize, StepScope>,
     /// Whether that step heals links without delivering what they held back.
     is_dropping: bool,
     /// The replies that a waiting replica has heard. A retry gets a frame only if its reply is new.
-    heard: BTreeMap<String, Vec<(MessageVerb, WireMessage)>>,
+    seen_replies: BTreeMap<String, Vec<(MessageVerb, WireMessage)>>,
     /// The fault of an application's run.
     trial: Option<Trial>,
-    wires: InFlightMessages,
+    in_flight: InFlightMessages,
     reader: StoreReader,
 }
 
 impl FilmBuilder {
-    pub fn direct(excerpt: LogExcerpt, focus: Focus, clock: StageClock, results: &[TickResult]) -> Film {
-        let mut director = FilmBuilder::new(&excerpt, focus, clock);
+    pub fn build(excerpt: LogExcerpt, focus: Focus, clock: StageClock, results: &[TickResult]) -> Film {
+        let mut builder = FilmBuilder::new(&excerpt, focus, clock);
         for event in excerpt.lead_in.iter().chain(&excerpt.events) {
-            director.reader.note_tokens(event);
+            builder.reader.note_tokens(event);
         }
         for (at_us, event) in in_order(excerpt.lead_in.iter().copied()) {
-            director.apply(at_us, event);
+            builder.apply(at_us, event);
         }
-        director.open(excerpt.is_sequel);
+        builder.make_opening_frame(excerpt.follows_earlier_tick);
         let events = in_order(excerpt.events.iter().copied());
         for (at_us, event) in &events {
-            director.apply(*at_us, event);
+            builder.apply(*at_us, event);
         }
-        let film = director.finish(results);
+        let film = builder.finish(results);
         Film { timeline: timeline::read(&excerpt, &events, &film.clock, &film.frames, results), ..film }
     }
 
     fn new(excerpt: &LogExcerpt, focus: Focus, clock: StageClock) -> FilmBuilder {
         let setup = &excerpt.setup;
-        let scenery = StageConfig::of_job(setup, focus.job(), excerpt.cast());
+        let config = StageConfig::of_job(setup, focus.job(), excerpt.workload());
         let replicas = setup
             .replicas
             .iter()
             .map(|name| ReplicaSnapshot { name: name.clone(), ..ReplicaSnapshot::default() })
             .collect();
-        let mut now = Frame { replicas, ..Frame::default() };
-        if let StoreKind::Nodes(nodes) = scenery.store {
-            now.store.nodes = vec![NodeSnapshot::default(); usize::from(nodes)];
+        let mut current = Frame { replicas, ..Frame::default() };
+        if let StoreKind::Nodes(nodes) = config.store {
+            current.store.nodes = vec![NodeSnapshot::default(); usize::from(nodes)];
         }
         FilmBuilder {
             film: Film {
-                scenery,
-                frames: vec![now.clone()],
+                config,
+                frames: vec![current.clone()],
                 timeline: Default::default(),
                 audit_statements: BTreeMap::new(),
                 steps: 0,
@@ -125,53 +125,53 @@ impl FilmBuilder {
             },
             short_commands: setup.info(&setup.strategy).map_or(&[], |info| info.short_commands),
             has_scripts: setup.needs_scripts(),
-            now,
+            current,
             focus,
-            is_rolling: false,
+            is_recording: false,
             attempts: BTreeMap::new(),
             processes: Processes::default(),
-            shown: BTreeMap::new(),
-            extras: extras(excerpt),
+            shown_attempts: BTreeMap::new(),
+            skipped_attempts: skipped_attempts(excerpt),
             requests: BTreeMap::new(),
             next_call: None,
             default_lock: setup.catalog().into_iter().next().map(|job| job.name).unwrap_or_default(),
             highest_tokens: BTreeMap::new(),
             step_seq: 0,
-            stride: StepScope::Other,
+            step_scope: StepScope::Other,
             is_in_lockstep: setup.is_in_lockstep(),
             breaks: BTreeMap::new(),
             is_dropping: false,
-            heard: BTreeMap::new(),
+            seen_replies: BTreeMap::new(),
             trial: None,
-            wires: InFlightMessages::default(),
+            in_flight: InFlightMessages::default(),
             reader: StoreReader::default(),
         }
     }
 
     /// Makes the opening frame from what the lead-in has left.
-    fn open(&mut self, is_sequel: bool) {
-        for replica in self.now.replicas.iter_mut().filter(|replica| !replica.is_running) {
+    fn make_opening_frame(&mut self, follows_earlier_tick: bool) {
+        for replica in self.current.replicas.iter_mut().filter(|replica| !replica.is_running) {
             replica.restarted_ms = None;
             replica.journal.job = Tail::default();
         }
         self.clear_evidence();
-        self.now.skipped_ms = 0;
+        self.current.skipped_ms = 0;
         let clock = &self.film.clock;
-        let (change, time_ms) = match clock.is_scripted && !is_sequel {
+        let (change, time_ms) = match clock.is_scripted && !follows_earlier_tick {
             true => (FrameChange::Opening, clock.origin_ms.saturating_sub(OPENING_MS)),
             false => (FrameChange::Waiting, clock.origin_ms),
         };
         self.film.frames[0] =
-            Frame { seq: 0, time_ms, change, messages: self.wires.stuck().to_vec(), ..self.now.clone() };
-        self.is_rolling = true;
+            Frame { seq: 0, time_ms, change, messages: self.in_flight.stuck().to_vec(), ..self.current.clone() };
+        self.is_recording = true;
     }
 
     /// `at_us` is the time at which the event is shown.
     fn apply(&mut self, at_us: u64, event: &Event) {
-        self.now.seq = event.seq;
-        self.now.time_ms = self.film.clock.ms(at_us);
-        if self.is_rolling && self.film.clock.is_scripted {
-            self.now.time_ms = self.now.time_ms.max(self.film.frames[0].time_ms);
+        self.current.seq = event.seq;
+        self.current.time_ms = self.film.clock.ms(at_us);
+        if self.is_recording && self.film.clock.is_scripted {
+            self.current.time_ms = self.current.time_ms.max(self.film.frames[0].time_ms);
         }
         self.note_tick(&event.kind);
         if let Some(id) = event.kind.attempt() {
@@ -188,7 +188,9 @@ impl FilmBuilder {
                 self.next_call.take().iter().for_each(|call| self.call(call));
             }
             Kind::Ended { .. } => self.film.is_over = true,
-            Kind::Set { .. } if !self.now.ticks.is_empty() => self.begin_frame(FrameChange::SetupChanged, None, None),
+            Kind::Set { .. } if !self.current.ticks.is_empty() => {
+                self.begin_frame(FrameChange::SetupChanged, None, None)
+            }
             Kind::FaultBegan { what, .. } => self.begin_fault(what),
             Kind::FaultEnded { what, .. } => self.end_fault(what),
             Kind::Process { process: ProcessName::Replica(name), state, .. } => {
@@ -197,9 +199,9 @@ impl FilmBuilder {
             }
             Kind::AdapterFailed { name, .. } => self.begin_frame(FrameChange::AdapterFailed, Some(name), None),
             Kind::StoreSays { .. } | Kind::Key { .. } | Kind::Row { .. } => self.read_store(event),
-            Kind::EffectSettled { .. } => self.settle(event),
-            _ if self.film.scenery.cast == WorkloadKind::Jobs => self.follow_attempt(event),
-            _ => self.follow_program(event),
+            Kind::EffectSettled { .. } => self.handle_bank_decision(event),
+            _ if self.film.config.workload == WorkloadKind::Jobs => self.handle_attempt_event(event),
+            _ => self.handle_program_event(event),
         }
     }
 
@@ -208,26 +210,26 @@ impl FilmBuilder {
         let results: Vec<&TickResult> = results.iter().filter(is_own).collect();
         let is_decided = !results.is_empty() && results.iter().all(|result| result.is_over);
         let is_unpaid = is_decided && results.iter().all(|result| result.payments.is_empty());
-        let is_application = self.film.scenery.cast == WorkloadKind::Application;
-        if is_unpaid && (is_application || self.last().ticks != self.now.ticks) {
-            self.begin_frame(FrameChange::GoesBy, None, None);
+        let is_application = self.film.config.workload == WorkloadKind::Application;
+        if is_unpaid && (is_application || self.last().ticks != self.current.ticks) {
+            self.begin_frame(FrameChange::TickUnpaid, None, None);
         } else if let ([_, .., last], false) = (self.film.frames.as_mut_slice(), is_application) {
             // Show where the replicas wait. A change in the store still waits for its reply, unless none will come.
-            last.replicas.clone_from(&self.now.replicas);
-            last.tallies.clone_from(&self.now.tallies);
-            last.ticks.clone_from(&self.now.ticks);
-            if self.film.is_over || !self.wires.is_reply_due() {
-                self.complete();
+            last.replicas.clone_from(&self.current.replicas);
+            last.tallies.clone_from(&self.current.tallies);
+            last.ticks.clone_from(&self.current.ticks);
+            if self.film.is_over || !self.in_flight.is_reply_due() {
+                self.update_last_frame();
             }
         }
         let unpaid = results.iter().filter(|result| result.outcome == Some(TickOutcome::Never));
         let unpaid = unpaid.filter_map(|result| self.tick_of(&result.slot)).collect();
-        let Film { scenery, frames, .. } = &mut self.film;
+        let Film { config, frames, .. } = &mut self.film;
         if let Some(last) = frames.last_mut().filter(|_| is_decided && !is_unpaid) {
             last.bank.unpaid = unpaid;
         }
-        if scenery.cast == WorkloadKind::Jobs && self.now.replicas.len() >= FLEET {
-            *frames = fleet::gather(scenery, std::mem::take(frames), &self.breaks);
+        if config.workload == WorkloadKind::Jobs && self.current.replicas.len() >= MIN_FLEET_SIZE {
+            *frames = fleet::merge_frames(config, std::mem::take(frames), &self.breaks);
         }
         if let [opening, first, ..] = frames.as_mut_slice() {
             opening.time_ms = opening.time_ms.min(first.time_ms);
@@ -237,7 +239,7 @@ impl FilmBuilder {
         for index in 0..frames.len() {
             let shows_repeat = frames[index].bank.payments.iter().any(|payment| repeats.contains(&payment.seq));
             frames[index].bank.outcome = outcome.filter(|_| shows_repeat || (is_decided && index + 1 == frames.len()));
-            frames[index].caption = caption::of(scenery, &frames[index.saturating_sub(1)], &frames[index]);
+            frames[index].caption = caption::of(config, &frames[index.saturating_sub(1)], &frames[index]);
         }
         expire_with_skips(frames);
         // The last picture explains the ending by the results beside the lines, which a script would cover.
@@ -252,31 +254,31 @@ impl FilmBuilder {
     fn note_tick(&mut self, kind: &Kind) {
         let Some(slot) = slot_of(kind).filter(|slot| self.tick_of(slot).is_none()) else { return };
         if covers(&self.focus, slot) || !matches!(kind, Kind::EffectSettled { .. }) {
-            if !self.now.ticks.is_empty() {
+            if !self.current.ticks.is_empty() {
                 self.clear_evidence();
             }
             // A tick that is fired by hand takes its time from a clock that knows nothing of skipped time.
             let follows_clock = self.film.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
-            self.now.tick_times.push(if follows_clock {
-                clock::tick_ms(slot.fire_ms, self.now.time_ms)
+            self.current.tick_times.push(if follows_clock {
+                clock::tick_ms(slot.fire_ms, self.current.time_ms)
             } else {
                 slot.fire_ms
             });
-            self.now.ticks.push(slot.fire_ms);
-            self.now.tallies.push(Tally::default());
+            self.current.ticks.push(slot.fire_ms);
+            self.current.tallies.push(Tally::default());
         }
     }
 
     /// A command between the attempts, such as a leader's renewal, counts towards the latest tick.
     fn count(&mut self, kind: &Kind) {
-        let tick = kind.attempt().map_or(self.now.ticks.len().checked_sub(1), |id| self.tick_of_attempt(id));
+        let tick = kind.attempt().map_or(self.current.ticks.len().checked_sub(1), |id| self.tick_of_attempt(id));
         if let Some(tick) = tick {
-            self.now.tallies[tick].count(kind);
+            self.current.tallies[tick].count(kind);
         }
     }
 
     fn tick_of(&self, slot: &Slot) -> Option<usize> {
-        self.now.ticks.iter().position(|tick| *tick == slot.fire_ms)
+        self.current.ticks.iter().position(|tick| *tick == slot.fire_ms)
     }
 
     fn tick_of_attempt(&self, id: &AttemptId) -> Option<usize> {
@@ -284,9 +286,9 @@ impl FilmBuilder {
     }
 
     fn read_store(&mut self, event: &Event) {
-        let before = self.now.store.clone();
-        let Some(shift) = self.reader.apply(&mut self.now, event, &self.film.clock) else { return };
-        self.name_lost_grants();
+        let before = self.current.store.clone();
+        let Some(store_change) = self.reader.apply(&mut self.current, event, &self.film.clock) else { return };
+        self.infer_lost_grant_replies();
         self.note_lost_lock(&before);
         let is_recent = self.is_last_recent();
         let explains_it = matches!(
@@ -303,46 +305,46 @@ impl FilmBuilder {
                 | FrameChange::TrafficStuck
                 | FrameChange::Returns(..)
         );
-        let is_reply_due =
-            self.wires.is_reply_due() || self.requests.keys().any(|(name, to, ..)| !self.wires.is_stuck(name, *to));
+        let is_reply_due = self.in_flight.is_reply_due()
+            || self.requests.keys().any(|(name, to, ..)| !self.in_flight.is_stuck(name, *to));
         // However late the reading is, nothing but the restart has happened to the lock.
         let is_lost_in_restart = matches!(self.last().change, FrameChange::StoreBack(_))
             && before.holder().is_some()
-            && self.now.store.holder().is_none();
-        match shift {
+            && self.current.store.holder().is_none();
+        match store_change {
             StoreChange::LockExpired => {
-                self.let_time_pass();
-                let owner = before.tenant.map(|tenant| tenant.replica);
+                self.add_countdown_frame();
+                let owner = before.last_holder.map(|holder| holder.replica);
                 self.begin_frame(FrameChange::Expired, owner.as_deref(), None);
             }
-            StoreChange::KeyExpired if self.last().change == FrameChange::Expired => self.complete(),
-            StoreChange::Renewed if is_recent && explains_it && !is_reply_due => self.complete(),
+            StoreChange::KeyExpired if self.last().change == FrameChange::Expired => self.update_last_frame(),
+            StoreChange::Renewed if is_recent && explains_it && !is_reply_due => self.update_last_frame(),
             StoreChange::KeyExpired | StoreChange::Renewed => {}
             StoreChange::Other if is_reply_due => {}
-            StoreChange::Other if is_lost_in_restart || (is_recent && explains_it) => self.complete(),
+            StoreChange::Other if is_lost_in_restart || (is_recent && explains_it) => self.update_last_frame(),
             StoreChange::Other => self.begin_frame(FrameChange::StoreChanged, None, None),
         }
     }
 
     /// Repeats the last picture halfway to the present, if the holder cannot move while its lease runs out.
-    fn let_time_pass(&mut self) {
+    fn add_countdown_frame(&mut self) {
         let last = self.last();
         let holder = last.store.holder().and_then(|holder| last.replica(&holder.replica));
         let Some(holder) = holder.filter(|holder| holder.health != Health::Up) else { return };
-        if !is_lease_over(last) && self.now.time_ms.saturating_sub(last.time_ms) > LONG_WAIT_MS {
+        if !is_lease_over(last) && self.current.time_ms.saturating_sub(last.time_ms) > LONG_WAIT_MS {
             self.film.frames.push(Frame {
-                time_ms: last.time_ms.midpoint(self.now.time_ms),
+                time_ms: last.time_ms.midpoint(self.current.time_ms),
                 change: FrameChange::TimePasses,
                 who: vec![holder.name.clone()],
-                messages: self.wires.stuck().to_vec(),
-                news: Vec::new(),
+                messages: self.in_flight.stuck().to_vec(),
+                changed_faults: Vec::new(),
                 ..last.clone()
             });
         }
     }
 
     fn is_last_recent(&self) -> bool {
-        self.now.time_ms.abs_diff(self.last().time_ms) <= MAX_LAG_US / 1000
+        self.current.time_ms.abs_diff(self.last().time_ms) <= MAX_LAG_US / 1000
     }
 
     fn last(&self) -> &Frame {
@@ -351,28 +353,28 @@ impl FilmBuilder {
 
     /// Adds the current picture as a new frame, with `message` on its way.
     fn begin_frame(&mut self, change: FrameChange, who: Option<&str>, message: Option<WireMessage>) {
-        if !self.is_rolling {
+        if !self.is_recording {
             return;
         }
         // The replica of the last frame has run on to its next gate since. That belongs to its own frame.
         if let Some(last) = self.film.frames.last_mut()
             && let [subject] = last.who.as_slice()
             && last.change != FrameChange::Due
-            && self.film.scenery.cast == WorkloadKind::Jobs
+            && self.film.config.workload == WorkloadKind::Jobs
             && who.is_some_and(|who| who != subject)
             && let Some(index) = last.replicas.iter().position(|replica| replica.name == *subject)
         {
-            last.replicas[index] = self.now.replicas[index].clone();
+            last.replicas[index] = self.current.replicas[index].clone();
         }
         let who = who.map(str::to_owned).into_iter().collect();
-        let messages = message.into_iter().chain(self.wires.stuck().iter().cloned()).collect();
-        self.film.frames.push(Frame { change, who, messages, ..self.now.clone() });
+        let messages = message.into_iter().chain(self.in_flight.stuck().iter().cloned()).collect();
+        self.film.frames.push(Frame { change, who, messages, ..self.current.clone() });
     }
 
     /// Like `begin_frame`, but joins the last frame if that shows the same change a moment earlier. This way, two
     /// replicas get a tick together, and a command goes to five nodes at once.
-    fn join_frame(&mut self, change: FrameChange, who: &str, message: Option<WireMessage>) {
-        let is_recent = self.now.time_ms.saturating_sub(self.last().time_ms) <= 100;
+    fn begin_or_merge_frame(&mut self, change: FrameChange, who: &str, message: Option<WireMessage>) {
+        let is_recent = self.current.time_ms.saturating_sub(self.last().time_ms) <= 100;
         let is_same = match (self.last().change, change) {
             (FrameChange::Replied(before, _), FrameChange::Replied(verb, _)) => {
                 before == verb && self.last().who == [who]
@@ -382,7 +384,7 @@ impl FilmBuilder {
         if !is_same || !is_recent || (change != FrameChange::Due && !self.is_same_move()) {
             return self.begin_frame(change, Some(who), message);
         }
-        self.complete();
+        self.update_last_frame();
         let Some(last) = self.film.frames.last_mut() else { return };
         if let (FrameChange::Replied(_, before), FrameChange::Replied(verb, answer)) = (last.change, change) {
             last.change = FrameChange::Replied(verb, answer.max(before));
@@ -395,29 +397,29 @@ impl FilmBuilder {
     }
 
     /// Brings the last frame up to the current picture. It keeps its change, its time and the messages on their way.
-    fn complete(&mut self) {
+    fn update_last_frame(&mut self) {
         let [_, .., last] = self.film.frames.as_mut_slice() else { return };
-        let travelling = last.messages.iter().filter(|message| !message.is_stuck);
-        let messages = travelling.chain(self.wires.stuck()).cloned().collect();
+        let in_transit = last.messages.iter().filter(|message| !message.is_stuck);
+        let messages = in_transit.chain(self.in_flight.stuck()).cloned().collect();
         let who = std::mem::take(&mut last.who);
-        let news = std::mem::take(&mut last.news);
+        let changed_faults = std::mem::take(&mut last.changed_faults);
         *last = Frame {
             seq: last.seq,
             time_ms: last.time_ms,
             change: last.change,
             who,
-            news,
+            changed_faults,
             messages,
-            ..self.now.clone()
+            ..self.current.clone()
         };
     }
 
     fn replica(&mut self, name: &str) -> &mut ReplicaSnapshot {
-        let index = self.now.replicas.iter().position(|replica| replica.name == name).unwrap_or_else(|| {
-            self.now.replicas.push(ReplicaSnapshot { name: name.to_owned(), ..ReplicaSnapshot::default() });
-            self.now.replicas.len() - 1
+        let index = self.current.replicas.iter().position(|replica| replica.name == name).unwrap_or_else(|| {
+            self.current.replicas.push(ReplicaSnapshot { name: name.to_owned(), ..ReplicaSnapshot::default() });
+            self.current.replicas.len() - 1
         });
-        &mut self.now.replicas[index]
+        &mut self.current.replicas[index]
     }
 }
 
@@ -438,15 +440,15 @@ fn expire_with_skips(frames: &mut [Frame]) {
     }
 }
 
-fn extras(excerpt: &LogExcerpt) -> BTreeSet<AttemptId> {
+fn skipped_attempts(excerpt: &LogExcerpt) -> BTreeSet<AttemptId> {
     let replicas: BTreeSet<&String> =
         excerpt.events.iter().filter_map(|event| Some(&event.kind.attempt()?.replica)).collect();
-    let turned_away = excerpt.events.iter().filter_map(|event| match &event.kind {
+    let skipped = excerpt.events.iter().filter_map(|event| match &event.kind {
         Kind::Finished { attempt, outcome: Outcome::Skipped, why: LoggedWhy::Known(why), .. } => {
             use Why::{AlreadyDone, Busy, NoDueSlot, NoQuorum, NotLeader, QueueEmpty};
             matches!(why, Busy | NoQuorum | NotLeader | NoDueSlot | QueueEmpty | AlreadyDone).then_some(attempt)
         }
         _ => None,
     });
-    turned_away.filter(|_| replicas.len() >= FLEET).cloned().collect()
+    skipped.filter(|_| replicas.len() >= MIN_FLEET_SIZE).cloned().collect()
 }

@@ -188,7 +188,7 @@ pub(crate) fn reply(verb: MessageVerb, reply: &Reply) -> Option<(String, Message
                 (format!("{state}, {version}"), MessageAnswer::Yes)
             }
             (MessageVerb::Rescue, [_, Param::Text(state)]) => (state.clone(), MessageAnswer::Yes),
-            (MessageVerb::Upkeep(CommandName::Begin | CommandName::Rollback), _) => {
+            (MessageVerb::Auxiliary(CommandName::Begin | CommandName::Rollback), _) => {
                 ("ok".to_owned(), MessageAnswer::Yes)
             }
             (_, [Param::Bool(flag)]) => (flag.to_string(), answer(*flag)),

@@ -14,8 +14,10 @@ use super::state::RunState;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct InitialFrame {
     pub focus: Focus,
-    pub show: Animation,
-    pub ending: Option<OutcomeLine>,
+    #[serde(rename = "show")]
+    pub animation: Animation,
+    #[serde(rename = "ending")]
+    pub outcome_line: Option<OutcomeLine>,
 }
 
 /// The outcome line.
@@ -45,11 +47,11 @@ impl InitialFrame {
             None => Focus::opening(log, &subject.opening_ticks(run)),
         };
         let mut film = Film::focused(log, &focus, ticks).unwrap_or_else(|| Film::before(&run.setup, run.wall_ms));
-        let ending = OutcomeLine::of(&film, &focus, run, subject);
+        let outcome_line = OutcomeLine::of(&film, &focus, run, subject);
         let at = subject.first_breach().map_or(film.frames.len() - 1, |breach| film.frame_at(log, breach.seq));
         film.frames = vec![film.frames.swap_remove(at)];
         film.timeline = Timeline::default();
-        InitialFrame { focus, show: Animation::of(film), ending }
+        InitialFrame { focus, animation: Animation::of(film), outcome_line }
     }
 }
 
@@ -171,8 +173,8 @@ impl OutcomeLine {
                 sentence: Some(problem.text.replace('`', "")),
             });
         }
-        if let Some(ending) = OutcomeLine::of_application(focus, run, subject) {
-            return Some(ending);
+        if let Some(outcome_line) = OutcomeLine::of_application(focus, run, subject) {
+            return Some(outcome_line);
         }
         let inconclusive = |why: &str| OutcomeLine { result: Conclusion::Inconclusive, sentence: Some(why.to_owned()) };
         if matches!(run.ended, Some(EndReason::Inconclusive | EndReason::LabFailed)) {
@@ -204,7 +206,7 @@ impl OutcomeLine {
 /// Whether the learner has caused a fault since the film's ticks were over.
 fn has_later_move(film: &Film, run: &RunState) -> bool {
     let over = film.frames.iter().rev().take_while(|frame| frame.bank.outcome.is_some()).last();
-    let latest = run.track.causes.last().map_or(0, |cause| cause.seq).max(run.track.tick_seq);
+    let latest = run.recent.actions.last().map_or(0, |logged| logged.seq).max(run.recent.tick_seq);
     run.is_gated() && over.is_some_and(|frame| latest > frame.seq)
 }
 

@@ -8,35 +8,35 @@ use domain::machine::TaskState;
 use domain::strategy::own::protocol::Loss;
 
 use super::FilmBuilder;
-use crate::pills::{self, span};
+use crate::in_flight::blocks;
 use crate::replicas::bank_reply;
-use crate::wires::blocks;
+use crate::short_text::{self, span};
 use crate::{FrameChange, JournalEntry, JournalEntryKind, MessageAnswer, MessageVerb, WireMessage, WorkloadKind};
 
 /// How many entries each of the three lists on an application's card has room for.
-const APPLICATION_ROOM: usize = 3;
-const CALLS_ROOM: usize = 9;
+const MAX_APPLICATION_ENTRIES: usize = 3;
+const MAX_CALL_ENTRIES: usize = 9;
 
 /// Identifies a request by its replica, store, connection and number.
 pub(super) type RequestId = (String, Endpoint, u64, u64);
 
 impl FilmBuilder {
-    pub(super) fn follow_program(&mut self, event: &Event) {
+    pub(super) fn handle_program_event(&mut self, event: &Event) {
         let name = event.replica().unwrap_or_default();
         match (&event.kind, &event.source) {
             (Kind::AdapterTraffic { connection, nth, direction, text, is_held }, Source::Link { endpoint, .. }) => {
                 let id = (name.to_owned(), *endpoint, *connection, *nth);
-                let is_stuck = *is_held && blocks(&self.now.faults, name, *endpoint, *direction);
+                let is_stuck = *is_held && blocks(&self.current.faults, name, *endpoint, *direction);
                 match direction {
-                    Direction::Request => self.request(id, pills::traffic(text), is_stuck),
-                    Direction::Reply => self.reply(&id, pills::traffic_reply(text), is_stuck),
+                    Direction::Request => self.request(id, short_text::traffic(text), is_stuck),
+                    Direction::Reply => self.reply(&id, short_text::traffic_reply(text), is_stuck),
                 }
             }
             (Kind::Application { note: Note::Output { text } }, Source::Replica { .. }) => {
-                let entry = self.entry(JournalEntryKind::Line, pills::clipped(text, pills::ENTRY_CHARS));
-                self.replica(name).journal.output.push(entry, APPLICATION_ROOM);
+                let entry = self.entry(JournalEntryKind::Line, short_text::clipped(text, short_text::ENTRY_CHARS));
+                self.replica(name).journal.output.push(entry, MAX_APPLICATION_ENTRIES);
             }
-            (Kind::Application { note }, _) => self.follow_note(note),
+            (Kind::Application { note }, _) => self.handle_note(note),
             (Kind::Answered { reply: Reply::Adapter { line, .. }, .. } | Kind::AdapterOutput { text: line }, _)
                 if Loss::parse(line).is_some() =>
             {
@@ -45,10 +45,10 @@ impl FilmBuilder {
             (Kind::Answered { name: command, reply, .. }, _) => {
                 command.known().into_iter().for_each(|command| self.end_call(name, command, reply));
             }
-            (Kind::SlotFired { .. }, _) if self.film.first(|frame| frame.ticks == self.now.ticks).is_none() => {
+            (Kind::SlotFired { .. }, _) if self.film.first(|frame| frame.ticks == self.current.ticks).is_none() => {
                 self.begin_frame(FrameChange::Due, None, None);
             }
-            (kind, _) => kind.attempt().into_iter().for_each(|attempt| self.follow_job(attempt, kind)),
+            (kind, _) => kind.attempt().into_iter().for_each(|attempt| self.handle_job_event(attempt, kind)),
         }
     }
 
@@ -61,7 +61,7 @@ impl FilmBuilder {
     }
 
     /// A replica of an application can run several jobs at once.
-    fn follow_job(&mut self, id: &AttemptId, kind: &Kind) {
+    fn handle_job_event(&mut self, id: &AttemptId, kind: &Kind) {
         let name = &id.replica;
         let Some(tick) = self.tick_of_attempt(id) else { return };
         let mut of_process =
@@ -75,14 +75,18 @@ impl FilmBuilder {
             Kind::Entered { .. } => {
                 replica.is_retry = is_retry;
                 replica.path = vec![TaskState::Running];
-                self.note_job(name, format!("began tick {}", self.now.tick_name(tick)), is_retry.then_some("retry"));
+                self.note_job(
+                    name,
+                    format!("began tick {}", self.current.tick_name(tick)),
+                    is_retry.then_some("retry"),
+                );
                 self.begin_frame(FrameChange::Starts, Some(name), None);
             }
             Kind::EffectSent { .. } => self.pay(name, None),
             Kind::Finished { outcome, .. } if replica.is_alive() => {
                 replica.path.extend(outcome.state());
-                match self.has_just_heard(name) {
-                    true => self.complete(),
+                match self.has_just_got_reply(name) {
+                    true => self.update_last_frame(),
                     false => self.begin_frame(FrameChange::Ends, Some(name), None),
                 }
             }
@@ -91,23 +95,23 @@ impl FilmBuilder {
     }
 
     pub(super) fn note_payment(&mut self, name: &str, answer: &domain::event::EffectAnswer) {
-        if self.film.scenery.cast == WorkloadKind::Application {
+        if self.film.config.workload == WorkloadKind::Application {
             self.note_job(name, "paid".into(), Some(bank_reply(answer)));
         }
     }
 
     pub(super) fn note_interruption(&mut self, name: &str, kind: JournalEntryKind, text: &str) {
         let entry = self.entry(kind, text.to_owned());
-        match self.film.scenery.cast {
+        match self.film.config.workload {
             WorkloadKind::Jobs => {}
-            WorkloadKind::Application => self.replica(name).journal.job.push(entry, APPLICATION_ROOM),
-            WorkloadKind::Calls => self.replica(name).journal.traffic.push(entry, CALLS_ROOM),
+            WorkloadKind::Application => self.replica(name).journal.job.push(entry, MAX_APPLICATION_ENTRIES),
+            WorkloadKind::Calls => self.replica(name).journal.traffic.push(entry, MAX_CALL_ENTRIES),
         }
     }
 
     /// Says for how long a message was stuck, now that the link has let go of it.
     pub(super) fn note_arrival(&mut self, name: &str) {
-        let now_ms = self.now.time_ms;
+        let now_ms = self.current.time_ms;
         if let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.kind == JournalEntryKind::Stuck) {
             entry.text = format!("stuck for {}", span(now_ms.abs_diff(entry.time_ms)));
         }
@@ -137,7 +141,7 @@ impl FilmBuilder {
 
     fn end_call(&mut self, name: &str, command: CommandName, reply: &Reply) {
         let Some(verb) = MessageVerb::of(command) else { return };
-        let (text, answer) = pills::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
+        let (text, answer) = short_text::reply(verb, reply).unwrap_or(("no answer".into(), MessageAnswer::Error));
         let replica = self.replica(name);
         if replica.journal.other_lock.is_none() {
             replica.has_grant = verb != MessageVerb::Release
@@ -152,7 +156,7 @@ impl FilmBuilder {
     /// A command that a call repeats while it waits is counted, and not listed again.
     fn request(&mut self, id: RequestId, text: String, is_stuck: bool) {
         let name = &id.0;
-        let may_fold = self.film.scenery.cast == WorkloadKind::Calls && !is_stuck;
+        let may_fold = self.film.config.workload == WorkloadKind::Calls && !is_stuck;
         let entries = self.replica(name).journal.traffic.entries.iter_mut().rev();
         let mut of_call = entries.take_while(|entry| may_fold && entry.kind == JournalEntryKind::Line);
         if let Some(same) = of_call.find(|entry| entry.text == text) {
@@ -166,10 +170,10 @@ impl FilmBuilder {
         }
         self.note_traffic(name, JournalEntryKind::Line, text.clone());
         if is_stuck {
-            self.wires.stick(WireMessage::request(name, id.1, pills::two_lines(&text)));
-            self.join_frame(FrameChange::TrafficStuck, name, None);
+            self.in_flight.add_stuck(WireMessage::request(name, id.1, short_text::two_lines(&text)));
+            self.begin_or_merge_frame(FrameChange::TrafficStuck, name, None);
         }
-        self.requests.insert(id, self.now.seq);
+        self.requests.insert(id, self.current.seq);
     }
 
     /// An application talks to its store all the time, so only the replies to a lock's calls get frames.
@@ -177,30 +181,31 @@ impl FilmBuilder {
         let name = &id.0;
         let Some(seq) = self.requests.remove(id) else { return };
         let Some(entry) = self.replica(name).journal.traffic.latest(|entry| entry.seq == seq) else { return };
-        let is_news = entry.result.replace(text.clone()).is_none_or(|before| before != text);
+        let is_new = entry.result.replace(text.clone()).is_none_or(|before| before != text);
         let message =
-            WireMessage { reply: Some(text), ..WireMessage::request(name, id.1, pills::two_lines(&entry.text)) };
+            WireMessage { reply: Some(text), ..WireMessage::request(name, id.1, short_text::two_lines(&entry.text)) };
         if is_stuck {
             self.note_traffic(name, JournalEntryKind::Stuck, "the reply is stuck".into());
-            self.wires.stick(message);
-            self.join_frame(FrameChange::TrafficStuck, name, None);
-        } else if is_news && self.film.scenery.cast == WorkloadKind::Calls {
+            self.in_flight.add_stuck(message);
+            self.begin_or_merge_frame(FrameChange::TrafficStuck, name, None);
+        } else if is_new && self.film.config.workload == WorkloadKind::Calls {
             self.begin_frame(FrameChange::Traffic, Some(name), Some(message));
         }
     }
 
     pub(super) fn note_job(&mut self, name: &str, text: String, result: Option<&str>) {
         let entry = JournalEntry { result: result.map(str::to_owned), ..self.entry(JournalEntryKind::Line, text) };
-        self.replica(name).journal.job.push(entry, APPLICATION_ROOM);
+        self.replica(name).journal.job.push(entry, MAX_APPLICATION_ENTRIES);
     }
 
     fn note_traffic(&mut self, name: &str, kind: JournalEntryKind, text: String) {
-        let room = if self.film.scenery.cast == WorkloadKind::Calls { CALLS_ROOM } else { APPLICATION_ROOM };
+        let max_entries =
+            if self.film.config.workload == WorkloadKind::Calls { MAX_CALL_ENTRIES } else { MAX_APPLICATION_ENTRIES };
         let entry = self.entry(kind, text);
-        self.replica(name).journal.traffic.push(entry, room);
+        self.replica(name).journal.traffic.push(entry, max_entries);
     }
 
     fn entry(&self, kind: JournalEntryKind, text: String) -> JournalEntry {
-        JournalEntry { seq: self.now.seq, time_ms: self.now.time_ms, kind, text, result: None, times: 1 }
+        JournalEntry { seq: self.current.seq, time_ms: self.current.time_ms, kind, text, result: None, times: 1 }
     }
 }

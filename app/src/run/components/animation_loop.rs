@@ -16,7 +16,7 @@ const FILM_INTERVAL_MS: f64 = 200.0;
 /// Minimum time between two batches of events, for each replica.
 const BATCH_MS_PER_REPLICA: f64 = 5.0;
 /// How long the film waits for the end of a move of several replicas, so that their markers set out together.
-const ROUND_LIMIT_MS: f64 = 1200.0;
+const STEP_ALL_LIMIT_MS: f64 = 1200.0;
 
 /// Times in milliseconds are on the page's clock.
 struct FrameLoop {
@@ -29,7 +29,7 @@ struct FrameLoop {
 }
 
 /// Listens to the run that the page shows, and starts the animation loop. Call this in the browser only.
-pub(super) fn drive(state: ViewState) {
+pub(super) fn start(state: ViewState) {
     let listener = StoredValue::new_local(None::<StreamListener>);
     // Starting again ends the run, and the browser would try to reconnect to it.
     let live_run = memo(move || (state.is_live() && !state.is_starting()).then(|| state.id.get()));
@@ -46,7 +46,7 @@ pub(super) fn drive(state: ViewState) {
     FrameLoop { state, listener, batch_ms: 0.0, film_ms: 0.0, current_ms: 0.0 }.run();
 }
 
-fn is_within_round(log: &[Event]) -> bool {
+fn is_within_step_all(log: &[Event]) -> bool {
     let latest = log
         .iter()
         .rfind(|event| matches!(event.kind, Kind::StepBegan { step: 1.., .. } | Kind::StepEnded { step: 1.., .. }));
@@ -82,12 +82,12 @@ impl FrameLoop {
             return;
         }
         let is_due = match state.is_by_hand.get() {
-            true => now - self.current_ms >= ROUND_LIMIT_MS || !state.with_log(is_within_round),
+            true => now - self.current_ms >= STEP_ALL_LIMIT_MS || !state.with_log(is_within_step_all),
             false => now - self.film_ms >= FILM_INTERVAL_MS,
         };
         if is_due {
             self.film_ms = now;
-            state.roll();
+            state.advance_film();
         }
     }
 }

@@ -10,11 +10,11 @@ use crate::{AppFault, FrameChange, Health, WireMessage};
 const BANK_ERROR: &str = "error 500";
 
 impl FilmBuilder {
-    pub(super) fn follow_note(&mut self, note: &Note) {
+    pub(super) fn handle_note(&mut self, note: &Note) {
         match note {
             Note::Trial { trial } => self.trial = Some(*trial),
             Note::Strike { strike, replica, .. } => {
-                let blow = match (self.trial, strike) {
+                let app_fault = match (self.trial, strike) {
                     (_, Strike::Flush) => AppFault::Flushed,
                     (Some(Trial::LateTimer), _) => AppFault::TimerHeld,
                     (Some(Trial::AllDown), _) => AppFault::AllDown,
@@ -23,34 +23,38 @@ impl FilmBuilder {
                     (Some(Trial::RequestFails), Strike::Request { .. }) => AppFault::RequestWillFail,
                     _ => return,
                 };
-                self.begin_frame(FrameChange::Struck(blow), replica.as_deref(), None);
+                self.begin_frame(FrameChange::AppFault(app_fault), replica.as_deref(), None);
             }
             Note::TimerLate { replica, late_ms, .. } => {
                 self.replica(replica).health = Health::Up;
-                self.begin_frame(FrameChange::Struck(AppFault::TimerLate(late_ms.unsigned_abs())), Some(replica), None);
+                self.begin_frame(
+                    FrameChange::AppFault(AppFault::TimerLate(late_ms.unsigned_abs())),
+                    Some(replica),
+                    None,
+                );
             }
             Note::BankFailed { attempt, error } => self.fail_payment(&attempt.replica, *error),
             Note::RowLost { attempt, slot } => {
                 let tick = self.tick_of(slot);
-                let payments = &mut self.now.bank.payments;
+                let payments = &mut self.current.bank.payments;
                 let lost = payments.iter().position(|one| one.replica == attempt.replica && Some(one.tick) == tick);
                 let Some(index) = lost else { return };
                 payments.remove(index);
                 let others = payments.iter_mut().filter(|one| Some(one.tick) == tick && one.nth.is_ok());
                 others.zip(1..).for_each(|(one, nth)| one.nth = Ok(nth));
-                self.begin_frame(FrameChange::Struck(AppFault::RowLost), Some(&attempt.replica), None);
+                self.begin_frame(FrameChange::AppFault(AppFault::RowLost), Some(&attempt.replica), None);
             }
             _ => {}
         }
     }
 
     fn fail_payment(&mut self, name: &str, error: BankError) {
-        let blow = match error {
+        let app_fault = match error {
             BankError::BeforePaying => AppFault::BankFails,
             BankError::AfterPaying => AppFault::BankPaysAndFails,
         };
         // The replica never hears that its payment was accepted.
-        if blow == AppFault::BankPaysAndFails
+        if app_fault == AppFault::BankPaysAndFails
             && let Some(accepted) = self.film.frames.iter_mut().rfind(|frame| frame.who == [name])
         {
             accepted.messages.retain(|message| message.to != Endpoint::Bank || message.reply.is_none());
@@ -60,11 +64,11 @@ impl FilmBuilder {
             reply: Some(BANK_ERROR.to_owned()),
             ..WireMessage::request(name, Endpoint::Bank, String::new())
         };
-        self.begin_frame(FrameChange::Struck(blow), Some(name), Some(reply));
+        self.begin_frame(FrameChange::AppFault(app_fault), Some(name), Some(reply));
     }
 
     /// In these runs, a hold concerns a single request and not its whole link.
-    pub(super) fn single_hold(&self, change: FrameChange, fault: &Fault) -> Option<AppFault> {
+    pub(super) fn single_request_fault(&self, change: FrameChange, fault: &Fault) -> Option<AppFault> {
         match (self.trial?, fault, change) {
             (Trial::Race, Fault::Hold { .. }, FrameChange::FaultBegins) => Some(AppFault::WaitsForTurn),
             (Trial::RequestStalls, Fault::Hold { .. }, FrameChange::FaultBegins) => Some(AppFault::RequestStalls),

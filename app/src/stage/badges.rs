@@ -17,8 +17,8 @@ pub(crate) fn badge(replica: &str) -> AnyView {
 }
 
 /// A badge for a place that has no room for a long name.
-pub(super) fn short_badge(scene: StageContext, replica: &str) -> AnyView {
-    badge_with(replica, scene.short_name(replica))
+pub(super) fn short_badge(stage: StageContext, replica: &str) -> AnyView {
+    badge_with(replica, stage.short_name(replica))
 }
 
 fn badge_with(replica: &str, text: String) -> AnyView {

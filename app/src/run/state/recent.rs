@@ -67,7 +67,7 @@ fn shifted_clock(owner: &str, shift_ms: i64) -> String {
 pub struct RecentActivity {
     pub effects: Vec<RecordedPayment>,
     pub done_marks: Vec<DoneMark>,
-    pub causes: Vec<LoggedAction>,
+    pub actions: Vec<LoggedAction>,
     /// The event at which the latest tick of any job fired.
     pub tick_seq: u64,
 }
@@ -80,8 +80,8 @@ fn push<T>(list: &mut Vec<T>, item: T) {
 }
 
 impl RecentActivity {
-    pub(super) fn add_cause(&mut self, cause: LoggedAction) {
-        push(&mut self.causes, cause);
+    pub(super) fn add_action(&mut self, logged: LoggedAction) {
+        push(&mut self.actions, logged);
     }
 
     /// A tick has one mark, however often it is written.

@@ -8,13 +8,13 @@ use film::{Animation, Film, Focus, LogIndex};
 use leptos::prelude::*;
 
 use super::{Playhead, Tab, ViewState};
+use crate::run::presentation::{self, OutcomeLine};
 use crate::run::state::view::catalog;
-use crate::run::story::{self, OutcomeLine};
 use crate::stage::player::PlayMode;
 
 impl ViewState {
     /// Brings the film up to date with the log. Returns whether the focus has changed.
-    pub(super) fn project(self, focus: Focus) -> bool {
+    pub(super) fn update_film(self, focus: Focus) -> bool {
         let is_new = focus != *self.focus.read_untracked();
         if !self.log_complete.get_untracked() || (!is_new && !self.is_film_outdated()) {
             return false;
@@ -24,11 +24,11 @@ impl ViewState {
         self.filmed_seq.set_value(run.seq);
         let film = self.with_filmed(|log, index, ticks| Film::indexed(log, index, &focus, ticks));
         let Some(film) = film else { return false };
-        self.ending.set(OutcomeLine::of(&film, &focus, &run, &subject));
+        self.outcome_line.set(OutcomeLine::of(&film, &focus, &run, &subject));
         self.player.update(Animation::of(film.clone()));
         self.film.set(Some(film));
         if is_new {
-            self.frame_of_head.set_value(None);
+            self.frame_of_playhead.set_value(None);
             self.focus.set(focus);
         }
         is_new
@@ -56,7 +56,7 @@ impl ViewState {
         let at = self.player.at.get();
         let film = self.film.read();
         let frames = &film.as_ref()?.frames;
-        let (first, last) = match (self.head.get(), frames.get(at + 1)) {
+        let (first, last) = match (self.playhead.get(), frames.get(at + 1)) {
             // The playhead has chosen the frame, so it is the more exact of the two.
             (Playhead::At(seq), _) if frames.get(at)?.seq != seq && at > 0 => (seq, seq),
             (Playhead::At(seq), None) => {
@@ -76,7 +76,7 @@ impl ViewState {
             own.get(own.iter().position(|slot| *slot == tick)?.checked_add_signed(way)?).copied().cloned()
         });
         if let Some(slot) = neighbour {
-            self.project(Focus::Tick(slot));
+            self.update_film(Focus::Tick(slot));
             self.player.seek(if way < 0 { usize::MAX } else { 1 });
         }
     }
@@ -86,10 +86,10 @@ impl ViewState {
     }
 
     /// Adds the frames of new events.
-    pub(crate) fn roll(self) {
-        if self.player.pace.get_untracked() != PlayMode::Live {
-            self.project(self.focus.get_untracked());
-        } else if self.project(self.present()) {
+    pub(crate) fn advance_film(self) {
+        if self.player.play_mode.get_untracked() != PlayMode::Live {
+            self.update_film(self.focus.get_untracked());
+        } else if self.update_film(self.present()) {
             self.player.rewind(PlayMode::Live);
         }
     }
@@ -99,34 +99,37 @@ impl ViewState {
         let job = self.schedule.get_untracked();
         self.peek(|run| {
             let jobs = catalog::names(run);
-            story::present(run, jobs.first().filter(|_| run.ended.is_none() && !jobs.contains(&job)).unwrap_or(&job))
+            presentation::present(
+                run,
+                jobs.first().filter(|_| run.ended.is_none() && !jobs.contains(&job)).unwrap_or(&job),
+            )
         })
     }
 
     /// Goes to the end of the run, and stays there.
     pub(crate) fn follow(self) {
-        self.project(self.present());
+        self.update_film(self.present());
         self.player.jump(usize::MAX);
-        self.player.pace.set(PlayMode::Live);
-        self.place_head(Playhead::End);
+        self.player.play_mode.set(PlayMode::Live);
+        self.place_playhead(Playhead::End);
     }
 
     /// Shows the present of a job, or its worst tick if the run is over.
     pub(crate) fn show_job(self, job: &str) {
-        self.project(self.peek(|run| story::present(run, job)));
+        self.update_film(self.peek(|run| presentation::present(run, job)));
         self.follow();
         let worst = self.peek(|run| {
             let ticks = run.verdict().ticks.iter().filter(|tick| run.ended.is_some() && tick.slot.schedule == job);
             ticks.max_by_key(|tick| tick.outcome).map(|tick| tick.slot.clone())
         });
         if let Some(slot) = worst {
-            self.project(Focus::Tick(slot));
+            self.update_film(Focus::Tick(slot));
             self.player.seek(usize::MAX);
         }
     }
 
     pub(crate) fn replay_tick(self, slot: Slot) {
-        self.project(Focus::Tick(slot));
+        self.update_film(Focus::Tick(slot));
         self.player.rewind(PlayMode::Quick);
     }
 
@@ -135,7 +138,7 @@ impl ViewState {
     }
 
     /// A drawer that shows one job stays with it while the playhead passes the events of other jobs.
-    pub(super) fn focus_in_passing(self, seq: u64) -> Focus {
+    pub(super) fn focus_while_stepping(self, seq: u64) -> Focus {
         if self.all_schedules.get_untracked() || self.tab.get_untracked() == Some(Tab::Log) {
             return self.focus_of_event(seq);
         }
@@ -156,10 +159,10 @@ impl ViewState {
 
     /// Puts the frame that shows an event on the stage.
     pub(super) fn show_frame_of(self, seq: u64, focus: Focus) {
-        self.project(focus);
+        self.update_film(focus);
         let frame = self.frame_of(seq);
-        self.frame_of_head.set_value(frame);
-        if frame != Some(self.player.at.get_untracked()) || self.player.pace.get_untracked() != PlayMode::Paused {
+        self.frame_of_playhead.set_value(frame);
+        if frame != Some(self.player.at.get_untracked()) || self.player.play_mode.get_untracked() != PlayMode::Paused {
             self.player.seek(frame.unwrap_or_default());
         }
     }
@@ -169,35 +172,35 @@ impl ViewState {
     }
 
     /// Moves the playhead to the frame on the stage, unless the playhead has chosen that frame. Run this in an effect.
-    pub(crate) fn let_head_follow(self) {
+    pub(crate) fn sync_playhead(self) {
         let at = self.player.at.get();
         let film = self.film.read();
         let Some(film) = film.as_ref() else { return };
-        if self.player.pace.get() == PlayMode::Live || self.frame_of_head.get_value() == Some(at) {
+        if self.player.play_mode.get() == PlayMode::Live || self.frame_of_playhead.get_value() == Some(at) {
             return;
         }
         let is_at_present = at + 1 == film.frames.len() && matches!(*self.focus.read(), Focus::Job(_));
         let seq = film.frames.iter().skip(at).map(|frame| frame.seq).find(|seq| *seq > 0);
-        self.place_head(seq.filter(|_| !is_at_present).map_or(Playhead::End, Playhead::At));
-        self.frame_of_head.set_value((!is_at_present).then_some(at));
+        self.place_playhead(seq.filter(|_| !is_at_present).map_or(Playhead::End, Playhead::At));
+        self.frame_of_playhead.set_value((!is_at_present).then_some(at));
     }
 
     /// Whether the stage has left the present of a live run.
     pub(crate) fn is_behind(self) -> bool {
         let is_caught_up =
             self.is_by_hand.get() && self.player.is_at_end() && matches!(*self.focus.read(), Focus::Job(_));
-        self.player.pace.get() != PlayMode::Live && !is_caught_up
+        self.player.play_mode.get() != PlayMode::Live && !is_caught_up
     }
 
     /// Whether an incident or a replay is still being shown.
     pub(crate) fn is_replaying(self) -> bool {
-        matches!(self.player.pace.get(), PlayMode::Quick | PlayMode::Reading) && !self.player.is_at_end()
+        matches!(self.player.play_mode.get(), PlayMode::Quick | PlayMode::Reading) && !self.player.is_at_end()
     }
 
     /// Holds the picture, or lets it move again. The run goes on either way.
     pub(crate) fn toggle_picture(self) {
-        match (self.is_live() && !self.is_by_hand.get(), self.player.pace.get()) {
-            (true, PlayMode::Live) => self.player.pace.set(PlayMode::Paused),
+        match (self.is_live() && !self.is_by_hand.get(), self.player.play_mode.get()) {
+            (true, PlayMode::Live) => self.player.play_mode.set(PlayMode::Paused),
             (true, _) if self.player.is_at_end() => self.follow(),
             _ => self.player.toggle(PlayMode::Reading, true),
         }

@@ -4,24 +4,24 @@ use leptos::prelude::*;
 
 use crate::run::components::view_state::view_state;
 use crate::run::state::view::rows::{self, DataCell, DataTable};
-use crate::stage::marks::badge;
+use crate::stage::badges::badge;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
 
 #[component]
-pub(super) fn Sheets() -> impl IntoView {
+pub(super) fn DataTables() -> impl IntoView {
     let state = view_state();
-    let sheets = memo(move || {
+    let data_tables = memo(move || {
         let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
-        state.with(|run| rows::sheets(run, schedule.as_deref()))
+        state.with(|run| rows::data_tables(run, schedule.as_deref()))
     });
     view! {
         <div class="rk">
-            <Keyed each=move || sheets.get() key=DataTable::clone children=|sheet| view! { <SheetTable sheet /> } />
+            <Keyed each=move || data_tables.get() key=DataTable::clone children=|data_table| view! { <DataTableView data_table /> } />
         </div>
         {reactive(move || {
-            sheets.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })
+            data_tables.read().is_empty().then(|| view! { <p class="empty">"The store is empty at this event."</p> })
         })}
         <p class="foot">
             "These are the newest rows of each table. Rows written by the current event are highlighted. \
@@ -32,15 +32,15 @@ pub(super) fn Sheets() -> impl IntoView {
 }
 
 #[component]
-fn SheetTable(sheet: DataTable) -> impl IntoView {
-    let is_empty = sheet.rows.is_empty();
-    let heads = sheet.heads.into_iter().map(|(name, is_number)| view! { <th class:r=is_number>{name}</th> });
-    let rows = sheet.rows.into_iter().map(|(is_new, cells)| {
-        view! { <tr class:chg=is_new>{cells.into_iter().map(|cell| view! { <SheetCell cell /> }).collect_view()}</tr> }
+fn DataTableView(data_table: DataTable) -> impl IntoView {
+    let is_empty = data_table.rows.is_empty();
+    let heads = data_table.heads.into_iter().map(|(name, is_number)| view! { <th class:r=is_number>{name}</th> });
+    let rows = data_table.rows.into_iter().map(|(is_new, cells)| {
+        view! { <tr class:chg=is_new>{cells.into_iter().map(|cell| view! { <DataCellView cell /> }).collect_view()}</tr> }
     });
     view! {
         <div>
-            <h3>{sheet.store}" "<span>{sheet.table}</span></h3>
+            <h3>{data_table.store}" "<span>{data_table.table}</span></h3>
             <table class="rows">
                 <thead><tr>{heads.collect_view()}</tr></thead>
                 <tbody>{rows.collect_view()}</tbody>
@@ -52,7 +52,7 @@ fn SheetTable(sheet: DataTable) -> impl IntoView {
 }
 
 #[component]
-fn SheetCell(cell: DataCell) -> impl IntoView {
+fn DataCellView(cell: DataCell) -> impl IntoView {
     match cell.replica {
         Some(name) => view! { <td>{badge(&name)}</td> }.into_any(),
         None if cell.harm => view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any(),

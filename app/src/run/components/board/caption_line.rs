@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use super::PuzzleBoard;
-use crate::run::components::button::{button, face, when};
+use crate::run::components::button::{appearance, button, when};
 use crate::run::components::caption::chip;
 use crate::run::puzzle::{GoalStatus, PuzzleCommand};
 use crate::stage::controls::scrubber;
@@ -13,11 +13,12 @@ use crate::ui::{memo, reactive};
 pub(super) fn caption(board: PuzzleBoard) -> AnyView {
     let state = board.stage;
     let is_present = move || state.player.is_at_end() && board.busy_text().is_none();
-    let stand = memo(move || if is_present() { board.shown.read().stand } else { GoalStatus::Open });
+    let goal_status = memo(move || if is_present() { board.shown.read().goal_status } else { GoalStatus::Open });
     // Beside a dead end, a good outcome would look like a win.
-    let has_result = move || !matches!(stand.get(), GoalStatus::Open | GoalStatus::DeadEnd);
-    let result = memo(move || state.ending.get().filter(|_| has_result()).map(|ending| ending.result));
-    let setback = move || match stand.get() {
+    let has_result = move || !matches!(goal_status.get(), GoalStatus::Open | GoalStatus::DeadEnd);
+    let result =
+        memo(move || state.outcome_line.get().filter(|_| has_result()).map(|outcome_line| outcome_line.result));
+    let setback_text = move || match goal_status.get() {
         GoalStatus::OtherHarm => Some("You found another way to do harm. "),
         GoalStatus::DeadEnd => Some("This is a dead end. "),
         GoalStatus::Open | GoalStatus::Solved | GoalStatus::Prevented => None,
@@ -39,21 +40,21 @@ pub(super) fn caption(board: PuzzleBoard) -> AnyView {
         Some(view! { <p class="pz-alert" role="alert"><Icon name="oct" /><b>{notice.title}</b>{notice.detail}</p> })
     };
     let replay = move || {
-        let skip = button("btn-quiet lab-replay", || face("last", "Skip to the end"), move || state.follow());
+        let skip = button("btn-quiet lab-replay", || appearance("last", "Skip to the end"), move || state.follow());
         (scrubber(state.player, Signal::stored(true)), skip).into_any()
     };
     view! {
-        <div class="lab-line" class:pz-stuck=move || setback().is_some()>
+        <div class="lab-line" class:pz-stuck=move || setback_text().is_some()>
             {reactive(alert)}
             {state.view.switch()}
             <div class="lab-said oc-big" aria-atomic="true" aria-live=move || if state.is_replaying() { "off" } else { "polite" }>
                 {reactive(move || result.get().map(|result| chip(result, 2)))}
-                <p><b>{reactive(setback)}</b>{text}</p>
+                <p><b>{reactive(setback_text)}</b>{text}</p>
             </div>
             <div class="lab-tools">
                 {when(move || state.is_behind(), replay)}
-                {button("lab-undo", move || face("undo", "Undo").enabled_if(state.can_undo()), move || state.undo())}
-                {button("btn-quiet pz-again", || face("", "Start again"), move || board.send(PuzzleCommand::StartAgain))}
+                {button("lab-undo", move || appearance("undo", "Undo").enabled_if(state.can_undo()), move || state.undo())}
+                {button("btn-quiet pz-again", || appearance("", "Start again"), move || board.send(PuzzleCommand::StartAgain))}
             </div>
         </div>
     }

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 pub struct WatchedRun {
     /// The run's id. Empty if there is no run yet.
     pub run: String,
-    pub show: Animation,
+    #[serde(rename = "show")]
+    pub animation: Animation,
     pub status: RunStatus,
 }
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use leptos::prelude::*;
 
+use super::badges::{badge, classes};
 use super::layout::StageContext;
-use super::marks::{badge, classes};
-use super::replica::standing;
+use super::replica::status_label;
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive, rebuilt};
@@ -14,16 +14,16 @@ use crate::ui::{memo, reactive, rebuilt};
 /// More replicas than this do not fit side by side.
 const MAX_UNGROUPED: usize = 9;
 
-pub(super) fn row(scene: StageContext) -> AnyView {
+pub(super) fn row(stage: StageContext) -> AnyView {
     let names = memo(move || {
-        let seats = scene.seats.get();
-        scene.names().into_iter().filter(|name| !seats.contains(name)).collect::<Vec<_>>()
+        let cards = stage.cards.get();
+        stage.names().into_iter().filter(|name| !cards.contains(name)).collect::<Vec<_>>()
     });
-    let is_grouped = move || names.read().len() + scene.seats.read().len() > MAX_UNGROUPED;
+    let is_grouped = move || names.read().len() + stage.cards.read().len() > MAX_UNGROUPED;
     let list = move |is_grouped| match is_grouped {
-        true => groups(scene, names),
+        true => groups(stage, names),
         false => {
-            view! { <Keyed each=move || names.get() key=Clone::clone children=move |name| compact(scene, name) /> }
+            view! { <Keyed each=move || names.get() key=Clone::clone children=move |name| compact(stage, name) /> }
                 .into_any()
         }
     };
@@ -31,36 +31,36 @@ pub(super) fn row(scene: StageContext) -> AnyView {
         <div class="st-others" role="group" aria-label="Other replicas">
             <span class="st-label" aria-hidden="true">"Other replicas"</span>
             {rebuilt(is_grouped, list)}
-            {scene.slots.add.map(|slot| slot.run(()))}
+            {stage.control_slots.add.map(|control_slot| control_slot.run(()))}
         </div>
     }
     .into_any()
 }
 
-fn compact(scene: StageContext, name: String) -> AnyView {
-    let replica = scene.replica(name.clone());
-    let state = memo(move || match standing(&replica.read(), &scene.frame.read(), scene.cast()) {
+fn compact(stage: StageContext, name: String) -> AnyView {
+    let replica = stage.replica(name.clone());
+    let state = memo(move || match status_label(&replica.read(), &stage.frame.read(), stage.workload()) {
         (None, _) if replica.read().paused_ms.is_some() && replica.read().state().is_final() => {
             (Some("snow"), "Was paused")
         }
-        standing => standing,
+        status_label => status_label,
     });
     let class = move || {
         classes("st-card st-other", [("paused", replica.read().is_paused()), ("crashed", !replica.read().is_alive())])
     };
     let words = view! { {reactive(move || state.get().0.map(|icon| view! { <Icon name=icon /> }))}<span>{reactive(move || state.get().1)}</span> };
-    let button = pin_button(scene, name.clone(), words.into_any());
-    let menu = scene.slots.compact.map(|slot| slot.run(name.clone()));
+    let button = pin_button(stage, name.clone(), words.into_any());
+    let menu = stage.control_slots.compact.map(|control_slot| control_slot.run(name.clone()));
     view! { <div class=class data-replica=name>{button}{menu}</div> }.into_any()
 }
 
-fn groups(scene: StageContext, names: Memo<Vec<String>>) -> AnyView {
+fn groups(stage: StageContext, names: Memo<Vec<String>>) -> AnyView {
     let groups = memo(move || {
         let names = names.get();
-        let frame = scene.frame.read();
+        let frame = stage.frame.read();
         let mut groups: BTreeMap<&'static str, Vec<String>> = BTreeMap::new();
         for replica in names.iter().filter_map(|name| frame.replica(name)) {
-            groups.entry(standing(replica, &frame, scene.cast()).1).or_default().push(replica.name.clone());
+            groups.entry(status_label(replica, &frame, stage.workload()).1).or_default().push(replica.name.clone());
         }
         groups
     });
@@ -69,7 +69,7 @@ fn groups(scene: StageContext, names: Memo<Vec<String>>) -> AnyView {
         view! {
             <details class="st-group" name="replicas">
                 <summary>{reactive(move || format!("{} {}", members().len(), word.to_lowercase()))}</summary>
-                <div><Keyed each=members key=Clone::clone children=move |name| pin_button(scene, name, ().into_any()) /></div>
+                <div><Keyed each=members key=Clone::clone children=move |name| pin_button(stage, name, ().into_any()) /></div>
             </details>
         }
         .into_any()
@@ -77,9 +77,9 @@ fn groups(scene: StageContext, names: Memo<Vec<String>>) -> AnyView {
     view! { <Keyed each=move || groups.get().into_keys() key=|word| *word children=group /> }.into_any()
 }
 
-fn pin_button(scene: StageContext, name: String, words: AnyView) -> AnyView {
+fn pin_button(stage: StageContext, name: String, words: AnyView) -> AnyView {
     let title = format!("Show {name} on a card");
     let letter = badge(&name);
-    let pin = move |_| scene.give_card(name.clone());
+    let pin = move |_| stage.pin_to_card(name.clone());
     view! { <button type="button" class="st-seat" title=title on:click=pin>{letter}{words}</button> }.into_any()
 }

@@ -3,7 +3,7 @@
 use domain::event::{Param, Reply};
 
 use crate::run::state::RunState;
-use crate::run::state::wire::{CommandRecord, CommandReply, CommandRoute};
+use crate::run::state::command_log::{CommandRecord, CommandReply, CommandRoute};
 use crate::ui::words;
 
 /// One row of the Commands tab: a request and its reply.
@@ -35,17 +35,17 @@ pub struct CommandRow {
 }
 
 /// The latest commands, oldest first.
-pub fn wire(run: &RunState, schedule: Option<&str>) -> Vec<CommandRow> {
+pub fn command_rows(run: &RunState, schedule: Option<&str>) -> Vec<CommandRow> {
     let is_wanted =
         |row: &&CommandRecord| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);
-    run.wire.rows.iter().filter(is_wanted).map(wire_line).collect()
+    run.command_log.rows.iter().filter(is_wanted).map(command_row).collect()
 }
 
 fn schedule_of(row: &CommandRecord) -> &str {
     row.about.split('@').next().unwrap_or(&row.about)
 }
 
-fn wire_line(row: &CommandRecord) -> CommandRow {
+fn command_row(row: &CommandRecord) -> CommandRow {
     CommandRow {
         seq: row.seq,
         at_us: row.at_us,

@@ -11,16 +11,16 @@ use crate::{FrameChange, Health, JournalEntryKind, KeepReason, NodeSnapshot, Wir
 
 impl FilmBuilder {
     pub(super) fn begin_fault(&mut self, fault: &Fault) {
-        self.now.faults.push(fault.clone());
+        self.current.faults.push(fault.clone());
         let change = match fault {
             Fault::Pause { process: ProcessName::Replica(name) } => {
-                self.replica(name).health = Health::Paused { since_ms: self.now.time_ms };
+                self.replica(name).health = Health::Paused { since_ms: self.current.time_ms };
                 self.note_interruption(name, JournalEntryKind::Pause, "paused here");
                 FrameChange::Paused
             }
             // A deployment sends SIGTERM, and the process reports by itself that it has ended.
             Fault::Restart { process: ProcessName::Replica(name) }
-                if self.film.scenery.cast == WorkloadKind::Application =>
+                if self.film.config.workload == WorkloadKind::Application =>
             {
                 self.note_interruption(name, JournalEntryKind::Line, "asked to shut down");
                 FrameChange::Drains
@@ -34,7 +34,7 @@ impl FilmBuilder {
                 ProcessName::Store(store) => {
                     if let Some(node) = self.node(*store) {
                         *node = NodeSnapshot {
-                            forgot: node.tenant.take().map(|tenant| tenant.replica),
+                            lost_key_of: node.holder.take().map(|holder| holder.replica),
                             ..NodeSnapshot::default()
                         };
                     }
@@ -56,11 +56,11 @@ impl FilmBuilder {
     }
 
     pub(super) fn end_fault(&mut self, fault: &Fault) {
-        self.now.faults.retain(|other| other != fault);
-        self.now.past_faults.retain(|other| other != fault);
-        self.now.past_faults.push(fault.clone());
+        self.current.faults.retain(|other| other != fault);
+        self.current.past_faults.retain(|other| other != fault);
+        self.current.past_faults.push(fault.clone());
         if let Fault::LoseReply { replica, endpoint } = fault
-            && let Some(command) = self.wires.lose_reply(replica, *endpoint)
+            && let Some(command) = self.in_flight.lose_reply(replica, *endpoint)
         {
             self.lose_reply_to(command);
         }
@@ -72,22 +72,22 @@ impl FilmBuilder {
             | Fault::Restart { process: ProcessName::Replica(_) } => return,
             // The replica may notice the loss before the link reports it.
             Fault::LoseReply { .. } if matches!(self.last().change, FrameChange::TimedOut(_)) => {
-                return self.complete();
+                return self.update_last_frame();
             }
             // These have no duration.
             Fault::NodeClock { .. } | Fault::Terminate { .. } | Fault::ErrorReply { .. } => return,
-            Fault::Pause { process: ProcessName::Store(store) } if self.now.is_down(*store) => return,
+            Fault::Pause { process: ProcessName::Store(store) } if self.current.is_down(*store) => return,
             Fault::Kill { process: ProcessName::Store(store) }
             | Fault::Restart { process: ProcessName::Store(store) } => FrameChange::StoreBack(*store),
             Fault::Cut { replica, endpoint } | Fault::Hold { replica, endpoint, .. } => {
-                match self.wires.let_go(replica, *endpoint, &self.now.faults) {
+                match self.in_flight.release_stuck(replica, *endpoint, &self.current.faults) {
                     Some(message) if self.is_dropping => {
                         self.keep(KeepReason::Lost, message);
                         FrameChange::Dropped
                     }
                     Some(message) => {
                         self.note_arrival(replica);
-                        if self.film.scenery.cast == WorkloadKind::Jobs && !self.wires.is_awaited(&message) {
+                        if self.film.config.workload == WorkloadKind::Jobs && !self.in_flight.is_awaited(&message) {
                             self.keep(
                                 if message.reply.is_some() { KeepReason::Lost } else { KeepReason::Late },
                                 message.clone(),
@@ -111,25 +111,25 @@ impl FilmBuilder {
     /// The faults that one step puts on several links share a frame.
     fn show_fault(&mut self, change: FrameChange, fault: &Fault, message: Option<WireMessage>) {
         // A standby's link has its primary in the place of a replica.
-        let who = fault.replica().filter(|name| self.now.replica(name).is_some());
-        if let Some(blow) = self.single_hold(change, fault) {
-            return self.begin_frame(FrameChange::Struck(blow), who, message);
+        let who = fault.replica().filter(|name| self.current.replica(name).is_some());
+        if let Some(app_fault) = self.single_request_fault(change, fault) {
+            return self.begin_frame(FrameChange::AppFault(app_fault), who, message);
         }
         let last = self.last();
-        let is_alike = last.news.first().is_some_and(|other| discriminant(other) == discriminant(fault));
-        let is_shared = is_alike && last.seq > self.step_seq && crate::wires::link_of(fault).is_some();
+        let is_alike = last.changed_faults.first().is_some_and(|other| discriminant(other) == discriminant(fault));
+        let is_shared = is_alike && last.seq > self.step_seq && crate::in_flight::link_of(fault).is_some();
         match who {
-            Some(who) if is_shared => self.join_frame(change, who, message),
+            Some(who) if is_shared => self.begin_or_merge_frame(change, who, message),
             _ => self.begin_frame(change, who, message),
         }
         if let [_, .., last] = self.film.frames.as_mut_slice() {
-            last.news.push(fault.clone());
+            last.changed_faults.push(fault.clone());
         }
     }
 
     pub(super) fn change_process(&mut self, name: &str, state: ProcessState) {
-        let is_new = self.now.replica(name).is_none();
-        let since_ms = self.now.time_ms;
+        let is_new = self.current.replica(name).is_none();
+        let since_ms = self.current.time_ms;
         let replica = self.replica(name);
         let change = match (state, replica.health) {
             (ProcessState::Started, _) if is_new => FrameChange::Joined,
@@ -144,7 +144,7 @@ impl FilmBuilder {
                 replica.clear();
                 replica.health = Health::Up;
                 replica.restarted_ms = Some(since_ms);
-                self.shown.remove(name);
+                self.shown_attempts.remove(name);
                 FrameChange::Restarted
             }
             (ProcessState::Gone, Health::Up | Health::Paused { .. }) => {
@@ -160,32 +160,34 @@ impl FilmBuilder {
     pub(super) fn begin_step(&mut self, action: &Action, at_us: u64) {
         // A night has read the key by now, so the frame can show what the script has really done to it.
         if self.has_scripts && matches!(self.last().change, FrameChange::Replied(..)) {
-            self.complete();
+            self.update_last_frame();
         }
-        self.step_seq = self.now.seq;
-        self.stride = match action.as_step() {
+        self.step_seq = self.current.seq;
+        self.step_scope = match action.as_step() {
             Some(([_], None)) => StepScope::Single,
-            Some((_, None)) => StepScope::Round,
+            Some((_, None)) => StepScope::Several,
             _ => StepScope::Other,
         };
-        if self.is_in_lockstep || self.stride != StepScope::Other || matches!(action, Action::Fire(_)) {
-            self.breaks.insert(self.film.frames.len(), self.stride);
+        if self.is_in_lockstep || self.step_scope != StepScope::Other || matches!(action, Action::Fire(_)) {
+            self.breaks.insert(self.film.frames.len(), self.step_scope);
         }
         self.is_dropping = matches!(action, Action::Heal { drop: true, .. });
         match action {
             Action::Elapse { ms } if self.film.clock.skips_within(at_us..=at_us) => {
-                self.now.skipped_ms = self.now.skipped_ms.saturating_add(*ms);
+                self.current.skipped_ms = self.current.skipped_ms.saturating_add(*ms);
                 self.begin_frame(FrameChange::TimeSkips(*ms), None, None)
             }
-            Action::Cancel(names) => names.iter().for_each(|name| self.join_frame(FrameChange::Cancelled, name, None)),
+            Action::Cancel(names) => {
+                names.iter().for_each(|name| self.begin_or_merge_frame(FrameChange::Cancelled, name, None))
+            }
             Action::Drain(drain) => {
-                for replica in &mut self.now.replicas {
+                for replica in &mut self.current.replicas {
                     replica.is_draining |= drain.replica.contains(&replica.name);
                 }
-                drain.replica.iter().for_each(|name| self.join_frame(FrameChange::Drains, name, None));
+                drain.replica.iter().for_each(|name| self.begin_or_merge_frame(FrameChange::Drains, name, None));
             }
-            Action::Sql(_) => self.begin_frame(FrameChange::Outsider(Endpoint::Postgres), None, None),
-            Action::Redis { node, .. } => self.begin_frame(FrameChange::Outsider(*node), None, None),
+            Action::Sql(_) => self.begin_frame(FrameChange::ExternalCommand(Endpoint::Postgres), None, None),
+            Action::Redis { node, .. } => self.begin_frame(FrameChange::ExternalCommand(*node), None, None),
             Action::Node(NodeAction::ScriptFlush(node)) => {
                 self.begin_frame(FrameChange::ScriptsLost(*node), None, None)
             }
@@ -200,12 +202,12 @@ impl FilmBuilder {
         replica.is_running = false;
         replica.plans_retry = false;
         replica.next = None;
-        self.wires.forget(name);
+        self.in_flight.forget(name);
     }
 
     /// The node of a quorum lock, or `None` if the lock has a single store.
     fn node(&mut self, store: Endpoint) -> Option<&mut NodeSnapshot> {
         let Endpoint::Redis(number) = store else { return None };
-        self.now.store.nodes.get_mut(usize::from(number).checked_sub(1)?)
+        self.current.store.nodes.get_mut(usize::from(number).checked_sub(1)?)
     }
 }

@@ -7,7 +7,7 @@ use crate::ui::icons::Icon;
 use crate::ui::{reactive, words};
 
 #[component]
-pub(crate) fn Transport() -> impl IntoView {
+pub(crate) fn EventNavigation() -> impl IntoView {
     let state = view_state();
     let button = move |icon: &'static str, label: &'static str, press: fn(ViewState)| {
         view! {
@@ -31,7 +31,7 @@ pub(crate) fn Transport() -> impl IntoView {
 #[component]
 pub(crate) fn PlayheadPosition() -> impl IntoView {
     let state = view_state();
-    let position = move || match state.head.get() {
+    let position = move || match state.playhead.get() {
         Playhead::End if state.is_live() => "Live".to_owned(),
         Playhead::End => "At the end".to_owned(),
         Playhead::At(seq) => {

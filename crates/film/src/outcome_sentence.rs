@@ -3,8 +3,8 @@
 use domain::machine::TaskState;
 use domain::outcome::{Payment, TickOutcome, TickResult};
 
-use crate::caption::{listed, lock_left_behind};
-use crate::pills::span;
+use crate::caption::{join_names, lock_left_behind};
+use crate::short_text::span;
 use crate::{AppFault, BankRefusal, ClaimState, Film, Frame, FrameChange, MessageVerb, ReplicaSnapshot, WorkloadKind};
 
 struct OutcomeExplainer<'a> {
@@ -19,22 +19,22 @@ impl Film {
     pub fn outcome_sentence(&self, result: &TickResult) -> String {
         let Some(last) = self.frames.last() else { return String::new() };
         let tick = last.ticks.iter().position(|ms| *ms == result.slot.fire_ms);
-        let ending =
-            OutcomeExplainer { film: self, last, tick: tick.filter(|_| result.slot.schedule == self.scenery.schedule) };
+        let explainer =
+            OutcomeExplainer { film: self, last, tick: tick.filter(|_| result.slot.schedule == self.config.schedule) };
         let sentence = match (result.payments.as_slice(), result.outcome) {
             ([], None) if result.is_over => "The run ended before this tick was decided.".into(),
             ([], None) => "Nobody has paid this tick yet.".into(),
-            ([], Some(_)) => ending.never(),
-            ([only], Some(TickOutcome::Late)) => ending.late(only),
-            ([only], _) => ending.once(only),
-            ([first, second], _) => ending.twice(first, second),
+            ([], Some(_)) => explainer.never_paid(),
+            ([only], Some(TickOutcome::Late)) => explainer.paid_late(only),
+            ([only], _) => explainer.paid_once(only),
+            ([first, second], _) => explainer.paid_twice(first, second),
             (all, _) => {
                 let payers = distinct(all.iter().map(|payment| &payment.attempt.replica));
-                format!("The bank accepted {} payments for this tick, from {}.", all.len(), listed(&payers))
+                format!("The bank accepted {} payments for this tick, from {}.", all.len(), join_names(&payers))
             }
         };
-        let mut own = last.replicas.iter().filter(|replica| ending.is_of_tick(replica));
-        match own.find_map(|replica| lock_left_behind(self.scenery.of_replica(&replica.name), last, replica)) {
+        let mut own = last.replicas.iter().filter(|replica| explainer.is_of_tick(replica));
+        match own.find_map(|replica| lock_left_behind(self.config.of_replica(&replica.name), last, replica)) {
             Some(remark) => format!("{sentence} {remark}"),
             None => sentence,
         }
@@ -69,26 +69,26 @@ impl OutcomeExplainer<'_> {
 
     /// The first thing in these frames that kept a replica from paying. A pause after which the replica still had its
     /// lock counts only if there is nothing else.
-    fn setback(&self, frames: &[Frame]) -> Option<String> {
-        let setbacks = frames.iter().enumerate().filter_map(|(index, frame)| {
+    fn failure_cause(&self, frames: &[Frame]) -> Option<String> {
+        let causes = frames.iter().enumerate().filter_map(|(index, frame)| {
             let has_given_up = |name: &&String| {
-                frame.change == FrameChange::Together && frame.replica(name).is_some_and(|one| one.has_lost_lock)
+                frame.change == FrameChange::FleetMove && frame.replica(name).is_some_and(|one| one.has_lost_lock)
             };
             let replica = frame
                 .replica(frame.who.iter().find(has_given_up).or(frame.who.first())?)
                 .filter(|replica| self.is_of_tick(replica))?;
-            let was_its_turn =
+            let was_in_job =
                 !replica.state().is_final() && (replica.has_grant || replica.path.contains(&TaskState::Running));
             let what = match frame.change {
-                FrameChange::Crashed if was_its_turn => "crashed",
-                FrameChange::Paused if was_its_turn => "was paused",
-                FrameChange::Exited if was_its_turn && self.film.scenery.cast == WorkloadKind::Application => {
+                FrameChange::Crashed if was_in_job => "crashed",
+                FrameChange::Paused if was_in_job => "was paused",
+                FrameChange::Exited if was_in_job && self.film.config.workload == WorkloadKind::Application => {
                     "shut down in its job"
                 }
-                FrameChange::Struck(AppFault::BankFails) => "got an error from the bank",
-                FrameChange::Struck(AppFault::RowLost) => "wrote a row that the failover lost",
+                FrameChange::AppFault(AppFault::BankFails) => "got an error from the bank",
+                FrameChange::AppFault(AppFault::RowLost) => "wrote a row that the failover lost",
                 FrameChange::GivesUp => "gave up",
-                FrameChange::Together if replica.has_lost_lock => "gave up",
+                FrameChange::FleetMove if replica.has_lost_lock => "gave up",
                 FrameChange::TimedOut(MessageVerb::Acquire) if !replica.has_grant => {
                     "never heard whether it had the lock"
                 }
@@ -97,20 +97,20 @@ impl OutcomeExplainer<'_> {
             let has_recovered = frame.change == FrameChange::Paused && self.recovers(&replica.name, &frames[index..]);
             Some((has_recovered, format!("{} {what}", replica.name)))
         });
-        setbacks.min_by_key(|(has_recovered, _)| *has_recovered).map(|(_, text)| text)
+        causes.min_by_key(|(has_recovered, _)| *has_recovered).map(|(_, text)| text)
     }
 
     fn recovers(&self, name: &str, frames: &[Frame]) -> bool {
         let resumed = frames.iter().find(|frame| frame.shows(FrameChange::Resumed, name));
         match resumed {
-            Some(frame) => frame.store.is_held_by(name) || !self.film.scenery.has_lock(),
+            Some(frame) => frame.store.is_held_by(name) || !self.film.config.has_lock(),
             // It might have, had it not crashed first.
             None => frames.iter().any(|frame| frame.shows(FrameChange::Crashed, name) && frame.store.is_held_by(name)),
         }
     }
 
     /// What the bank did with the last payment that it did not accept.
-    fn turned_down(&self) -> Option<String> {
+    fn refusal_sentence(&self) -> Option<String> {
         let mut own = self.last.bank.payments.iter().rev().filter(|payment| Some(payment.tick) == self.tick);
         let (name, refusal) = own.find_map(|payment| Some((&payment.replica, payment.nth.err()?)))?;
         let repeats = 1 + own.filter(|payment| payment.nth == Err(BankRefusal::Repeat)).count();
@@ -124,7 +124,7 @@ impl OutcomeExplainer<'_> {
         })
     }
 
-    fn skippers(&self) -> Vec<String> {
+    fn skipping_replicas(&self) -> Vec<String> {
         let has_skipped = |replica: &&ReplicaSnapshot| {
             let row = self.last.audit.iter().rfind(|row| row.replica == replica.name && Some(row.tick) == self.tick);
             let state =
@@ -134,42 +134,43 @@ impl OutcomeExplainer<'_> {
         distinct(self.last.replicas.iter().filter(has_skipped).map(|replica| &replica.name))
     }
 
-    fn once(&self, payment: &Payment) -> String {
+    fn paid_once(&self, payment: &Payment) -> String {
         let name = &payment.attempt.replica;
-        let mut others = self.skippers();
+        let mut others = self.skipping_replicas();
         others.retain(|other| other != name);
         if self.has_crashed_after(payment) {
-            let sequel = match self.turned_down() {
+            let aftermath = match self.refusal_sentence() {
                 Some(refusal) => refusal,
                 None if others.is_empty() => "Nobody paid again.".to_owned(),
-                None => format!("{} skipped the tick.", listed(&others)),
+                None => format!("{} skipped the tick.", join_names(&others)),
             };
-            return format!("{name} paid, and crashed. {sequel}");
+            return format!("{name} paid, and crashed. {aftermath}");
         }
-        match self.turned_down() {
+        match self.refusal_sentence() {
             Some(refusal) => format!("{name} paid. {refusal}"),
             None if others.is_empty() => format!("{name} paid on time, and nobody paid again."),
-            None => format!("{name} paid, and {} skipped the tick.", listed(&others)),
+            None => format!("{name} paid, and {} skipped the tick.", join_names(&others)),
         }
     }
 
-    fn late(&self, payment: &Payment) -> String {
-        let cause = self.setback(&self.film.frames[..self.frame_of(payment).unwrap_or(0)]).map(|cause| cause + ".");
+    fn paid_late(&self, payment: &Payment) -> String {
+        let cause =
+            self.failure_cause(&self.film.frames[..self.frame_of(payment).unwrap_or(0)]).map(|cause| cause + ".");
         let paid = match payment.delay_ms {
             ..1000 => format!("{}.", self.paid(payment)),
             ms => format!("{}, {} late.", self.paid(payment), span(ms)),
         };
         let crash = self.has_crashed_after(payment).then(|| format!("Then {} crashed.", payment.attempt.replica));
-        [cause, Some(paid), crash, self.turned_down()].into_iter().flatten().collect::<Vec<_>>().join(" ")
+        [cause, Some(paid), crash, self.refusal_sentence()].into_iter().flatten().collect::<Vec<_>>().join(" ")
     }
 
-    fn twice(&self, first: &Payment, second: &Payment) -> String {
+    fn paid_twice(&self, first: &Payment, second: &Payment) -> String {
         let span = self.frame_of(first).zip(self.frame_of(second));
         let between = span.and_then(|(from, to)| self.film.frames.get(from..to)).unwrap_or_default();
         let shows = |change, of: &Payment| between.iter().any(|frame| frame.shows(change, &of.attempt.replica));
         let causes = [
             (FrameChange::Crashed, ", and crashed"),
-            (FrameChange::Struck(AppFault::BankPaysAndFails), ", but got an error back"),
+            (FrameChange::AppFault(AppFault::BankPaysAndFails), ", but got an error back"),
         ];
         let cause = causes.into_iter().find(|(change, _)| shows(*change, first)).map_or("", |(_, text)| text);
         let repeat = match shows(FrameChange::Resumed, second) {
@@ -179,11 +180,11 @@ impl OutcomeExplainer<'_> {
         format!("{}{cause}. Then {repeat}.", self.paid(first))
     }
 
-    fn never(&self) -> String {
+    fn never_paid(&self) -> String {
         let claim = self.last.store.claims.iter().find(|claim| Some(claim.tick) == self.tick);
         let has_run = |frame: &Frame| frame.replicas.iter().any(|one| self.is_of_tick(one) && one.is_running);
-        let skippers = self.skippers();
-        match (self.turned_down(), self.setback(&self.film.frames)) {
+        let skipping_replicas = self.skipping_replicas();
+        match (self.refusal_sentence(), self.failure_cause(&self.film.frames)) {
             _ if claim.is_some_and(|claim| claim.state() == ClaimState::Doubtful) => {
                 "The row said “sending”, so the tick became “doubtful”, and nobody ran it again. But no payment had arrived.".into()
             }
@@ -192,8 +193,8 @@ impl OutcomeExplainer<'_> {
             _ if self.tick.is_none() => "No payment for this tick reached the bank.".into(),
             _ if has_run(self.last) => "The run ended in the middle of the job, before anybody had paid.".into(),
             _ if self.film.first(has_run).is_some() => "The job ran, but the bank has no payment from it.".into(),
-            _ if skippers.is_empty() || self.film.scenery.cast != WorkloadKind::Jobs => "No replica ran this tick.".into(),
-            _ => format!("{} skipped the tick, and nobody ran it.", listed(&skippers)),
+            _ if skipping_replicas.is_empty() || self.film.config.workload != WorkloadKind::Jobs => "No replica ran this tick.".into(),
+            _ => format!("{} skipped the tick, and nobody ran it.", join_names(&skipping_replicas)),
         }
     }
 }

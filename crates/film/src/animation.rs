@@ -14,14 +14,17 @@ use crate::{Film, Frame, FrameChange, Health, MessageAnswer, MessageVerb, StageC
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Animation {
-    pub reels: Vec<Track>,
-    pub cuts: Vec<AnimationStep>,
+    #[serde(rename = "reels")]
+    pub tracks: Vec<Track>,
+    #[serde(rename = "cuts")]
+    pub steps: Vec<AnimationStep>,
 }
 
 /// The frames of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Track {
-    pub scenery: StageConfig,
+    #[serde(rename = "scenery")]
+    pub config: StageConfig,
     pub frames: Vec<Frame>,
     #[serde(default)]
     pub timeline: Timeline,
@@ -37,8 +40,8 @@ pub struct AnimationStep {
     pub frames: Vec<usize>,
     pub caption: String,
     /// The index of the beat, in a show that moves beat by beat.
-    #[serde(default)]
-    pub beat: usize,
+    #[serde(rename = "beat", default)]
+    pub sync_point: usize,
     /// The only reel that moves, in a show whose runs take turns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub turn: Option<usize>,
@@ -71,12 +74,15 @@ pub enum SyncMoment {
     HasNodes,
     Runs,
     /// The replica has skipped the tick.
-    StaysOut,
+    #[serde(rename = "stays-out")]
+    Skips,
     Renews,
     /// A renewal gets stuck on its way.
-    Unheard,
+    #[serde(rename = "unheard")]
+    RenewalStuck,
     /// The replica asks again, and the lock is still taken.
-    RetriesInVain,
+    #[serde(rename = "retries-in-vain")]
+    RetryRefused,
     /// A store has gone down.
     Down,
     /// A store is back after a restart.
@@ -104,20 +110,24 @@ pub enum PictureKind {
     /// One stage for a single run, and a stack of timelines for several.
     #[default]
     Stages,
-    /// Like `Wires`, for the votes of a quorum lock's nodes.
+    /// Like `TimelinesWithStores`, for the votes of a quorum lock's nodes.
     Votes,
     /// The map of the scheduler, through which the tick of one run travels.
-    Way,
+    #[serde(rename = "Way")]
+    SchedulerMap,
     /// That map, with a timeline for each place of the lock.
-    Places,
+    #[serde(rename = "Places")]
+    LockPlacements,
     /// Each run as the list of its commands.
-    Orders,
+    #[serde(rename = "Orders")]
+    CommandLists,
     /// The learner builds a test, and it runs under two locks.
     Test,
     /// The learner picks one run at a time with switches, and the results fill a table.
     Switches,
     /// A stack of timelines, each with its store's card.
-    Wires,
+    #[serde(rename = "Wires")]
+    TimelinesWithStores,
     /// The runs take turns on the stage, each in the state machine of its lock.
     Turns,
     /// Like `Switches`, with a whole fleet in the lock's state machine.
@@ -167,113 +177,120 @@ impl SyncMoment {
 
 impl From<Film> for Track {
     fn from(film: Film) -> Track {
-        let Film { scenery, frames, timeline, audit_statements, .. } = film;
-        Track { scenery, frames, timeline, audit_statements }
+        let Film { config, frames, timeline, audit_statements, .. } = film;
+        Track { config, frames, timeline, audit_statements }
     }
 }
 
 impl Animation {
     /// Shows one run frame by frame.
     pub fn of(film: Film) -> Animation {
-        let cut = |(index, frame): (usize, &Frame)| AnimationStep {
+        let step = |(index, frame): (usize, &Frame)| AnimationStep {
             frames: vec![index],
             caption: frame.caption.clone(),
             ..AnimationStep::default()
         };
-        let cuts = film.frames.iter().enumerate().map(cut).collect();
-        Animation { reels: vec![film.into()], cuts }
+        let steps = film.frames.iter().enumerate().map(step).collect();
+        Animation { tracks: vec![film.into()], steps }
     }
 
     /// Shows the opening of one run, jumps to a beat, and goes on frame by frame. The beat's caption sums up what was
     /// left out. If the beat never happens, nothing is left out.
-    pub fn starting_at(film: Film, beat: &SyncPoint) -> Animation {
-        let start = beat.frame_in(&film, 0);
-        let mut show = Animation::of(film);
+    pub fn starting_at(film: Film, sync_point: &SyncPoint) -> Animation {
+        let start = sync_point.frame_in(&film, 0);
+        let mut animation = Animation::of(film);
         match start {
-            None => show.end_at(0),
+            None => animation.end_at(0),
             Some(0) => {}
             Some(start) => {
-                show.cuts[start].caption.clone_from(&beat.caption);
-                show.cuts.drain(1..start);
+                animation.steps[start].caption.clone_from(&sync_point.caption);
+                animation.steps.drain(1..start);
             }
         }
-        show
+        animation
     }
 
     /// Shows runs beat by beat. A run in which a beat never happens stands still during that beat, and a
     /// beat in which all runs stand still is left out, unless it is a start or an end. The show ends at the first beat that a run may still reach.
-    pub fn together(films: Vec<Film>, beats: &[SyncPoint]) -> Animation {
-        let mut cuts: Vec<AnimationStep> = Vec::new();
-        for (index, beat) in beats.iter().enumerate() {
-            let from = |reel: usize| cuts.last().map_or(0, |cut| cut.frames[reel]);
-            let moves = |reel: usize| beat.run.is_none_or(|run| run == reel);
-            let frame = |(reel, film)| if moves(reel) { beat.frame_in(film, from(reel)) } else { Some(from(reel)) };
+    pub fn together(films: Vec<Film>, sync_points: &[SyncPoint]) -> Animation {
+        let mut steps: Vec<AnimationStep> = Vec::new();
+        for (index, sync_point) in sync_points.iter().enumerate() {
+            let from = |track: usize| steps.last().map_or(0, |step| step.frames[track]);
+            let moves = |track: usize| sync_point.run.is_none_or(|run| run == track);
+            let frame =
+                |(track, film)| if moves(track) { sync_point.frame_in(film, from(track)) } else { Some(from(track)) };
             let frames = films.iter().enumerate().map(frame);
             let Some(frames) = frames.collect::<Option<Vec<_>>>() else { break };
-            let happens = (0..films.len()).any(|reel| moves(reel) && beat.is_in(&films[reel].frames[frames[reel]]));
-            if beat.moment == SyncMoment::Expired && !happens {
+            let happens =
+                (0..films.len()).any(|track| moves(track) && sync_point.is_in(&films[track].frames[frames[track]]));
+            if sync_point.moment == SyncMoment::Expired && !happens {
                 continue;
             }
-            if matches!(beat.moment, SyncMoment::Start | SyncMoment::End)
-                || cuts.last().is_none_or(|cut| cut.frames != frames)
+            if matches!(sync_point.moment, SyncMoment::Start | SyncMoment::End)
+                || steps.last().is_none_or(|step| step.frames != frames)
             {
-                cuts.push(AnimationStep { frames, caption: beat.caption.clone(), beat: index, turn: beat.run });
+                steps.push(AnimationStep {
+                    frames,
+                    caption: sync_point.caption.clone(),
+                    sync_point: index,
+                    turn: sync_point.run,
+                });
             }
         }
-        let reels = films.into_iter().map(Track::from).collect();
-        let mut show = Animation { reels, cuts };
-        show.end_at(show.last_cut());
-        show
+        let tracks = films.into_iter().map(Track::from).collect();
+        let mut animation = Animation { tracks, steps };
+        animation.end_at(animation.last_step());
+        animation
     }
 
-    pub fn last_cut(&self) -> usize {
-        self.cuts.len().saturating_sub(1)
+    pub fn last_step(&self) -> usize {
+        self.steps.len().saturating_sub(1)
     }
 
     /// Removes everything after this cut, so that the page does not even receive it.
-    pub fn end_at(&mut self, cut: usize) {
-        self.cuts.truncate(cut + 1);
-        for (reel, frame) in self.reels.iter_mut().zip(self.cuts.last().map_or(&[][..], |cut| &cut.frames)) {
-            if let [shown, _, ..] = reel.frames.get(*frame..).unwrap_or_default() {
-                reel.timeline.end_at(*frame, shown.time_ms);
+    pub fn end_at(&mut self, step: usize) {
+        self.steps.truncate(step + 1);
+        for (track, frame) in self.tracks.iter_mut().zip(self.steps.last().map_or(&[][..], |step| &step.frames)) {
+            if let [shown, _, ..] = track.frames.get(*frame..).unwrap_or_default() {
+                track.timeline.end_at(*frame, shown.time_ms);
             }
-            reel.frames.truncate(frame + 1);
+            track.frames.truncate(frame + 1);
         }
     }
 
     /// How far a reel's timeline has come at a cut.
-    pub fn position(&self, reel: usize, cut: usize) -> Option<TimelinePosition> {
-        let frame = *self.cuts.get(cut.min(self.last_cut()))?.frames.get(reel)?;
-        let Track { frames, timeline, .. } = self.reels.get(reel)?;
+    pub fn position(&self, track: usize, step: usize) -> Option<TimelinePosition> {
+        let frame = *self.steps.get(step.min(self.last_step()))?.frames.get(track)?;
+        let Track { frames, timeline, .. } = self.tracks.get(track)?;
         let time_ms = frames.get(frame)?.time_ms.saturating_sub(timeline.zero_ms.unwrap_or(0));
         let time_ms = if frame + 1 == frames.len() { timeline.end_ms } else { time_ms };
         Some(TimelinePosition { until: Until::Frame(frame), time_ms, hides_rest: true })
     }
 
     /// The reel whose clock has come furthest at a cut.
-    pub fn latest_reel(&self, cut: usize) -> Option<usize> {
-        let frames = &self.cuts.get(cut)?.frames;
-        let time_ms = |reel: &usize| Some(self.reels.get(*reel)?.frames.get(frames[*reel])?.time_ms);
+    pub fn latest_track(&self, step: usize) -> Option<usize> {
+        let frames = &self.steps.get(step)?.frames;
+        let time_ms = |track: &usize| Some(self.tracks.get(*track)?.frames.get(frames[*track])?.time_ms);
         (0..frames.len()).max_by_key(time_ms)
     }
 
     /// The first cut at which a reel has reached a frame.
-    pub fn cut_of(&self, reel: usize, frame: usize) -> usize {
-        self.cuts.iter().position(|cut| cut.frames.get(reel) >= Some(&frame)).unwrap_or(self.last_cut())
+    pub fn step_of(&self, track: usize, frame: usize) -> usize {
+        self.steps.iter().position(|step| step.frames.get(track) >= Some(&frame)).unwrap_or(self.last_step())
     }
 
     /// The latest frame up to a cut in which a command has reached the lock's store.
-    pub fn last_command(&self, reel: usize, cut: usize) -> Option<&Frame> {
-        let last = *self.cuts.get(cut.min(self.last_cut()))?.frames.get(reel)?;
-        self.reels.get(reel)?.frames.get(..=last)?.iter().rfind(|frame| frame.commands().next().is_some())
+    pub fn last_command(&self, track: usize, step: usize) -> Option<&Frame> {
+        let last = *self.steps.get(step.min(self.last_step()))?.frames.get(track)?;
+        self.tracks.get(track)?.frames.get(..=last)?.iter().rfind(|frame| frame.commands().next().is_some())
     }
 
     /// The frame that a reel shows at a cut. If the reel stands still, its messages have arrived and are gone.
-    pub fn frame(&self, reel: usize, cut: usize) -> Option<Frame> {
-        let index = |cut: usize| self.cuts.get(cut)?.frames.get(reel).copied();
-        let cut = cut.min(self.last_cut());
-        let mut frame = self.reels.get(reel)?.frames.get(index(cut)?)?.clone();
-        if cut.checked_sub(1).and_then(index) == index(cut) {
+    pub fn frame(&self, track: usize, step: usize) -> Option<Frame> {
+        let index = |step: usize| self.steps.get(step)?.frames.get(track).copied();
+        let step = step.min(self.last_step());
+        let mut frame = self.tracks.get(track)?.frames.get(index(step)?)?.clone();
+        if step.checked_sub(1).and_then(index) == index(step) {
             frame.messages.retain(|message| message.is_stuck);
         }
         Some(frame)
@@ -292,7 +309,7 @@ impl SyncPoint {
             // Time also passes for a lock that does not expire, beside one that does.
             None if self.moment == SyncMoment::Expired => {
                 let waits = |change| {
-                    matches!(change, FrameChange::TimeSkips(_) | FrameChange::Replied(MessageVerb::Upkeep(_), _))
+                    matches!(change, FrameChange::TimeSkips(_) | FrameChange::Replied(MessageVerb::Auxiliary(_), _))
                 };
                 let later = film.frames.iter().skip(from + 1);
                 film.is_over.then(|| from + later.take_while(|frame| waits(frame.change)).count())
@@ -319,14 +336,14 @@ impl SyncPoint {
                 frame.store.votes(&self.replica) + stuck.count() == frame.store.nodes.len()
             }
             SyncMoment::Runs => replica.is_some_and(|replica| replica.is_running),
-            SyncMoment::StaysOut => replica.is_some_and(|replica| replica.state() == TaskState::Skipped),
+            SyncMoment::Skips => replica.is_some_and(|replica| replica.state() == TaskState::Skipped),
             SyncMoment::Renews => {
-                is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Upkeep(CommandName::Renew), _))
+                is_about && matches!(frame.change, FrameChange::Replied(MessageVerb::Auxiliary(CommandName::Renew), _))
             }
-            SyncMoment::Unheard => {
-                is_about && frame.change == FrameChange::Sent(MessageVerb::Upkeep(CommandName::Renew))
+            SyncMoment::RenewalStuck => {
+                is_about && frame.change == FrameChange::Sent(MessageVerb::Auxiliary(CommandName::Renew))
             }
-            SyncMoment::RetriesInVain => {
+            SyncMoment::RetryRefused => {
                 is_about
                     && frame.change == FrameChange::Replied(MessageVerb::Acquire, MessageAnswer::No)
                     && replica.is_some_and(|replica| replica.is_retry)
@@ -341,7 +358,7 @@ impl SyncPoint {
             SyncMoment::Paused => replica.is_some_and(|replica| replica.is_paused()),
             SyncMoment::Resumed => is_about && frame.change == FrameChange::Resumed,
             SyncMoment::Crashed => replica.is_some_and(|replica| replica.health == Health::Crashed),
-            SyncMoment::CutOff => is_about && matches!(frame.news.first(), Some(Fault::Cut { .. })),
+            SyncMoment::CutOff => is_about && matches!(frame.changed_faults.first(), Some(Fault::Cut { .. })),
             SyncMoment::TimeSkips => matches!(frame.change, FrameChange::TimeSkips(_)),
             SyncMoment::Expired => frame.change == FrameChange::Expired,
             SyncMoment::End => false,

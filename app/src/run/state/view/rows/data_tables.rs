@@ -43,7 +43,7 @@ pub struct DataTable {
 }
 
 /// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
-pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<DataTable> {
+pub fn data_tables(run: &RunState, schedule: Option<&str>) -> Vec<DataTable> {
     let mut out = Vec::new();
     for (node, keys) in run.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
         let rows = keys.iter().map(|(key, read)| {
@@ -81,7 +81,7 @@ pub fn sheets(run: &RunState, schedule: Option<&str>) -> Vec<DataTable> {
         let lines = rows.iter().rev().map(line).collect();
         out.push(DataTable { store: "postgres".to_owned(), table: table.clone(), heads, rows: lines });
     }
-    if run.setup.retry || run.setup.has_done_mark() || !run.track.done_marks.is_empty() {
+    if run.setup.retry || run.setup.has_done_mark() || !run.recent.done_marks.is_empty() {
         out.push(done_marks(run, schedule));
     }
     out.push(audit(run, schedule));
@@ -106,7 +106,7 @@ fn value_words(value: &Value) -> String {
 }
 
 fn done_marks(run: &RunState, schedule: Option<&str>) -> DataTable {
-    let marks = run.track.done_marks.iter().rev();
+    let marks = run.recent.done_marks.iter().rev();
     let rows =
         marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(24).map(|mark| {
             let cells = vec![
@@ -152,7 +152,7 @@ fn audit(run: &RunState, schedule: Option<&str>) -> DataTable {
 }
 
 fn settlements(run: &RunState, schedule: Option<&str>) -> DataTable {
-    let effects = run.track.effects.iter().rev();
+    let effects = run.recent.effects.iter().rev();
     let rows = effects.filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule)).take(24).map(
         |effect| {
             let is_duplicate = effect.nth > 1 && effect.answer == EffectAnswer::Accepted;

@@ -43,7 +43,7 @@ pub struct VerdictCounter {
 pub fn of_lock(run: &RunState) -> [VerdictCounter; 2] {
     let (foreign_releases, takeover_with_skips_ms) = run.judge.lock_findings_since(run.judge.restarted_us());
     let verdict = Verdict { foreign_releases, takeover_with_skips_ms, ..Verdict::default() };
-    let [.., foreign, takeover, _] = figures_of(run, &verdict, run.undone_seq);
+    let [.., foreign, takeover, _] = counters_of(run, &verdict, run.undone_seq);
     // Here the value stands before the name, where a dash would look like punctuation.
     let value = if verdict.takeover_with_skips_ms.last().is_some_and(Option::is_some) {
         takeover.value
@@ -54,15 +54,15 @@ pub fn of_lock(run: &RunState) -> [VerdictCounter; 2] {
 }
 
 /// Compute the verdict's counters for the whole run.
-pub fn whole_figures(run: &RunState) -> Vec<VerdictCounter> {
-    figures_of(run, &run.whole_verdict(), 0).into()
+pub fn whole_run_counters(run: &RunState) -> Vec<VerdictCounter> {
+    counters_of(run, &run.whole_verdict(), 0).into()
 }
 
 /// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Counting began at
 /// event `first_seq`, so no link points to an earlier event.
-fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [VerdictCounter; 6] {
+fn counters_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [VerdictCounter; 6] {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
-    let figure = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| VerdictCounter {
+    let counter = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| VerdictCounter {
         value: words::grouped(n),
         title: "",
         name: if n == 1 { one } else { many },
@@ -73,7 +73,7 @@ fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [VerdictCoun
         // Link to the violation's event with the highest sequence number. Do not compare timestamps, because events can
         // reach the log out of order.
         let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
-        figure(count(found), one, many, 0, proofs.max().copied())
+        counter(count(found), one, many, 0, proofs.max().copied())
     };
     let takeover = verdict.takeover_with_skips_ms.last().copied().flatten();
     let duplicate = worst_duplicate(run, verdict);
@@ -81,7 +81,7 @@ fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [VerdictCoun
         VerdictCounter { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },
         VerdictCounter {
             title: EFFECTS,
-            ..figure(u64::from(verdict.most_effects()), "payment per tick", "payments per tick", 1, duplicate)
+            ..counter(u64::from(verdict.most_effects()), "payment per tick", "payments per tick", 1, duplicate)
         },
         VerdictCounter {
             title: STALE,
@@ -89,7 +89,7 @@ fn figures_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [VerdictCoun
         },
         VerdictCounter { title: FOREIGN, ..found("foreign release", "foreign releases", &verdict.foreign_releases) },
         VerdictCounter {
-            value: takeover.map_or_else(|| "–".to_owned(), |ms| words::short(ms * 1000)),
+            value: takeover.map_or_else(|| "–".to_owned(), |ms| words::short_duration(ms * 1000)),
             name: "takeover",
             title: TAKEOVER,
             harm: false,

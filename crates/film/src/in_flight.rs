@@ -22,7 +22,7 @@ pub(crate) struct InFlightMessages {
 
 impl InFlightMessages {
     /// Returns the message that a link had held back, unless one of the remaining `faults` still does.
-    pub fn let_go(&mut self, replica: &str, endpoint: Endpoint, faults: &[Fault]) -> Option<WireMessage> {
+    pub fn release_stuck(&mut self, replica: &str, endpoint: Endpoint, faults: &[Fault]) -> Option<WireMessage> {
         let is_free = |message: &WireMessage| message.is_on(replica, endpoint) && !is_blocked(message, faults);
         let index = self.stuck.iter().position(is_free)?;
         Some(WireMessage { is_stuck: false, ..self.stuck.remove(index) })
@@ -92,7 +92,7 @@ impl InFlightMessages {
         self.stuck.iter().any(|stuck| stuck.is_on(replica, to))
     }
 
-    pub fn stick(&mut self, message: WireMessage) {
+    pub fn add_stuck(&mut self, message: WireMessage) {
         self.stuck.retain(|stuck| !is_same_link(stuck, &message));
         self.stuck.push(WireMessage { is_stuck: true, ..message });
     }
@@ -101,7 +101,7 @@ impl InFlightMessages {
         if !is_blocked(&message, faults) {
             return Some(message);
         }
-        self.stick(message);
+        self.add_stuck(message);
         None
     }
 }

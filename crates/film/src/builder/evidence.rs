@@ -11,25 +11,29 @@ use crate::{KeepReason, MessageAnswer, MessageVerb, StoreKind, StoreSnapshot, Wi
 
 impl FilmBuilder {
     /// A link keeps its latest message of each fate.
-    pub(super) fn keep(&mut self, fate: KeepReason, message: WireMessage) {
-        self.now.kept.retain(|(other, kept)| *other != fate || !kept.is_on(&message.replica, message.to));
-        self.now.kept.push((fate, message));
+    pub(super) fn keep(&mut self, keep_reason: KeepReason, message: WireMessage) {
+        self.current
+            .kept_messages
+            .retain(|(other, kept)| *other != keep_reason || !kept.is_on(&message.replica, message.to));
+        self.current.kept_messages.push((keep_reason, message));
     }
 
     /// Keeps a reply that may be the reason why a replica stays out or gives up. A grant takes it away again.
     pub(super) fn keep_if_decisive(&mut self, verb: MessageVerb, answer: MessageAnswer, reply: &WireMessage) {
         let has_grant = self.replica(&reply.replica).has_grant;
-        let is_lost_release = |(fate, kept): &(KeepReason, WireMessage)| {
-            *fate == KeepReason::Lost && kept.verb == Some(MessageVerb::Release) && kept.is_on(&reply.replica, reply.to)
+        let is_lost_release = |(keep_reason, kept): &(KeepReason, WireMessage)| {
+            *keep_reason == KeepReason::Lost
+                && kept.verb == Some(MessageVerb::Release)
+                && kept.is_on(&reply.replica, reply.to)
         };
         let is_decisive = match verb {
-            MessageVerb::Acquire if self.now.store.nodes.is_empty() => answer != MessageAnswer::Yes,
+            MessageVerb::Acquire if self.current.store.nodes.is_empty() => answer != MessageAnswer::Yes,
             // Without its repeat, a lost release would seem to have left the lock taken.
-            MessageVerb::Release if self.now.kept.iter().any(is_lost_release) => true,
+            MessageVerb::Release if self.current.kept_messages.iter().any(is_lost_release) => true,
             MessageVerb::Look | MessageVerb::Acquire | MessageVerb::Rescue => !has_grant,
             // One node's no decides nothing.
-            _ if !self.now.store.nodes.is_empty() => false,
-            MessageVerb::Upkeep(command) if command != CommandName::Renew => false,
+            _ if !self.current.store.nodes.is_empty() => false,
+            MessageVerb::Auxiliary(command) if command != CommandName::Renew => false,
             _ => has_grant && answer == MessageAnswer::No,
         };
         if is_decisive {
@@ -38,33 +42,33 @@ impl FilmBuilder {
     }
 
     pub(super) fn will_lose_reply(&self, replica: &str, endpoint: Endpoint) -> bool {
-        self.now.faults.contains(&Fault::LoseReply { replica: replica.to_owned(), endpoint })
+        self.current.faults.contains(&Fault::LoseReply { replica: replica.to_owned(), endpoint })
     }
 
     pub(super) fn lose_reply_to(&mut self, command: WireMessage) {
         self.keep(KeepReason::Lost, WireMessage { reply: Some(UNREAD.to_owned()), ..command });
-        self.name_lost_grants();
+        self.infer_lost_grant_replies();
     }
 
     /// Nobody has read a lost reply. But if the store has the replica's token, the reply was a yes.
-    pub(super) fn name_lost_grants(&mut self) {
-        let store = &self.now.store;
-        for (_, message) in &mut self.now.kept {
+    pub(super) fn infer_lost_grant_replies(&mut self) {
+        let store = &self.current.store;
+        for (_, message) in &mut self.current.kept_messages {
             if message.verb != Some(MessageVerb::Acquire) || message.reply.as_deref() != Some(UNREAD) {
                 continue;
             }
-            let tenant = match message.to {
+            let holder = match message.to {
                 Endpoint::Redis(number) if !store.nodes.is_empty() => {
-                    store.nodes.get(usize::from(number).wrapping_sub(1)).and_then(|node| node.tenant.as_ref())
+                    store.nodes.get(usize::from(number).wrapping_sub(1)).and_then(|node| node.holder.as_ref())
                 }
                 _ => store.holder(),
             };
-            let yes = match self.film.scenery.store {
+            let yes = match self.film.config.store {
                 StoreKind::LeaseRow | StoreKind::Claim => "1 row",
                 _ if message.command.starts_with("SET ") => "OK",
                 _ => continue,
             };
-            if tenant.is_some_and(|tenant| tenant.replica == message.replica) {
+            if holder.is_some_and(|holder| holder.replica == message.replica) {
                 message.reply = Some(yes.to_owned());
             }
         }
@@ -72,46 +76,47 @@ impl FilmBuilder {
 
     /// Notes if the release that has just been answered has freed the lock of another replica.
     pub(super) fn note_release(&mut self, name: &str) {
-        let Some(freed) = self.now.store.deleted.as_ref().map(|tenant| tenant.replica.clone()) else { return };
+        let Some(freed) = self.current.store.deleted.as_ref().map(|holder| holder.replica.clone()) else { return };
         if freed != name && self.last().store.is_held_by(&freed) && self.replica(&freed).is_running {
-            self.now.store.foreign_release = Some((name.to_owned(), freed));
+            self.current.store.foreign_release = Some((name.to_owned(), freed));
         }
     }
 
     /// Notes if the latest reading has taken the lock from a holder that has not released it.
     pub(super) fn note_lost_lock(&mut self, before: &StoreSnapshot) {
-        let scenery = &self.film.scenery;
+        let config = &self.film.config;
         let lives_in_session =
-            scenery.store == StoreKind::Holder && !scenery.has_lease && scenery.stores == [Endpoint::Postgres];
-        let Some(holder) = before.holder().and_then(|holder| self.now.replica(&holder.replica)) else { return };
+            config.store == StoreKind::Holder && !config.has_lease && config.stores == [Endpoint::Postgres];
+        let Some(holder) = before.holder().and_then(|holder| self.current.replica(&holder.replica)) else { return };
         let is_stuck_release = |message: &WireMessage| {
             message.replica == holder.name && message.verb == Some(MessageVerb::Release) && message.reply.is_none()
         };
-        let has_released = holder.port == Some(Anchor::Release) && !self.wires.stuck().iter().any(is_stuck_release);
-        if !holder.has_grant || has_released || self.now.store.is_held_by(&holder.name) {
+        let has_released =
+            holder.sending_line == Some(Anchor::Release) && !self.in_flight.stuck().iter().any(is_stuck_release);
+        if !holder.has_grant || has_released || self.current.store.is_held_by(&holder.name) {
             return;
         }
         if lives_in_session {
-            self.now.store.lost_session = Some(holder.name.clone());
+            self.current.store.lost_session = Some(holder.name.clone());
         }
         let is_wiped = matches!(
-            self.last().news.first(),
+            self.last().changed_faults.first(),
             Some(Fault::Kill { process: ProcessName::Store(_) } | Fault::Failover { .. })
         );
         // The lock's machine begins anew, because its only arrow from Held to Free is the release.
-        if (lives_in_session || is_wiped) && self.now.store.state() == LockState::Free {
-            self.now.store.path.clear();
+        if (lives_in_session || is_wiped) && self.current.store.state() == LockState::Free {
+            self.current.store.path.clear();
         }
     }
 
     /// Clears the stage for a new tick, unless a job of an earlier one is still running.
     pub(super) fn clear_evidence(&mut self) {
-        if self.now.running() == 0 {
-            self.now.kept.clear();
-            self.now.past_faults.clear();
-            self.now.replicas.iter_mut().for_each(|replica| replica.paused_ms = None);
-            self.now.store.foreign_release = None;
-            self.now.store.lost_session = None;
+        if self.current.running() == 0 {
+            self.current.kept_messages.clear();
+            self.current.past_faults.clear();
+            self.current.replicas.iter_mut().for_each(|replica| replica.paused_ms = None);
+            self.current.store.foreign_release = None;
+            self.current.store.lost_session = None;
         }
     }
 }
