@@ -22,7 +22,7 @@ pub struct RunPage {
     /// Whether the user may rename the run, and send actions to it while it is live.
     pub owner: bool,
     pub heading: RunHeading,
-    /// A [`Poster`](super::story::Poster) as JSON.
+    /// An [`InitialFrame`](super::presentation::InitialFrame) as JSON.
     pub initial_frame: String,
     /// Set if the learner's previous run was closed, and this one has taken over its set-up.
     pub previous_run: Option<PreviousRun>,

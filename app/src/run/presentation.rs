@@ -24,7 +24,7 @@ pub struct InitialFrame {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OutcomeLine {
     pub result: Conclusion,
-    /// `None` if the last frame's caption has newer news.
+    /// `None` if the last frame's caption is about something more recent.
     pub sentence: Option<String>,
 }
 
@@ -120,7 +120,8 @@ pub fn timeline_of_run(log: &[Event], run: &RunState) -> (String, Timeline) {
     (window.job, timeline.map(|(timeline, _)| timeline).unwrap_or_default())
 }
 
-/// What the stage shows of a job at the end of the log: its whole story by hand, and its latest tick on timers.
+/// What the stage shows of a job at the end of the log: all its ticks if the lab runs by hand, and its latest tick if
+/// it runs on timers.
 pub fn present(run: &RunState, job: &str) -> Focus {
     match run.slots.get(job) {
         Some(slot) if !run.is_gated() => Focus::Tick(slot.clone()),

@@ -11,7 +11,7 @@ use crate::ui::reactive;
 #[component]
 pub(crate) fn Controls(
     player: Player,
-    /// Whether no more cuts will arrive before the learner does something.
+    /// Whether no more steps will arrive before the learner does something.
     #[prop(into)]
     is_complete: Signal<bool>,
     /// The id of the run whose listing is shown, once it has begun.
@@ -50,7 +50,7 @@ fn is_playing(player: Player, is_complete: Signal<bool>) -> bool {
     player.play_mode.get() != PlayMode::Paused && !(player.is_at_end() && is_complete.get())
 }
 
-/// The buttons that move a player through its show.
+/// The buttons that move a player through its animation.
 pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
     let toggle = move || player.toggle(PlayMode::Reading, is_complete.get_untracked());
     let is_at_start = Signal::derive(move || player.at.get() == 0);
@@ -120,7 +120,7 @@ pub(crate) fn press_by_digit(buttons: &'static str) {
     });
 }
 
-/// Space pauses and plays, and the arrow keys step by one cut.
+/// Space pauses and plays, and the arrow keys move by one step.
 fn on_key(player: Player, event: &web_sys::KeyboardEvent, toggle: impl Fn()) {
     match event.key().as_str() {
         _ if !is_shortcut(event) || player.last() == 0 => return,

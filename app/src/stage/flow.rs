@@ -64,7 +64,7 @@ fn scroll_to_latest(list: &web_sys::Element) {
     }
 }
 
-/// The commands up to a cut, in their order. The replicas have read the catalog before the first frame.
+/// The commands up to a step, in their order. The replicas have read the catalog before the first frame.
 fn commands(animation: &Animation, track: usize, step: usize) -> Vec<AnsweredCommand> {
     let last = animation.steps.get(step).and_then(|step| step.frames.get(track));
     let Some((track, last)) = animation.tracks.get(track).zip(last) else { return Vec::new() };

@@ -15,9 +15,9 @@ type ControlSlot<T> = Option<Callback<T, AnyView>>;
 /// The places on the stage that a page can fill. Replicas are given by name.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ControlSlots {
-    /// The foot of a replica's card.
+    /// The footer of a replica's card.
     pub replica: ControlSlot<String>,
-    /// The foot of the store's card.
+    /// The footer of the store's card.
     pub store: ControlSlot<()>,
     pub node: ControlSlot<u8>,
     pub wire: ControlSlot<(String, WireTo)>,
@@ -67,7 +67,7 @@ pub(super) struct StageContext {
     pub selected: RwSignal<Option<String>>,
 }
 
-/// Draws the frame that the player shows of one reel.
+/// Draws the frame that the player shows of one track.
 #[component]
 pub(crate) fn Stage(
     player: Player,
@@ -190,7 +190,7 @@ fn layout(stage: StageContext, view: StageView) -> String {
     )
 }
 
-/// The foot of a card, if the page has controls for it.
+/// The footer of a card, if the page has controls for it.
 pub(super) fn footer<T: 'static>(control_slot: ControlSlot<T>, part: T) -> AnyView {
     control_slot.map(|control_slot| view! { <div class="st-foot">{control_slot.run(part)}</div> }).into_any()
 }

@@ -1,4 +1,5 @@
-//! Plays a show cut by cut. The real run does not wait for the player, so reading slowly cannot make a lease expire.
+//! Plays an animation step by step. The real run does not wait for the player, so reading slowly cannot make a lease
+//! expire.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -8,24 +9,24 @@ use leptos::prelude::*;
 
 use crate::ui::client::performance_ms;
 
-/// How often the player checks whether the next cut is due.
+/// How often the player checks whether the next step is due.
 const TICK: Duration = Duration::from_millis(40);
-/// The shortest time for which a cut is shown.
+/// The shortest time for which a step is shown.
 const STEP_MS: f64 = 1700.0;
 /// A long caption stays for this long per word, which makes 200 words a minute.
 const WORD_MS: f64 = 300.0;
-/// The time for which a cut is shown when the lab replays a tick or plays an incident.
+/// The time for which a step is shown when the lab replays a tick or plays an incident.
 const QUICK_STEP_MS: f64 = 900.0;
-/// The time that the cuts ahead of a live picture share.
+/// In live mode, all waiting steps together are shown within this time.
 const BACKLOG_MS: f64 = 900.0;
-/// A live picture jumps if it is more cuts behind than this.
+/// A live picture jumps if it is more steps behind than this.
 const MAX_BACKLOG: usize = 12;
-/// The time in which a message finishes its trip, before the next cut shows what it has caused.
+/// The time in which a message finishes its trip, before the next step shows what it has caused.
 const LEAVING_MS: f64 = 300.0;
-/// The time for which the last cut stays before a looping show begins again.
+/// The time for which the last step stays before a looping animation begins again.
 const LOOP_REST_MS: f64 = 4500.0;
 
-/// How long a cut with this caption is shown at the default speed.
+/// How long a step with this caption is shown at the default speed.
 pub(crate) fn step_ms(caption: &str) -> f64 {
     STEP_MS.max(WORD_MS * caption.split_whitespace().count() as f64)
 }
@@ -35,15 +36,15 @@ pub(crate) enum PlayMode {
     Paused,
     Reading,
     Quick,
-    /// Shows a new cut at once, and hurries the more cuts are waiting.
+    /// Shows a new step at once. The more steps are waiting, the faster it plays.
     Live,
-    /// Goes straight to the last cut, also when more cuts arrive.
+    /// Goes straight to the last step, also when more steps arrive.
     Skipping,
-    /// Reads, and begins again after the last cut.
+    /// Plays at reading speed, and begins again after the last step.
     Looping,
 }
 
-/// How the current cut is animated.
+/// How the current step is animated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StepMotion {
     /// It was reached out of order, so nothing moves.
@@ -55,7 +56,7 @@ pub(crate) enum StepMotion {
 #[derive(Clone, Copy)]
 pub(crate) struct Player {
     pub animation: RwSignal<Animation>,
-    /// The index of the cut that is shown.
+    /// The index of the step that is shown.
     pub at: RwSignal<usize>,
     /// The highest index that has been shown.
     furthest: RwSignal<usize>,
@@ -64,7 +65,7 @@ pub(crate) struct Player {
 }
 
 impl Player {
-    /// Starts at the last cut, so that a page is complete without scripts, and a reload loses nothing.
+    /// Starts at the last step, so that a page is complete without scripts, and a reload loses nothing.
     pub(crate) fn new(animation: Animation, play_mode: PlayMode) -> Player {
         Player {
             at: RwSignal::new(animation.last_step()),
@@ -91,12 +92,12 @@ impl Player {
         self.at.get() >= self.last()
     }
 
-    /// Whether the last cut has been shown, even if the learner has gone back since.
+    /// Whether the last step has been shown, even if the learner has gone back since.
     pub(crate) fn has_reached_end(self) -> bool {
         self.furthest.get() >= self.last()
     }
 
-    /// Takes a longer or shorter version of the same show, and stays at its place.
+    /// Takes a longer or shorter version of the same animation, and stays at its place.
     pub(crate) fn update(self, animation: Animation) {
         if *self.animation.read_untracked() != animation {
             let next = self.at.get_untracked() + 1;
@@ -112,14 +113,14 @@ impl Player {
         }
     }
 
-    /// Plays from the first cut.
+    /// Plays from the first step.
     pub(crate) fn rewind(self, play_mode: PlayMode) {
         self.furthest.set(0);
         self.jump(0);
         self.play_mode.set(play_mode);
     }
 
-    /// Goes to a cut and stays there. A step forward is animated.
+    /// Goes to a step and stays there. A step forward is animated.
     pub(crate) fn seek(self, step: usize) {
         let is_next = step.checked_sub(1) == Some(self.at.get_untracked());
         self.jump(step);
@@ -129,12 +130,12 @@ impl Player {
         }
     }
 
-    /// Goes back or forward by so many cuts, and stays there.
+    /// Goes back or forward by so many steps, and stays there.
     pub(crate) fn step(self, steps: isize) {
         self.seek(self.at.get_untracked().saturating_add_signed(steps));
     }
 
-    /// Goes to a cut, and keeps the pace.
+    /// Goes to a step, and keeps the play mode.
     pub(crate) fn jump(self, step: usize) {
         let step = step.min(untrack(|| self.last()));
         self.motion.set(StepMotion::Jumped);
@@ -151,7 +152,7 @@ impl Player {
             if shown.get().0 != at || self.play_mode.get() == PlayMode::Paused || document().hidden() {
                 shown.set((at, now_ms));
             } else if self.is_at_end() && self.play_mode.get() != PlayMode::Looping {
-                // When the next cut arrives, the messages of this one still get the time to finish their trip.
+                // When the next step arrives, the messages of this one still get the time to finish their trip.
                 shown.set((at, shown.get().1.max(now_ms - self.step_ms() + LEAVING_MS)));
             } else {
                 self.play(now_ms - shown.get().1);
@@ -170,7 +171,7 @@ impl Player {
         }
     }
 
-    /// Moves on if the current cut has been shown for long enough.
+    /// Moves on if the current step has been shown for long enough.
     fn play(self, shown_ms: f64) {
         if self.play_mode.get() == PlayMode::Skipping {
             self.jump(self.last());
@@ -191,7 +192,7 @@ impl Player {
         }
     }
 
-    /// Pauses, or plays on. After the last cut of a show that is complete, plays it again.
+    /// Pauses, or plays on. After the last step of an animation that is complete, plays it again.
     pub(crate) fn toggle(self, play_mode: PlayMode, is_complete: bool) {
         if untrack(|| self.is_at_end()) && is_complete && play_mode != PlayMode::Looping {
             self.jump(0);

@@ -23,7 +23,7 @@ pub(crate) struct RunDescription {
     pub look: Signal<Option<StageElement>>,
 }
 
-/// Takes one run for each of the player's reels. `opened` is the one on the stage.
+/// Takes one run for each of the player's tracks. `opened` is the one on the stage.
 pub(crate) fn comparison(
     player: Player,
     view: ViewChoice,

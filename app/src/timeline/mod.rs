@@ -38,13 +38,13 @@ pub(crate) struct TimelineControl {
     pub go_to: Callback<(usize, u64, usize)>,
     /// Moves the film by one change, back or forward.
     pub step: Callback<isize>,
-    /// Whether the axis has the stage's clock. The timelines must then be those of the player's reels.
+    /// Whether the axis has the stage's clock. The timelines must then be those of the player's tracks.
     pub has_clock: bool,
 }
 
 impl TimelineControl {
-    /// For the timelines of a player's reels. They grow with the film. Unless they `keep_secret` what follows, they are
-    /// whole while it is paused, so that any moment can be clicked.
+    /// For the timelines of a player's tracks. They grow with the film. Unless they `keep_secret` what follows, they
+    /// are whole while it is paused, so that any moment can be clicked.
     pub(crate) fn of_tracks(player: Player, keep_secret: bool) -> TimelineControl {
         let position = move |track| {
             let position = player.animation.read().position(track, player.at.get())?;
@@ -63,7 +63,7 @@ impl TimelineControl {
     }
 }
 
-/// The timelines of a player's reels.
+/// The timelines of a player's tracks.
 pub(crate) fn of_tracks(player: Player) -> Memo<Vec<Timeline>> {
     memo(move || player.animation.read().tracks.iter().map(|track| track.timeline.clone()).collect())
 }

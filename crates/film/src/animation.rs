@@ -1,5 +1,5 @@
-//! What the scrubber moves through: the frames of one run, or of several runs that advance together. Several runs
-//! differ in their frames, so they are kept in step by named beats, such as "A pays".
+//! An animation is what the player moves through, step by step. It has one track of frames for each run. Different runs
+//! have different frames, so they advance together from one sync point, such as "A pays", to the next.
 
 use std::collections::BTreeMap;
 
@@ -36,17 +36,18 @@ pub struct Track {
 /// One position of the scrubber.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AnimationStep {
-    /// The index of the frame that each reel shows.
+    /// The index of the frame that each track shows.
     pub frames: Vec<usize>,
     pub caption: String,
-    /// The index of the beat, in a show that moves beat by beat.
+    /// The index of the sync point, if the animation was made from sync points.
     #[serde(rename = "beat", default)]
     pub sync_point: usize,
-    /// The only reel that moves, in a show whose runs take turns.
+    /// The only track that moves, in an animation whose runs take turns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub turn: Option<usize>,
 }
 
+/// A moment at which the runs of an animation meet, and the caption that is shown there.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SyncPoint {
     pub moment: SyncMoment,
@@ -194,8 +195,8 @@ impl Animation {
         Animation { tracks: vec![film.into()], steps }
     }
 
-    /// Shows the opening of one run, jumps to a beat, and goes on frame by frame. The beat's caption sums up what was
-    /// left out. If the beat never happens, nothing is left out.
+    /// Shows the opening of one run, jumps to a sync point, and goes on frame by frame. The sync point's caption sums
+    /// up what was left out. If the sync point never happens, nothing is left out.
     pub fn starting_at(film: Film, sync_point: &SyncPoint) -> Animation {
         let start = sync_point.frame_in(&film, 0);
         let mut animation = Animation::of(film);
@@ -210,8 +211,9 @@ impl Animation {
         animation
     }
 
-    /// Shows runs beat by beat. A run in which a beat never happens stands still during that beat, and a
-    /// beat in which all runs stand still is left out, unless it is a start or an end. The show ends at the first beat that a run may still reach.
+    /// Makes one step for each sync point. A run that never reaches a sync point stands still during that step, and a
+    /// step in which all runs stand still is left out, unless it is a start or an end. The animation ends at the first
+    /// sync point that a run may still reach.
     pub fn together(films: Vec<Film>, sync_points: &[SyncPoint]) -> Animation {
         let mut steps: Vec<AnimationStep> = Vec::new();
         for (index, sync_point) in sync_points.iter().enumerate() {
@@ -247,7 +249,7 @@ impl Animation {
         self.steps.len().saturating_sub(1)
     }
 
-    /// Removes everything after this cut, so that the page does not even receive it.
+    /// Removes everything after this step, so that the page does not even receive it.
     pub fn end_at(&mut self, step: usize) {
         self.steps.truncate(step + 1);
         for (track, frame) in self.tracks.iter_mut().zip(self.steps.last().map_or(&[][..], |step| &step.frames)) {
@@ -258,7 +260,7 @@ impl Animation {
         }
     }
 
-    /// How far a reel's timeline has come at a cut.
+    /// How far a track's timeline has come at a step.
     pub fn position(&self, track: usize, step: usize) -> Option<TimelinePosition> {
         let frame = *self.steps.get(step.min(self.last_step()))?.frames.get(track)?;
         let Track { frames, timeline, .. } = self.tracks.get(track)?;
@@ -267,25 +269,25 @@ impl Animation {
         Some(TimelinePosition { until: Until::Frame(frame), time_ms, hides_rest: true })
     }
 
-    /// The reel whose clock has come furthest at a cut.
+    /// The track whose clock has come furthest at a step.
     pub fn latest_track(&self, step: usize) -> Option<usize> {
         let frames = &self.steps.get(step)?.frames;
         let time_ms = |track: &usize| Some(self.tracks.get(*track)?.frames.get(frames[*track])?.time_ms);
         (0..frames.len()).max_by_key(time_ms)
     }
 
-    /// The first cut at which a reel has reached a frame.
+    /// The first step at which a track has reached a frame.
     pub fn step_of(&self, track: usize, frame: usize) -> usize {
         self.steps.iter().position(|step| step.frames.get(track) >= Some(&frame)).unwrap_or(self.last_step())
     }
 
-    /// The latest frame up to a cut in which a command has reached the lock's store.
+    /// The latest frame up to a step in which a command has reached the lock's store.
     pub fn last_command(&self, track: usize, step: usize) -> Option<&Frame> {
         let last = *self.steps.get(step.min(self.last_step()))?.frames.get(track)?;
         self.tracks.get(track)?.frames.get(..=last)?.iter().rfind(|frame| frame.commands().next().is_some())
     }
 
-    /// The frame that a reel shows at a cut. If the reel stands still, its messages have arrived and are gone.
+    /// The frame that a track shows at a step. If the track stands still, its messages have arrived and are gone.
     pub fn frame(&self, track: usize, step: usize) -> Option<Frame> {
         let index = |step: usize| self.steps.get(step)?.frames.get(track).copied();
         let step = step.min(self.last_step());
@@ -298,7 +300,7 @@ impl Animation {
 }
 
 impl SyncPoint {
-    /// Finds the beat's frame, from index `from` on. `None` while the run may still get there.
+    /// Finds the sync point's frame, from index `from` on. `None` while the run may still get there.
     fn frame_in(&self, film: &Film, from: usize) -> Option<usize> {
         let last = film.frames.len().saturating_sub(1);
         let first = if self.moment == SyncMoment::Reply { from + 1 } else { from };

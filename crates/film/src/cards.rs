@@ -18,7 +18,7 @@ impl Frame {
     }
 
     /// The names on the cards, from left to right: the replicas that were pinned last, then the one that a fault has
-    /// struck, then the holder. A replica that was `previous` before keeps its side, but the run's first
+    /// hit, then the holder. A replica that had a card before, in `previous`, keeps its side, but the run's first
     /// replica is always on the left, as it is in a run of two.
     pub fn card_replicas(&self, config: &StageConfig, pinned: &[String], previous: &[String]) -> Vec<String> {
         let mut chosen = self.present(config);

@@ -42,7 +42,7 @@ pub struct StageConfig {
     exceptions: Vec<(String, StageConfig)>,
 }
 
-/// The three habits of a job that decide how a fault ends.
+/// What the job does about faults: whether it checks its lease, renews it, and retries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct JobBehaviour {
     pub checks: bool,
@@ -101,7 +101,7 @@ pub enum StoreKind {
 }
 
 impl StageConfig {
-    /// The scenery of the first job in the catalog.
+    /// The configuration of the first job in the catalog.
     pub fn of(setup: &Setup) -> StageConfig {
         StageConfig::of_job(setup, setup.catalog().first().map_or("", |job| &job.name), WorkloadKind::Jobs)
     }
@@ -117,7 +117,7 @@ impl StageConfig {
         StageConfig { exceptions: own.filter(|(_, own)| own.lines != common.lines).collect(), ..common }
     }
 
-    /// The scenery with the listing of this replica.
+    /// The configuration with the listing of this replica.
     pub fn of_replica(&self, name: &str) -> &StageConfig {
         self.exceptions.iter().find(|(of, _)| of == name).map_or(self, |(_, own)| own)
     }

@@ -33,7 +33,7 @@ struct EventFilter<'a> {
     job: &'a str,
     /// Successive ticks of the job. Empty for all of them.
     ticks: &'a [Slot],
-    /// Sorted by number first, so that looking up a stranger rarely compares names.
+    /// Sorted by number first, so that looking up an attempt of another tick rarely compares names.
     attempts: BTreeSet<(u32, &'a AttemptId)>,
     /// How the Redis key of the job's lock ends.
     key: String,
@@ -181,7 +181,7 @@ pub(crate) fn attempts_around<'a>(log: &[&'a Event], ticks: &[Slot]) -> Vec<&'a 
     own.chain(unfinished(&log[..start_of_tick(log, first)], &ticks[0].schedule)).collect()
 }
 
-/// Where the story begins of the tick whose first event has the index `first`. A fault may strike ahead of its tick.
+/// The index at which a tick's events begin. That is `first`, unless a fault for this tick was injected earlier.
 fn start_of_tick(log: &[&Event], first: usize) -> usize {
     let fire_ms = slot_of(&log[first].kind).map(|slot| slot.fire_ms);
     let targets_tick = |event: &&Event| matches!(event.kind, Kind::Application { note: Note::Strike { tick_ms, .. } } if Some(tick_ms) == fire_ms);

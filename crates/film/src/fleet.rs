@@ -1,9 +1,9 @@
 //! Joins the frames in which many replicas do the same, so that a tick of twelve takes about as long to watch as a
 //! tick of two.
 //!
-//! Nothing is reordered. A fault, a move by hand, a new tick and a second holder each begin a new stretch of frames.
-//! Within a stretch, the picture is kept after the last frame of each phase, and when the most jobs run at once.
-//! One click on Step all counts as one phase, so that its caption tells all that it has done.
+//! Nothing is reordered. A fault, a move by hand, a new tick and a second holder each begin a new segment of frames.
+//! Within a segment, the picture is kept after the last frame of each phase, and when the most jobs run at once. One
+//! click on Step all counts as one phase, so that its caption tells all that it has done.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -101,7 +101,7 @@ impl FrameSegment {
         self.last_of.insert(phase, index);
     }
 
-    /// Returns the indices of the frames to keep, and begins the next stretch.
+    /// Returns the indices of the frames to keep, and begins the next segment.
     fn end(&mut self) -> impl Iterator<Item = usize> + use<> {
         let FrameSegment { last_of, peak, .. } = std::mem::take(self);
         last_of.into_values().chain(peak)

@@ -453,7 +453,7 @@ impl StoreSnapshot {
         self.path.last().copied().unwrap_or_default()
     }
 
-    /// The tenant, for as long as it holds the lock.
+    /// The last holder, if it still holds the lock.
     pub fn holder(&self) -> Option<&LockHolder> {
         self.last_holder.as_ref().filter(|_| self.state() == LockState::Held)
     }

@@ -1,5 +1,5 @@
 //! Lets a film of a long log skip most of it. Nearly all events are details of one attempt, such as its commands, and a
-//! film needs those of a few attempts only. The other events are the log's outline.
+//! film needs those of a few attempts only. The other events are the main events, which every film needs.
 
 use domain::action::Action;
 use domain::event::{Event, Kind};

@@ -9,7 +9,7 @@
 //! | `frame`, `message`, `journal` | what the stage shows at one moment |
 //! | `cards` | which two replicas have a card |
 //! | `order` | puts causes before their results |
-//! | `builder` | decides which events begin a frame, and which only complete one |
+//! | `builder` | decides which events begin a frame, and which only update one |
 //! | `fleet` | joins the frames in which many replicas do the same |
 //! | `outline`, `tally` | where a replica is in its lock's machine, and what a tick has cost |
 //! | `replicas`, `store`, `in_flight` | update one part of the picture from events |

@@ -227,7 +227,7 @@ impl ReplicaSnapshot {
     }
 }
 
-/// Whether the tick was tried before without success: by this replica, or by one that has come to grief since.
+/// Whether the tick was tried before without success: by this replica, or by one that has failed since.
 /// `has_expired` says whether the lock's latest lease has run out.
 pub(crate) fn is_retry(
     id: &AttemptId,

@@ -7,7 +7,7 @@ use domain::strategy::{Commands, listing};
 
 use crate::{MessageAnswer, MessageVerb};
 
-/// The amount of every payment, in euros. It is dressing: the replicas send no amount.
+/// The amount of every payment, in euros. It is only for show: the replicas send no amount.
 pub const AMOUNT: u64 = 48_200;
 /// Stands for the reply of a store that was down.
 pub(crate) const NOT_SENT: &str = "not sent";

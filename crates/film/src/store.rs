@@ -176,7 +176,7 @@ fn read_lock(
     }
 }
 
-/// Takes a new reading of the same tenant. If its lease has grown, the ring is full again.
+/// Takes a new reading of the same holder. If its lease has grown, the lease counts as beginning at this reading.
 fn renew(known: &mut LockHolder, read: LockHolder) -> Option<StoreChange> {
     let has_grown = read.until_ms > known.until_ms.map(|ms| ms.saturating_add(EXPIRY_MARGIN_MS));
     *known = LockHolder { since_ms: if has_grown { read.since_ms } else { known.since_ms }, ..read };

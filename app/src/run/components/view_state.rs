@@ -54,7 +54,7 @@ pub(super) enum Playhead {
 
 pub(super) type PendingRequest = Pin<Box<dyn Future<Output = Result<(), Notice>>>>;
 
-/// How a puzzle stands, and who sends its requests.
+/// The puzzle's latest state, and the function that sends its requests.
 #[derive(Clone, Copy)]
 pub(super) struct PuzzleConnection {
     pub latest: RwSignal<PuzzleState>,

@@ -10,15 +10,15 @@ const LINE: i32 = MARKER_HEIGHT + 2;
 const LEAST_HEIGHT: i32 = LINE + 2;
 /// What the name takes of a large state, if it stands beside the markers and if it stands above them.
 const INSETS: [Point; 2] = [(84, 0), (6, 18)];
-/// In a narrower room, the way of a large machine leads down.
+/// In a narrower room, the main path of a large machine runs downwards.
 const LEAST_WIDTH_ACROSS: i32 = 760;
 /// The room for labels between the columns of such a machine, and between its rows.
 const GAPS: Point = (158, 24);
 const SMALL_HEIGHT: i32 = 22;
-/// From this height on, a small machine has its ways out, its labels and its marker.
+/// From this height on, a small machine has its exit states, its labels and its marker.
 pub(super) const TALL_HEIGHT: i32 = 64;
 
-/// The markers that a large state should have room for.
+/// Arranges the markers of a large state in a grid. `count` is how many should fit.
 #[derive(Clone, Copy)]
 pub(super) struct MarkerGrid {
     pub count: i32,
@@ -26,7 +26,7 @@ pub(super) struct MarkerGrid {
 }
 
 impl MarkerGrid {
-    /// The inset of the name, and the columns and lines of seats, in a state of this size.
+    /// The inset of the name, and the columns and lines of markers, in a state of this size.
     fn dimensions(self, (width, height): Point) -> (Point, Point) {
         let grids = INSETS.map(|(left, top)| {
             ((left, top), ((width - left - 2) / (self.marker_width + 2), (height - top - 2) / LINE))
@@ -35,7 +35,7 @@ impl MarkerGrid {
         grids[usize::from(beside < self.count.min(above))]
     }
 
-    /// The least height that seats all, but no more than `most` unless two markers need that.
+    /// The least height that fits all markers, but no more than `most` unless two markers need that.
     fn height(self, width: i32, most: i32) -> i32 {
         let is_enough = |height: &i32| {
             let (_, (columns, lines)) = self.dimensions((width, *height));
@@ -44,7 +44,7 @@ impl MarkerGrid {
         (LEAST_HEIGHT..most.max(4 * LINE)).find(is_enough).unwrap_or(most)
     }
 
-    /// The centres of the seats for so many markers. There are fewer if they do not all fit.
+    /// The centre of each of this many markers. There are fewer if they do not all fit.
     pub(super) fn positions(self, state: &ChartState, markers: usize) -> Vec<Point> {
         let ((left, top), (columns, lines)) = self.dimensions(state.size);
         let columns = columns.max(1);
@@ -78,7 +78,7 @@ pub(super) fn zoomed((width, height): Point, usual: Point) -> Point {
     (100 * width / percent, 100 * height / percent)
 }
 
-/// The way leads from left to right, with its labels above it. The ways out lie below.
+/// The main path runs from left to right, with its labels above it. The exit states lie below.
 fn across(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     let count = machine.main_path.len() as i32;
     let gap = (room.0 / count / 5).min(56);
@@ -92,7 +92,8 @@ fn across(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     let above = height_of(&steps, label_widths.0, 2);
     let between = height_of(&exit_arrows, label_widths.1, 8);
 
-    // Where each arrow to or from a way out leaves the way. Of two at one state, the first has its label on the left.
+    // Where each arrow to or from an exit state meets the main path. Of two at one state, the first has its label on
+    // the left.
     let source =
         |(from, _, to): &LabelledTransition| machine.main_path.iter().position(|state| state == from || state == to);
     let port = |exit_arrow: &LabelledTransition| {
@@ -149,7 +150,7 @@ fn across(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     Chart { size, states: main_path.chain(exits).collect(), arrows: steps.chain(exit_arrows).collect() }
 }
 
-/// The way leads down the first column, and the second has the ways out.
+/// The main path runs down the first column, and the second has the exit states.
 fn down(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     let width = (room.0 - GAPS.0) / 2;
     let rows = machine.main_path.len() as i32;
@@ -162,7 +163,7 @@ fn down(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     let mut states = Vec::new();
     let mut free_row = 0;
     for exit in &machine.exits {
-        // A way out that several states lead to stands beside all of them.
+        // An exit state that several states lead to stands beside all of them.
         let first = rows_of(exit).min().unwrap_or(0).max(free_row);
         free_row = rows_of(exit).fold(first, i32::max) + 1;
         states.push(grid.state(exit, (size.0 - width, first * pitch), (width, (free_row - first) * pitch - GAPS.1)));
@@ -193,8 +194,8 @@ fn down(machine: &MachineDefinition, room: Point, grid: MarkerGrid) -> Chart {
     })
 }
 
-/// The machine on a card. A low room has one row, which ends in the way out that `path` has taken. A narrow one shows
-/// the states around the current one.
+/// The machine on a card. A low room has one row, which ends in the exit state that `path` has taken. A narrow one
+/// shows the states around the current one.
 pub(super) fn small(machine: &MachineDefinition, room: Point, path: &[&'static str]) -> Chart {
     let is_tall = room.1 >= TALL_HEIGHT;
     let width = |name: &&str| width_of(name) + 9;

@@ -59,7 +59,7 @@ pub(super) struct MachineDefinition {
 }
 
 impl MachineDefinition {
-    /// Takes the states from the arrows, of which the first begins the way.
+    /// Takes the states from the arrows, of which the first begins the main path.
     fn new(arrows: Vec<LabelledTransition>, is_exit: impl Fn(&str) -> bool) -> MachineDefinition {
         let mut machine = MachineDefinition { main_path: vec![arrows[0].0], exits: Vec::new(), arrows };
         for (.., state) in machine.arrows.clone() {
@@ -87,7 +87,7 @@ impl MachineDefinition {
         let exits = [Skipped, Lost, Failed];
         let mut arrows = WITH_LOCK.to_vec();
         if !config.has_lock() {
-            // Without a lock the ways out are rare, so they take no room until they are used.
+            // Without a lock the exit states are rare, so they take no room until they are used.
             arrows = WITHOUT_LOCK.to_vec();
             arrows.retain(|(.., to)| !exits.contains(to) || frame.replicas.iter().any(|one| one.state() == *to));
         }

@@ -1,5 +1,5 @@
-//! The large machine, with a marker for each replica. If a state is too small for its crowd, its last seat
-//! counts the rest.
+//! The large machine, with a marker for each replica. If a state is too small for all its markers, a badge such as "+3"
+//! stands in for the rest.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -25,9 +25,9 @@ const USUAL_MARKER_WIDTH: i32 = 38;
 
 #[derive(Clone, Default, PartialEq)]
 struct MarkerLayout {
-    /// Each replica's seat, and whether it has that to itself.
+    /// Each replica's position, and whether it has its own marker there.
     positions: BTreeMap<String, (Point, bool)>,
-    /// The seats with a count, and the replicas that each stands for.
+    /// The position of each "+3" badge, and the replicas that it stands for.
     overflow_badges: Vec<(Point, Vec<String>)>,
 }
 
@@ -88,7 +88,7 @@ fn fault(stage: StageContext, name: &str) -> Option<(&'static str, &'static str)
     icon.zip(Some(word)).or(has_faulty_wire.then_some(("cut", "Faulty wire")))
 }
 
-/// The selected replica is the last to disappear in a count, and then those that a fault has struck.
+/// If not all markers fit, the selected replica keeps its marker first, and then those with a fault.
 fn marker_layout(stage: StageContext, chart: &Chart, grid: MarkerGrid, markers: &[Marker]) -> MarkerLayout {
     let mut marker_layout = MarkerLayout::default();
     for state in &chart.states {

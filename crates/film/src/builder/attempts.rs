@@ -252,7 +252,7 @@ impl FilmBuilder {
         matches!(self.last().change, FrameChange::Replied(..) | FrameChange::TimedOut(_)) && self.last().who == [name]
     }
 
-    /// Completes the last frame if it shows a reply to this replica, or the end of its attempt.
+    /// Updates the last frame if it shows a reply to this replica, or the end of its attempt.
     fn update_last_frame_if_about(&mut self, name: &str) {
         if self.has_just_got_reply(name) || self.last().shows(FrameChange::Ends, name) {
             self.update_last_frame();

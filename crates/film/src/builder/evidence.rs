@@ -10,7 +10,7 @@ use crate::message::UNREAD;
 use crate::{KeepReason, MessageAnswer, MessageVerb, StoreKind, StoreSnapshot, WireMessage};
 
 impl FilmBuilder {
-    /// A link keeps its latest message of each fate.
+    /// A link keeps its latest message for each `KeepReason`.
     pub(super) fn keep(&mut self, keep_reason: KeepReason, message: WireMessage) {
         self.current
             .kept_messages

@@ -1,6 +1,6 @@
-//! Cuts a log into frames. Every event updates the current picture, and then does one of three things. It begins a new
-//! frame. Or it completes the last frame, as a grant completes the frame of its reply. Or it waits for the next frame,
-//! as a change in the store waits for the reply that reports it.
+//! Builds the frames of a film from a log. Every event updates the current picture, and then does one of three things.
+//! It begins a new frame. Or it updates the last frame, as a grant updates the frame of its reply. Or it waits for the
+//! next frame, as a change in the store waits for the reply that reports it.
 //!
 //! | module | the events that it handles |
 //! |---|---|

@@ -57,7 +57,7 @@ enum LabelSize {
     },
 }
 
-/// What a mark asks of the columns behind it.
+/// The horizontal space that a mark needs before the next column.
 #[derive(Clone, Copy, Default)]
 struct SpaceRequest {
     /// The distance to the column before.

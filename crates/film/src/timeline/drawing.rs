@@ -75,7 +75,7 @@ struct LaneItem {
     is_earlier: bool,
 }
 
-/// The parts of one lane, and the spots of their labels.
+/// The items of one lane, and the positions of their labels.
 struct LaneLayout {
     lane_items: Vec<LaneItem>,
     placed: PlacedLabels,

@@ -44,7 +44,7 @@ impl Timeline {
         items(&self.marks, None)
     }
 
-    /// The same story as the picture, as one line for each item.
+    /// The same content as the picture, as one line for each item.
     pub fn list(&self, until: Option<Until>) -> Vec<String> {
         let Lanes { timeline: Timeline { marks, .. }, members } = Lanes::of(self);
         let line = |item: TimelineItem| {
@@ -59,7 +59,7 @@ impl Timeline {
             };
             let who = who.map(|name| format!(", {name}")).unwrap_or_default();
             let what = match (item.kind, item.words.first()) {
-                // The line before has said so, and only the length would be news.
+                // The line before has said so, and only the length would be new.
                 (MarkKind::Down, _) if item.last.is_none() && !mark.is_earlier => return None,
                 (MarkKind::Unlocked, None) => "loses the lock while it is paused",
                 (_, words) => words?,

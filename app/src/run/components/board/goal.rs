@@ -32,7 +32,7 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
             _ = bar.focus();
         }
     });
-    // The way on is then one Tab away.
+    // The button that leads on is then one Tab away.
     Effect::new(move |_| {
         if let Some(bar) = bar.get().filter(|_| hooks.intro.is_some() && conclusion.read().is_some()) {
             _ = bar.focus();

@@ -1,5 +1,5 @@
 //! Makes the film of the job or tick in focus, and chooses the frame on the stage. At [`PlayMode::Live`] the stage follows
-//! the present. At any other pace it stays with its tick, and the drawer follows the stage.
+//! the present. In any other mode it stays with its tick, and the drawer follows the stage.
 
 use domain::event::Event;
 use domain::ids::Slot;

@@ -30,7 +30,7 @@ pub(super) struct HoldTracker {
     releases: BTreeMap<String, i64>,
     /// The replicas whose release has no answer yet.
     releasing: BTreeSet<String>,
-    /// What has struck the store since the latest hold began, as the end of "lost in …".
+    /// The fault that has hit the store since the latest hold began, worded to follow "lost in …".
     pub store_fault: Option<&'static str>,
     /// Whether the latest hold has ended by its expiry.
     pub has_expired: bool,
