@@ -179,7 +179,9 @@ impl OutcomeLine {
         }
         let inconclusive = |why: &str| OutcomeLine { result: Conclusion::Inconclusive, sentence: Some(why.to_owned()) };
         if matches!(run.ended, Some(EndReason::Inconclusive | EndReason::LabFailed)) {
-            return Some(inconclusive(run.trouble.as_ref().map_or("The run broke off.", |(_, problem)| &problem.text)));
+            return Some(inconclusive(
+                run.trouble.as_ref().map_or("The run ended early.", |(_, problem)| &problem.text),
+            ));
         }
         if matches!(subject, Subject::Calls(_)) {
             return run.ended.map(|_| OutcomeLine { result: Conclusion::NoFinding, sentence: None });

@@ -42,7 +42,7 @@ pub(super) fn last(stage: StageContext) -> AnyView {
                     <button type="button" class="btn btn-s" popovertarget=id.clone() popovertargetaction="hide" autofocus>"Close"</button>
                 </p>
                 <pre inner_html=html(|message| &message.statement)></pre>
-                <small class="muted">"The values stand in the place of the parameters, and an owner token is cut to four characters."</small>
+                <small class="muted">"The parameters are replaced by their values, and owner tokens are shortened to four characters."</small>
             </div>
         </div>
     }

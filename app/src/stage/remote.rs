@@ -15,7 +15,7 @@ use crate::ui::{memo, reactive};
 const TICK: Duration = Duration::from_millis(100);
 /// How long to wait before asking again while the server does not answer.
 const RETRY_MS: f64 = 2000.0;
-const OFFLINE: &str = "The lab does not answer. Is it still running? This page continues when the lab is back.";
+const OFFLINE: &str = "The lab is not responding. Is it still running? This page will continue when the lab is back.";
 
 pub(crate) struct Remote<T: 'static> {
     /// Where the forms go, and where `GET` returns the data.

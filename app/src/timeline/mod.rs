@@ -229,7 +229,7 @@ impl TimelineView {
     fn left_out(self, timeline: &Timeline) -> Option<String> {
         let mut notes = Vec::new();
         if timeline.store.is_none() && !timeline.marks.is_empty() {
-            notes.push("Aegis does not see this program’s locks in the store.".to_owned());
+            notes.push("Aegis cannot see this program’s locks in the store.".to_owned());
         }
         // A page with a film has buttons for the other ticks.
         if self.control.is_none() {

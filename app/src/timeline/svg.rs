@@ -70,7 +70,7 @@ pub(super) fn run(stack: &TimelineStack, drawing: &Drawing, shows_now: bool, add
     }
     let mut markup = svg.html.finish();
     if drawing.missing_labels > 0 {
-        let note = format!("Marks without room for their names: {}.", drawing.missing_labels);
+        let note = format!("Marks whose labels don’t fit: {}.", drawing.missing_labels);
         markup += &format!("<p class=\"tl-note\">{note} The Timeline tab of the run lists them all.</p>");
     }
     markup

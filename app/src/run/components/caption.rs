@@ -38,7 +38,7 @@ pub(super) fn CaptionLine() -> impl IntoView {
                 {reactive(move || result.get().map(|result| chip(result, state.setup.read().replicas.len())))}
                 <p>{text}</p>
             </div>
-            {when(move || state.is_live() && !state.owner, || view! { <p class="lab-kicker">"You are watching live. Only its owner can change this run."</p> }.into_any())}
+            {when(move || state.is_live() && !state.owner, || view! { <p class="lab-kicker">"You are watching live. Only the run’s owner can change it."</p> }.into_any())}
             <div class="lab-tools with-scripts">
                 {when(move || !state.is_live() || state.is_behind(), move || scrubber(player, Signal::stored(true)))}
                 {when(move || state.is_live() && state.is_by_hand.get(), move || by_hand(state, outcome_line))}
@@ -55,8 +55,8 @@ fn waiting_clicks(state: ViewState) -> AnyView {
     let count = move || state.requests.read().clicks_behind_move();
     let text = memo(move || match count() {
         0 => String::new(),
-        1 => "Your click waits until this move has ended.".to_owned(),
-        count => format!("Your {count} clicks wait until this move has ended."),
+        1 => "Your click is queued until this move ends.".to_owned(),
+        count => format!("Your {count} clicks are queued until this move ends."),
     });
     view! { <p class="lab-queued" class:on=move || count() != 0 role="status">{text}</p> }.into_any()
 }

@@ -55,7 +55,9 @@ fn why_not(state: ViewState, control: impl FnOnce(&RunState) -> ActionOrReason) 
         return Some("This run has ended.".to_owned());
     }
     if state.is_replaying() {
-        return Some("The stage is still playing earlier moves. Wait for their end, or skip to it.".to_owned());
+        return Some(
+            "The stage is still playing earlier moves. Wait for them to finish, or skip to the end.".to_owned(),
+        );
     }
     state.with_live(control).err().map(|why| capitalized(&why) + ".")
 }

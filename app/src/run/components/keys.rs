@@ -40,7 +40,7 @@ fn press(state: ViewState, key: &str) -> bool {
             let key = key.to_owned();
             state.press(move |run| {
                 action_of_key(run, &name, &key)
-                    .ok_or_else(|| format!("the key {key} does nothing for {name} at present"))
+                    .ok_or_else(|| format!("the key {key} does nothing for {name} right now"))
             });
         }
         _ => return false,

@@ -105,10 +105,10 @@ fn end_notice(state: ViewState, why: EndReason, is_shown: RwSignal<bool>) -> Opt
         }
         (EndReason::Closed, false) if state.peek(|run| run.is_lab) => (
             "This run has ended",
-            "Its link keeps working. If its owner has started the lab again, you can follow them.",
+            "Its link still works. If its owner has started the lab again, you can follow them.",
             Some(latest),
         ),
-        (EndReason::Closed | EndReason::Interrupted, false) => ("This run has ended", "Its link keeps working.", None),
+        (EndReason::Closed | EndReason::Interrupted, false) => ("This run has ended", "Its link still works.", None),
         _ => return None,
     };
     let next = next.map(|href| view! { <a class="btn" href=href rel="external">"Go on"</a> });
@@ -129,9 +129,10 @@ fn closing_words(cause: Option<Closing>) -> (&'static str, &'static str) {
     const STORED: &str = "You can find it under Runs. “Go on” starts a new one with the same set-up.";
     match cause {
         Some(Closing::EndedByOwner) => ("You have ended this run", STORED),
-        Some(Closing::Replaced) => {
-            ("You have started a new run in another tab", "You have one lab at a time. “Go on” shows the new run here.")
-        }
+        Some(Closing::Replaced) => (
+            "You have started a new run in another tab",
+            "You can have only one lab at a time. “Go on” shows the new run here.",
+        ),
         Some(Closing::Idle) => (
             "This run was closed because it was idle",
             "You can find it under Runs. “Go on” brings back the moves that you made by hand.",

@@ -27,8 +27,8 @@ pub(crate) fn QueueView(page: QueuePage) -> impl IntoView {
     });
     let status = move || match position.get() {
         Some(0) => "Your lab is starting …".to_owned(),
-        Some(position) => format!("You are number {position} in the line."),
-        None => "The server does not answer. Trying again …".to_owned(),
+        Some(position) => format!("You are number {position} in line."),
+        None => "The server is not responding. Trying again …".to_owned(),
     };
     let in_use = if labs == 1 { "The only lab is in use.".to_owned() } else { format!("All {labs} labs are in use.") };
     let fields = fields.into_iter().map(|(name, value)| view! { <input type="hidden" name=name value=value /> });

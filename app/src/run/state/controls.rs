@@ -56,7 +56,7 @@ pub fn step(run: &RunState, name: &str) -> ActionOrReason {
 pub fn step_all(run: &RunState) -> ActionOrReason {
     let movers: Vec<String> = run.replicas.keys().filter(|name| step(run, name).is_ok()).cloned().collect();
     if movers.is_empty() {
-        return Err("no replica can move at present; fire the next tick, or end a fault".to_owned());
+        return Err("no replica can move right now; fire the next tick, or end a fault".to_owned());
     }
     Ok(Action::step(&movers, None))
 }
@@ -90,7 +90,7 @@ pub fn crash_or_start(run: &RunState, name: &str) -> ActionOrReason {
 
 pub fn pass_lease(run: &RunState) -> ActionOrReason {
     if !run.may_have_lease() {
-        return Err("nobody has a lease at present".to_owned());
+        return Err("nobody has a lease right now".to_owned());
     }
     of(run, Action::PassLease)
 }

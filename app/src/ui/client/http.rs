@@ -62,7 +62,7 @@ async fn text_of(response: &web_sys::Response) -> Result<String, Notice> {
 fn no_answer(_: JsValue) -> Notice {
     Notice {
         title: "The lab did not answer".to_owned(),
-        detail: "Check your connection, and that the server is still running. Then try again if nothing has happened."
+        detail: "Check your connection and that the server is still running. If your click had no effect, try again."
             .to_owned(),
     }
 }

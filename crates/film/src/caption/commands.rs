@@ -71,7 +71,7 @@ impl CaptionContext<'_> {
             MessageVerb::Release if self.is_quorum() => {
                 format!("{name} has no majority, so it hands back whatever it got.")
             }
-            MessageVerb::Release => format!("{name} stays out, and sends a release in case the lock is its own."),
+            MessageVerb::Release => format!("{name} does not start, but sends a release in case it got the lock."),
         }
     }
 
@@ -134,7 +134,7 @@ impl CaptionContext<'_> {
             }
             (MessageVerb::Complete, ..) => format!("{store} has recorded that the job is done."),
             (MessageVerb::Release, MessageAnswer::No, _) if self.config.store == StoreKind::Hidden => {
-                format!("{name} is told that the lock was no longer its own.")
+                format!("{name} is told that it no longer held the lock.")
             }
             (MessageVerb::Release, ..) if self.config.store == StoreKind::Hidden => {
                 format!("{name}’s release returns.")
@@ -210,7 +210,7 @@ impl CaptionContext<'_> {
 
     fn votes(&self) -> String {
         let CaptionContext { name, frame, .. } = self;
-        let start = if self.replica.is_running { "and starts the job" } else { "so the lock is its own" };
+        let start = if self.replica.is_running { "and starts the job" } else { "so it holds the lock" };
         // The lab may read a node only after that node has answered.
         let grants = frame.messages.iter().filter(|one| one.replica == *name && one.reply.as_deref() == Some("OK"));
         let votes = number_in_words(frame.store.votes(name).max(grants.count()));
@@ -339,7 +339,7 @@ fn number_in_words(count: usize) -> String {
 fn describe_command(command: CommandName) -> (&'static str, &'static str) {
     match command {
         CommandName::Renew => ("renew its lease", "renews its lease"),
-        CommandName::Mint => ("draw a fencing token", "draws a fencing token"),
+        CommandName::Mint => ("get a fencing token", "gets a fencing token"),
         CommandName::Publish => ("record its fencing token", "records its fencing token as the current one"),
         CommandName::Ensure => ("create the job’s entry", "makes sure that the job has its entry"),
         CommandName::Begin => {

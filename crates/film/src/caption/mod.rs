@@ -193,7 +193,7 @@ impl CaptionContext<'_> {
     fn gives_up(&self) -> String {
         let name = self.name;
         match self.before.replica(name).and_then(|replica| replica.marker) {
-            _ if !self.replica.has_lost_lock => format!("{name} breaks off its job."),
+            _ if !self.replica.has_lost_lock => format!("{name} aborts its job."),
             Some(Anchor::Pay)
                 if self.frame.store.last_holder.as_ref().is_some_and(|holder| holder.until_ms.is_some()) =>
             {

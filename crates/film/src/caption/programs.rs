@@ -22,7 +22,7 @@ impl CaptionContext<'_> {
             (CommandName::Acquire, MessageAnswer::No, _) => format!("{name} is told that it cannot have {lock}."),
             (CommandName::Renew, MessageAnswer::Yes, _) => format!("{name} is told that it still has {lock}."),
             (_, MessageAnswer::Yes, _) => format!("{name}’s {call}() returns without an error."),
-            (_, MessageAnswer::No, _) => format!("{name} is told that {lock} is no longer its own."),
+            (_, MessageAnswer::No, _) => format!("{name} is told that it no longer holds {lock}."),
         }
     }
 

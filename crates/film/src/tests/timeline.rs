@@ -297,7 +297,7 @@ fn on_timers_the_clock_returns_to_the_next_tick_after_a_skip_in_all_jobs() {
         log.job = second;
         let all = all_jobs(log.pays(180_000, "A.1.3", 3, EffectAnswer::Accepted));
         let story = all.iter().flat_map(|timeline| timeline.list(None)).collect::<Vec<_>>().join("\n");
-        assert!(story.contains("00:02:00.0: the timers skip no time: back to 00:02"), "{story}");
+        assert!(story.contains("00:02:00.0: timers ignore the skip: back to 00:02"), "{story}");
         assert!((1..=3).all(|n| story.contains(&format!("00:0{n}:00.0: 00:0{n} tick"))), "{story}");
         assert_eq!(all[0].start_ms().abs_diff(all[1].start_ms()), 720_000);
     }

@@ -109,7 +109,7 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
 
 fn status_title_of(state: &PuzzleState) -> &'static str {
     match state.goal_status {
-        GoalStatus::Solved if state.round == PuzzleRound::Shown => "That’s how",
+        GoalStatus::Solved if state.round == PuzzleRound::Shown => "That’s how it’s done",
         GoalStatus::Solved => "You did it",
         GoalStatus::Prevented => "No harm done",
         _ if state.round == PuzzleRound::Remedy => "Watch",

@@ -25,7 +25,7 @@ pub(super) fn DataTables() -> impl IntoView {
         })}
         <p class="foot">
             "These are the newest rows of each table. Rows written by the current event are highlighted. \
-             The replicas report their done marks, and all other values were read from the store."
+             The done marks come from the replicas. All other values were read from the store."
         </p>
     }
     .into_any()

@@ -67,7 +67,7 @@ pub(super) fn TimelinePanel() -> impl IntoView {
     let more_jobs = move || {
         let count = Some(shown.read().more_jobs).filter(|count| *count > 0)?;
         Some(
-            view! { <p class="tl-note">{format!("Jobs without room here: {count}. Select one above the stage to see it.")}</p> },
+            view! { <p class="tl-note">{format!("Jobs that don’t fit here: {count}. Select one above the stage to see it.")}</p> },
         )
     };
     view! {

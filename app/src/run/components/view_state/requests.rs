@@ -132,7 +132,7 @@ impl ViewState {
         let has_move = requests.pending().any(QueuedRequest::is_move);
         match requests.pending().next()? {
             QueuedRequest::Start(_) => Some("Starting the replicas …"),
-            QueuedRequest::Undo(_) => has_move.then_some("Your move waits until the stores have gone back too …"),
+            QueuedRequest::Undo(_) => has_move.then_some("Your move is waiting for the stores to finish the Undo …"),
             QueuedRequest::Load | QueuedRequest::Move(..) | QueuedRequest::Press(_) | QueuedRequest::Puzzle(_) => None,
         }
     }
@@ -350,7 +350,7 @@ fn missing_moment(log: &[Event], seq: u64) -> Option<Notice> {
     let (title, detail) = if (1..in_force(log).first()?.seq).contains(&seq) {
         (
             "This link is older than the run’s last Undo",
-            "Undo has played the remaining moves again, so the stage shows them from their start.",
+            "Undo replayed the remaining moves, so the stage shows them from the beginning.",
         )
     } else if seq > log.last()?.seq {
         ("This run has no such event", "The stage shows its last one. Check the number after “at=” in the link.")

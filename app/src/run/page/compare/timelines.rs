@@ -38,7 +38,7 @@ fn panel(runs: &[ComparedRun]) -> AnyView {
 }
 
 fn row(run: &ComparedRun) -> TimelineRow {
-    let job = (run.state.slots.len() > 1).then(|| format!("Of its jobs, this is {}.", run.job));
+    let job = (run.state.slots.len() > 1).then(|| format!("This is the timeline of the job {}.", run.job));
     let head = view! {
         <h2>{run.state.title.clone()}</h2>
         <p>{setup_period::titled(&run.state.history)}</p>

@@ -162,7 +162,7 @@ impl TimelineReader<'_> {
         if let Some(time_ms) = self.clock.timers_ms(*at_us)
             && self.timeline.reading_ms(self.now_ms).saturating_sub(time_ms) >= MIN_LABELLED_MS.cast_signed()
         {
-            self.set_clock("the timers skip no time:", time_ms);
+            self.set_clock("timers ignore the skip:", time_ms);
         }
         let follows_clock = self.clock.is_scripted && !matches!(kind, Kind::SlotDue { by_timer: true, .. });
         self.attempts.frame.tick_times.push(if follows_clock {

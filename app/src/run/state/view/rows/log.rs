@@ -69,7 +69,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::FaultEnded { what, .. } => ("fault ended", what.to_string()),
         Kind::Outsider { to, text, answer } => ("outsider", format!("{text} at {to}: {answer}")),
         Kind::Trouble { problem } => ("trouble", problem.text.clone()),
-        Kind::Undone { .. } => ("move undone", "the run begins again, with the other moves".to_owned()),
+        Kind::Undone { .. } => ("move undone", "the run restarts and replays the remaining moves".to_owned()),
         Kind::TimePassed { .. } => ("time passed", "Undo, links and saved files repeat this time".to_owned()),
         Kind::TimeRepeated { ms } => ("time repeated", format!("{ms} ms of the original run, without waiting")),
         Kind::BrokenOff { .. } => ("run broken off", "its replicas are stopped where they are".to_owned()),
