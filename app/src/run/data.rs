@@ -9,14 +9,14 @@ use domain::packed::{pack_text, unpack_text};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::heading::RunHeading;
-use super::state::RunState;
+use super::state::RunProjection;
 
 /// The data of a run's page: the run's state and the user's permissions.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunPage {
     pub id: String,
-    /// The run's state up to and including event number [`RunState::seq`]. The browser receives later events by stream.
-    pub state: RunState,
+    /// The run's state up to and including event number [`RunProjection::seq`]. The browser receives later events by stream.
+    pub state: RunProjection,
     /// Whether the run is still in progress. Only live runs have an event stream.
     pub live: bool,
     /// Whether the user may rename the run, and send actions to it while it is live.
@@ -111,7 +111,7 @@ impl AppResult {
 impl RunPage {
     /// Compute a page from the whole log of a run.
     pub fn new(id: String, log: &[domain::event::Event], live: bool, owner: bool) -> RunPage {
-        let state = RunState::of(log);
+        let state = RunProjection::of(log);
         let heading = RunHeading::of(log, &state);
         let is_on_board = |first: &domain::event::Event| matches!(&first.kind, domain::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
         let owner = owner && !log.first().is_some_and(is_on_board);
@@ -136,7 +136,7 @@ impl RunPage {
 #[derive(Clone, Debug)]
 pub struct ComparedRun {
     pub id: String,
-    pub state: RunState,
+    pub state: RunProjection,
     pub outcome: Option<Summary>,
     /// The job that the timeline shows.
     pub job: String,
@@ -146,7 +146,7 @@ pub struct ComparedRun {
 #[cfg(feature = "ssr")]
 impl ComparedRun {
     pub fn new(id: String, log: &[domain::event::Event], outcome: Option<Summary>) -> ComparedRun {
-        let state = RunState::of(log);
+        let state = RunProjection::of(log);
         let (job, timeline) = super::presentation::timeline_of_run(log, &state);
         ComparedRun { id, state, outcome, job, timeline }
     }

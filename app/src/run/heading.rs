@@ -6,7 +6,7 @@ use domain::outcome::TickResult;
 use domain::promise::Promise;
 
 use super::data::AppResult;
-use super::state::RunState;
+use super::state::RunProjection;
 use super::test_case::StepLine;
 
 #[cfg(feature = "ssr")]
@@ -69,7 +69,7 @@ pub struct NightFinding {
 
 impl Subject {
     /// The ticks that the page shows, in the order of their planned times.
-    pub fn ticks<'a>(&'a self, run: &'a RunState) -> &'a [TickResult] {
+    pub fn ticks<'a>(&'a self, run: &'a RunProjection) -> &'a [TickResult] {
         match self {
             Subject::Application { ticks, .. } => ticks,
             _ => &run.verdict().ticks,
@@ -77,7 +77,7 @@ impl Subject {
     }
 
     /// The ticks among which a stored run opens at the worst.
-    pub fn opening_ticks(&self, run: &RunState) -> Vec<TickResult> {
+    pub fn opening_ticks(&self, run: &RunProjection) -> Vec<TickResult> {
         let mut ticks = self.ticks(run).to_vec();
         if let Subject::Application { worst_ms: Some(worst_ms), .. } = self {
             let nearest = ticks.iter().map(|tick| tick.slot.fire_ms).min_by_key(|ms| ms.abs_diff(*worst_ms));

@@ -8,7 +8,7 @@ use film::{Animation, Film, Focus, LogIndex, StageClock};
 use serde::{Deserialize, Serialize};
 
 use super::heading::Subject;
-use super::state::RunState;
+use super::state::RunProjection;
 
 /// The frame at which a page opens. The browser makes the other frames once it has the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -40,7 +40,7 @@ pub enum Conclusion {
 
 #[cfg(feature = "ssr")]
 impl InitialFrame {
-    pub fn of(log: &[Event], run: &RunState, subject: &Subject) -> InitialFrame {
+    pub fn of(log: &[Event], run: &RunProjection, subject: &Subject) -> InitialFrame {
         let ticks = subject.ticks(run);
         let focus = match run.catalog.first().filter(|_| run.ended.is_none()) {
             Some(job) => present(run, &job.name),
@@ -109,7 +109,7 @@ fn ticks_after_last_job(log: &[Event]) -> Vec<TickResult> {
 /// The timeline that stands for a whole run, and the name of its job. It shows the ticks around the one at which the
 /// run's page opens.
 #[cfg(feature = "ssr")]
-pub fn timeline_of_run(log: &[Event], run: &RunState) -> (String, Timeline) {
+pub fn timeline_of_run(log: &[Event], run: &RunProjection) -> (String, Timeline) {
     const TICKS: usize = 5;
     let subject = super::heading::RunHeading::of(log, run).subject;
     let focus = Focus::opening(log, &subject.opening_ticks(run));
@@ -122,7 +122,7 @@ pub fn timeline_of_run(log: &[Event], run: &RunState) -> (String, Timeline) {
 
 /// What the stage shows of a job at the end of the log: all its ticks if the lab runs by hand, and its latest tick if
 /// it runs on timers.
-pub fn present(run: &RunState, job: &str) -> Focus {
+pub fn present(run: &RunProjection, job: &str) -> Focus {
     match run.slots.get(job) {
         Some(slot) if !run.is_gated() => Focus::Tick(slot.clone()),
         _ => Focus::Job(job.to_owned()),
@@ -139,7 +139,7 @@ pub fn final_outcome(tick: &TickResult) -> Option<TickOutcome> {
 impl OutcomeLine {
     /// The tick at which an application's run opens stands for that run. It shows the run's outcome if no single tick
     /// can, as with a stop or a gap.
-    fn of_application(focus: &Focus, run: &RunState, subject: &Subject) -> Option<OutcomeLine> {
+    fn of_application(focus: &Focus, run: &RunProjection, subject: &Subject) -> Option<OutcomeLine> {
         let Subject::Application { result, headline, worst_ms: Some(_), .. } = subject else { return None };
         let opening = subject.opening_ticks(run).into_iter().max_by_key(|tick| tick.outcome)?;
         if matches!(focus, Focus::Tick(slot) if slot.fire_ms != opening.slot.fire_ms) {
@@ -154,7 +154,7 @@ impl OutcomeLine {
     }
 
     /// `None` while the outcome is open.
-    pub fn of(film: &Film, focus: &Focus, run: &RunState, subject: &Subject) -> Option<OutcomeLine> {
+    pub fn of(film: &Film, focus: &Focus, run: &RunProjection, subject: &Subject) -> Option<OutcomeLine> {
         let has_own_verdict = matches!(subject, Subject::Night(_) | Subject::Application { .. });
         if let Some(why) = run.verdict().lab_failure.as_ref().filter(|_| !has_own_verdict) {
             let sentence = format!("The lab itself failed, so this run says nothing about the lock: {why}.");
@@ -207,7 +207,7 @@ impl OutcomeLine {
 }
 
 /// Whether the learner has caused a fault since the film's ticks were over.
-fn has_later_move(film: &Film, run: &RunState) -> bool {
+fn has_later_move(film: &Film, run: &RunProjection) -> bool {
     let over = film.frames.iter().rev().take_while(|frame| frame.bank.outcome.is_some()).last();
     let latest = run.recent.actions.last().map_or(0, |logged| logged.seq).max(run.recent.tick_seq);
     run.is_gated() && over.is_some_and(|frame| latest > frame.seq)

@@ -19,7 +19,8 @@ pub enum PuzzleCommand {
     StartAgain,
     ShowMe,
     /// Sets the second goal, or plays the winning moves against the remedy.
-    Sequel,
+    #[serde(rename = "sequel")]
+    FollowUp,
     Undo,
     Move(PuzzleMove),
 }
@@ -47,8 +48,9 @@ pub struct PuzzleState {
     pub has_solution: bool,
     /// Whether any run has reached the goal.
     pub is_done: bool,
-    /// The label of the button for [`PuzzleCommand::Sequel`], until the learner has seen it.
-    pub sequel: Option<String>,
+    /// The label of the button for [`PuzzleCommand::FollowUp`], until the learner has seen it.
+    #[serde(rename = "sequel")]
+    pub follow_up: Option<String>,
     /// Why the session is not ready. A move or an undo has then not been made.
     pub wait: Option<RunStatus>,
     /// The idle stage, while there is no session.

@@ -4,13 +4,13 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
 use super::ViewChoice;
-use super::player::{PlayMode, Player};
+use super::player::{AnimationPlayer, PlayMode};
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
 #[component]
 pub(crate) fn Controls(
-    player: Player,
+    player: AnimationPlayer,
     /// Whether no more steps will arrive before the learner does something.
     #[prop(into)]
     is_complete: Signal<bool>,
@@ -46,12 +46,12 @@ pub(crate) fn Controls(
     .into_any()
 }
 
-fn is_playing(player: Player, is_complete: Signal<bool>) -> bool {
+fn is_playing(player: AnimationPlayer, is_complete: Signal<bool>) -> bool {
     player.play_mode.get() != PlayMode::Paused && !(player.is_at_end() && is_complete.get())
 }
 
 /// The buttons that move a player through its animation.
-pub(crate) fn scrubber(player: Player, is_complete: Signal<bool>) -> AnyView {
+pub(crate) fn scrubber(player: AnimationPlayer, is_complete: Signal<bool>) -> AnyView {
     let toggle = move || player.toggle(PlayMode::Reading, is_complete.get_untracked());
     let is_at_start = Signal::derive(move || player.at.get() == 0);
     let is_still = Signal::derive(move || player.last() == 0);
@@ -121,7 +121,7 @@ pub(crate) fn press_by_digit(buttons: &'static str) {
 }
 
 /// Space pauses and plays, and the arrow keys move by one step.
-fn on_key(player: Player, event: &web_sys::KeyboardEvent, toggle: impl Fn()) {
+fn on_key(player: AnimationPlayer, event: &web_sys::KeyboardEvent, toggle: impl Fn()) {
     match event.key().as_str() {
         _ if !is_shortcut(event) || player.last() == 0 => return,
         " " => toggle(),

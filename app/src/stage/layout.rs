@@ -5,7 +5,7 @@ use film::{Frame, ReplicaSnapshot, StageConfig, StageElement, StoreKind, Workloa
 use leptos::prelude::*;
 
 use super::badges::classes;
-use super::player::{Player, StepMotion};
+use super::player::{AnimationPlayer, StepMotion};
 use super::{StageView, ViewChoice, bank, fleet, flow, listing, other_replicas, replica, store, wires};
 use crate::ui::{client, memo, rebuilt};
 
@@ -47,7 +47,7 @@ pub(crate) enum StageExtent {
 /// What every part of the stage is drawn from.
 #[derive(Clone, Copy)]
 pub(super) struct StageContext {
-    pub player: Player,
+    pub player: AnimationPlayer,
     pub track: usize,
     pub config: StoredValue<StageConfig>,
     pub frame: Memo<Frame>,
@@ -70,7 +70,7 @@ pub(super) struct StageContext {
 /// Draws the frame that the player shows of one track.
 #[component]
 pub(crate) fn Stage(
-    player: Player,
+    player: AnimationPlayer,
     #[prop(optional)] track: usize,
     /// The part to point at.
     #[prop(optional, into)]

@@ -54,7 +54,7 @@ pub(crate) enum StepMotion {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Player {
+pub(crate) struct AnimationPlayer {
     pub animation: RwSignal<Animation>,
     /// The index of the step that is shown.
     pub at: RwSignal<usize>,
@@ -64,10 +64,10 @@ pub(crate) struct Player {
     pub motion: RwSignal<StepMotion>,
 }
 
-impl Player {
+impl AnimationPlayer {
     /// Starts at the last step, so that a page is complete without scripts, and a reload loses nothing.
-    pub(crate) fn new(animation: Animation, play_mode: PlayMode) -> Player {
-        Player {
+    pub(crate) fn new(animation: Animation, play_mode: PlayMode) -> AnimationPlayer {
+        AnimationPlayer {
             at: RwSignal::new(animation.last_step()),
             furthest: RwSignal::new(animation.last_step()),
             animation: RwSignal::new(animation),

@@ -3,7 +3,7 @@
 use film::{MIN_FLEET_SIZE, WorkloadKind};
 use leptos::prelude::*;
 
-use super::player::Player;
+use super::player::AnimationPlayer;
 use crate::ui::{client, memo, reactive};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -52,7 +52,7 @@ pub(crate) struct ViewChoice {
 }
 
 impl ViewChoice {
-    pub(crate) fn new(player: Player) -> ViewChoice {
+    pub(crate) fn new(player: AnimationPlayer) -> ViewChoice {
         let chosen = RwSignal::new(None);
         let has_machine = memo(move || {
             player.animation.read().tracks.iter().all(|track| track.config.workload == WorkloadKind::Jobs)

@@ -4,7 +4,7 @@ use film::StageElement;
 use leptos::prelude::*;
 
 use super::{TimelineControl, TimelineRow, Timelines, of_tracks};
-use crate::stage::player::Player;
+use crate::stage::player::AnimationPlayer;
 use crate::stage::{Stage, ViewChoice};
 use crate::ui::icons::Icon;
 use crate::ui::{client, rebuilt};
@@ -25,7 +25,7 @@ pub(crate) struct RunDescription {
 
 /// Takes one run for each of the player's tracks. `opened` is the one on the stage.
 pub(crate) fn comparison(
-    player: Player,
+    player: AnimationPlayer,
     view: ViewChoice,
     opened: RwSignal<Option<usize>>,
     runs: Vec<RunDescription>,

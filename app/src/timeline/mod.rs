@@ -11,7 +11,7 @@ use film::timeline::{Alignment, Timeline, TimelinePosition, TimelineStack};
 use film::{WorkloadKind, seconds, time_of_day};
 use leptos::prelude::*;
 
-use crate::stage::player::{PlayMode, Player};
+use crate::stage::player::{AnimationPlayer, PlayMode};
 use crate::ui::client;
 use crate::ui::client::http::{self, RequestBody};
 use crate::ui::html::Html;
@@ -31,7 +31,7 @@ pub(crate) struct TimelineRow {
 /// Ties timelines to a film.
 #[derive(Clone, Copy)]
 pub(crate) struct TimelineControl {
-    pub player: Player,
+    pub player: AnimationPlayer,
     /// How far the film of a run has come. `None` if it is outside of the timeline.
     pub position: Callback<usize, Option<TimelinePosition>>,
     /// Moves the film to a moment, given as its run, its event and its frame.
@@ -45,7 +45,7 @@ pub(crate) struct TimelineControl {
 impl TimelineControl {
     /// For the timelines of a player's tracks. They grow with the film. Unless they `keep_secret` what follows, they
     /// are whole while it is paused, so that any moment can be clicked.
-    pub(crate) fn of_tracks(player: Player, keep_secret: bool) -> TimelineControl {
+    pub(crate) fn of_tracks(player: AnimationPlayer, keep_secret: bool) -> TimelineControl {
         let position = move |track| {
             let position = player.animation.read().position(track, player.at.get())?;
             Some(TimelinePosition { hides_rest: keep_secret || player.play_mode.get() != PlayMode::Paused, ..position })
@@ -64,7 +64,7 @@ impl TimelineControl {
 }
 
 /// The timelines of a player's tracks.
-pub(crate) fn of_tracks(player: Player) -> Memo<Vec<Timeline>> {
+pub(crate) fn of_tracks(player: AnimationPlayer) -> Memo<Vec<Timeline>> {
     memo(move || player.animation.read().tracks.iter().map(|track| track.timeline.clone()).collect())
 }
 

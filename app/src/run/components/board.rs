@@ -25,7 +25,7 @@ pub(crate) struct BoardHooks {
     /// Called when the stage shows a run that has reached the goal. The progress is stored by then.
     pub on_solved: Option<Callback<PuzzleState>>,
     /// Draws the button that leads on from a finished puzzle.
-    pub onward: Option<Callback<(), AnyView>>,
+    pub next_button: Option<Callback<(), AnyView>>,
 }
 
 pub(crate) fn board(id: &str, hooks: BoardHooks) -> AnyView {

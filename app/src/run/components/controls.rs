@@ -9,7 +9,7 @@ use super::button::{Appearance, appearance, button, when};
 use super::menu::{Menu, menu_button};
 use super::view_state::ViewState;
 use crate::run::puzzle::{PuzzleMove, sends_message};
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::run::state::controls::{self, ActionOrReason};
 use crate::run::state::menu::MenuTarget;
 use crate::run::state::replica::{LabReplica, ProcessStatus};
@@ -41,7 +41,7 @@ pub(super) fn control_slots(state: ViewState) -> ControlSlots {
 }
 
 /// The buttons act on the present, and say what they would do there. During a replay they keep to the picture instead.
-fn with_shown<R>(state: ViewState, read: impl FnOnce(&RunState) -> R) -> R {
+fn with_shown<R>(state: ViewState, read: impl FnOnce(&RunProjection) -> R) -> R {
     if state.is_replaying() { state.with(read) } else { state.with_live(read) }
 }
 
@@ -50,7 +50,7 @@ fn can_act(state: ViewState) -> bool {
 }
 
 /// Why a control is disabled, as a sentence.
-fn why_not(state: ViewState, control: impl FnOnce(&RunState) -> ActionOrReason) -> Option<String> {
+fn why_not(state: ViewState, control: impl FnOnce(&RunProjection) -> ActionOrReason) -> Option<String> {
     if !state.is_live() {
         return Some("This run has ended.".to_owned());
     }
@@ -66,7 +66,7 @@ pub(super) fn control_button(
     state: ViewState,
     class: &'static str,
     base_appearance: impl Fn() -> Appearance + Send + Sync + 'static,
-    control: impl Fn(&RunState) -> ActionOrReason + Clone + Send + Sync + 'static,
+    control: impl Fn(&RunProjection) -> ActionOrReason + Clone + Send + Sync + 'static,
 ) -> AnyView {
     let shown = control.clone();
     let press = move || {
@@ -92,9 +92,9 @@ pub(super) fn step(state: ViewState, name: &str) {
 fn of_replica(state: ViewState, name: String) -> AnyView {
     let menu = more(state, "btn lab-more", MenuTarget::Replica(name.clone()));
     // A click may wait in the queue for longer than this card exists.
-    let of_card = |control: fn(&RunState, &str) -> ActionOrReason| {
+    let of_card = |control: fn(&RunProjection, &str) -> ActionOrReason| {
         let name = name.clone();
-        move |run: &RunState| control(run, &name)
+        move |run: &RunProjection| control(run, &name)
     };
     let name = StoredValue::new(name.clone());
     let process = memo(move || with_shown(state, |run| run.replicas.get(&*name.read_value()).map(|one| one.process)));
@@ -119,7 +119,7 @@ fn of_replica(state: ViewState, name: String) -> AnyView {
 }
 
 fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
-    let has_message = move |run: &RunState| {
+    let has_message = move |run: &RunProjection| {
         run.replicas.get(&*name.read_value()).and_then(LabReplica::next_move).is_some_and(sends_message)
     };
     let lose = move |label, what| {

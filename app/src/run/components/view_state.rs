@@ -26,10 +26,10 @@ use crate::run::data::{MoveHistory, RunPage};
 use crate::run::heading::{RunHeading, Subject};
 use crate::run::presentation::{InitialFrame, OutcomeLine};
 use crate::run::puzzle::PuzzleState;
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::run::state::history::SeekableLog;
 use crate::stage::ViewChoice;
-use crate::stage::player::{PlayMode, Player};
+use crate::stage::player::{AnimationPlayer, PlayMode};
 pub(crate) use crate::ui::client::http::Notice;
 use crate::ui::memo;
 
@@ -73,15 +73,15 @@ pub(super) struct ViewState {
     pub lacks: StoredValue<Lacks>,
     pub subject: StoredValue<Subject>,
     /// The run's state after its latest event. Finished runs use this field too.
-    live: RwSignal<RunState>,
+    live: RwSignal<RunProjection>,
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
-    scrubbed: RwSignal<Option<RunState>>,
+    scrubbed: RwSignal<Option<RunProjection>>,
     history: StoredValue<SeekableLog>,
     /// Whether the whole log is in memory.
     pub log_complete: RwSignal<bool>,
     pub stream: RwSignal<StreamStatus>,
 
-    pub player: Player,
+    pub player: AnimationPlayer,
     pub view: ViewChoice,
     pub focus: RwSignal<Focus>,
     /// The name of the job on the stage.
@@ -122,7 +122,8 @@ impl ViewState {
         let live = RwSignal::new(run);
         let focus = RwSignal::new(initial_frame.focus);
         let requests = RwSignal::new(RequestQueue::default());
-        let player = Player::new(initial_frame.animation, if page.live { PlayMode::Live } else { PlayMode::Paused });
+        let player =
+            AnimationPlayer::new(initial_frame.animation, if page.live { PlayMode::Live } else { PlayMode::Paused });
         ViewState {
             id: RwSignal::new(page.id),
             title,
@@ -162,7 +163,7 @@ impl ViewState {
     pub(super) fn of_puzzle(puzzle: PuzzleConnection) -> ViewState {
         let page = RunPage {
             id: String::new(),
-            state: RunState::default(),
+            state: RunProjection::default(),
             live: true,
             owner: true,
             heading: RunHeading { back: Default::default(), facts: Vec::new(), subject: Subject::Jobs, advice: None },
@@ -185,7 +186,7 @@ impl ViewState {
     }
 
     /// Read the run's state at the playhead, and subscribe the caller to changes.
-    pub(super) fn with<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+    pub(super) fn with<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
         match self.scrubbed.read().as_ref() {
             Some(run) => read(run),
             None => self.with_live(read),
@@ -193,18 +194,18 @@ impl ViewState {
     }
 
     /// Like [`ViewState::with`], but reads the run's latest state regardless of the playhead.
-    pub(super) fn with_live<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+    pub(super) fn with_live<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
         read(&self.live.read())
     }
 
     /// Like [`ViewState::with_live`], but does not subscribe the caller to changes.
-    pub(super) fn peek<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+    pub(super) fn peek<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
         read(&self.live.read_untracked())
     }
 
     /// The owner of a live run gets the latest state, because edits apply there. Everyone else gets the state at the
     /// playhead.
-    pub(super) fn with_setup<R>(self, read: impl FnOnce(&RunState) -> R) -> R {
+    pub(super) fn with_setup<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
         if self.owner { self.with_live(read) } else { self.with(read) }
     }
 
@@ -219,7 +220,7 @@ impl ViewState {
         read(self.history.read_value().events())
     }
 
-    pub(super) fn state_at(self, seq: u64) -> RunState {
+    pub(super) fn state_at(self, seq: u64) -> RunProjection {
         self.history.read_value().at(seq)
     }
 

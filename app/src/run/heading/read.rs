@@ -12,12 +12,12 @@ use scheduler_rules::verdict::Verdict;
 use super::{BreachSummary, NightFinding, RunHeading, Subject};
 use crate::homework::forms::duration_label;
 use crate::run::data::AppResult;
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::run::test_case;
 use crate::ui::words;
 
 impl RunHeading {
-    pub fn of(log: &[Event], run: &RunState) -> RunHeading {
+    pub fn of(log: &[Event], run: &RunProjection) -> RunHeading {
         let back = log.first().and_then(origin).unwrap_or_else(|| pair("/runs", "All runs"));
         let plain = RunHeading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None };
         if let Some(night) = log.first().and_then(night_of).filter(|_| your_lock::nights::is_current(&run.setup)) {
@@ -35,7 +35,7 @@ impl RunHeading {
         }
     }
 
-    fn of_night(self, log: &[Event], run: &RunState, night: Night) -> RunHeading {
+    fn of_night(self, log: &[Event], run: &RunProjection, night: Night) -> RunHeading {
         let setup = &run.setup;
         let mut facts = vec![
             pair("Lease", &duration_label(setup.lease_ms)),
@@ -53,7 +53,7 @@ impl RunHeading {
         }
     }
 
-    fn of_application(self, log: &[Event], run: &RunState, history: &History) -> RunHeading {
+    fn of_application(self, log: &[Event], run: &RunProjection, history: &History) -> RunHeading {
         let verdict = Verdict::of(history);
         let check = if verdict.sends_idempotency_key { "Idempotency key" } else { "None: no key was sent" };
         let name = run.setup.strategy.variant.as_deref().unwrap_or_default();
@@ -87,7 +87,7 @@ impl RunHeading {
         RunHeading { back, facts, subject, advice }
     }
 
-    fn of_calls(self, run: &RunState, transcript: &Transcript) -> RunHeading {
+    fn of_calls(self, run: &RunProjection, transcript: &Transcript) -> RunHeading {
         let all = lock_rules::judge::scenario(transcript).breaches;
         let first = lock_rules::judge::first_breach(transcript).or_else(|| all.first().cloned());
         let advice = first
@@ -104,7 +104,7 @@ impl RunHeading {
     }
 }
 
-fn facts_of_jobs(log: &[Event], run: &RunState) -> Vec<(String, String)> {
+fn facts_of_jobs(log: &[Event], run: &RunProjection) -> Vec<(String, String)> {
     let in_turn = |mut titles: Vec<String>| {
         titles.dedup();
         titles.join(", then ")

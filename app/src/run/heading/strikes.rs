@@ -5,10 +5,10 @@ use domain::event::{Event, Kind};
 use scheduler_rules::history::History;
 use scheduler_rules::verdict::{Struck, Verdict};
 
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 
 /// The planned time of each tick that was struck, with its label.
-pub(super) fn labels(log: &[Event], run: &RunState, history: &History, verdict: &Verdict) -> Vec<(i64, String)> {
+pub(super) fn labels(log: &[Event], run: &RunProjection, history: &History, verdict: &Verdict) -> Vec<(i64, String)> {
     let ticks = || verdict.ticks.iter().map(|tick| tick.slot.fire_ms);
     // The tick of a strike is an estimate if the job does not follow the clock.
     let of_strike = |struck: &Struck| {

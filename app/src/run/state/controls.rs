@@ -8,14 +8,14 @@ use domain::situation::Status;
 use domain::strategy::LockAt;
 use serde_json::{Value, json};
 
-use super::RunState;
+use super::RunProjection;
 use super::replica::ProcessStatus;
 use crate::run::presentation::final_outcome;
 
 /// The action of an enabled control, or the reason why it is disabled.
 pub type ActionOrReason = Result<Action, String>;
 
-pub fn of(run: &RunState, action: Action) -> ActionOrReason {
+pub fn of(run: &RunProjection, action: Action) -> ActionOrReason {
     match run.situation.obstacles(&action, &run.setup).first() {
         Some(obstacle) => Err(obstacle.to_string()),
         None => Ok(action),
@@ -34,7 +34,7 @@ pub fn request(action: &Action) -> Value {
     }
 }
 
-pub fn step(run: &RunState, name: &str) -> ActionOrReason {
+pub fn step(run: &RunProjection, name: &str) -> ActionOrReason {
     let action = of(run, Action::Step { replica: name.to_owned(), until: None })?;
     let Some(replica) = run.replicas.get(name).filter(|replica| replica.process == ProcessStatus::Running) else {
         return Err(format!("{name} is still connecting to its stores"));
@@ -53,7 +53,7 @@ pub fn step(run: &RunState, name: &str) -> ActionOrReason {
 }
 
 /// One move of each replica that has one, in order of name.
-pub fn step_all(run: &RunState) -> ActionOrReason {
+pub fn step_all(run: &RunProjection) -> ActionOrReason {
     let movers: Vec<String> = run.replicas.keys().filter(|name| step(run, name).is_ok()).cloned().collect();
     if movers.is_empty() {
         return Err("no replica can move right now; fire the next tick, or end a fault".to_owned());
@@ -62,7 +62,7 @@ pub fn step_all(run: &RunState) -> ActionOrReason {
 }
 
 /// What stands beside "Step".
-pub fn step_label(run: &RunState, name: &str) -> &'static str {
+pub fn step_label(run: &RunProjection, name: &str) -> &'static str {
     let Some(replica) = run.replicas.get(name) else { return "has left" };
     match replica.next_move() {
         Some(next) => as_named(run, next).label(),
@@ -73,29 +73,29 @@ pub fn step_label(run: &RunState, name: &str) -> &'static str {
 }
 
 /// A claim is never released. Its row stays, and the same move completes it.
-pub fn as_named(run: &RunState, next: NextMove) -> NextMove {
+pub fn as_named(run: &RunProjection, next: NextMove) -> NextMove {
     let is_claim = run.strategy().is_some_and(|info| info.lock_at == LockAt::SlotRow);
     if is_claim && next == NextMove::Release { NextMove::Send(CommandName::Complete) } else { next }
 }
 
-pub fn pause_or_resume(run: &RunState, name: &str) -> ActionOrReason {
+pub fn pause_or_resume(run: &RunProjection, name: &str) -> ActionOrReason {
     let action = if run.situation.replica(name) == Some(Status::Paused) { Action::Resume } else { Action::Pause };
     of(run, action(vec![name.to_owned()]))
 }
 
-pub fn crash_or_start(run: &RunState, name: &str) -> ActionOrReason {
+pub fn crash_or_start(run: &RunProjection, name: &str) -> ActionOrReason {
     let action = if run.situation.replica(name) == Some(Status::Killed) { Action::Start } else { Action::Kill };
     of(run, action(vec![name.to_owned()]))
 }
 
-pub fn pass_lease(run: &RunState) -> ActionOrReason {
+pub fn pass_lease(run: &RunProjection) -> ActionOrReason {
     if !run.may_have_lease() {
         return Err("nobody has a lease right now".to_owned());
     }
     of(run, Action::PassLease)
 }
 
-pub fn add_replica(run: &RunState) -> ActionOrReason {
+pub fn add_replica(run: &RunProjection) -> ActionOrReason {
     match ('A'..='Z').map(String::from).find(|name| run.situation.replica(name).is_none()) {
         Some(name) if run.situation.names().count() < Setup::MAX_LIVE_REPLICAS => of(run, Action::Add(vec![name])),
         _ => Err(format!("a lab has {} replicas at most", Setup::MAX_LIVE_REPLICAS)),
@@ -103,7 +103,7 @@ pub fn add_replica(run: &RunState) -> ActionOrReason {
 }
 
 /// By hand, the next tick is offered once the last one has its outcome, or no replica can get on with it.
-pub fn next_tick(run: &RunState, job: &str) -> Option<Action> {
+pub fn next_tick(run: &RunProjection, job: &str) -> Option<Action> {
     let is_offered = match run.verdict().ticks.iter().rfind(|tick| tick.slot.schedule == job) {
         Some(tick) => final_outcome(tick).is_some() || run.replicas.keys().all(|name| step(run, name).is_err()),
         None => run.incident.is_none(),

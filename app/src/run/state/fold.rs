@@ -1,4 +1,4 @@
-//! Applies events to the run's state, `RunState`, by dispatching each event to the modules that it affects.
+//! Applies events to the run's state, `RunProjection`, by dispatching each event to the modules that it affects.
 
 use domain::action::{Action, Drain};
 use domain::event::{Blame, CommandName, EffectAnswer, Event, Kind, ProcessName, ProcessState, Schedule, Source};
@@ -8,12 +8,12 @@ use domain::log_model::{LockReading, Moment};
 use domain::setup::{Setup, StrategyName};
 use domain::strategy::LockAt;
 
-use super::RunState;
+use super::RunProjection;
 use super::recent::{DoneMark, LoggedAction, RecordedPayment};
 use super::replica::{AttemptView, LabReplica, ProcessStatus};
 use super::setup_period::SetupPeriod;
 
-impl RunState {
+impl RunProjection {
     /// Apply the next event. Events that were already applied are ignored, so a stream may repeat some of them.
     pub fn push(&mut self, event: &Event) {
         if event.seq <= self.seq {
@@ -41,9 +41,9 @@ impl RunState {
 
     /// Keeps only what names the run, and its place in the log.
     fn forget(&mut self) {
-        let RunState { run, title, is_lab, incident, origin_us, wall_ms, seq, at_us, judge, steps, .. } =
+        let RunProjection { run, title, is_lab, incident, origin_us, wall_ms, seq, at_us, judge, steps, .. } =
             std::mem::take(self);
-        *self = RunState {
+        *self = RunProjection {
             run,
             title,
             is_lab,
@@ -55,7 +55,7 @@ impl RunState {
             judge,
             steps,
             undone_seq: seq,
-            ..RunState::default()
+            ..RunProjection::default()
         };
     }
 

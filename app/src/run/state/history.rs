@@ -4,7 +4,7 @@
 use domain::event::{Event, Kind, in_force};
 use film::LogIndex;
 
-use super::RunState;
+use super::RunProjection;
 
 /// The number of events between two checkpoints of the run's state.
 const CHECKPOINT_INTERVAL: u64 = 1000;
@@ -14,9 +14,9 @@ const CHECKPOINT_INTERVAL: u64 = 1000;
 pub struct SeekableLog {
     events: Vec<Event>,
     index: LogIndex,
-    checkpoints: Vec<RunState>,
+    checkpoints: Vec<RunProjection>,
     /// The run's state after the last event.
-    end: RunState,
+    end: RunProjection,
 }
 
 impl SeekableLog {
@@ -55,12 +55,12 @@ impl SeekableLog {
     }
 
     /// Rebuild the run's state as of event `seq`.
-    pub fn at(&self, seq: u64) -> RunState {
+    pub fn at(&self, seq: u64) -> RunProjection {
         self.move_to(seq, None)
     }
 
     /// Like [`SeekableLog::at`], but goes on from an `earlier` state of this log if that is closer than a checkpoint.
-    pub fn move_to(&self, seq: u64, earlier: Option<RunState>) -> RunState {
+    pub fn move_to(&self, seq: u64, earlier: Option<RunProjection>) -> RunProjection {
         let seq = seq.min(self.len());
         let index = seq.saturating_sub(1) / CHECKPOINT_INTERVAL;
         let close = earlier.filter(|run| (index * CHECKPOINT_INTERVAL..=seq).contains(&run.seq));

@@ -9,7 +9,7 @@ use domain::situation::Status;
 use domain::tool::Tool;
 use film::endpoint_title;
 
-use super::RunState;
+use super::RunProjection;
 use super::controls::{self, ActionOrReason};
 use crate::ui::words;
 
@@ -63,7 +63,7 @@ fn entry(label: &str, how: &str, kind: MenuItemKind) -> MenuItem {
     MenuItem { label: label.to_owned(), how: how.to_owned(), kind }
 }
 
-fn action(run: &RunState, label: &str, how: &str, action: Action) -> MenuItem {
+fn action(run: &RunProjection, label: &str, how: &str, action: Action) -> MenuItem {
     of_control(label, how, controls::of(run, action))
 }
 
@@ -87,7 +87,7 @@ fn submenu(label: &str, entries: impl IntoIterator<Item = MenuItem>) -> MenuItem
 }
 
 impl MenuTarget {
-    pub fn title(&self, run: &RunState) -> String {
+    pub fn title(&self, run: &RunProjection) -> String {
         let store = || stores_title(run.lock_stores());
         match self {
             MenuTarget::Replica(name) => format!("Replica {name}"),
@@ -104,7 +104,7 @@ impl MenuTarget {
     }
 
     /// `job` is the job on the stage.
-    pub fn entries(&self, run: &RunState, job: &str) -> Vec<MenuItem> {
+    pub fn entries(&self, run: &RunProjection, job: &str) -> Vec<MenuItem> {
         match self {
             MenuTarget::Replica(name) => replica_entries(run, name, job),
             MenuTarget::StoreWire(name) => wire::to_lock(run, name),
@@ -155,17 +155,17 @@ fn node_title(store: Endpoint) -> String {
 }
 
 /// Where payments go.
-fn bank(run: &RunState) -> Endpoint {
+fn bank(run: &RunProjection) -> Endpoint {
     if run.setup.sink == domain::ids::SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres }
 }
 
 /// What every replica talks to besides the lock's store. Postgres has the schedules and the audit table.
-fn other_stores(run: &RunState) -> impl Iterator<Item = Endpoint> {
+fn other_stores(run: &RunProjection) -> impl Iterator<Item = Endpoint> {
     [Endpoint::Postgres, Endpoint::Bank].into_iter().filter(|store| !run.lock_stores().contains(store))
 }
 
 /// The possible actions whose only argument is that replica.
-fn replica_actions(run: &RunState, name: &str) -> impl Iterator<Item = Action> {
+fn replica_actions(run: &RunProjection, name: &str) -> impl Iterator<Item = Action> {
     replica_action_kinds().into_iter().filter_map(move |action| controls::of(run, action(vec![name.to_owned()])).ok())
 }
 
@@ -189,11 +189,11 @@ pub fn is_replica_key(key: &str) -> bool {
 }
 
 /// The action that a key triggers on the selected replica.
-pub fn action_of_key(run: &RunState, name: &str, key: &str) -> Option<Action> {
+pub fn action_of_key(run: &RunProjection, name: &str, key: &str) -> Option<Action> {
     replica_actions(run, name).find(|action| action.describe().menu.is_some_and(|menu| menu.key == key))
 }
 
-fn replica_entries(run: &RunState, name: &str, job: &str) -> Vec<MenuItem> {
+fn replica_entries(run: &RunProjection, name: &str, job: &str) -> Vec<MenuItem> {
     let Some(replica) = run.replicas.get(name) else { return vec![submenu("All replicas", all_replicas(run, job))] };
     let names = || vec![name.to_owned()];
     let mut list = Vec::new();
@@ -227,7 +227,7 @@ fn replica_entries(run: &RunState, name: &str, job: &str) -> Vec<MenuItem> {
     list
 }
 
-fn all_replicas(run: &RunState, job: &str) -> Vec<MenuItem> {
+fn all_replicas(run: &RunProjection, job: &str) -> Vec<MenuItem> {
     let fire = |again| Action::Fire(Fire { schedule: job.to_owned(), to: None, again });
     let mut again = action(run, "Give them the same tick again", "", fire(true));
     let has_running = run.situation.names().any(|name| run.situation.replica(name) == Some(Status::Running));

@@ -1,7 +1,7 @@
 //! The state of a run as pages show it, computed from its event log.
 //!
-//! A [`RunState`] is the state after applying all events up to a given one, so the live view, rewinding and replaying use
-//! the same code. Nothing here draws or uses a browser: [`view`] computes pictures from a `RunState`.
+//! A [`RunProjection`] is the state after applying all events up to a given one, so the live view, rewinding and replaying use
+//! the same code. Nothing here draws or uses a browser: [`view`] computes pictures from a `RunProjection`.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -51,7 +51,7 @@ use tables::StoreTables;
 
 /// The state of a run as of one event in its log. Times are in microseconds on the server's monotonic clock.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
-pub struct RunState {
+pub struct RunProjection {
     pub run: String,
     pub title: String,
     /// Whether a learner drove the run in the lab.
@@ -103,7 +103,7 @@ pub struct RunState {
     pub closing: Option<Closing>,
 }
 
-impl RunState {
+impl RunProjection {
     /// How long the run has lasted, with the time that it has skipped. An Undo repeats the time before it, so that
     /// counts once.
     pub fn ms_with_skips(&self) -> u64 {
@@ -111,8 +111,8 @@ impl RunState {
     }
 
     /// Compute a run's state from all of its events.
-    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> RunState {
-        let mut run = RunState::default();
+    pub fn of<'a>(events: impl IntoIterator<Item = &'a Event>) -> RunProjection {
+        let mut run = RunProjection::default();
         run.extend(events);
         run
     }

@@ -70,10 +70,10 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
     };
     let another =
         move || button("pz-another", || appearance("", "Find another way"), move || send(PuzzleCommand::StartAgain));
-    let sequel = move || {
-        let label = move || shown.read().sequel.clone();
+    let follow_up = move || {
+        let label = move || shown.read().follow_up.clone();
         view! {
-            <button type="button" class="btn btn-main pz-sequel" on:click=move |_| send(PuzzleCommand::Sequel)>
+            <button type="button" class="btn btn-main pz-sequel" on:click=move |_| send(PuzzleCommand::FollowUp)>
                 {reactive(label)}<Icon name="arrow" />
             </button>
         }
@@ -83,7 +83,9 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
         let address = move || format!("/runs/{}?tab=commands", board.stage.id.get());
         view! { <a class="btn btn-quiet" href=address target="_blank">"See the real commands"</a> }.into_any()
     };
-    let onward = move || view! { <div class="pz-onward">{hooks.onward.map(|onward| onward.run(()))}</div> }.into_any();
+    let next_button = move || {
+        view! { <div class="pz-onward">{hooks.next_button.map(|next_button| next_button.run(()))}</div> }.into_any()
+    };
     view! {
         <section class="panel pz-goal" class:won=is_won node_ref=bar tabindex="-1" aria-label="Your goal">
             <div class="pz-aim">
@@ -97,8 +99,8 @@ pub(super) fn bar(board: PuzzleBoard, hooks: BoardHooks) -> AnyView {
             <div class="pz-acts">
                 {when(move || !hints.read().is_empty(), next_hint)}
                 {when(move || !is_won() && shown.read().has_solution, show_me)}
-                {when(move || is_free() && shown.read().sequel.is_some(), sequel)}
-                {when(move || shown.with(|now| now.is_done && now.sequel.is_none() && (now.round != PuzzleRound::Second || now.is_won())), onward)}
+                {when(move || is_free() && shown.read().follow_up.is_some(), follow_up)}
+                {when(move || shown.with(|now| now.is_done && now.follow_up.is_none() && (now.round != PuzzleRound::Second || now.is_won())), next_button)}
                 {when(move || is_won() && ways.read().contains(&WayStatus::Unknown), another)}
                 {when(is_won, commands)}
             </div>

@@ -160,7 +160,7 @@ impl PuzzleBoard {
             stage.extend(events);
             stage.advance_film();
         }
-        if matches!(command, PuzzleCommand::ShowMe | PuzzleCommand::Sequel) && !answer.moves.is_empty() {
+        if matches!(command, PuzzleCommand::ShowMe | PuzzleCommand::FollowUp) && !answer.moves.is_empty() {
             stage.player.jump(stage.frame_of(answer.opening_seq).unwrap_or(0));
             stage.player.play_mode.set(PlayMode::Reading);
             reveal(".pz");

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::Tab;
 use crate::run::components::button::{appearance, button, when};
 use crate::run::components::view_state::{Playhead, ViewState, view_state};
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::run::state::view::rows::{self, CommandRow};
 use crate::stage::badges::badge;
 use crate::ui::keyed::Keyed;
@@ -33,7 +33,7 @@ struct CommandPage {
 }
 
 impl CommandPage {
-    fn of(run: &RunState, job: Option<String>) -> CommandPage {
+    fn of(run: &RunProjection, job: Option<String>) -> CommandPage {
         let has_older = run.command_log.total as usize > run.command_log.rows.len();
         let from = run.command_log.rows.front().map(|row| row.seq).filter(|_| has_older).unwrap_or(0);
         let moves = run.recent.actions.iter().filter(|logged| logged.seq > from);

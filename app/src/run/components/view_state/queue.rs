@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::Notice;
 use crate::run::puzzle::PuzzleCommand;
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::run::state::controls::ActionOrReason;
 use crate::run::state::menu::Start;
 
@@ -25,7 +25,7 @@ pub(crate) enum QueuedRequest {
     Move(&'static str, Value, Option<ResultHandler>),
     Puzzle(PuzzleCommand),
     /// A button or a key. What it does depends on how the run stands when its turn has come.
-    Press(Arc<dyn Fn(&RunState) -> ActionOrReason + Send + Sync>),
+    Press(Arc<dyn Fn(&RunProjection) -> ActionOrReason + Send + Sync>),
 }
 
 impl QueuedRequest {
@@ -40,7 +40,7 @@ impl QueuedRequest {
         matches!(
             self,
             QueuedRequest::Start(_)
-                | QueuedRequest::Puzzle(PuzzleCommand::StartAgain | PuzzleCommand::ShowMe | PuzzleCommand::Sequel)
+                | QueuedRequest::Puzzle(PuzzleCommand::StartAgain | PuzzleCommand::ShowMe | PuzzleCommand::FollowUp)
         )
     }
 
@@ -161,14 +161,14 @@ mod tests {
     /// A page and its server. A capital is a move, `x` a button that is disabled at its turn, `z` Undo and `s` a start.
     /// `.` answers the request that is under way, and `!` refuses it.
     #[derive(Default)]
-    struct Lab {
+    struct FakeLab {
         queue: RequestQueue,
         moves: String,
         replays: usize,
     }
 
-    fn play(keys: &str) -> Lab {
-        let mut lab = Lab::default();
+    fn play(keys: &str) -> FakeLab {
+        let mut lab = FakeLab::default();
         for key in keys.chars().chain(std::iter::repeat_n('.', keys.len())) {
             match key {
                 'z' if lab.queue.moves_after(lab.moves.len()) == 0 => {}

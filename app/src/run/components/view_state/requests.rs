@@ -17,7 +17,7 @@ use crate::run::puzzle::{PuzzleCommand, PuzzleMove};
 use crate::run::state::controls::ActionOrReason;
 use crate::run::state::history::SeekableLog;
 use crate::run::state::menu::Start;
-use crate::run::state::{RunState, controls};
+use crate::run::state::{RunProjection, controls};
 use crate::stage::StageView;
 use crate::stage::badges::capitalized;
 use crate::stage::player::PlayMode;
@@ -27,7 +27,7 @@ use crate::ui::client::{query_parameter, replace_address};
 /// The most events that the server sends in one answer.
 const EVENTS_PER_REQUEST: usize = 5000;
 
-pub(super) fn chosen_setup(run: &RunState, requests: &RequestQueue) -> Setup {
+pub(super) fn chosen_setup(run: &RunProjection, requests: &RequestQueue) -> Setup {
     let mut setup = Setup { replicas: run.replicas.keys().cloned().collect(), ..run.setup.clone() };
     for request in requests.pending() {
         if let QueuedRequest::Start(start) = request {
@@ -85,7 +85,7 @@ impl ViewState {
     }
 
     /// Uses a control once the earlier clicks have had their effect, so that it does the same on a slow link as on a fast one.
-    pub(crate) fn press(self, control: impl Fn(&RunState) -> ActionOrReason + Send + Sync + 'static) {
+    pub(crate) fn press(self, control: impl Fn(&RunProjection) -> ActionOrReason + Send + Sync + 'static) {
         if self.owner {
             self.request(QueuedRequest::Press(Arc::new(control)));
         }
@@ -292,7 +292,7 @@ impl ViewState {
     /// Shows the present of another run.
     pub(crate) fn replace_run(self, id: &str, events: Vec<Event>) {
         self.id.set(id.to_owned());
-        self.live.set(RunState::default());
+        self.live.set(RunProjection::default());
         self.history.set_value(SeekableLog::default());
         self.filmed_seq.set_value(0);
         self.moves.set(Default::default());

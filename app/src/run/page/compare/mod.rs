@@ -128,7 +128,7 @@ mod tests {
 
     use super::*;
     use crate::run::data::RunLine;
-    use crate::run::state::RunState;
+    use crate::run::state::RunProjection;
 
     /// The page's HTML without the markers that Leptos adds for hydration.
     fn page(runs: [ComparedRun; 2]) -> String {
@@ -145,7 +145,7 @@ mod tests {
     }
 
     fn compared(id: &str, log: &[Event]) -> ComparedRun {
-        ComparedRun::new(id.repeat(16), log, RunState::of(log).whole_verdict().summary())
+        ComparedRun::new(id.repeat(16), log, RunProjection::of(log).whole_verdict().summary())
     }
 
     /// Loads the start page's recorded run and applies `change` to its set-up.

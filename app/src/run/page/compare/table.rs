@@ -5,18 +5,18 @@ use leptos::prelude::*;
 use super::{counter_pairs, outcome_of, run_link, setup_differences};
 use crate::run::data::ComparedRun;
 use crate::run::state::view::counters::VerdictCounter;
-use crate::run::state::{RunState, setup_period};
+use crate::run::state::{RunProjection, setup_period};
 use crate::ui::agreement::{Agreement, AgreementSign};
 use crate::ui::icons::Icon;
 use crate::ui::{with_code, words};
 
 /// On the stage's clock, which also counts skipped time.
-fn duration(run: &RunState) -> String {
+fn duration(run: &RunProjection) -> String {
     words::short_duration(run.ms_with_skips().saturating_mul(1000))
 }
 
 pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
-    let of_both = |value: fn(&RunState) -> String| runs.each_ref().map(|run| value(&run.state));
+    let of_both = |value: fn(&RunProjection) -> String| runs.each_ref().map(|run| value(&run.state));
     let mut rows = vec![
         group_heading("Set-up"),
         setup_row("lock and bank’s check", of_both(|state| setup_period::titled(&state.history))),

@@ -5,11 +5,11 @@ use domain::ids::Endpoint;
 use domain::situation::Status;
 
 use super::{DIVIDER, MenuItem, MenuItemKind, action, entry, node_title, other_stores, submenu, wire};
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::ui::words;
 
 /// The menu on the store's card. It also leads to the stores that have no menu of their own.
-pub(super) fn of_lock(run: &RunState) -> Vec<MenuItem> {
+pub(super) fn of_lock(run: &RunProjection) -> Vec<MenuItem> {
     let nested = |store| submenu(&node_title(store), entries(run, store));
     let mut list = match run.lock_stores() {
         [store] => entries(run, *store),
@@ -20,7 +20,7 @@ pub(super) fn of_lock(run: &RunState) -> Vec<MenuItem> {
     list
 }
 
-pub(super) fn entries(run: &RunState, store: Endpoint) -> Vec<MenuItem> {
+pub(super) fn entries(run: &RunProjection, store: Endpoint) -> Vec<MenuItem> {
     let mut list = if store == Endpoint::Bank { Vec::new() } else { process_entries(run, store) };
     list.extend(cut_from_all(run, &[store]));
     if let Some(standby) = run.situation.standby_of(store) {
@@ -40,7 +40,7 @@ pub(super) fn entries(run: &RunState, store: Endpoint) -> Vec<MenuItem> {
     list
 }
 
-fn process_entries(run: &RunState, store: Endpoint) -> Vec<MenuItem> {
+fn process_entries(run: &RunProjection, store: Endpoint) -> Vec<MenuItem> {
     let on_store = |postgres, node: fn(Endpoint) -> NodeAction| {
         if store == Endpoint::Postgres { Action::Postgres(postgres) } else { Action::Node(node(store)) }
     };
@@ -77,7 +77,7 @@ fn process_entries(run: &RunState, store: Endpoint) -> Vec<MenuItem> {
     }
 }
 
-fn needs_process(run: &RunState, offered: MenuItem) -> MenuItem {
+fn needs_process(run: &RunProjection, offered: MenuItem) -> MenuItem {
     if run.situation.has_own_stores {
         offered
     } else {
@@ -85,7 +85,7 @@ fn needs_process(run: &RunState, offered: MenuItem) -> MenuItem {
     }
 }
 
-fn cut_from_all(run: &RunState, stores: &[Endpoint]) -> Option<MenuItem> {
+fn cut_from_all(run: &RunProjection, stores: &[Endpoint]) -> Option<MenuItem> {
     let links = Links { replica: run.situation.names().map(str::to_owned).collect(), endpoint: stores.to_vec() };
     if links.replica.is_empty() {
         None

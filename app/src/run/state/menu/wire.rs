@@ -6,11 +6,11 @@ use domain::ids::Endpoint;
 use domain::situation::Link;
 
 use super::{DIVIDER, MenuItem, action, node_title, submenu};
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::ui::words;
 
 /// If the lock has several nodes, the menu first asks which of them.
-pub(super) fn to_lock(run: &RunState, replica: &str) -> Vec<MenuItem> {
+pub(super) fn to_lock(run: &RunProjection, replica: &str) -> Vec<MenuItem> {
     let stores = run.lock_stores();
     let all = link_entries(run, replica, stores);
     if stores.len() == 1 {
@@ -21,7 +21,7 @@ pub(super) fn to_lock(run: &RunState, replica: &str) -> Vec<MenuItem> {
 }
 
 /// Each entry acts on those of the links that it would change. `from` is a replica, or the primary of a standby.
-pub(super) fn link_entries(run: &RunState, from: &str, ends: &[Endpoint]) -> Vec<MenuItem> {
+pub(super) fn link_entries(run: &RunProjection, from: &str, ends: &[Endpoint]) -> Vec<MenuItem> {
     let is_of_replica = ends.iter().all(|end| end.primary().is_none());
     let offer = |label: &str, how: &str, on: &dyn Fn(Links) -> Action, applies: &dyn Fn(Link) -> bool| {
         let endpoint: Vec<_> = ends.iter().copied().filter(|end| applies(run.situation.link(from, *end))).collect();

@@ -2,7 +2,7 @@
 
 use domain::event::Schedule;
 
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::run::state::replica::ProcessStatus;
 
 /// A replica's local copy of one cron schedule. It may be outdated.
@@ -14,7 +14,7 @@ pub struct TimerBinding {
 }
 
 /// The names of the catalog's schedules, followed by deleted schedules for which a replica still has a timer.
-pub fn names(run: &RunState) -> Vec<String> {
+pub fn names(run: &RunProjection) -> Vec<String> {
     let alive = run.replicas.values().filter(|replica| replica.process != ProcessStatus::Dead);
     let mut names = Vec::new();
     for schedule in run.catalog.iter().chain(alive.flat_map(|replica| replica.catalog.iter().flatten())) {
@@ -29,7 +29,7 @@ pub fn find<'a>(catalog: &'a [Schedule], name: &str) -> Option<&'a Schedule> {
     catalog.iter().find(|schedule| schedule.name == name)
 }
 
-pub fn bindings(run: &RunState, name: &str) -> Vec<TimerBinding> {
+pub fn bindings(run: &RunProjection, name: &str) -> Vec<TimerBinding> {
     let current = find(&run.catalog, name);
     let bindings = run.replicas.iter().map(|(replica, state)| {
         let (text, is_outdated) = match state.catalog.as_deref().map(|catalog| find(catalog, name)) {

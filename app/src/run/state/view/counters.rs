@@ -2,7 +2,7 @@
 
 use domain::judge::{Finding, Verdict};
 
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::ui::words;
 
 /// Tooltip of the "overlaps" counter.
@@ -40,7 +40,7 @@ pub struct VerdictCounter {
 }
 
 /// The counters that are about the lock and not about payments: foreign releases, and the takeover.
-pub fn of_lock(run: &RunState) -> [VerdictCounter; 2] {
+pub fn of_lock(run: &RunProjection) -> [VerdictCounter; 2] {
     let (foreign_releases, takeover_with_skips_ms) = run.judge.lock_findings_since(run.judge.restarted_us());
     let verdict = Verdict { foreign_releases, takeover_with_skips_ms, ..Verdict::default() };
     let [.., foreign, takeover, _] = counters_of(run, &verdict, run.undone_seq);
@@ -54,13 +54,13 @@ pub fn of_lock(run: &RunState) -> [VerdictCounter; 2] {
 }
 
 /// Compute the verdict's counters for the whole run.
-pub fn whole_run_counters(run: &RunState) -> Vec<VerdictCounter> {
+pub fn whole_run_counters(run: &RunProjection) -> Vec<VerdictCounter> {
     counters_of(run, &run.whole_verdict(), 0).into()
 }
 
 /// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Counting began at
 /// event `first_seq`, so no link points to an earlier event.
-fn counters_of(run: &RunState, verdict: &Verdict, first_seq: u64) -> [VerdictCounter; 6] {
+fn counters_of(run: &RunProjection, verdict: &Verdict, first_seq: u64) -> [VerdictCounter; 6] {
     let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
     let counter = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| VerdictCounter {
         value: words::grouped(n),
@@ -111,7 +111,7 @@ fn missed(verdict: &Verdict) -> VerdictCounter {
 }
 
 /// Finds the slots with the most accepted effects, and returns the sequence number of the latest of those effects.
-fn worst_duplicate(run: &RunState, verdict: &Verdict) -> Option<u64> {
+fn worst_duplicate(run: &RunProjection, verdict: &Verdict) -> Option<u64> {
     let most = verdict.most_effects();
     let mut effects = run.judge.accepted_effects().iter();
     effects.rfind(|effect| verdict.effects_per_slot.get(&effect.slot) == Some(&most)).map(|effect| effect.at.seq)

@@ -1,4 +1,4 @@
-//! Everything that the drawer displays, computed from a `RunState`: values and texts, no components.
+//! Everything that the drawer displays, computed from a `RunProjection`: values and texts, no components.
 //! These functions are pure, so tests need no browser.
 //!
 //! | module | what it computes |

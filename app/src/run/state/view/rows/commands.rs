@@ -2,7 +2,7 @@
 
 use domain::event::{Param, Reply};
 
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::run::state::command_log::{CommandRecord, CommandReply, CommandRoute};
 use crate::ui::words;
 
@@ -35,7 +35,7 @@ pub struct CommandRow {
 }
 
 /// The latest commands, oldest first.
-pub fn command_rows(run: &RunState, schedule: Option<&str>) -> Vec<CommandRow> {
+pub fn command_rows(run: &RunProjection, schedule: Option<&str>) -> Vec<CommandRow> {
     let is_wanted =
         |row: &&CommandRecord| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);
     run.command_log.rows.iter().filter(is_wanted).map(command_row).collect()

@@ -4,7 +4,7 @@ use domain::event::EffectAnswer;
 use domain::machine::Outcome;
 use serde_json::Value;
 
-use crate::run::state::RunState;
+use crate::run::state::RunProjection;
 use crate::ui::words;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -43,7 +43,7 @@ pub struct DataTable {
 }
 
 /// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
-pub fn data_tables(run: &RunState, schedule: Option<&str>) -> Vec<DataTable> {
+pub fn data_tables(run: &RunProjection, schedule: Option<&str>) -> Vec<DataTable> {
     let mut out = Vec::new();
     for (node, keys) in run.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
         let rows = keys.iter().map(|(key, read)| {
@@ -105,7 +105,7 @@ fn value_words(value: &Value) -> String {
     }
 }
 
-fn done_marks(run: &RunState, schedule: Option<&str>) -> DataTable {
+fn done_marks(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let marks = run.recent.done_marks.iter().rev();
     let rows =
         marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(24).map(|mark| {
@@ -124,7 +124,7 @@ fn done_marks(run: &RunState, schedule: Option<&str>) -> DataTable {
     }
 }
 
-fn audit(run: &RunState, schedule: Option<&str>) -> DataTable {
+fn audit(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let audit = &run.tables.audit;
     let rows =
         audit.iter().rev().filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule)).map(|row| {
@@ -151,7 +151,7 @@ fn audit(run: &RunState, schedule: Option<&str>) -> DataTable {
     }
 }
 
-fn settlements(run: &RunState, schedule: Option<&str>) -> DataTable {
+fn settlements(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let effects = run.recent.effects.iter().rev();
     let rows = effects.filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule)).take(24).map(
         |effect| {
