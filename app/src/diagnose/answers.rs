@@ -48,7 +48,7 @@ impl Answers {
     /// In the order of the questions. `None` stands for "I don't know".
     pub fn all(&self) -> impl Iterator<Item = (Question, Option<&'static Choice>)> {
         self.given.iter().map(|(&question, &answer)| {
-            (question, question.words().choices.iter().find(|choice| Some(choice.answer) == answer))
+            (question, question.text().choices.iter().find(|choice| Some(choice.answer) == answer))
         })
     }
 
@@ -56,7 +56,7 @@ impl Answers {
         self.given.contains_key(&question)
     }
 
-    pub fn to(&self, question: Question) -> Option<Answer> {
+    pub fn answer_to(&self, question: Question) -> Option<Answer> {
         self.given.get(&question).copied().flatten()
     }
 
@@ -68,9 +68,9 @@ impl Answers {
         let is_twice = self.symptom == Symptom::Twice;
         let is_never = self.symptom == Symptom::Never;
         let is_late = self.symptom == Symptom::Late;
-        let has_lock = self.to(Question::Lock).is_some_and(|answer| answer != NoLock);
+        let has_lock = self.answer_to(Question::Lock).is_some_and(|answer| answer != NoLock);
         match question {
-            Question::Runner => true,
+            Question::Scheduler => true,
             Question::Process | Question::Gap | Question::FirstRun => is_twice,
             Question::Missing | Question::Logs => is_never,
             Question::Delay | Question::Meanwhile => is_late,
@@ -84,32 +84,32 @@ impl Answers {
                 !self.has_any(&[WholeHours, WholePeriod, Growing, OtherRun, LongQueue, Frozen, Always])
             }
             Question::Lock => true,
-            Question::During => is_twice && has_lock,
-            Question::Look => !is_twice && has_lock,
+            Question::LockDuringRun => is_twice && has_lock,
+            Question::LockWhileOverdue => !is_twice && has_lock,
             // An advisory lock belongs to a connection, so no two replicas can hold it under one name.
             Question::Holder if is_twice && self.has_any(&[Advisory]) => false,
             // Those who could not look may still know the name from their logs.
             Question::Holder => {
                 has_lock
                     && !self.has_any(&[NotFound])
-                    && matches!(self.to(Question::During), None | Some(HeldThroughout))
+                    && matches!(self.answer_to(Question::LockDuringRun), None | Some(HeldThroughout))
             }
         }
     }
 
     /// The answers to offer for a question.
     pub fn choices(&self, question: Question) -> impl Iterator<Item = &'static Choice> {
-        question.words().choices.iter().filter(|choice| self.is_possible(choice.answer))
+        question.text().choices.iter().filter(|choice| self.is_possible(choice.answer))
     }
 
     /// Leaves out what the lock's store cannot show. Redis deletes a key that has ended, an advisory lock has no end,
     /// and ShedLock's row and a Lease always have one.
     fn is_possible(&self, answer: Answer) -> bool {
-        let impossible: &[Answer] = match self.to(Question::Lock) {
-            Some(InRedis) => &[Free, EndedAtOnce, Uncommitted],
-            Some(InTable) => &[NoEnd],
-            Some(Advisory) => &[Free, EndMoves, EndStays, EndedAtOnce, Uncommitted],
-            Some(InLease) => &[NoEnd, EndedAtOnce, Uncommitted],
+        let impossible: &[Answer] = match self.answer_to(Question::Lock) {
+            Some(InRedis) => &[Free, ExpiredWhenTaken, Uncommitted],
+            Some(InShedLockTable) => &[NoExpiry],
+            Some(Advisory) => &[Free, ExpiryMoves, ExpiryFixed, ExpiredWhenTaken, Uncommitted],
+            Some(InKubernetesLease) => &[NoExpiry, ExpiredWhenTaken, Uncommitted],
             _ => &[],
         };
         !impossible.contains(&answer)
@@ -118,29 +118,29 @@ impl Answers {
     pub fn address(&self) -> String {
         let mut address = format!("{PATH}?{SYMPTOM}={}", self.symptom.name());
         for (question, choice) in self.all() {
-            address += &format!("&{}={}", question.words().name, choice.map_or(UNKNOWN, |choice| choice.value));
+            address += &format!("&{}={}", question.text().name, choice.map_or(UNKNOWN, |choice| choice.value));
         }
         address
     }
 
     /// The address at which the answer to `question` can be changed.
     pub fn address_to_change(&self, question: Question) -> String {
-        format!("{}&{ASK}={}", self.address(), question.words().name)
+        format!("{}&{ASK}={}", self.address(), question.text().name)
     }
 }
 
 /// What the query of an address says. It keeps none of the query's text.
 #[derive(Debug, PartialEq)]
-pub(super) struct Address {
+pub(super) struct ParsedQuery {
     /// `None` until the symptom is known.
     pub answers: Option<Answers>,
     pub asked: Option<Question>,
     /// Whether a parameter was unknown, or contradicted another.
-    pub has_dropped: bool,
+    pub has_ignored_parameters: bool,
 }
 
-impl Address {
-    pub fn read(query: &str) -> Address {
+impl ParsedQuery {
+    pub fn read(query: &str) -> ParsedQuery {
         let mut pairs: Vec<_> = form_urlencoded::parse(query.as_bytes()).collect();
         pairs.sort();
         pairs.dedup();
@@ -150,12 +150,12 @@ impl Address {
             values.next().filter(|_| values.next().is_none())
         };
         let Some(symptom) = Symptom::ALL.into_iter().find(|symptom| value(SYMPTOM) == Some(symptom.name())) else {
-            return Address { answers: None, asked: None, has_dropped: !pairs.is_empty() };
+            return ParsedQuery { answers: None, asked: None, has_ignored_parameters: !pairs.is_empty() };
         };
         let mut given = BTreeMap::new();
         for question in Question::ALL {
-            let value = value(question.words().name);
-            let choice = question.words().choices.iter().find(|choice| Some(choice.value) == value);
+            let value = value(question.text().name);
+            let choice = question.text().choices.iter().find(|choice| Some(choice.value) == value);
             if choice.is_some() || value == Some(UNKNOWN) {
                 given.insert(question, choice.map(|choice| choice.answer));
             }
@@ -163,6 +163,6 @@ impl Address {
         let answers = Answers::consistent(symptom, given);
         let asked = value(ASK).and_then(Question::named).filter(|question| answers.applies(*question));
         let used = 1 + answers.given.len() + usize::from(asked.is_some());
-        Address { answers: Some(answers), asked, has_dropped: used < pairs.len() }
+        ParsedQuery { answers: Some(answers), asked, has_ignored_parameters: used < pairs.len() }
     }
 }

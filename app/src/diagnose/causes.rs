@@ -16,19 +16,19 @@ const RETITLED: [(&str, &str); 1] = [(
 
 /// A heading, and the Markdown up to the next heading of its level.
 #[derive(Clone, Copy)]
-struct Section {
+struct MarkdownSection {
     title: &'static str,
     body: &'static str,
 }
 
-impl Section {
-    fn read(source: &'static str) -> Section {
+impl MarkdownSection {
+    fn read(source: &'static str) -> MarkdownSection {
         let (title, body) = source.split_once('\n').unwrap_or_default();
-        Section { title, body }
+        MarkdownSection { title, body }
     }
 
-    fn of(symptom: Symptom) -> Section {
-        Section::read(TEXT.split("\n## ").nth(symptom as usize).unwrap_or_default())
+    fn of(symptom: Symptom) -> MarkdownSection {
+        MarkdownSection::read(TEXT.split("\n## ").nth(symptom as usize).unwrap_or_default())
     }
 
     /// The text before the first subsection.
@@ -36,8 +36,8 @@ impl Section {
         html(self.body.split("\n#").next().unwrap_or_default())
     }
 
-    fn parts(self, separator: &'static str) -> impl Iterator<Item = Section> {
-        self.body.split(separator).skip(1).map(Section::read)
+    fn parts(self, separator: &'static str) -> impl Iterator<Item = MarkdownSection> {
+        self.body.split(separator).skip(1).map(MarkdownSection::read)
     }
 }
 
@@ -47,16 +47,16 @@ pub(super) fn html(markdown: &str) -> String {
 
 /// The HTML of the line above a symptom's causes.
 pub(super) fn opening(symptom: Symptom) -> String {
-    Section::of(symptom).html()
+    MarkdownSection::of(symptom).html()
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Cause(Section);
+pub(super) struct Cause(MarkdownSection);
 
 impl Cause {
     /// The commonest first.
     pub fn all(symptom: Symptom) -> impl Iterator<Item = Cause> {
-        Section::of(symptom).parts("\n### ").map(Cause)
+        MarkdownSection::of(symptom).parts("\n### ").map(Cause)
     }
 
     pub fn find(symptom: Symptom, anchor: &str) -> Option<Cause> {
@@ -101,8 +101,8 @@ mod tests {
         Markup { terms: &[] }.html(TEXT, &mut problems, &mut Vec::new());
         assert!(problems.is_empty(), "{problems:?}");
         for symptom in Symptom::ALL {
-            assert!(Section::of(symptom).title.ends_with(&format!("{symptom:?}")));
-            for Cause(Section { title, body }) in Cause::all(symptom) {
+            assert!(MarkdownSection::of(symptom).title.ends_with(&format!("{symptom:?}")));
+            for Cause(MarkdownSection { title, body }) in Cause::all(symptom) {
                 assert!(body.contains("**The sign.**") && body.contains("**The fix.**"), "{title}");
             }
         }
@@ -121,14 +121,14 @@ mod tests {
 
     #[test]
     fn the_parts_for_spring_name_what_its_defaults_get_wrong() {
-        for (title, words) in [
+        for (title, text) in [
             ("The job outlasts", "silently stops renewing"),
             ("A replica released", "safeUpdate(true)"),
             ("A replica released", "host name"),
             ("The application was asleep", "await-termination=true"),
         ] {
             let (_, in_spring) = cause_named(title).split_once("#### In Spring").unwrap();
-            assert!(in_spring.contains(words), "{title}");
+            assert!(in_spring.contains(text), "{title}");
         }
     }
 

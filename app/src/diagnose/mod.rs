@@ -9,16 +9,16 @@
 //! | `evidence` | which answers speak for and against each cause |
 //! | `ranking` | the likeliest causes for some answers |
 //! | `next` | the choice of the next question |
-//! | `look` | the commands of `looks.md`, which show a lock in its store |
+//! | `lock_commands` | the commands of `looks.md`, which show a lock in its store |
 //! | `page` | the page of a question, or of the result |
 //!
-//! A new cause needs a section in `causes.md`, and a case at the same place in `evidence`.
+//! A new cause needs a section in `causes.md`, and a pattern at the same position in `evidence`.
 
 mod answers;
 mod causes;
 mod evidence;
 pub(crate) mod list;
-mod look;
+mod lock_commands;
 mod next;
 mod page;
 mod questions;

@@ -1,7 +1,7 @@
 //! Chooses the next question.
 
 use super::answers::Answers;
-use super::evidence::Case;
+use super::evidence::Pattern;
 use super::questions::Question;
 use super::ranking::likeliest;
 
@@ -11,25 +11,25 @@ pub(super) fn question(answers: &Answers) -> Option<Question> {
     let is_open = |question: &Question| answers.applies(*question) && !answers.is_answered(*question);
     // The scheduler also decides what the result unfolds, and whoever has named a store expects its commands.
     let is_due = |question: Question| match question {
-        Question::Runner | Question::During | Question::Look => true,
-        // The name is in front of whoever has looked, and may confirm the first cause.
-        Question::Holder => offered.first().is_some_and(|case| question.has_any(case.signs)),
+        Question::Scheduler | Question::LockDuringRun | Question::LockWhileOverdue => true,
+        // A user who has looked at the lock already sees the holder's name, which may confirm the first cause.
+        Question::Holder => offered.first().is_some_and(|pattern| question.has_any(pattern.typical)),
         _ => false,
     };
     Question::ALL.into_iter().filter(is_open).find(|&question| is_due(question) || matters(answers, question, &offered))
 }
 
 /// Whether some answer, or one to a question that it opens, would put another cause first or bring in a new one.
-fn matters(answers: &Answers, question: Question, offered: &[&Case]) -> bool {
+fn matters(answers: &Answers, question: Question, offered: &[&Pattern]) -> bool {
     answers.choices(question).any(|choice| {
-        let then = answers.with(question, Some(choice.answer));
-        let is_opened = |later: &Question| then.applies(*later) && !answers.applies(*later);
-        has_news(&likeliest(&then), offered)
-            || Question::ALL.into_iter().filter(is_opened).any(|later| matters(&then, later, offered))
+        let after = answers.with(question, Some(choice.answer));
+        let is_opened = |later: &Question| after.applies(*later) && !answers.applies(*later);
+        changes_result(&likeliest(&after), offered)
+            || Question::ALL.into_iter().filter(is_opened).any(|later| matters(&after, later, offered))
     })
 }
 
-fn has_news(then: &[&Case], now: &[&Case]) -> bool {
-    let is_new = |case: &&Case| now.iter().all(|known| known.cause != case.cause);
-    then.first().map(|case| case.cause) != now.first().map(|case| case.cause) || then.iter().any(is_new)
+fn changes_result(after: &[&Pattern], now: &[&Pattern]) -> bool {
+    let is_new = |pattern: &&Pattern| now.iter().all(|known| known.cause != pattern.cause);
+    after.first().map(|pattern| pattern.cause) != now.first().map(|pattern| pattern.cause) || after.iter().any(is_new)
 }

@@ -4,11 +4,11 @@ use domain::application::Trial;
 use film::timeline::Timeline;
 use leptos::prelude::*;
 
-use super::answers::{Address, Answers};
+use super::answers::{ParsedQuery, Answers};
 use super::causes::Cause;
-use super::evidence::{Case, Fit};
+use super::evidence::{Pattern, Fit};
 use super::questions::{Answer, Question};
-use super::{PATH, Symptom, look, next, ranking};
+use super::{PATH, Symptom, lock_commands, next, ranking};
 use crate::ui::icons::Icon;
 use crate::ui::with_code;
 
@@ -16,16 +16,16 @@ const DONT_KNOW: &str = "I don’t know";
 
 /// The page for one address.
 pub struct Diagnosis {
-    step: Step,
-    has_dropped: bool,
+    screen: Screen,
+    has_ignored_parameters: bool,
     /// The runs that illustrate the result. The server adds their timelines.
     pub runs: Vec<RecordedRun>,
 }
 
-enum Step {
+enum Screen {
     Symptom,
     Question(Answers, Question),
-    Result(Answers, Vec<(Cause, &'static Case)>),
+    Result(Answers, Vec<(Cause, &'static Pattern)>),
 }
 
 /// A run of the gallery.
@@ -38,34 +38,34 @@ pub struct RecordedRun {
 impl Diagnosis {
     /// Takes the query of an address, which may hold anything.
     pub fn of(query: &str) -> Diagnosis {
-        let Address { answers, asked, has_dropped } = Address::read(query);
-        let Some(answers) = answers else { return Diagnosis { step: Step::Symptom, has_dropped, runs: Vec::new() } };
+        let ParsedQuery { answers, asked, has_ignored_parameters } = ParsedQuery::read(query);
+        let Some(answers) = answers else { return Diagnosis { screen: Screen::Symptom, has_ignored_parameters, runs: Vec::new() } };
         if let Some(question) = asked.or_else(|| next::question(&answers)) {
-            return Diagnosis { step: Step::Question(answers, question), has_dropped, runs: Vec::new() };
+            return Diagnosis { screen: Screen::Question(answers, question), has_ignored_parameters, runs: Vec::new() };
         }
-        let with_text = |case: &'static Case| Some((Cause::find(answers.symptom, case.cause)?, case));
+        let with_text = |pattern: &'static Pattern| Some((Cause::find(answers.symptom, pattern.cause)?, pattern));
         let causes: Vec<_> = ranking::likeliest(&answers).into_iter().filter_map(with_text).collect();
         let runs = causes.iter().filter_map(|(cause, _)| cause.recorded_run());
         let runs = runs.map(|(application, fault)| RecordedRun { application, fault, timeline: None }).collect();
-        Diagnosis { step: Step::Result(answers, causes), has_dropped, runs }
+        Diagnosis { screen: Screen::Result(answers, causes), has_ignored_parameters, runs }
     }
 
     pub(crate) fn title(&self) -> &'static str {
-        match &self.step {
-            Step::Symptom => "What went wrong with your job?",
-            Step::Question(_, question) => question.words().title,
-            Step::Result(_, causes) if causes.len() == 1 => "The likeliest cause",
-            Step::Result(..) => "The likeliest causes",
+        match &self.screen {
+            Screen::Symptom => "What went wrong with your job?",
+            Screen::Question(_, question) => question.text().title,
+            Screen::Result(_, causes) if causes.len() == 1 => "The likeliest cause",
+            Screen::Result(..) => "The likeliest causes",
         }
     }
 
     pub(crate) fn main(&self) -> AnyView {
-        let (earlier, content) = match &self.step {
-            Step::Symptom => (None, symptoms()),
-            Step::Question(answers, asked) => (Some(earlier(answers)), question(answers, *asked)),
-            Step::Result(answers, causes) => (Some(earlier(answers)), result(answers, causes, &self.runs)),
+        let (earlier, content) = match &self.screen {
+            Screen::Symptom => (None, symptoms()),
+            Screen::Question(answers, asked) => (Some(earlier(answers)), question(answers, *asked)),
+            Screen::Result(answers, causes) => (Some(earlier(answers)), result(answers, causes, &self.runs)),
         };
-        let notice = self.has_dropped.then(|| {
+        let notice = self.has_ignored_parameters.then(|| {
             view! {
                 <p class="diagnose-notice" role="status">
                     "Part of this address was unknown or did not fit the other answers, so we have left it out."
@@ -130,23 +130,23 @@ fn earlier(answers: &Answers) -> AnyView {
 }
 
 fn topic(question: Question) -> AnyView {
-    view! { <span class="muted">{format!("{}: ", question.words().topic)}</span> }.into_any()
+    view! { <span class="muted">{format!("{}: ", question.text().topic)}</span> }.into_any()
 }
 
 fn question(answers: &Answers, question: Question) -> AnyView {
     let link = |answer: Option<Answer>, label, detail| {
-        let is_given = answers.is_answered(question) && answers.to(question) == answer;
+        let is_given = answers.is_answered(question) && answers.answer_to(question) == answer;
         choice(answers.with(question, answer).address(), label, detail, is_given)
     };
     let choices = answers.choices(question).map(|choice| link(Some(choice.answer), choice.label, choice.detail));
     let unknown = match question {
-        Question::Runner => "Or it is nothing like these",
-        Question::During | Question::Look => "Or I can’t look now",
+        Question::Scheduler => "Or it is nothing like these",
+        Question::LockDuringRun | Question::LockWhileOverdue => "Or I can’t look now",
         _ => "Go on without this answer",
     };
-    let runner_hint = answers.to(Question::Runner).and_then(|runner| question.hint_for(runner));
+    let scheduler_hint = answers.answer_to(Question::Scheduler).and_then(|scheduler| question.hint_for(scheduler));
     view! {
-        <p class="ink2">{with_code(question.words().hint)}" "{runner_hint.map(with_code)}</p>
+        <p class="ink2">{with_code(question.text().hint)}" "{scheduler_hint.map(with_code)}</p>
         {commands(answers, question)}
         <ul class="diagnose-choices">{choices.collect_view()}{link(None, DONT_KNOW, unknown)}</ul>
         <p class="ink2"><a href=answers.symptom.path()>"Skip the questions, and read all causes"</a></p>
@@ -155,10 +155,10 @@ fn question(answers: &Answers, question: Question) -> AnyView {
 }
 
 fn commands(answers: &Answers, question: Question) -> Option<AnyView> {
-    let guide = look::guide(answers.to(Question::Lock)?)?;
+    let guide = lock_commands::guide(answers.answer_to(Question::Lock)?)?;
     let guide = view! { <div class="diagnose-look" inner_html=guide></div> };
     match question {
-        Question::During | Question::Look => Some(
+        Question::LockDuringRun | Question::LockWhileOverdue => Some(
             view! {
                 <p class="ink2">
                     "If you can’t look now, or the job is over too quickly, "
@@ -187,13 +187,13 @@ fn choice(address: String, label: &'static str, detail: &'static str, is_given: 
     .into_any()
 }
 
-fn result(answers: &Answers, causes: &[(Cause, &Case)], runs: &[RecordedRun]) -> AnyView {
-    let uses_spring = answers.has_any(&[Answer::Spring, Answer::InTable]);
-    let panels = causes.iter().map(|&(cause, case)| {
+fn result(answers: &Answers, causes: &[(Cause, &Pattern)], runs: &[RecordedRun]) -> AnyView {
+    let uses_spring = answers.has_any(&[Answer::Spring, Answer::InShedLockTable]);
+    let panels = causes.iter().map(|&(cause, pattern)| {
         let run = runs.iter().find(|run| cause.recorded_run() == Some((run.application, run.fault)));
         view! {
             <li class="panel" id=cause.anchor()>
-                <h2>{cause.title()}</h2>{reasons(answers, case)}{cause.text(uses_spring)}{run.and_then(figure)}
+                <h2>{cause.title()}</h2>{reasons(answers, pattern)}{cause.text(uses_spring)}{run.and_then(figure)}
             </li>
         }
     });
@@ -213,18 +213,18 @@ fn result(answers: &Answers, causes: &[(Cause, &Case)], runs: &[RecordedRun]) ->
     .into_any()
 }
 
-/// Says which answers speak for a case, and which against it.
-fn reasons(answers: &Answers, case: &Case) -> AnyView {
+/// Lists the answers that support a pattern, and those that count against it.
+fn reasons(answers: &Answers, pattern: &Pattern) -> AnyView {
     let row = |heading: &'static str, fit: Fit| {
         let mut items = Vec::new();
         for (question, choice) in answers.all() {
-            if let Some(choice) = choice.filter(|choice| case.fit(question, choice.answer) == Some(fit)) {
+            if let Some(choice) = choice.filter(|choice| pattern.fit(question, choice.answer) == Some(fit)) {
                 items.push(view! { <dd>{topic(question)}{choice.label}</dd> });
             }
         }
         (!items.is_empty()).then(|| view! { <div><dt>{heading}</dt>{items}</div> })
     };
-    let rows = [row("Typical of it", Fit::Sign), row("Also fits", Fit::Fits), row("Speaks against it", Fit::Odd)];
+    let rows = [row("Typical of it", Fit::Typical), row("Also fits", Fit::Plausible), row("Speaks against it", Fit::Unlikely)];
     if rows.iter().all(Option::is_none) {
         return view! { <p class="ink2">"Your answers say nothing about this cause, but it is a common one."</p> }
             .into_any();

@@ -5,7 +5,7 @@ use Answer::*;
 /// In the order in which they are asked. Whether one applies depends only on those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Question {
-    Runner,
+    Scheduler,
     Process,
     Gap,
     Missing,
@@ -19,37 +19,37 @@ pub(super) enum Question {
     OtherJobs,
     Before,
     Lock,
-    /// The look at the lock while the job runs.
-    During,
-    /// The look at the lock while the job fails to start.
-    Look,
+    /// What the lock looks like while the job runs.
+    LockDuringRun,
+    /// What the lock looks like while the job fails to start.
+    LockWhileOverdue,
     Holder,
 }
 
-/// Each belongs to one question, whose [`Words`] list it. "I don't know" is the absence of an answer.
+/// Each belongs to one question, whose [`QuestionText`] lists it. "I don't know" is the absence of an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[rustfmt::skip]
 pub(super) enum Answer {
     Spring, Quartz, CronJob, Cron, Queue, Laravel, Hangfire, Library, OwnCode,
     SameProcess, OtherProcess,
     Together, SecondsApart, MinutesApart, HoursApart, PeriodApart,
-    OneTick, SomeTicks, Stretch, AllTicks, NeverRan,
+    OneTick, SomeTicks, SeveralInARow, AllTicks, NeverRan,
     WholeHours, WholePeriod, SameDelay, SecondsLate, MinutesLate, Growing,
     Always, Sometimes, Once,
     StillRunning, Slow, Finished, Failed,
-    Unfinished, LostLeadership, ErrorThenLocked, Error, SaysLocked, SaysMissed, Enqueued, OtherJob, Asleep, Silence,
+    Unfinished, LostLeadership, ErrorThenLocked, Error, LoggedLocked, LoggedMissed, Enqueued, OtherJob, Asleep, NothingLogged,
     JobRuns, OnlySidecar, PodFailed, NoJob,
-    OtherRun, LongQueue, NotUp, BrokeOff, Frozen, Idle,
+    OtherRun, LongQueue, NotUp, EarlierRunAborted, Frozen, Idle,
     RestartHelps, RestartFails,
     OnlyThisJob, AllJobs,
-    Deployed, Crashed, Outage, StoreTrouble, ByHand, Edited, Added, MoreLoad, ClocksChanged, NoChange,
-    InRedis, InTable, Advisory, InLease, Elsewhere, NoLock,
-    HeldThroughout, EndsEarly, ChangesHands, SeveralLocks, EndedAtOnce, Uncommitted, NotTaken,
-    EndMoves, EndStays, NoEnd, Free, NotFound,
-    OneReplica, SharedName, DeadHolder, Stranger, NoName,
+    Deployed, Crashed, Outage, StoreTrouble, StoreEditedByHand, ConfigChanged, ReplicasAdded, MoreLoad, ClocksChanged, NoChange,
+    InRedis, InShedLockTable, Advisory, InKubernetesLease, OtherStore, NoLock,
+    HeldThroughout, EndsEarly, HolderChanges, SeveralLocks, ExpiredWhenTaken, Uncommitted, NotTaken,
+    ExpiryMoves, ExpiryFixed, NoExpiry, Free, NotFound,
+    OneReplica, SharedName, DeadHolder, UnknownHolder, NoName,
 }
 
-pub(super) struct Words {
+pub(super) struct QuestionText {
     /// The parameter in the address.
     pub name: &'static str,
     /// What stands before the answer in a list of answers.
@@ -75,7 +75,7 @@ const fn choice(answer: Answer, value: &'static str, label: &'static str, detail
 
 impl Question {
     pub const ALL: [Question; 17] = [
-        Question::Runner,
+        Question::Scheduler,
         Question::Process,
         Question::Gap,
         Question::Missing,
@@ -89,33 +89,33 @@ impl Question {
         Question::OtherJobs,
         Question::Before,
         Question::Lock,
-        Question::During,
-        Question::Look,
+        Question::LockDuringRun,
+        Question::LockWhileOverdue,
         Question::Holder,
     ];
 
     pub fn named(name: &str) -> Option<Question> {
-        Question::ALL.into_iter().find(|question| question.words().name == name)
+        Question::ALL.into_iter().find(|question| question.text().name == name)
     }
 
     /// Whether it asks how the job is set up, rather than what happened to it.
     pub fn is_about_set_up(self) -> bool {
-        matches!(self, Question::Runner | Question::Lock)
+        matches!(self, Question::Scheduler | Question::Lock)
     }
 
     /// Whether its answer is read from the store, rather than from logs or memory.
-    pub fn is_look(self) -> bool {
-        matches!(self, Question::During | Question::Look)
+    pub fn is_about_lock_state(self) -> bool {
+        matches!(self, Question::LockDuringRun | Question::LockWhileOverdue)
     }
 
     /// What the users of this scheduler need to know beyond the hint.
-    pub fn hint_for(self, runner: Answer) -> Option<&'static str> {
-        match (self, runner) {
+    pub fn hint_for(self, scheduler: Answer) -> Option<&'static str> {
+        match (self, scheduler) {
             (Question::Process | Question::Gap | Question::FirstRun, Queue | Hangfire) => Some(
                 "If the job was put into the queue twice, answer for the schedulers that sent it. If it was sent once, \
                  or you can’t tell, answer for the workers that ran it.",
             ),
-            (Question::During, Queue | Hangfire) => Some(
+            (Question::LockDuringRun, Queue | Hangfire) => Some(
                 "If the lock belongs to the scheduler, look while that is sending jobs. If the job takes the lock, \
                  look while a worker runs it.",
             ),
@@ -125,12 +125,12 @@ impl Question {
     }
 
     pub fn has_any(self, answers: &[Answer]) -> bool {
-        self.words().choices.iter().any(|choice| answers.contains(&choice.answer))
+        self.text().choices.iter().any(|choice| answers.contains(&choice.answer))
     }
 
-    pub fn words(self) -> &'static Words {
+    pub fn text(self) -> &'static QuestionText {
         match self {
-            Question::Runner => &RUNNER,
+            Question::Scheduler => &SCHEDULER,
             Question::Process => &PROCESS,
             Question::Gap => &GAP,
             Question::Missing => &MISSING,
@@ -144,14 +144,14 @@ impl Question {
             Question::OtherJobs => &OTHER_JOBS,
             Question::Before => &BEFORE,
             Question::Lock => &LOCK,
-            Question::During => &DURING,
-            Question::Look => &LOOK,
+            Question::LockDuringRun => &LOCK_DURING_RUN,
+            Question::LockWhileOverdue => &LOCK_WHILE_OVERDUE,
             Question::Holder => &HOLDER,
         }
     }
 }
 
-static RUNNER: Words = Words {
+static SCHEDULER: QuestionText = QuestionText {
     name: "runner",
     topic: "Scheduler",
     title: "What runs the job?",
@@ -169,7 +169,7 @@ static RUNNER: Words = Words {
     ],
 };
 
-static PROCESS: Words = Words {
+static PROCESS: QuestionText = QuestionText {
     name: "process",
     topic: "Process",
     title: "Did the same process run it both times?",
@@ -185,7 +185,7 @@ static PROCESS: Words = Words {
     ],
 };
 
-static GAP: Words = Words {
+static GAP: QuestionText = QuestionText {
     name: "gap",
     topic: "Apart",
     title: "How far apart did the two runs begin?",
@@ -199,7 +199,7 @@ static GAP: Words = Words {
     ],
 };
 
-static MISSING: Words = Words {
+static MISSING: QuestionText = QuestionText {
     name: "missing",
     topic: "Missing",
     title: "Which ticks are missing?",
@@ -207,13 +207,13 @@ static MISSING: Words = Words {
     choices: &[
         choice(OneTick, "one", "One tick", "Just once, or one with each restart or downtime"),
         choice(SomeTicks, "some", "Some, now and then", "Even without a restart, or always on the same days"),
-        choice(Stretch, "stretch", "Several in a row", "Then the job came back by itself"),
+        choice(SeveralInARow, "stretch", "Several in a row", "Then the job came back by itself"),
         choice(AllTicks, "all", "All since some moment", "It used to run, and has not come back by itself so far"),
         choice(NeverRan, "ever", "It has never run here", "Not once on its schedule, in this environment"),
     ],
 };
 
-static DELAY: Words = Words {
+static DELAY: QuestionText = QuestionText {
     name: "delay",
     topic: "Late by",
     title: "By how much is it late?",
@@ -228,7 +228,7 @@ static DELAY: Words = Words {
     ],
 };
 
-static OFTEN: Words = Words {
+static OFTEN: QuestionText = QuestionText {
     name: "often",
     topic: "How often",
     title: "How often does it happen?",
@@ -240,7 +240,7 @@ static OFTEN: Words = Words {
     ],
 };
 
-static FIRST_RUN: Words = Words {
+static FIRST_RUN: QuestionText = QuestionText {
     name: "first",
     topic: "First run",
     title: "How was the first run doing when the second began?",
@@ -253,7 +253,7 @@ static FIRST_RUN: Words = Words {
     ],
 };
 
-static LOGS: Words = Words {
+static LOGS: QuestionText = QuestionText {
     name: "logs",
     topic: "Logs",
     title: "What do the logs show?",
@@ -268,16 +268,16 @@ static LOGS: Words = Words {
             "A run failed, and later ticks are skipped",
         ),
         choice(Error, "error", "An error", "In the last run, or when the job was due"),
-        choice(SaysLocked, "locked", "Skipped, as it is locked", "Or “already running”, or “not the leader”"),
-        choice(SaysMissed, "missed", "A missed tick", "The scheduler says “missed” or “misfire”"),
+        choice(LoggedLocked, "locked", "Skipped, as it is locked", "Or “already running”, or “not the leader”"),
+        choice(LoggedMissed, "missed", "A missed tick", "The scheduler says “missed” or “misfire”"),
         choice(Enqueued, "queued", "Sent, but never begun", "It went into a queue, and no worker took it"),
         choice(OtherJob, "busy", "Another job was running", "It was still busy when this one was due"),
         choice(Asleep, "asleep", "The whole application was silent", "It logged nothing at all, or was down or asleep"),
-        choice(Silence, "nothing", "Nothing about this job", "No error, and no word about the missing tick"),
+        choice(NothingLogged, "nothing", "Nothing about this job", "No error, and no word about the missing tick"),
     ],
 };
 
-static PODS: Words = Words {
+static PODS: QuestionText = QuestionText {
     name: "pods",
     topic: "Pods",
     title: "What has become of the last Job?",
@@ -295,7 +295,7 @@ static PODS: Words = Words {
     ],
 };
 
-static MEANWHILE: Words = Words {
+static MEANWHILE: QuestionText = QuestionText {
     name: "meanwhile",
     topic: "Meanwhile",
     title: "What was going on when the job was due?",
@@ -304,7 +304,7 @@ static MEANWHILE: Words = Words {
         choice(OtherRun, "busy", "Another run was busy", "Ours began just as that one ended"),
         choice(LongQueue, "backlog", "Many jobs were waiting", "The queue was long, and all workers were busy"),
         choice(NotUp, "down", "No scheduler was up", "Ours began just after a start, or a change of leader"),
-        choice(BrokeOff, "locked", "A run had broken off", "Or the job was refused, as it was still locked"),
+        choice(EarlierRunAborted, "locked", "A run had broken off", "Or the job was refused, as it was still locked"),
         choice(
             Frozen,
             "frozen",
@@ -315,7 +315,7 @@ static MEANWHILE: Words = Words {
     ],
 };
 
-static RESTART: Words = Words {
+static RESTART: QuestionText = QuestionText {
     name: "restart",
     topic: "Restart",
     title: "Does a restart bring the job back?",
@@ -327,7 +327,7 @@ static RESTART: Words = Words {
     ],
 };
 
-static OTHER_JOBS: Words = Words {
+static OTHER_JOBS: QuestionText = QuestionText {
     name: "others",
     topic: "Other jobs",
     title: "Do the scheduler’s other jobs still run?",
@@ -338,7 +338,7 @@ static OTHER_JOBS: Words = Words {
     ],
 };
 
-static BEFORE: Words = Words {
+static BEFORE: QuestionText = QuestionText {
     name: "before",
     topic: "Just before",
     title: "What happened just before?",
@@ -353,16 +353,16 @@ static BEFORE: Words = Words {
             "Trouble with store or network",
             "A restart, a failover, or slow or lost requests",
         ),
-        choice(ByHand, "hand", "Somebody changed the store by hand", "A lock, row or key was edited or cleared"),
-        choice(Edited, "edit", "A new schedule, setting or version", ""),
-        choice(Added, "added", "More replicas or applications", ""),
+        choice(StoreEditedByHand, "hand", "Somebody changed the store by hand", "A lock, row or key was edited or cleared"),
+        choice(ConfigChanged, "edit", "A new schedule, setting or version", ""),
+        choice(ReplicasAdded, "added", "More replicas or applications", ""),
         choice(MoreLoad, "load", "The load or the data grew", ""),
         choice(ClocksChanged, "clocks", "Summer time began or ended", ""),
         choice(NoChange, "nothing", "Nothing special", "Or it has always been like this"),
     ],
 };
 
-static LOCK: Words = Words {
+static LOCK: QuestionText = QuestionText {
     name: "lock",
     topic: "Lock",
     title: "Is there a lock or a leader, and where does it live?",
@@ -374,11 +374,11 @@ static LOCK: Words = Words {
             "In Redis",
             "Also Redisson, ShedLock on Redis, and the locks of RedBeat, RQ or Resque",
         ),
-        choice(InTable, "shedlock", "In ShedLock’s table", "The SQL table `shedlock`"),
+        choice(InShedLockTable, "shedlock", "In ShedLock’s table", "The SQL table `shedlock`"),
         choice(Advisory, "advisory", "A Postgres advisory lock", "`pg_try_advisory_lock` and its relatives"),
-        choice(InLease, "lease", "A Kubernetes Lease", "The replicas elect a leader"),
+        choice(InKubernetesLease, "lease", "A Kubernetes Lease", "The replicas elect a leader"),
         choice(
-            Elsewhere,
+            OtherStore,
             "other",
             "Somewhere else",
             "Quartz’s or Hangfire’s database, Laravel’s cache, a “last run” column, a file, etcd",
@@ -387,7 +387,7 @@ static LOCK: Words = Words {
     ],
 };
 
-static DURING: Words = Words {
+static LOCK_DURING_RUN: QuestionText = QuestionText {
     name: "during",
     topic: "During a run",
     title: "Look at the lock twice while the job runs",
@@ -395,9 +395,9 @@ static DURING: Words = Words {
     choices: &[
         choice(HeldThroughout, "held", "Held both times", "One lock, with the same holder"),
         choice(EndsEarly, "gone", "Held, and then free", "It ends or vanishes while the job still runs"),
-        choice(ChangesHands, "changes", "The holder changes", "While the first run is still going on"),
+        choice(HolderChanges, "changes", "The holder changes", "While the first run is still going on"),
         choice(SeveralLocks, "several", "There are several locks", "The replicas use different names, rows or stores"),
-        choice(EndedAtOnce, "ended", "Ended before it was taken", "Its end is earlier than the time when it was taken"),
+        choice(ExpiredWhenTaken, "ended", "Ended before it was taken", "Its end is earlier than the time when it was taken"),
         choice(
             Uncommitted,
             "uncommitted",
@@ -408,21 +408,21 @@ static DURING: Words = Words {
     ],
 };
 
-static LOOK: Words = Words {
+static LOCK_WHILE_OVERDUE: QuestionText = QuestionText {
     name: "look",
     topic: "The lock now",
     title: "Look at the lock twice",
     hint: "Look while the job is overdue, and again half a minute later. A long lease may be renewed less often.",
     choices: &[
-        choice(EndMoves, "moves", "Held, and its end moves", "Somebody keeps renewing it"),
-        choice(EndStays, "stays", "Held, and its end stays", "The end lies ahead, and the time left only falls"),
-        choice(NoEnd, "endless", "Held, without an end", "It has no expiry at all"),
+        choice(ExpiryMoves, "moves", "Held, and its end moves", "Somebody keeps renewing it"),
+        choice(ExpiryFixed, "stays", "Held, and its end stays", "The end lies ahead, and the time left only falls"),
+        choice(NoExpiry, "endless", "Held, without an end", "It has no expiry at all"),
         choice(Free, "free", "There, but free", "Its end has passed, or its holder was cleared"),
         choice(NotFound, "none", "Not found", "There is no key, row or entry for the job"),
     ],
 };
 
-static HOLDER: Words = Words {
+static HOLDER: QuestionText = QuestionText {
     name: "holder",
     topic: "Holder",
     title: "Whose name is in the lock?",
@@ -438,7 +438,7 @@ static HOLDER: Words = Words {
         ),
         choice(DeadHolder, "dead", "A process that is gone", "It was ours, and has crashed or been replaced"),
         choice(
-            Stranger,
+            UnknownHolder,
             "stranger",
             "Somebody else",
             "Another application or environment, or a host or process that we don’t know",

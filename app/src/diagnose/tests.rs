@@ -1,9 +1,9 @@
 //! Walks through the questions as users would.
 
 use super::Symptom;
-use super::answers::{Address, Answers};
+use super::answers::{ParsedQuery, Answers};
 use super::causes::Cause;
-use super::evidence::{self, Case};
+use super::evidence::{self, Pattern};
 use super::questions::Answer::{self, *};
 use super::questions::Question;
 use super::{next, ranking};
@@ -13,22 +13,22 @@ fn walk(symptom: Symptom, mut pick: impl FnMut(&[Answer]) -> Option<Answer>) -> 
     let mut answers = Answers::new(symptom);
     while let Some(question) = next::question(&answers) {
         let offered: Vec<Answer> = answers.choices(question).map(|choice| choice.answer).collect();
-        let then = answers.with(question, pick(&offered));
-        assert_eq!(then.all().count(), answers.all().count() + 1, "{question:?} after {answers:?}");
-        answers = read(&then.address());
-        assert_eq!(answers, then);
+        let after = answers.with(question, pick(&offered));
+        assert_eq!(after.all().count(), answers.all().count() + 1, "{question:?} after {answers:?}");
+        answers = read(&after.address());
+        assert_eq!(answers, after);
     }
     answers
 }
 
 fn read(address: &str) -> Answers {
-    let read = Address::read(address.trim_start_matches("/diagnose?"));
-    assert!(!read.has_dropped, "{address}");
+    let read = ParsedQuery::read(address.trim_start_matches("/diagnose?"));
+    assert!(!read.has_ignored_parameters, "{address}");
     read.answers.unwrap()
 }
 
 fn causes(answers: &Answers) -> Vec<&'static str> {
-    ranking::likeliest(answers).into_iter().map(|case| case.cause).collect()
+    ranking::likeliest(answers).into_iter().map(|pattern| pattern.cause).collect()
 }
 
 /// The result for a user who can give these answers, and knows nothing else.
@@ -37,9 +37,9 @@ fn result(symptom: Symptom, known: &[Answer]) -> Vec<&'static str> {
 }
 
 /// A seeded generator, so that a failure repeats.
-struct Dice(u64);
+struct SeededRandom(u64);
 
-impl Dice {
+impl SeededRandom {
     fn below(&mut self, limit: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % limit
@@ -49,7 +49,7 @@ impl Dice {
 #[test]
 fn the_evidence_names_the_causes_of_the_list_in_their_order() {
     for symptom in Symptom::ALL {
-        let named: Vec<&str> = evidence::causes(symptom).map(|cases| cases[0].cause).collect();
+        let named: Vec<&str> = evidence::causes(symptom).map(|patterns| patterns[0].cause).collect();
         assert_eq!(named, Cause::all(symptom).map(Cause::anchor).collect::<Vec<_>>());
     }
 }
@@ -95,45 +95,45 @@ fn published_anchors_stay() {
     }
 }
 
-/// The results of some users who give the case's signs, name any scheduler and lock if it has none, and know no more.
-fn typical_results(symptom: Symptom, case: &Case) -> Vec<Vec<&'static str>> {
-    let mut dice = Dice(1);
+/// The results of some users who give the pattern's typical answers, name any scheduler and lock if it has none, and know no more.
+fn typical_results(symptom: Symptom, pattern: &Pattern) -> Vec<Vec<&'static str>> {
+    let mut random = SeededRandom(1);
     let mut typical = |offered: &[Answer]| {
-        let signs: Vec<Answer> = offered.iter().copied().filter(|answer| case.signs.contains(answer)).collect();
-        if !signs.is_empty() {
-            return Some(signs[dice.below(signs.len())]);
+        let typical: Vec<Answer> = offered.iter().copied().filter(|answer| pattern.typical.contains(answer)).collect();
+        if !typical.is_empty() {
+            return Some(typical[random.below(typical.len())]);
         }
         let is_about_set_up = offered.contains(&Spring) || offered.contains(&NoLock);
-        is_about_set_up.then(|| offered[dice.below(offered.len())])
+        is_about_set_up.then(|| offered[random.below(offered.len())])
     };
     (0..30).map(|_| causes(&walk(symptom, &mut typical))).collect()
 }
 
 #[test]
-fn every_case_is_offered_and_every_cause_can_come_first_for_its_typical_answers() {
+fn every_pattern_is_offered_and_every_cause_can_come_first_for_its_typical_answers() {
     for symptom in Symptom::ALL {
-        for cases in evidence::causes(symptom) {
+        for patterns in evidence::causes(symptom) {
             let mut was_first = false;
-            for case in cases {
-                let results = typical_results(symptom, case);
-                assert!(results.iter().any(|offered| offered.contains(&case.cause)), "{case:?}");
-                was_first |= results.iter().any(|offered| offered[0] == case.cause);
+            for pattern in patterns {
+                let results = typical_results(symptom, pattern);
+                assert!(results.iter().any(|offered| offered.contains(&pattern.cause)), "{pattern:?}");
+                was_first |= results.iter().any(|offered| offered[0] == pattern.cause);
             }
-            assert!(was_first, "{}", cases[0].cause);
+            assert!(was_first, "{}", patterns[0].cause);
         }
     }
 }
 
 #[test]
 fn every_walk_ends_soon_with_one_to_three_causes() {
-    let mut dice = Dice(7);
+    let mut random = SeededRandom(7);
     for symptom in Symptom::ALL {
         for unknown_in_ten in [0, 3, 6, 10] {
             for _ in 0..40 {
                 let answers = walk(symptom, |offered| {
-                    (dice.below(10) >= unknown_in_ten).then(|| offered[dice.below(offered.len())])
+                    (random.below(10) >= unknown_in_ten).then(|| offered[random.below(offered.len())])
                 });
-                assert!(answers.all().count() <= 9 && answers.is_answered(Question::Runner), "{answers:?}");
+                assert!(answers.all().count() <= 9 && answers.is_answered(Question::Scheduler), "{answers:?}");
                 assert!((1..=3).contains(&causes(&answers).len()), "{answers:?}");
             }
         }
@@ -160,46 +160,46 @@ const INCIDENTS: [(&str, Symptom, &[Answer], &str); 18] = [
         &[Spring, SameDelay, Always, OtherRun],
         "the-scheduler-has-too-few-threads"),
     ("gzigzigzeo/sidekiq-grouping#23", Symptom::Never,
-        &[Queue, AllTicks, Silence, RestartFails, OnlyThisJob, Deployed, InRedis, NoEnd, NoName],
+        &[Queue, AllTicks, NothingLogged, RestartFails, OnlyThisJob, Deployed, InRedis, NoExpiry, NoName],
         "the-lock-never-expires"),
     ("istio/istio#11657", Symptom::Never,
-        &[CronJob, AllTicks, Silence, OnlySidecar, Edited, NoLock],
+        &[CronJob, AllTicks, NothingLogged, OnlySidecar, ConfigChanged, NoLock],
         "a-sidecar-keeps-the-job-active"),
     ("lukas-krecan/ShedLock#2031", Symptom::Twice,
-        &[OwnCode, OtherProcess, Together, Always, Finished, NoChange, InTable, EndedAtOnce],
+        &[OwnCode, OtherProcess, Together, Always, Finished, NoChange, InShedLockTable, ExpiredWhenTaken],
         "the-lease-had-already-ended-when-it-was-taken"),
     ("naiba/bonds#89", Symptom::Twice,
-        &[Library, OtherProcess, Together, Always, StillRunning, Added, Elsewhere, NotTaken],
+        &[Library, OtherProcess, Together, Always, StillRunning, ReplicasAdded, OtherStore, NotTaken],
         "taking-the-lock-has-a-race"),
     ("rq/rq#1354", Symptom::Twice,
-        &[Queue, OtherProcess, InRedis, ChangesHands],
+        &[Queue, OtherProcess, InRedis, HolderChanges],
         "the-job-outlasts-its-lease"),
     ("redisson/redisson#3521", Symptom::Never,
-        &[OwnCode, AllTicks, ErrorThenLocked, RestartHelps, Crashed, InRedis, EndMoves],
+        &[OwnCode, AllTicks, ErrorThenLocked, RestartHelps, Crashed, InRedis, ExpiryMoves],
         "a-living-holder-renews-the-lock-for-ever"),
     ("resque/resque-scheduler#576", Symptom::Never,
-        &[Queue, NeverRan, Silence, AllJobs, NoChange, InRedis, EndMoves, Stranger],
+        &[Queue, NeverRan, NothingLogged, AllJobs, NoChange, InRedis, ExpiryMoves, UnknownHolder],
         "another-application-or-environment-holds-the-lock"),
     ("quartz-scheduler/quartz#799", Symptom::Never,
-        &[Quartz, OneTick, Asleep, Outage, Elsewhere, Free],
+        &[Quartz, OneTick, Asleep, Outage, OtherStore, Free],
         "each-start-overwrites-the-stored-trigger"),
     ("postalserver/postal#3627", Symptom::Twice,
-        &[OwnCode, OtherProcess, Together, Always, StillRunning, Elsewhere, HeldThroughout],
+        &[OwnCode, OtherProcess, Together, Always, StillRunning, OtherStore, HeldThroughout],
         "all-replicas-use-one-owner-name"),
     ("kuberhealthy/kuberhealthy#1533", Symptom::Never,
-        &[OwnCode, AllTicks, LostLeadership, RestartHelps, StoreTrouble, InLease, Free],
+        &[OwnCode, AllTicks, LostLeadership, RestartHelps, StoreTrouble, InKubernetesLease, Free],
         "the-leader-stepped-down-and-nobody-stands-again"),
     ("HangfireIO/Hangfire#667", Symptom::Never,
-        &[Hangfire, AllTicks, Asleep, NoChange, Elsewhere, NotFound],
+        &[Hangfire, AllTicks, Asleep, NoChange, OtherStore, NotFound],
         "the-tick-fell-into-a-deployment-or-a-change-of-leader"),
     ("micronaut-projects/micronaut-core#9874", Symptom::Twice,
         &[Spring, SameProcess, Together, Always, NoChange, NoLock],
         "nothing-keeps-the-schedulers-apart"),
     ("laravel/framework#19419", Symptom::Never,
-        &[Laravel, AllTicks, ErrorThenLocked, RestartFails, Crashed, Elsewhere, EndStays, NoName],
+        &[Laravel, AllTicks, ErrorThenLocked, RestartFails, Crashed, OtherStore, ExpiryFixed, NoName],
         "the-lease-is-far-longer-than-the-period"),
     ("lukas-krecan/ShedLock#27", Symptom::Never,
-        &[Spring, AllTicks, SaysLocked, OnlyThisJob, ByHand, InTable, NotFound],
+        &[Spring, AllTicks, LoggedLocked, OnlyThisJob, StoreEditedByHand, InShedLockTable, NotFound],
         "the-locks-row-is-missing"),
     ("mozilla/telemetry-analysis-service#417", Symptom::Twice,
         &[Queue, OtherProcess, Together, Sometimes, StillRunning, InRedis, NotTaken],
@@ -223,10 +223,10 @@ fn the_cause_of_each_public_incident_is_offered() {
 
 #[test]
 fn a_lock_that_is_lost_during_a_run_points_to_its_lease_however_little_else_is_known() {
-    for runner in Question::Runner.words().choices {
-        for store in [InRedis, InTable, InLease, Elsewhere] {
-            for seen in [EndsEarly, ChangesHands] {
-                for known in [&[runner.answer, store, seen, OtherProcess][..], &[runner.answer, store, seen]] {
+    for scheduler in Question::Scheduler.text().choices {
+        for store in [InRedis, InShedLockTable, InKubernetesLease, OtherStore] {
+            for seen in [EndsEarly, HolderChanges] {
+                for known in [&[scheduler.answer, store, seen, OtherProcess][..], &[scheduler.answer, store, seen]] {
                     let offered = result(Symptom::Twice, known);
                     assert!(offered.contains(&"the-job-outlasts-its-lease"), "{known:?}: {offered:?}");
                 }
@@ -264,16 +264,16 @@ fn a_lock_without_a_name_rules_out_only_a_shared_name() {
 }
 
 #[test]
-fn a_rare_case_does_not_push_aside_the_common_cause_with_the_same_signs() {
+fn a_rare_pattern_does_not_push_aside_the_common_cause_with_the_same_signs() {
     let known = [Queue, OtherProcess, Together, Always, NoLock];
     assert_eq!(result(Symptom::Twice, &known)[0], "nothing-keeps-the-schedulers-apart");
 }
 
 #[test]
 fn one_misread_log_does_not_erase_a_cause() {
-    let known = [Spring, SameProcess, MinutesApart, Sometimes, Slow, NoChange, InTable, EndsEarly];
+    let known = [Spring, SameProcess, MinutesApart, Sometimes, Slow, NoChange, InShedLockTable, EndsEarly];
     assert!(result(Symptom::Twice, &known).contains(&"the-job-outlasts-its-lease"));
-    let known = [Queue, OneTick, SaysLocked, Crashed, InRedis, NoEnd, DeadHolder];
+    let known = [Queue, OneTick, LoggedLocked, Crashed, InRedis, NoExpiry, DeadHolder];
     assert!(result(Symptom::Never, &known).contains(&"the-lock-never-expires"));
 }
 
@@ -287,16 +287,16 @@ fn an_impossible_cause_is_not_offered_however_well_the_rest_fits() {
 
 #[test]
 fn a_question_is_skipped_only_if_it_cannot_change_the_result() {
-    let mut dice = Dice(3);
+    let mut random = SeededRandom(3);
     let mut skipped = 0;
     for symptom in Symptom::ALL.repeat(40) {
-        let answers = walk(symptom, |offered| Some(offered[dice.below(offered.len())]));
+        let answers = walk(symptom, |offered| Some(offered[random.below(offered.len())]));
         let offered = causes(&answers);
         for question in Question::ALL.into_iter().filter(|&open| answers.applies(open) && !answers.is_answered(open)) {
             skipped += 1;
             for choice in answers.choices(question) {
-                let then = causes(&answers.with(question, Some(choice.answer)));
-                assert!(then[0] == offered[0] && then.iter().all(|cause| offered.contains(cause)), "{answers:?}");
+                let after = causes(&answers.with(question, Some(choice.answer)));
+                assert!(after[0] == offered[0] && after.iter().all(|cause| offered.contains(cause)), "{answers:?}");
             }
         }
     }
@@ -312,8 +312,8 @@ fn the_answers_of_a_testers_link_are_kept_and_not_asked_again() {
         ("symptom=never&missing=all", Question::Missing, AllTicks),
     ] {
         let answers = read(query);
-        assert_eq!((answers.to(question), next::question(&answers)), (Some(answer), Some(Question::Runner)));
-        assert_ne!(next::question(&answers.with(Question::Runner, Some(Spring))), Some(question));
+        assert_eq!((answers.answer_to(question), next::question(&answers)), (Some(answer), Some(Question::Scheduler)));
+        assert_ne!(next::question(&answers.with(Question::Scheduler, Some(Spring))), Some(question));
     }
 }
 
@@ -327,26 +327,26 @@ fn unknown_and_contradictory_parameters_are_dropped() {
         ("symptom=never&lock=advisory&look=moves", "symptom=never&lock=advisory"),
         ("symptom=late&%ff=%00&=&ask=", "symptom=late"),
     ] {
-        assert_eq!(Address::read(query), Address { answers: Some(read(kept)), asked: None, has_dropped: true });
+        assert_eq!(ParsedQuery::read(query), ParsedQuery { answers: Some(read(kept)), asked: None, has_ignored_parameters: true });
     }
     for query in ["runner=spring", "symptom=often", "symptom=twice&symptom=never"] {
-        assert_eq!(Address::read(query), Address { answers: None, asked: None, has_dropped: true });
+        assert_eq!(ParsedQuery::read(query), ParsedQuery { answers: None, asked: None, has_ignored_parameters: true });
     }
-    assert!(!Address::read("").has_dropped && !Address::read("symptom=late&symptom=late").has_dropped);
+    assert!(!ParsedQuery::read("").has_ignored_parameters && !ParsedQuery::read("symptom=late&symptom=late").has_ignored_parameters);
 }
 
 #[test]
 fn a_changed_answer_keeps_the_later_ones_that_still_apply() {
     let answers = read("symptom=never&missing=all&restart=no&before=crash&lock=redis&look=stays&holder=dead");
-    let changed = answers.with(Question::Missing, Some(OneTick)).with(Question::Look, Some(NotFound));
+    let changed = answers.with(Question::Missing, Some(OneTick)).with(Question::LockWhileOverdue, Some(NotFound));
     assert_eq!(changed, read("symptom=never&missing=one&before=crash&lock=redis&look=none"));
 }
 
 #[test]
 fn another_store_needs_another_look() {
     let answers = read("/diagnose?symptom=twice&lock=redis&during=gone");
-    assert!(answers.with(Question::Lock, Some(Answer::InRedis)).is_answered(Question::During));
-    assert!(!answers.with(Question::Lock, Some(Answer::Advisory)).is_answered(Question::During));
+    assert!(answers.with(Question::Lock, Some(Answer::InRedis)).is_answered(Question::LockDuringRun));
+    assert!(!answers.with(Question::Lock, Some(Answer::Advisory)).is_answered(Question::LockDuringRun));
 }
 
 #[test]

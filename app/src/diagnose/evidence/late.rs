@@ -1,46 +1,47 @@
-//! The cases of a job that ran late.
+//! The causes of a job that ran late, each with the answers that point to it. A pattern names its cause by the anchor in
+//! `causes.md`. The answers are defined in `questions`, and `ranking` turns the patterns into scores.
 
-use super::{Case, case};
+use super::{Pattern, pattern};
 use crate::diagnose::questions::Answer::*;
 
-pub(super) const CASES: &[Case] = &[
+pub(super) const PATTERNS: &[Pattern] = &[
     // The clock is wrong.
-    case("the-clock-is-wrong-or-the-process-was-stalled").signs(&[SameDelay, Always, Idle]).fits(&[SecondsLate]),
+    pattern("the-clock-is-wrong-or-the-process-was-stalled").typical(&[SameDelay, Always, Idle]).plausible(&[SecondsLate]),
     // The process was stalled.
-    case("the-clock-is-wrong-or-the-process-was-stalled")
-        .signs(&[SecondsLate, MinutesLate, Sometimes, Once, Frozen])
-        .fits(&[Always, Idle]),
-    case("the-tick-was-caught-up-after-a-deployment").signs(&[MinutesLate, Once, NotUp]).fits(&[
+    pattern("the-clock-is-wrong-or-the-process-was-stalled")
+        .typical(&[SecondsLate, MinutesLate, Sometimes, Once, Frozen])
+        .plausible(&[Always, Idle]),
+    pattern("the-tick-was-caught-up-after-a-deployment").typical(&[MinutesLate, Once, NotUp]).plausible(&[
         SecondsLate,
         Sometimes,
         Frozen,
     ]),
-    case("the-tick-waited-for-a-dead-holders-lease")
-        .signs(&[MinutesLate, Once, BrokeOff, EndStays, DeadHolder])
-        .fits(&[WholeHours, SameDelay, SecondsLate, Sometimes, NotUp, EndMoves, Free, NotFound, OneReplica]),
-    case("the-schedule-is-read-in-another-time-zone")
-        .signs(&[WholeHours, Always, Idle])
-        .fits(&[Sometimes, Once])
-        .excludes(&[SecondsLate, Growing]),
-    case("the-schedule-does-not-mean-what-you-think")
-        .signs(&[WholePeriod, Always, Idle])
-        .fits(&[WholeHours, SameDelay, MinutesLate, Sometimes])
-        .excludes(&[SecondsLate]),
-    case("the-scheduler-has-too-few-threads")
-        .signs(&[Spring, Laravel, SecondsLate, MinutesLate, Sometimes, OtherRun])
-        .fits(&[SameDelay, Growing, Always, Once, LongQueue])
-        .against(&[CronJob, Cron]),
-    case("the-interval-counts-from-the-last-run-or-start")
-        .signs(&[Growing, Always, Idle])
-        .fits(&[SameDelay, MinutesLate, Sometimes, OtherRun, NotUp])
-        .against(&[Cron])
-        .excludes(&[CronJob]),
-    case("the-scheduler-only-looks-now-and-then")
-        .signs(&[Queue, Hangfire, SecondsLate, Always, Idle])
-        .fits(&[SameDelay, MinutesLate, Sometimes])
-        .against(&[Spring]),
-    case("jobs-arrive-faster-than-the-workers-finish-them")
-        .signs(&[Queue, Hangfire, MinutesLate, Sometimes, LongQueue])
-        .fits(&[SecondsLate, Growing, Always, Once, OtherRun])
-        .against(&[Spring, Cron]),
+    pattern("the-tick-waited-for-a-dead-holders-lease")
+        .typical(&[MinutesLate, Once, EarlierRunAborted, ExpiryFixed, DeadHolder])
+        .plausible(&[WholeHours, SameDelay, SecondsLate, Sometimes, NotUp, ExpiryMoves, Free, NotFound, OneReplica]),
+    pattern("the-schedule-is-read-in-another-time-zone")
+        .typical(&[WholeHours, Always, Idle])
+        .plausible(&[Sometimes, Once])
+        .impossible_with(&[SecondsLate, Growing]),
+    pattern("the-schedule-does-not-mean-what-you-think")
+        .typical(&[WholePeriod, Always, Idle])
+        .plausible(&[WholeHours, SameDelay, MinutesLate, Sometimes])
+        .impossible_with(&[SecondsLate]),
+    pattern("the-scheduler-has-too-few-threads")
+        .typical(&[Spring, Laravel, SecondsLate, MinutesLate, Sometimes, OtherRun])
+        .plausible(&[SameDelay, Growing, Always, Once, LongQueue])
+        .unlikely_with(&[CronJob, Cron]),
+    pattern("the-interval-counts-from-the-last-run-or-start")
+        .typical(&[Growing, Always, Idle])
+        .plausible(&[SameDelay, MinutesLate, Sometimes, OtherRun, NotUp])
+        .unlikely_with(&[Cron])
+        .impossible_with(&[CronJob]),
+    pattern("the-scheduler-only-looks-now-and-then")
+        .typical(&[Queue, Hangfire, SecondsLate, Always, Idle])
+        .plausible(&[SameDelay, MinutesLate, Sometimes])
+        .unlikely_with(&[Spring]),
+    pattern("jobs-arrive-faster-than-the-workers-finish-them")
+        .typical(&[Queue, Hangfire, MinutesLate, Sometimes, LongQueue])
+        .plausible(&[SecondsLate, Growing, Always, Once, OtherRun])
+        .unlikely_with(&[Spring, Cron]),
 ];

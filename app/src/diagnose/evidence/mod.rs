@@ -1,4 +1,4 @@
-//! What the users of each cause would answer. The causes stand in the order of `causes.md`.
+//! The answers that point to each cause. The causes are listed in the order of `causes.md`.
 
 mod late;
 mod never;
@@ -8,100 +8,100 @@ use super::Symptom;
 use super::questions::Answer::{self, *};
 use super::questions::Question;
 
-/// One way in which a cause shows itself. A cause that looks very different in two settings has a case for each.
+/// One way in which a cause shows itself. A cause that looks very different in two settings has a pattern for each.
 ///
-/// Once a case lists a sign or a fitting answer for a question about what happened, the other answers to that question
-/// count against it. For the scheduler and the lock's store, only those in `against` do.
+/// If a pattern lists a typical or plausible answer to a question about what happened, all other answers to that
+/// question count against it. For the questions about the scheduler and the lock's store, only `unlikely_with` does.
 #[derive(Debug)]
-pub(super) struct Case {
+pub(super) struct Pattern {
     /// The cause's anchor in the full list.
     pub cause: &'static str,
     /// The typical answers.
-    pub signs: &'static [Answer],
+    pub typical: &'static [Answer],
     /// Answers that are less typical, but no surprise.
-    fits: &'static [Answer],
+    plausible: &'static [Answer],
     /// Schedulers and stores with which the cause is rare.
-    against: &'static [Answer],
+    unlikely_with: &'static [Answer],
     /// Answers with which it is impossible.
-    excludes: &'static [Answer],
+    impossible_with: &'static [Answer],
     /// The only schedulers or stores with which it is possible.
-    pub needs: &'static [Answer],
+    pub requires: &'static [Answer],
     /// Whether few of the cause's users see it this way.
     pub is_rare: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fit {
-    Sign,
-    Fits,
-    Odd,
+    Typical,
+    Plausible,
+    Unlikely,
     Impossible,
 }
 
 /// What users answer to a question that has nothing to do with their cause.
-pub(super) const ORDINARY: Case = case("")
-    .signs(&[NoChange, NoJob, HeldThroughout, Free, NotFound, OneReplica])
-    .fits(&[Deployed, MoreLoad, NotTaken, EndMoves, DeadHolder]);
+pub(super) const UNRELATED: Pattern = pattern("")
+    .typical(&[NoChange, NoJob, HeldThroughout, Free, NotFound, OneReplica])
+    .plausible(&[Deployed, MoreLoad, NotTaken, ExpiryMoves, DeadHolder]);
 
-const fn case(cause: &'static str) -> Case {
-    Case { cause, signs: &[], fits: &[], against: &[], excludes: &[], needs: &[], is_rare: false }
+const fn pattern(cause: &'static str) -> Pattern {
+    Pattern { cause, typical: &[], plausible: &[], unlikely_with: &[], impossible_with: &[], requires: &[], is_rare: false }
 }
 
-impl Case {
-    const fn signs(self, signs: &'static [Answer]) -> Case {
-        Case { signs, ..self }
+impl Pattern {
+    const fn typical(self, typical: &'static [Answer]) -> Pattern {
+        Pattern { typical, ..self }
     }
 
-    const fn fits(self, fits: &'static [Answer]) -> Case {
-        Case { fits, ..self }
+    const fn plausible(self, plausible: &'static [Answer]) -> Pattern {
+        Pattern { plausible, ..self }
     }
 
-    const fn against(self, against: &'static [Answer]) -> Case {
-        Case { against, ..self }
+    const fn unlikely_with(self, unlikely_with: &'static [Answer]) -> Pattern {
+        Pattern { unlikely_with, ..self }
     }
 
-    const fn excludes(self, excludes: &'static [Answer]) -> Case {
-        Case { excludes, ..self }
+    const fn impossible_with(self, impossible_with: &'static [Answer]) -> Pattern {
+        Pattern { impossible_with, ..self }
     }
 
-    const fn needs(self, needs: &'static [Answer]) -> Case {
-        Case { needs, ..self }
+    const fn requires(self, requires: &'static [Answer]) -> Pattern {
+        Pattern { requires, ..self }
     }
 
-    const fn rare(self) -> Case {
-        Case { is_rare: true, ..self }
+    const fn rare(self) -> Pattern {
+        Pattern { is_rare: true, ..self }
     }
 
-    /// `None` if the case has nothing to say about this answer.
+    /// `None` if the pattern has nothing to say about this answer.
     pub fn fit(&self, question: Question, answer: Answer) -> Option<Fit> {
-        if self.excludes.contains(&answer) {
+        if self.impossible_with.contains(&answer) {
             return Some(Fit::Impossible);
         }
         if answer == NoName {
             return None;
         }
-        if self.signs.contains(&answer) {
-            return Some(Fit::Sign);
+        if self.typical.contains(&answer) {
+            return Some(Fit::Typical);
         }
-        if self.against.contains(&answer) {
-            return Some(Fit::Odd);
+        if self.unlikely_with.contains(&answer) {
+            return Some(Fit::Unlikely);
         }
-        if self.fits.contains(&answer) || self.needs.contains(&answer) {
-            return Some(Fit::Fits);
+        if self.plausible.contains(&answer) || self.requires.contains(&answer) {
+            return Some(Fit::Plausible);
         }
         if !question.is_about_set_up() {
-            return (question.has_any(self.signs) || question.has_any(self.fits)).then_some(Fit::Odd);
+            return (question.has_any(self.typical) || question.has_any(self.plausible)).then_some(Fit::Unlikely);
         }
-        question.has_any(self.needs).then_some(Fit::Impossible)
+        question.has_any(self.requires).then_some(Fit::Impossible)
     }
 }
 
-/// The cases of each cause, the commonest cause first.
-pub(super) fn causes(symptom: Symptom) -> impl Iterator<Item = &'static [Case]> {
-    let cases = match symptom {
-        Symptom::Twice => twice::CASES,
-        Symptom::Never => never::CASES,
-        Symptom::Late => late::CASES,
+/// The patterns of each cause, the commonest cause first.
+pub(super) fn causes(symptom: Symptom) -> impl Iterator<Item = &'static [Pattern]> {
+    let patterns = match symptom {
+        Symptom::Twice => twice::PATTERNS,
+        Symptom::Never => never::PATTERNS,
+        Symptom::Late => late::PATTERNS,
     };
-    cases.chunk_by(|one, next| one.cause == next.cause)
+    patterns.chunk_by(|one, next| one.cause == next.cause)
 }

@@ -1,118 +1,119 @@
-//! The cases of a job that never ran.
+//! The causes of a job that never ran, each with the answers that point to it. A pattern names its cause by the anchor in
+//! `causes.md`. The answers are defined in `questions`, and `ranking` turns the patterns into scores.
 
-use super::{Case, case};
+use super::{Pattern, pattern};
 use crate::diagnose::questions::Answer::*;
 
-pub(super) const CASES: &[Case] = &[
-    case("the-tick-fell-into-a-deployment-or-a-change-of-leader")
-        .signs(&[OneTick, SomeTicks, Silence, Deployed, Outage, Asleep])
-        .fits(&[Stretch, Unfinished, LostLeadership, SaysMissed, Crashed]),
+pub(super) const PATTERNS: &[Pattern] = &[
+    pattern("the-tick-fell-into-a-deployment-or-a-change-of-leader")
+        .typical(&[OneTick, SomeTicks, NothingLogged, Deployed, Outage, Asleep])
+        .plausible(&[SeveralInARow, Unfinished, LostLeadership, LoggedMissed, Crashed]),
     // The host stops an idle application, and its users may not know that.
-    case("the-tick-fell-into-a-deployment-or-a-change-of-leader")
-        .signs(&[Hangfire, SomeTicks, Stretch, RestartHelps, AllJobs, Outage, Asleep])
-        .fits(&[AllTicks, NoChange, Silence])
-        .against(&[Spring, CronJob, Cron, Queue, Laravel]),
+    pattern("the-tick-fell-into-a-deployment-or-a-change-of-leader")
+        .typical(&[Hangfire, SomeTicks, SeveralInARow, RestartHelps, AllJobs, Outage, Asleep])
+        .plausible(&[AllTicks, NoChange, NothingLogged])
+        .unlikely_with(&[Spring, CronJob, Cron, Queue, Laravel]),
     // The error ended one run.
-    case("an-exception-ended-the-run-or-the-timer").signs(&[OneTick, SomeTicks, Error, PodFailed, Crashed]).fits(&[
-        Stretch,
+    pattern("an-exception-ended-the-run-or-the-timer").typical(&[OneTick, SomeTicks, Error, PodFailed, Crashed]).plausible(&[
+        SeveralInARow,
         Unfinished,
         StoreTrouble,
         NoChange,
         MoreLoad,
     ]),
     // The error ended the scheduler's loop.
-    case("an-exception-ended-the-run-or-the-timer")
-        .signs(&[Library, OwnCode, AllTicks, Error, RestartHelps, Crashed])
-        .fits(&[Silence, Unfinished, StoreTrouble, NoChange, Asleep])
-        .against(&[CronJob, Cron, Laravel]),
-    case("an-earlier-run-hangs").signs(&[AllTicks, Unfinished, JobRuns, RestartHelps, OneReplica]).fits(&[
+    pattern("an-exception-ended-the-run-or-the-timer")
+        .typical(&[Library, OwnCode, AllTicks, Error, RestartHelps, Crashed])
+        .plausible(&[NothingLogged, Unfinished, StoreTrouble, NoChange, Asleep])
+        .unlikely_with(&[CronJob, Cron, Laravel]),
+    pattern("an-earlier-run-hangs").typical(&[AllTicks, Unfinished, JobRuns, RestartHelps, OneReplica]).plausible(&[
         SomeTicks,
-        Stretch,
-        SaysLocked,
-        SaysMissed,
+        SeveralInARow,
+        LoggedLocked,
+        LoggedMissed,
         OtherJob,
-        Silence,
+        NothingLogged,
         StoreTrouble,
         NoChange,
-        EndMoves,
-        EndStays,
-        NoEnd,
+        ExpiryMoves,
+        ExpiryFixed,
+        NoExpiry,
         Free,
         NotFound,
         MoreLoad,
     ]),
     // The job logs too little to show that it has not ended, and it blocks the only thread.
-    case("an-earlier-run-hangs")
-        .signs(&[Spring, AllTicks, Silence, RestartHelps, AllJobs])
-        .fits(&[Stretch, OnlyThisJob, StoreTrouble, NoChange, Asleep, MoreLoad])
-        .against(&[CronJob, Cron, Queue, Laravel, Hangfire]),
-    case("the-schedule-does-not-mean-what-you-think")
-        .signs(&[NeverRan, SomeTicks, Silence, RestartFails, OnlyThisJob, Edited])
-        .fits(&[OneTick, Stretch, AllTicks, Deployed, NoChange]),
-    case("the-replica-died-in-the-job").signs(&[OneTick, Unfinished, PodFailed, Crashed, DeadHolder]).fits(&[
+    pattern("an-earlier-run-hangs")
+        .typical(&[Spring, AllTicks, NothingLogged, RestartHelps, AllJobs])
+        .plausible(&[SeveralInARow, OnlyThisJob, StoreTrouble, NoChange, Asleep, MoreLoad])
+        .unlikely_with(&[CronJob, Cron, Queue, Laravel, Hangfire]),
+    pattern("the-schedule-does-not-mean-what-you-think")
+        .typical(&[NeverRan, SomeTicks, NothingLogged, RestartFails, OnlyThisJob, ConfigChanged])
+        .plausible(&[OneTick, SeveralInARow, AllTicks, Deployed, NoChange]),
+    pattern("the-replica-died-in-the-job").typical(&[OneTick, Unfinished, PodFailed, Crashed, DeadHolder]).plausible(&[
         SomeTicks,
-        Stretch,
-        SaysLocked,
+        SeveralInARow,
+        LoggedLocked,
         Deployed,
-        EndStays,
+        ExpiryFixed,
         Free,
         NotFound,
         ErrorThenLocked,
         Asleep,
         MoreLoad,
     ]),
-    case("the-schedule-was-cleared-with-the-cache")
-        .signs(&[Queue, AllTicks, Silence, RestartHelps, AllJobs, StoreTrouble, ByHand])
-        .fits(&[Error, RestartFails, OnlyThisJob, MoreLoad])
-        .against(&[Spring, Quartz, Cron, Laravel, InTable, Advisory, InLease])
-        .excludes(&[CronJob]),
-    case("a-misfire-rule-dropped-the-tick")
-        .signs(&[Quartz, Library, OneTick, SomeTicks, SaysMissed])
-        .fits(&[Stretch, OtherJob, Silence, Deployed, Outage, NoChange, Asleep, MoreLoad])
-        .against(&[Spring, Cron, Laravel, OwnCode]),
+    pattern("the-schedule-was-cleared-with-the-cache")
+        .typical(&[Queue, AllTicks, NothingLogged, RestartHelps, AllJobs, StoreTrouble, StoreEditedByHand])
+        .plausible(&[Error, RestartFails, OnlyThisJob, MoreLoad])
+        .unlikely_with(&[Spring, Quartz, Cron, Laravel, InShedLockTable, Advisory, InKubernetesLease])
+        .impossible_with(&[CronJob]),
+    pattern("a-misfire-rule-dropped-the-tick")
+        .typical(&[Quartz, Library, OneTick, SomeTicks, LoggedMissed])
+        .plausible(&[SeveralInARow, OtherJob, NothingLogged, Deployed, Outage, NoChange, Asleep, MoreLoad])
+        .unlikely_with(&[Spring, Cron, Laravel, OwnCode]),
     // A CronJob has missed too many starts, or its deadline is too short.
-    case("a-misfire-rule-dropped-the-tick")
-        .needs(&[CronJob])
-        .signs(&[CronJob, AllTicks, SaysMissed, NoJob, Outage])
-        .fits(&[NeverRan, Error, Silence, NoChange, Asleep]),
+    pattern("a-misfire-rule-dropped-the-tick")
+        .requires(&[CronJob])
+        .typical(&[CronJob, AllTicks, LoggedMissed, NoJob, Outage])
+        .plausible(&[NeverRan, Error, NothingLogged, NoChange, Asleep]),
     // The holder died.
-    case("the-lease-is-far-longer-than-the-period")
-        .signs(&[
+    pattern("the-lease-is-far-longer-than-the-period")
+        .typical(&[
             Laravel,
-            Stretch,
-            SaysLocked,
+            SeveralInARow,
+            LoggedLocked,
             RestartFails,
             OnlyThisJob,
             Crashed,
             Deployed,
-            EndStays,
+            ExpiryFixed,
             DeadHolder,
             ErrorThenLocked,
         ])
-        .fits(&[
+        .plausible(&[
             OneTick,
             SomeTicks,
             AllTicks,
             Unfinished,
-            Silence,
+            NothingLogged,
             AllJobs,
             StoreTrouble,
             NoChange,
             OneReplica,
             SharedName,
         ])
-        .excludes(&[Advisory, NoLock]),
+        .impossible_with(&[Advisory, NoLock]),
     // The lock is kept on purpose after each run, but for too long.
-    case("the-lease-is-far-longer-than-the-period")
-        .signs(&[SomeTicks, SaysLocked, OnlyThisJob, EndStays, OneReplica])
-        .fits(&[Stretch, Silence, Edited, NoChange])
-        .excludes(&[Advisory, NoLock]),
-    case("the-lock-never-expires")
-        .signs(&[AllTicks, SaysLocked, RestartFails, OnlyThisJob, Crashed, NoEnd, DeadHolder, ErrorThenLocked])
-        .fits(&[
+    pattern("the-lease-is-far-longer-than-the-period")
+        .typical(&[SomeTicks, LoggedLocked, OnlyThisJob, ExpiryFixed, OneReplica])
+        .plausible(&[SeveralInARow, NothingLogged, ConfigChanged, NoChange])
+        .impossible_with(&[Advisory, NoLock]),
+    pattern("the-lock-never-expires")
+        .typical(&[AllTicks, LoggedLocked, RestartFails, OnlyThisJob, Crashed, NoExpiry, DeadHolder, ErrorThenLocked])
+        .plausible(&[
             Unfinished,
             Error,
-            Silence,
+            NothingLogged,
             RestartHelps,
             AllJobs,
             Deployed,
@@ -120,107 +121,107 @@ pub(super) const CASES: &[Case] = &[
             NoChange,
             OneReplica,
             SharedName,
-            ByHand,
+            StoreEditedByHand,
         ])
-        .against(&[InTable, InLease, NoLock]),
+        .unlikely_with(&[InShedLockTable, InKubernetesLease, NoLock]),
     // The scheduler's own mark is left behind, such as a blocked trigger.
-    case("the-lock-never-expires")
-        .needs(&[Quartz, Hangfire, Queue])
-        .signs(&[Quartz, AllTicks, Silence, OnlyThisJob, NoEnd])
-        .fits(&[Unfinished, Error, SaysLocked, Deployed, Crashed, StoreTrouble, NoChange, ErrorThenLocked]),
-    case("the-interval-starts-again-with-the-pod")
-        .signs(&[NeverRan, Silence, RestartFails, OnlyThisJob, Deployed])
-        .fits(&[OneTick, SomeTicks, Stretch, AllTicks, NoChange])
-        .against(&[Cron, Laravel])
-        .excludes(&[CronJob]),
-    case("the-clocks-went-forward").signs(&[OneTick, Silence, ClocksChanged]).fits(&[SomeTicks, Stretch, SaysMissed]),
-    case("the-scheduler-cannot-start-the-command")
-        .signs(&[Cron, CronJob, NeverRan, Error, Silence, PodFailed, RestartFails])
-        .fits(&[AllTicks, Deployed, Edited, NoChange, Asleep])
-        .against(&[Spring, Quartz, Queue, Hangfire, Library, OwnCode]),
-    case("the-job-or-its-lock-was-never-set-up")
-        .signs(&[NeverRan, Silence, RestartFails, NotFound])
-        .fits(&[AllTicks, Error, Deployed, Edited, NoChange, Free, Asleep, ByHand]),
-    case("another-job-held-the-only-thread")
-        .signs(&[Spring, SomeTicks, OtherJob])
-        .fits(&[OneTick, Stretch, AllTicks, SaysMissed, Silence, RestartHelps])
-        .against(&[Cron])
-        .excludes(&[CronJob]),
-    case("the-locks-row-is-missing")
-        .needs(&[InTable])
-        .signs(&[Spring, AllTicks, SaysLocked, RestartHelps, InTable, NotFound, ByHand])
-        .fits(&[Silence, StoreTrouble, NoChange]),
+    pattern("the-lock-never-expires")
+        .requires(&[Quartz, Hangfire, Queue])
+        .typical(&[Quartz, AllTicks, NothingLogged, OnlyThisJob, NoExpiry])
+        .plausible(&[Unfinished, Error, LoggedLocked, Deployed, Crashed, StoreTrouble, NoChange, ErrorThenLocked]),
+    pattern("the-interval-starts-again-with-the-pod")
+        .typical(&[NeverRan, NothingLogged, RestartFails, OnlyThisJob, Deployed])
+        .plausible(&[OneTick, SomeTicks, SeveralInARow, AllTicks, NoChange])
+        .unlikely_with(&[Cron, Laravel])
+        .impossible_with(&[CronJob]),
+    pattern("the-clocks-went-forward").typical(&[OneTick, NothingLogged, ClocksChanged]).plausible(&[SomeTicks, SeveralInARow, LoggedMissed]),
+    pattern("the-scheduler-cannot-start-the-command")
+        .typical(&[Cron, CronJob, NeverRan, Error, NothingLogged, PodFailed, RestartFails])
+        .plausible(&[AllTicks, Deployed, ConfigChanged, NoChange, Asleep])
+        .unlikely_with(&[Spring, Quartz, Queue, Hangfire, Library, OwnCode]),
+    pattern("the-job-or-its-lock-was-never-set-up")
+        .typical(&[NeverRan, NothingLogged, RestartFails, NotFound])
+        .plausible(&[AllTicks, Error, Deployed, ConfigChanged, NoChange, Free, Asleep, StoreEditedByHand]),
+    pattern("another-job-held-the-only-thread")
+        .typical(&[Spring, SomeTicks, OtherJob])
+        .plausible(&[OneTick, SeveralInARow, AllTicks, LoggedMissed, NothingLogged, RestartHelps])
+        .unlikely_with(&[Cron])
+        .impossible_with(&[CronJob]),
+    pattern("the-locks-row-is-missing")
+        .requires(&[InShedLockTable])
+        .typical(&[Spring, AllTicks, LoggedLocked, RestartHelps, InShedLockTable, NotFound, StoreEditedByHand])
+        .plausible(&[NothingLogged, StoreTrouble, NoChange]),
     // Its loop has died or is stuck.
-    case("the-scheduler-has-stopped-or-this-version-has-a-bug")
-        .signs(&[AllTicks, Silence, RestartHelps, AllJobs])
-        .fits(&[
-            Stretch,
+    pattern("the-scheduler-has-stopped-or-this-version-has-a-bug")
+        .typical(&[AllTicks, NothingLogged, RestartHelps, AllJobs])
+        .plausible(&[
+            SeveralInARow,
             Error,
             Deployed,
             StoreTrouble,
             ClocksChanged,
             NoChange,
-            EndMoves,
+            ExpiryMoves,
             Free,
             NotFound,
             Asleep,
             Crashed,
-            ByHand,
+            StoreEditedByHand,
             MoreLoad,
         ]),
     // It began with an upgrade.
-    case("the-scheduler-has-stopped-or-this-version-has-a-bug")
-        .signs(&[AllTicks, Silence, RestartFails, AllJobs, Edited])
-        .fits(&[SomeTicks, NeverRan, Error, OnlyThisJob, Deployed]),
-    case("no-worker-takes-the-job-from-the-queue")
-        .signs(&[Queue, AllTicks, NeverRan, Enqueued])
-        .fits(&[Stretch, Deployed, StoreTrouble, Edited, NoChange])
-        .against(&[Spring, Quartz, Cron, Library, OwnCode])
-        .excludes(&[CronJob]),
-    case("a-replica-lacks-the-jobs-code")
-        .signs(&[Quartz, Hangfire, AllTicks, Error, RestartFails, OnlyThisJob, Deployed, Added])
-        .fits(&[SomeTicks, NeverRan, Silence, Edited, NoChange])
-        .against(&[Spring, CronJob, Cron, Laravel, OwnCode]),
-    case("the-unlock-went-to-another-connection")
-        .needs(&[Advisory, Elsewhere])
-        .signs(&[SomeTicks, Stretch, SaysLocked, RestartHelps, OnlyThisJob, Advisory, NoEnd, OneReplica])
-        .fits(&[AllTicks, Silence, RestartFails, ErrorThenLocked])
-        .against(&[Elsewhere]),
-    case("a-living-holder-renews-the-lock-for-ever")
-        .signs(&[
+    pattern("the-scheduler-has-stopped-or-this-version-has-a-bug")
+        .typical(&[AllTicks, NothingLogged, RestartFails, AllJobs, ConfigChanged])
+        .plausible(&[SomeTicks, NeverRan, Error, OnlyThisJob, Deployed]),
+    pattern("no-worker-takes-the-job-from-the-queue")
+        .typical(&[Queue, AllTicks, NeverRan, Enqueued])
+        .plausible(&[SeveralInARow, Deployed, StoreTrouble, ConfigChanged, NoChange])
+        .unlikely_with(&[Spring, Quartz, Cron, Library, OwnCode])
+        .impossible_with(&[CronJob]),
+    pattern("a-replica-lacks-the-jobs-code")
+        .typical(&[Quartz, Hangfire, AllTicks, Error, RestartFails, OnlyThisJob, Deployed, ReplicasAdded])
+        .plausible(&[SomeTicks, NeverRan, NothingLogged, ConfigChanged, NoChange])
+        .unlikely_with(&[Spring, CronJob, Cron, Laravel, OwnCode]),
+    pattern("the-unlock-went-to-another-connection")
+        .requires(&[Advisory, OtherStore])
+        .typical(&[SomeTicks, SeveralInARow, LoggedLocked, RestartHelps, OnlyThisJob, Advisory, NoExpiry, OneReplica])
+        .plausible(&[AllTicks, NothingLogged, RestartFails, ErrorThenLocked])
+        .unlikely_with(&[OtherStore]),
+    pattern("a-living-holder-renews-the-lock-for-ever")
+        .typical(&[
             AllTicks,
-            SaysLocked,
+            LoggedLocked,
             RestartHelps,
             OnlyThisJob,
             InRedis,
-            EndMoves,
+            ExpiryMoves,
             OneReplica,
             ErrorThenLocked,
             Crashed,
         ])
-        .fits(&[SomeTicks, Stretch, Unfinished, Silence, AllJobs, StoreTrouble, NoChange, Error])
-        .excludes(&[Advisory, NoLock]),
+        .plausible(&[SomeTicks, SeveralInARow, Unfinished, NothingLogged, AllJobs, StoreTrouble, NoChange, Error])
+        .impossible_with(&[Advisory, NoLock]),
     // The lock elects the scheduler's leader, so its users may not know of it.
-    case("another-application-or-environment-holds-the-lock")
-        .signs(&[Queue, AllTicks, NeverRan, Silence, RestartFails, AllJobs, Added, InRedis, EndMoves, Stranger])
-        .fits(&[SomeTicks, Stretch, SaysLocked, RestartHelps, Deployed, NoChange])
-        .against(&[CronJob, Cron]),
+    pattern("another-application-or-environment-holds-the-lock")
+        .typical(&[Queue, AllTicks, NeverRan, NothingLogged, RestartFails, AllJobs, ReplicasAdded, InRedis, ExpiryMoves, UnknownHolder])
+        .plausible(&[SomeTicks, SeveralInARow, LoggedLocked, RestartHelps, Deployed, NoChange])
+        .unlikely_with(&[CronJob, Cron]),
     // The lock guards one job.
-    case("another-application-or-environment-holds-the-lock")
-        .signs(&[SomeTicks, AllTicks, NeverRan, SaysLocked, RestartFails, Added, EndMoves, Stranger])
-        .fits(&[Stretch, Silence, RestartHelps, Deployed, NoChange, EndStays, NoEnd, Free, NotFound])
-        .excludes(&[NoLock]),
-    case("the-leader-stepped-down-and-nobody-stands-again")
-        .signs(&[AllTicks, LostLeadership, RestartHelps, AllJobs, StoreTrouble, InLease, Free])
-        .fits(&[Error, SaysLocked, Silence, OnlyThisJob, Deployed, Outage, NoChange, NotFound, ErrorThenLocked, Asleep])
-        .excludes(&[NoLock]),
-    case("each-start-overwrites-the-stored-trigger")
-        .signs(&[Quartz, OneTick, Silence, Deployed, Outage])
-        .fits(&[SomeTicks, Stretch, NeverRan, Crashed, Asleep])
-        .against(&[Spring, Cron, Laravel, OwnCode])
-        .excludes(&[CronJob]),
-    case("a-sidecar-keeps-the-job-active")
-        .needs(&[CronJob])
-        .signs(&[CronJob, AllTicks, Silence, OnlySidecar])
-        .fits(&[Unfinished, SaysLocked, SaysMissed, JobRuns, Deployed, Edited, Added, NoChange, Asleep]),
+    pattern("another-application-or-environment-holds-the-lock")
+        .typical(&[SomeTicks, AllTicks, NeverRan, LoggedLocked, RestartFails, ReplicasAdded, ExpiryMoves, UnknownHolder])
+        .plausible(&[SeveralInARow, NothingLogged, RestartHelps, Deployed, NoChange, ExpiryFixed, NoExpiry, Free, NotFound])
+        .impossible_with(&[NoLock]),
+    pattern("the-leader-stepped-down-and-nobody-stands-again")
+        .typical(&[AllTicks, LostLeadership, RestartHelps, AllJobs, StoreTrouble, InKubernetesLease, Free])
+        .plausible(&[Error, LoggedLocked, NothingLogged, OnlyThisJob, Deployed, Outage, NoChange, NotFound, ErrorThenLocked, Asleep])
+        .impossible_with(&[NoLock]),
+    pattern("each-start-overwrites-the-stored-trigger")
+        .typical(&[Quartz, OneTick, NothingLogged, Deployed, Outage])
+        .plausible(&[SomeTicks, SeveralInARow, NeverRan, Crashed, Asleep])
+        .unlikely_with(&[Spring, Cron, Laravel, OwnCode])
+        .impossible_with(&[CronJob]),
+    pattern("a-sidecar-keeps-the-job-active")
+        .requires(&[CronJob])
+        .typical(&[CronJob, AllTicks, NothingLogged, OnlySidecar])
+        .plausible(&[Unfinished, LoggedLocked, LoggedMissed, JobRuns, Deployed, ConfigChanged, ReplicasAdded, NoChange, Asleep]),
 ];

@@ -1,31 +1,32 @@
-//! The cases of a job that ran twice.
+//! The causes of a job that ran twice, each with the answers that point to it. A pattern names its cause by the anchor in
+//! `causes.md`. The answers are defined in `questions`, and `ranking` turns the patterns into scores.
 
-use super::{Case, case};
+use super::{Pattern, pattern};
 use crate::diagnose::questions::Answer::*;
 
-pub(super) const CASES: &[Case] = &[
+pub(super) const PATTERNS: &[Pattern] = &[
     // Each replica or web worker has its own timer.
-    case("nothing-keeps-the-schedulers-apart")
-        .signs(&[OtherProcess, Together, Always, StillRunning, Added, NoLock])
-        .fits(&[SecondsApart, Sometimes, Finished, NoChange, Deployed, NotTaken, SeveralLocks])
-        .against(&[CronJob, InRedis, InTable, Advisory, InLease, Elsewhere]),
+    pattern("nothing-keeps-the-schedulers-apart")
+        .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, NoLock])
+        .plausible(&[SecondsApart, Sometimes, Finished, NoChange, Deployed, NotTaken, SeveralLocks])
+        .unlikely_with(&[CronJob, InRedis, InShedLockTable, Advisory, InKubernetesLease, OtherStore]),
     // One process has registered the job twice.
-    case("nothing-keeps-the-schedulers-apart")
-        .signs(&[SameProcess, Together, Always, NoLock])
-        .fits(&[SecondsApart, StillRunning, Finished, NoChange, Deployed])
-        .against(&[CronJob, InRedis, InTable, Advisory, InLease]),
-    case("the-lock-is-not-in-effect")
-        .signs(&[OtherProcess, Together, Always, StillRunning, Added, NotTaken, SeveralLocks])
-        .fits(&[SecondsApart, Sometimes, Finished, Edited, Deployed, NoChange, HeldThroughout, ByHand])
-        .excludes(&[NoLock]),
-    case("a-timer-is-late-or-the-clocks-disagree")
-        .signs(&[OtherProcess, Together, SecondsApart, Sometimes, Finished])
-        .fits(&[MinutesApart, Always, Once, Added, NoChange, HeldThroughout, NotTaken, MoreLoad])
-        .against(&[CronJob, NoLock]),
-    case("the-schedule-does-not-mean-what-you-think")
-        .signs(&[SameProcess, SecondsApart, MinutesApart, Always, Finished])
-        .fits(&[OtherProcess, Together, HoursApart, PeriodApart, Sometimes, StillRunning, Edited, NoChange]),
-    case("a-deployment-or-a-new-leader-repeats-the-tick").signs(&[OtherProcess, Sometimes, Once, Deployed]).fits(&[
+    pattern("nothing-keeps-the-schedulers-apart")
+        .typical(&[SameProcess, Together, Always, NoLock])
+        .plausible(&[SecondsApart, StillRunning, Finished, NoChange, Deployed])
+        .unlikely_with(&[CronJob, InRedis, InShedLockTable, Advisory, InKubernetesLease]),
+    pattern("the-lock-is-not-in-effect")
+        .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, NotTaken, SeveralLocks])
+        .plausible(&[SecondsApart, Sometimes, Finished, ConfigChanged, Deployed, NoChange, HeldThroughout, StoreEditedByHand])
+        .impossible_with(&[NoLock]),
+    pattern("a-timer-is-late-or-the-clocks-disagree")
+        .typical(&[OtherProcess, Together, SecondsApart, Sometimes, Finished])
+        .plausible(&[MinutesApart, Always, Once, ReplicasAdded, NoChange, HeldThroughout, NotTaken, MoreLoad])
+        .unlikely_with(&[CronJob, NoLock]),
+    pattern("the-schedule-does-not-mean-what-you-think")
+        .typical(&[SameProcess, SecondsApart, MinutesApart, Always, Finished])
+        .plausible(&[OtherProcess, Together, HoursApart, PeriodApart, Sometimes, StillRunning, ConfigChanged, NoChange]),
+    pattern("a-deployment-or-a-new-leader-repeats-the-tick").typical(&[OtherProcess, Sometimes, Once, Deployed]).plausible(&[
         SameProcess,
         Together,
         SecondsApart,
@@ -36,59 +37,59 @@ pub(super) const CASES: &[Case] = &[
         Crashed,
         Outage,
         HeldThroughout,
-        ChangesHands,
+        HolderChanges,
         NotTaken,
     ]),
-    case("taking-the-lock-has-a-race")
-        .signs(&[OtherProcess, Together, Sometimes, StillRunning])
-        .fits(&[SameProcess, SecondsApart, Always, Once, Finished, Added, NoChange, HeldThroughout, MoreLoad])
-        .against(&[CronJob, Advisory, InLease])
-        .excludes(&[NoLock]),
+    pattern("taking-the-lock-has-a-race")
+        .typical(&[OtherProcess, Together, Sometimes, StillRunning])
+        .plausible(&[SameProcess, SecondsApart, Always, Once, Finished, ReplicasAdded, NoChange, HeldThroughout, MoreLoad])
+        .unlikely_with(&[CronJob, Advisory, InKubernetesLease])
+        .impossible_with(&[NoLock]),
     // The job checks a mark that it writes only after its work, so the race lasts the whole run.
-    case("taking-the-lock-has-a-race")
-        .signs(&[OtherProcess, Together, SecondsApart, Always, StillRunning, Elsewhere, NotTaken])
-        .fits(&[SameProcess, MinutesApart, Sometimes, Slow, Added, Deployed, NoChange, MoreLoad])
-        .against(&[Quartz, CronJob, Hangfire, InTable, Advisory, InLease])
-        .excludes(&[NoLock]),
-    case("the-job-outlasts-its-lease")
-        .signs(&[OtherProcess, MinutesApart, Sometimes, Slow, EndsEarly, ChangesHands, MoreLoad, NoChange])
-        .fits(&[SameProcess, SecondsApart, HoursApart, PeriodApart, Always, Once, StillRunning, StoreTrouble, NotTaken])
-        .against(&[Advisory, NoLock]),
+    pattern("taking-the-lock-has-a-race")
+        .typical(&[OtherProcess, Together, SecondsApart, Always, StillRunning, OtherStore, NotTaken])
+        .plausible(&[SameProcess, MinutesApart, Sometimes, Slow, ReplicasAdded, Deployed, NoChange, MoreLoad])
+        .unlikely_with(&[Quartz, CronJob, Hangfire, InShedLockTable, Advisory, InKubernetesLease])
+        .impossible_with(&[NoLock]),
+    pattern("the-job-outlasts-its-lease")
+        .typical(&[OtherProcess, MinutesApart, Sometimes, Slow, EndsEarly, HolderChanges, MoreLoad, NoChange])
+        .plausible(&[SameProcess, SecondsApart, HoursApart, PeriodApart, Always, Once, StillRunning, StoreTrouble, NotTaken])
+        .unlikely_with(&[Advisory, NoLock]),
     // The lease is a queue's visibility timeout, which few users think of as a lock.
-    case("the-job-outlasts-its-lease")
-        .needs(&[Queue, Hangfire, Laravel, Quartz])
-        .signs(&[Queue, MinutesApart, HoursApart, Slow, MoreLoad, NoChange])
-        .fits(&[SecondsApart, Always, Sometimes, StillRunning, Deployed]),
+    pattern("the-job-outlasts-its-lease")
+        .requires(&[Queue, Hangfire, Laravel, Quartz])
+        .typical(&[Queue, MinutesApart, HoursApart, Slow, MoreLoad, NoChange])
+        .plausible(&[SecondsApart, Always, Sometimes, StillRunning, Deployed]),
     // A task waits for a distant time, and is delivered again and again until then.
-    case("the-job-outlasts-its-lease")
+    pattern("the-job-outlasts-its-lease")
         .rare()
-        .needs(&[Queue])
-        .signs(&[Together, NoLock])
-        .fits(&[Always, Sometimes, StillRunning, Finished])
-        .against(&[InRedis, InTable, Advisory, InLease, Elsewhere]),
-    case("a-crash-or-an-error-came-after-the-work")
-        .signs(&[Queue, Hangfire, SecondsApart, MinutesApart, Sometimes, Once, Failed, Crashed])
-        .fits(&[HoursApart, PeriodApart, Always, Finished, Deployed, StoreTrouble, NoChange, MoreLoad])
-        .against(&[Cron, Library]),
-    case("the-timer-woke-early")
-        .signs(&[Library, OwnCode, SameProcess, Together, Sometimes, Finished])
-        .fits(&[SecondsApart, Always, Once, StillRunning])
-        .against(&[CronJob, Cron]),
+        .requires(&[Queue])
+        .typical(&[Together, NoLock])
+        .plausible(&[Always, Sometimes, StillRunning, Finished])
+        .unlikely_with(&[InRedis, InShedLockTable, Advisory, InKubernetesLease, OtherStore]),
+    pattern("a-crash-or-an-error-came-after-the-work")
+        .typical(&[Queue, Hangfire, SecondsApart, MinutesApart, Sometimes, Once, Failed, Crashed])
+        .plausible(&[HoursApart, PeriodApart, Always, Finished, Deployed, StoreTrouble, NoChange, MoreLoad])
+        .unlikely_with(&[Cron, Library]),
+    pattern("the-timer-woke-early")
+        .typical(&[Library, OwnCode, SameProcess, Together, Sometimes, Finished])
+        .plausible(&[SecondsApart, Always, Once, StillRunning])
+        .unlikely_with(&[CronJob, Cron]),
     // Two groups each hold their own election.
-    case("there-are-two-leaders")
-        .signs(&[OtherProcess, Together, Always, StillRunning, Added, InLease, SeveralLocks])
-        .fits(&[SecondsApart, Finished, Deployed, NoChange, HeldThroughout, OneReplica, Stranger])
-        .against(&[Quartz])
-        .excludes(&[NoLock]),
+    pattern("there-are-two-leaders")
+        .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, InKubernetesLease, SeveralLocks])
+        .plausible(&[SecondsApart, Finished, Deployed, NoChange, HeldThroughout, OneReplica, UnknownHolder])
+        .unlikely_with(&[Quartz])
+        .impossible_with(&[NoLock]),
     // The old leader has not stopped its timers.
-    case("there-are-two-leaders")
-        .signs(&[OtherProcess, Together, StoreTrouble, Outage, InLease, HeldThroughout, OneReplica])
-        .fits(&[SecondsApart, StillRunning, Slow, Finished, Deployed, NoChange, ChangesHands, MoreLoad])
-        .excludes(&[NoLock]),
-    case("the-lock-was-cleared-with-the-cache")
-        .needs(&[InRedis, Elsewhere])
-        .signs(&[OtherProcess, Sometimes, Once, StillRunning, StoreTrouble, InRedis, EndsEarly, ByHand])
-        .fits(&[
+    pattern("there-are-two-leaders")
+        .typical(&[OtherProcess, Together, StoreTrouble, Outage, InKubernetesLease, HeldThroughout, OneReplica])
+        .plausible(&[SecondsApart, StillRunning, Slow, Finished, Deployed, NoChange, HolderChanges, MoreLoad])
+        .impossible_with(&[NoLock]),
+    pattern("the-lock-was-cleared-with-the-cache")
+        .requires(&[InRedis, OtherStore])
+        .typical(&[OtherProcess, Sometimes, Once, StillRunning, StoreTrouble, InRedis, EndsEarly, StoreEditedByHand])
+        .plausible(&[
             SecondsApart,
             MinutesApart,
             PeriodApart,
@@ -97,17 +98,17 @@ pub(super) const CASES: &[Case] = &[
             Deployed,
             NoChange,
             NotTaken,
-            ChangesHands,
+            HolderChanges,
             HeldThroughout,
             MoreLoad,
         ]),
-    case("missed-ticks-are-caught-up")
-        .signs(&[Quartz, SameProcess, Together, SecondsApart, Once, Finished, Outage, Edited])
-        .fits(&[OtherProcess, MinutesApart, Sometimes, StillRunning, Deployed, Crashed, StoreTrouble])
-        .against(&[Cron, Laravel]),
-    case("a-standby-had-not-seen-the-lock")
-        .signs(&[OtherProcess, Once, StoreTrouble])
-        .fits(&[
+    pattern("missed-ticks-are-caught-up")
+        .typical(&[Quartz, SameProcess, Together, SecondsApart, Once, Finished, Outage, ConfigChanged])
+        .plausible(&[OtherProcess, MinutesApart, Sometimes, StillRunning, Deployed, Crashed, StoreTrouble])
+        .unlikely_with(&[Cron, Laravel]),
+    pattern("a-standby-had-not-seen-the-lock")
+        .typical(&[OtherProcess, Once, StoreTrouble])
+        .plausible(&[
             Together,
             SecondsApart,
             MinutesApart,
@@ -115,27 +116,27 @@ pub(super) const CASES: &[Case] = &[
             StillRunning,
             Finished,
             HeldThroughout,
-            ChangesHands,
+            HolderChanges,
             EndsEarly,
         ])
-        .against(&[InLease])
-        .excludes(&[NoLock]),
+        .unlikely_with(&[InKubernetesLease])
+        .impossible_with(&[NoLock]),
     // Summer time has ended.
-    case("time-zones-differ-or-the-clocks-went-back")
-        .signs(&[SameProcess, HoursApart, Once, Finished, ClocksChanged])
-        .fits(&[OtherProcess, Together, SecondsApart, Sometimes]),
+    pattern("time-zones-differ-or-the-clocks-went-back")
+        .typical(&[SameProcess, HoursApart, Once, Finished, ClocksChanged])
+        .plausible(&[OtherProcess, Together, SecondsApart, Sometimes]),
     // The machines are in different zones.
-    case("time-zones-differ-or-the-clocks-went-back")
-        .signs(&[OtherProcess, HoursApart, Always, Finished])
-        .fits(&[Added, Deployed, NoChange]),
-    case("each-replica-counts-its-own-interval")
-        .signs(&[Spring, OtherProcess, SecondsApart, MinutesApart, Always, Finished])
-        .fits(&[HoursApart, Sometimes, Added, Deployed, NoChange])
-        .against(&[Cron, Laravel])
-        .excludes(&[CronJob]),
-    case("the-next-tick-began-before-the-last-had-ended")
-        .signs(&[PeriodApart, Sometimes, Slow, StillRunning, NoLock, MoreLoad, NoChange])
-        .fits(&[
+    pattern("time-zones-differ-or-the-clocks-went-back")
+        .typical(&[OtherProcess, HoursApart, Always, Finished])
+        .plausible(&[ReplicasAdded, Deployed, NoChange]),
+    pattern("each-replica-counts-its-own-interval")
+        .typical(&[Spring, OtherProcess, SecondsApart, MinutesApart, Always, Finished])
+        .plausible(&[HoursApart, Sometimes, ReplicasAdded, Deployed, NoChange])
+        .unlikely_with(&[Cron, Laravel])
+        .impossible_with(&[CronJob]),
+    pattern("the-next-tick-began-before-the-last-had-ended")
+        .typical(&[PeriodApart, Sometimes, Slow, StillRunning, NoLock, MoreLoad, NoChange])
+        .plausible(&[
             SecondsApart,
             MinutesApart,
             Always,
@@ -145,51 +146,51 @@ pub(super) const CASES: &[Case] = &[
             NotTaken,
             EndsEarly,
             Deployed,
-            Edited,
+            ConfigChanged,
         ]),
-    case("an-old-schedule-is-still-stored")
-        .signs(&[Quartz, Queue, Hangfire, Together, Always, Edited])
-        .fits(&[SecondsApart, MinutesApart, HoursApart, StillRunning, Finished, Deployed, NoChange, ByHand])
-        .against(&[Spring, Laravel, OwnCode]),
-    case("a-cronjob-started-a-second-pod")
-        .needs(&[CronJob])
-        .signs(&[CronJob, OtherProcess, Sometimes, Once, Failed, Crashed])
-        .fits(&[Always, StillRunning, Slow, Finished, Deployed, Outage, NoChange, MoreLoad]),
-    case("the-lease-is-far-shorter-than-you-meant")
-        .signs(&[OtherProcess, Together, SecondsApart, Always, StillRunning, Edited, EndsEarly, NotTaken])
-        .fits(&[Sometimes, Finished, Deployed, Added, NoChange, ChangesHands, EndedAtOnce])
-        .excludes(&[Advisory, NoLock]),
-    case("the-lock-was-taken-inside-an-open-transaction")
-        .needs(&[InTable, Advisory, Elsewhere])
-        .signs(&[OtherProcess, Together, Sometimes, StillRunning, Uncommitted])
-        .fits(&[SecondsApart, MinutesApart, Always, Once, Finished, Failed, NotTaken, EndedAtOnce]),
+    pattern("an-old-schedule-is-still-stored")
+        .typical(&[Quartz, Queue, Hangfire, Together, Always, ConfigChanged])
+        .plausible(&[SecondsApart, MinutesApart, HoursApart, StillRunning, Finished, Deployed, NoChange, StoreEditedByHand])
+        .unlikely_with(&[Spring, Laravel, OwnCode]),
+    pattern("a-cronjob-started-a-second-pod")
+        .requires(&[CronJob])
+        .typical(&[CronJob, OtherProcess, Sometimes, Once, Failed, Crashed])
+        .plausible(&[Always, StillRunning, Slow, Finished, Deployed, Outage, NoChange, MoreLoad]),
+    pattern("the-lease-is-far-shorter-than-you-meant")
+        .typical(&[OtherProcess, Together, SecondsApart, Always, StillRunning, ConfigChanged, EndsEarly, NotTaken])
+        .plausible(&[Sometimes, Finished, Deployed, ReplicasAdded, NoChange, HolderChanges, ExpiredWhenTaken])
+        .impossible_with(&[Advisory, NoLock]),
+    pattern("the-lock-was-taken-inside-an-open-transaction")
+        .requires(&[InShedLockTable, Advisory, OtherStore])
+        .typical(&[OtherProcess, Together, Sometimes, StillRunning, Uncommitted])
+        .plausible(&[SecondsApart, MinutesApart, Always, Once, Finished, Failed, NotTaken, ExpiredWhenTaken]),
     // A replica that was refused releases all the same.
-    case("a-replica-released-anothers-lock")
-        .signs(&[OtherProcess, SecondsApart, Sometimes, StillRunning, EndsEarly, ChangesHands])
-        .fits(&[Together, PeriodApart, Always, NotTaken])
-        .against(&[Advisory])
-        .excludes(&[NoLock]),
+    pattern("a-replica-released-anothers-lock")
+        .typical(&[OtherProcess, SecondsApart, Sometimes, StillRunning, EndsEarly, HolderChanges])
+        .plausible(&[Together, PeriodApart, Always, NotTaken])
+        .unlikely_with(&[Advisory])
+        .impossible_with(&[NoLock]),
     // A replica releases after its own lease has run out.
-    case("a-replica-released-anothers-lock")
-        .signs(&[OtherProcess, Sometimes, Slow, EndsEarly, ChangesHands])
-        .fits(&[SecondsApart, MinutesApart, PeriodApart, Once, StillRunning, StoreTrouble, MoreLoad, NoChange])
-        .against(&[Advisory])
-        .excludes(&[NoLock]),
-    case("the-lock-ended-with-its-connection")
-        .needs(&[Advisory, Elsewhere])
-        .signs(&[OtherProcess, Sometimes, Once, StillRunning, Slow, StoreTrouble, Advisory, EndsEarly, ChangesHands])
-        .fits(&[SecondsApart, MinutesApart, PeriodApart, Always, NoChange, NotTaken, HeldThroughout]),
-    case("the-lock-was-released-before-the-work-ended")
-        .signs(&[OtherProcess, SecondsApart, PeriodApart, Sometimes, StillRunning, NotTaken])
-        .fits(&[SameProcess, Together, MinutesApart, Always, Slow, EndsEarly])
-        .against(&[InLease])
-        .excludes(&[NoLock]),
-    case("all-replicas-use-one-owner-name")
-        .signs(&[OtherProcess, Together, Always, StillRunning, HeldThroughout, SharedName])
-        .fits(&[SameProcess, SecondsApart, Sometimes, Finished, Added, Deployed, NoChange])
-        .excludes(&[Advisory, NoLock, NoName]),
-    case("the-lease-had-already-ended-when-it-was-taken")
-        .signs(&[OtherProcess, Together, SecondsApart, Always, StillRunning, InTable, EndedAtOnce])
-        .fits(&[MinutesApart, Sometimes, Finished, NotTaken, ChangesHands])
-        .excludes(&[InRedis, InLease, Advisory, NoLock]),
+    pattern("a-replica-released-anothers-lock")
+        .typical(&[OtherProcess, Sometimes, Slow, EndsEarly, HolderChanges])
+        .plausible(&[SecondsApart, MinutesApart, PeriodApart, Once, StillRunning, StoreTrouble, MoreLoad, NoChange])
+        .unlikely_with(&[Advisory])
+        .impossible_with(&[NoLock]),
+    pattern("the-lock-ended-with-its-connection")
+        .requires(&[Advisory, OtherStore])
+        .typical(&[OtherProcess, Sometimes, Once, StillRunning, Slow, StoreTrouble, Advisory, EndsEarly, HolderChanges])
+        .plausible(&[SecondsApart, MinutesApart, PeriodApart, Always, NoChange, NotTaken, HeldThroughout]),
+    pattern("the-lock-was-released-before-the-work-ended")
+        .typical(&[OtherProcess, SecondsApart, PeriodApart, Sometimes, StillRunning, NotTaken])
+        .plausible(&[SameProcess, Together, MinutesApart, Always, Slow, EndsEarly])
+        .unlikely_with(&[InKubernetesLease])
+        .impossible_with(&[NoLock]),
+    pattern("all-replicas-use-one-owner-name")
+        .typical(&[OtherProcess, Together, Always, StillRunning, HeldThroughout, SharedName])
+        .plausible(&[SameProcess, SecondsApart, Sometimes, Finished, ReplicasAdded, Deployed, NoChange])
+        .impossible_with(&[Advisory, NoLock, NoName]),
+    pattern("the-lease-had-already-ended-when-it-was-taken")
+        .typical(&[OtherProcess, Together, SecondsApart, Always, StillRunning, InShedLockTable, ExpiredWhenTaken])
+        .plausible(&[MinutesApart, Sometimes, Finished, NotTaken, HolderChanges])
+        .impossible_with(&[InRedis, InKubernetesLease, Advisory, NoLock]),
 ];

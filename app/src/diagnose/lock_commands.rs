@@ -9,9 +9,9 @@ const TEXT: &str = include_str!("looks.md");
 pub(super) fn guide(lock: Answer) -> Option<String> {
     let heading = match lock {
         Answer::InRedis => "Redis\n",
-        Answer::InTable => "ShedLock\n",
+        Answer::InShedLockTable => "ShedLock\n",
         Answer::Advisory => "Advisory\n",
-        Answer::InLease => "Lease\n",
+        Answer::InKubernetesLease => "Lease\n",
         _ => "Elsewhere\n",
     };
     TEXT.split("## ").find_map(|section| section.strip_prefix(heading)).map(html)
