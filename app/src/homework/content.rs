@@ -17,7 +17,7 @@ use course::homework::{EXERCISES, Exercise};
 use crate::ui::markup::{Markup, inline};
 
 #[derive(Debug, Default)]
-pub struct Text {
+pub struct ExerciseText {
     /// The exercise's opening question, as HTML.
     pub question: String,
     /// The question as plain text, for the list of exercises.
@@ -34,7 +34,7 @@ pub struct Text {
     /// permission.
     pub contract: Vec<(String, String)>,
     /// The key and title of each grading check, in order.
-    pub schedules: Vec<(String, String)>,
+    pub test_cases: Vec<(String, String)>,
     /// Whether all checks run at once instead of in order. If so, a failed check does not imply that the checks listed
     /// before it passed.
     pub together: bool,
@@ -42,7 +42,7 @@ pub struct Text {
     pub discussion: String,
 }
 
-static ALL: LazyLock<Result<BTreeMap<&'static str, Text>, Vec<String>>> = LazyLock::new(|| {
+static ALL: LazyLock<Result<BTreeMap<&'static str, ExerciseText>, Vec<String>>> = LazyLock::new(|| {
     let (mut texts, mut problems) = (BTreeMap::new(), Vec::new());
     for Exercise { slug, text, .. } in EXERCISES {
         let (text, found) = read(slug, text);
@@ -52,19 +52,19 @@ static ALL: LazyLock<Result<BTreeMap<&'static str, Text>, Vec<String>>> = LazyLo
     if problems.is_empty() { Ok(texts) } else { Err(problems) }
 });
 
-impl Text {
+impl ExerciseText {
     /// Returns the texts of all exercises by slug, or the list of parse errors.
-    pub fn all() -> Result<&'static BTreeMap<&'static str, Text>, &'static [String]> {
+    pub fn all() -> Result<&'static BTreeMap<&'static str, ExerciseText>, &'static [String]> {
         ALL.as_ref().map_err(Vec::as_slice)
     }
 
-    pub fn of(slug: &str) -> Option<&'static Text> {
-        Text::all().ok()?.get(slug)
+    pub fn of(slug: &str) -> Option<&'static ExerciseText> {
+        ExerciseText::all().ok()?.get(slug)
     }
 }
 
-pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
-    let (mut text, mut problems) = (Text::default(), Vec::new());
+pub(super) fn read(slug: &str, source: &str) -> (ExerciseText, Vec<String>) {
+    let (mut text, mut problems) = (ExerciseText::default(), Vec::new());
     let exercise = course::homework::exercise(slug);
     let title = exercise.map(|exercise| exercise.title);
     let mut lines = source.lines();
@@ -91,7 +91,7 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
             "contract" => text.contract = pairs(&body, &mut problems, line),
             "cases" | "cases together" => {
                 text.together = head.ends_with("together");
-                text.schedules = pairs(&body, &mut problems, |words, _| words.to_owned());
+                text.test_cases = pairs(&body, &mut problems, |words, _| words.to_owned());
             }
             "discussion" => text.discussion = markup(&body.join("\n"), &mut problems),
             other => problems.push(format!(
@@ -106,7 +106,7 @@ pub(super) fn read(slug: &str, source: &str) -> (Text, Vec<String>) {
         ("task", text.task.is_empty()),
         ("primer", text.primer.is_empty() && exercise.is_some_and(|exercise| !exercise.is_extra())),
         ("contract", text.contract.is_empty() && exercise.is_some_and(|exercise| !exercise.language.has_form())),
-        ("list of test cases", text.schedules.is_empty()),
+        ("list of test cases", text.test_cases.is_empty()),
         ("discussion", text.discussion.is_empty()),
     ] {
         if missing {

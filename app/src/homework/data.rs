@@ -4,25 +4,26 @@ pub use domain::grading::{Grading, Night, NightResult, RunningSchedule};
 use domain::strategy::your_lock::Script;
 use serde::{Deserialize, Serialize};
 
-use super::sheet::Sheet;
+use super::form_answer::FormAnswer;
 use crate::run::test_case::StepLine;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExerciseData {
-    pub task: Task,
+    pub task: ExerciseSpec,
     /// The text in the editor.
     pub text: String,
     /// The same answer, for an exercise with a form.
-    pub sheet: Sheet,
+    #[serde(rename = "sheet")]
+    pub form_answer: FormAnswer,
     /// When the draft was saved, in milliseconds since the Unix epoch.
     pub saved_ms: Option<i64>,
     pub grading: Option<Grading>,
-    pub results: Results,
+    pub results: ExerciseResults,
 }
 
 /// The parts of an exercise that are the same for every learner.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Task {
+pub struct ExerciseSpec {
     pub slug: String,
     /// The exercise's title and place in the course, as HTML.
     pub heading_html: String,
@@ -30,7 +31,8 @@ pub struct Task {
     pub description_html: String,
     /// The required interface, the tables and the rules, as HTML.
     pub reference_html: String,
-    pub input: Input,
+    #[serde(rename = "input")]
+    pub answer_kind: AnswerKind,
     /// The key and title of each grading check.
     pub checks: Vec<(String, String)>,
     /// Whether all grading checks run at once instead of in order.
@@ -44,14 +46,14 @@ pub struct Task {
 
 /// How the learner gives an answer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Input {
+pub enum AnswerKind {
     Code,
     Stories(Vec<StoryForm>),
     /// Three scripts, and these settings.
-    Lock(Vec<Field>),
+    Lock(Vec<SelectField>),
     Stage {
         parts: Vec<StagePart>,
-        question: Field,
+        question: SelectField,
     },
 }
 
@@ -59,50 +61,50 @@ pub enum Input {
 pub struct StoryForm {
     pub title: String,
     pub text: String,
-    pub fields: Vec<Field>,
+    pub fields: Vec<SelectField>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StagePart {
-    /// The key in [`Sheet::moves`].
+    /// The key in [`FormAnswer::moves`].
     pub name: String,
     pub puzzle: String,
     pub title: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Field {
-    /// The key in [`Sheet::fields`].
+pub struct SelectField {
+    /// The key in [`FormAnswer::fields`].
     pub name: String,
     pub label: String,
     /// The value and the label of each choice.
     pub options: Vec<(String, String)>,
 }
 
-/// Whether the test case with the id `schedule` belongs to the grading check `key`. For example, `5-2` belongs to `5`.
-pub(super) fn belongs_to(schedule: &str, key: &str) -> bool {
-    schedule.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+/// Whether the test case with the id `test_case` belongs to the grading check `key`. For example, `5-2` belongs to `5`.
+pub(super) fn belongs_to(test_case: &str, key: &str) -> bool {
+    test_case.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }
 
 /// The parts of an exercise's page that a new submission can change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Results {
+pub struct ExerciseResults {
     pub exercises: Vec<ExerciseLink>,
-    pub shown: Option<Report>,
+    pub shown: Option<SubmissionReport>,
     /// The model solution. `None` until the learner has passed, or has failed three times.
     pub solution: Option<Solution>,
     /// The learner's submissions, newest first.
     pub attempts: Vec<AttemptLine>,
 }
 
-impl Results {
+impl ExerciseResults {
     pub fn stories(&self) -> &[StoryResult] {
         self.shown.as_ref().map_or(&[], |shown| &shown.stories)
     }
 
     /// The index of the story to look at after a failed grading: one that has changed since `before`, if there is
     /// one, and among those a failed one.
-    pub fn story_to_show(&self, before: &Results) -> Option<usize> {
+    pub fn story_to_show(&self, before: &ExerciseResults) -> Option<usize> {
         let stories = self.stories();
         stories.iter().find(|story| story.failure.is_some())?;
         let is_unchanged =
@@ -124,7 +126,8 @@ pub struct ExerciseLink {
 pub struct Solution {
     pub code: String,
     /// The same answer, for an exercise with a form.
-    pub sheet: Sheet,
+    #[serde(rename = "sheet")]
+    pub form_answer: FormAnswer,
     pub discussion_html: String,
     /// Whether the learner has passed. If not, the solution stays folded until they ask for it.
     pub is_earned: bool,
@@ -149,7 +152,7 @@ pub enum ResultKind {
 
 /// The result of one submission.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Report {
+pub struct SubmissionReport {
     /// The submission's number, as used in `?attempt=`.
     pub number: u32,
     /// A label such as "attempt 3".
@@ -169,7 +172,7 @@ pub struct Report {
     pub nights: Vec<NightResult>,
     /// What a lock that has passed covers, as HTML.
     pub proved_html: Option<String>,
-    pub counterexample: Option<Counterexample>,
+    pub counterexample: Option<FailedCase>,
     /// The result of each story of `choose`. After an error there are none.
     #[serde(default)]
     pub stories: Vec<StoryResult>,
@@ -196,8 +199,8 @@ pub struct StoryFailure {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Counterexample {
-    /// The index of the failed check in [`Task::checks`].
+pub struct FailedCase {
+    /// The index of the failed check in [`ExerciseSpec::checks`].
     pub check: Option<usize>,
     /// The later checks that failed too. `None` if they were not run.
     pub later: Option<Vec<usize>>,
@@ -205,17 +208,17 @@ pub struct Counterexample {
     pub mistake: String,
     pub expected: String,
     pub observed: String,
-    pub evidence: Evidence,
+    pub evidence: FailureDetails,
 }
 
-impl Counterexample {
+impl FailedCase {
     pub fn has_failed(&self, check: usize) -> bool {
         self.check == Some(check) || self.later.as_ref().is_some_and(|later| later.contains(&check))
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Evidence {
+pub enum FailureDetails {
     /// The steps of a test case that ran in the grader's sandbox.
     Steps(Vec<StepLine>),
     /// The model checker's trace as a picture and a table, in HTML.

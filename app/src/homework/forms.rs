@@ -12,9 +12,9 @@ use scenario::read::node::{Node, Value};
 use scenario::read::problems::Problems;
 use serde_json::json;
 
-use super::content::Text;
-use super::data::{Field, Input, StagePart, StoryForm};
-use super::sheet::Sheet;
+use super::content::ExerciseText;
+use super::data::{SelectField, AnswerKind, StagePart, StoryForm};
+use super::form_answer::FormAnswer;
 
 fn parts(answer: &str) -> &'static [Part] {
     moves::parts(&Node::of_toml(answer, &mut Problems::default()))
@@ -23,29 +23,29 @@ fn parts(answer: &str) -> &'static [Part] {
 /// The key and title of each check. Those of `break` are the parts of this answer, and the question.
 pub(super) fn checks(exercise: &Exercise, answer: &str) -> Vec<(String, String)> {
     let left_out = if exercise.language == Language::Moves { PARTS.len() - parts(answer).len() } else { 0 };
-    Text::of(exercise.slug).iter().flat_map(|text| &text.schedules).skip(left_out).cloned().collect()
+    ExerciseText::of(exercise.slug).iter().flat_map(|text| &text.test_cases).skip(left_out).cloned().collect()
 }
 
-pub(super) fn input(exercise: &Exercise, answer: &str) -> Input {
+pub(super) fn answer_kind(exercise: &Exercise, answer: &str) -> AnswerKind {
     match exercise.language {
-        Language::Choice => Input::Stories(STORIES.iter().map(story).collect()),
+        Language::Choice => AnswerKind::Stories(STORIES.iter().map(story).collect()),
         Language::Moves => {
             let parts = parts(answer).iter().map(|part| StagePart {
                 name: part.name.to_owned(),
                 puzzle: part.puzzle.to_owned(),
                 title: film::lock_title(&part.strategy.into()),
             });
-            let question = Field {
+            let question = SelectField {
                 name: "part3.because".to_owned(),
                 label: "Now the job uses the database lease instead, and the bank checks the fencing token. \
                     Why can A no longer pay as a former holder, even before B has paid?"
                     .to_owned(),
                 options: REASONS.map(|reason| option(reason.name, reason.text)).into(),
             };
-            Input::Stage { parts: parts.collect(), question }
+            AnswerKind::Stage { parts: parts.collect(), question }
         }
-        Language::Lock => Input::Lock(settings(answer)),
-        _ => Input::Code,
+        Language::Lock => AnswerKind::Lock(settings(answer)),
+        _ => AnswerKind::Code,
     }
 }
 
@@ -57,8 +57,8 @@ fn option(value: impl serde::Serialize, label: &str) -> (String, String) {
 const WAIT: &str = "settings.wait_ms";
 const DONE_MARK: &str = "settings.done_mark";
 
-fn settings(answer: &str) -> Vec<Field> {
-    let field = |name: &str, label: &str, options| Field { name: name.to_owned(), label: label.to_owned(), options };
+fn settings(answer: &str) -> Vec<SelectField> {
+    let field = |name: &str, label: &str, options| SelectField { name: name.to_owned(), label: label.to_owned(), options };
     let durations = |all: &[u64]| all.iter().map(|ms| option(ms, &duration_label(*ms))).collect();
     // The longest wait is shown only in an answer that already has it.
     let [offered @ .., longest] = &answer::WAITS_MS;
@@ -82,7 +82,7 @@ pub(crate) fn duration_label(ms: u64) -> String {
 
 fn story(story: &Story) -> StoryForm {
     let field =
-        |key, label: &str, options| Field { name: format!("{}.{key}", story.name), label: label.into(), options };
+        |key, label: &str, options| SelectField { name: format!("{}.{key}", story.name), label: label.into(), options };
     let locks = STRATEGIES.map(|name| option(name, &film::lock_title(&name.into())));
     let checks = [None].into_iter().chain(Guard::ALL.map(Some));
     let checks = checks.map(|guard| option(guard_name(guard), film::guard_title(guard)));
@@ -99,40 +99,40 @@ fn story(story: &Story) -> StoryForm {
 
 /// Fills in the exercise's form from an answer. Answers used to be typed, so whatever is missing or invalid is left
 /// empty. `None` if the exercise has an editor instead.
-pub fn sheet(exercise: &Exercise, text: &str) -> Option<Sheet> {
-    let (fields, parts) = match input(exercise, text) {
-        Input::Code => return None,
-        Input::Lock(settings) => (settings, &[][..]),
-        Input::Stories(stories) => (stories.into_iter().flat_map(|story| story.fields).collect(), &[][..]),
-        Input::Stage { question, .. } => (vec![question], &PARTS[..]),
+pub fn parse_answer(exercise: &Exercise, text: &str) -> Option<FormAnswer> {
+    let (fields, parts) = match answer_kind(exercise, text) {
+        AnswerKind::Code => return None,
+        AnswerKind::Lock(settings) => (settings, &[][..]),
+        AnswerKind::Stories(stories) => (stories.into_iter().flat_map(|story| story.fields).collect(), &[][..]),
+        AnswerKind::Stage { question, .. } => (vec![question], &PARTS[..]),
     };
     let root = Node::of_toml(text, &mut Problems::default());
     let entry = |name: String| Some((name.clone(), find(&root, &name)?.to_json()?.to_string()));
-    let mut sheet = Sheet::default();
-    for Field { name, options, .. } in fields {
-        sheet.fields.extend(entry(name).filter(|(_, value)| options.iter().any(|(offered, _)| offered == value)));
+    let mut form_answer = FormAnswer::default();
+    for SelectField { name, options, .. } in fields {
+        form_answer.fields.extend(entry(name).filter(|(_, value)| options.iter().any(|(offered, _)| offered == value)));
     }
     if exercise.language == Language::Lock {
-        sheet.fields.entry(DONE_MARK.to_owned()).or_insert_with(|| false.to_string());
+        form_answer.fields.entry(DONE_MARK.to_owned()).or_insert_with(|| false.to_string());
         for name in Script::ALL.map(Script::name) {
             let script = find(&root, &format!("scripts.{name}")).and_then(Node::to_json).unwrap_or_default();
-            sheet.scripts.insert(name.to_owned(), script.as_str().unwrap_or_default().replace("\r\n", "\n"));
+            form_answer.scripts.insert(name.to_owned(), script.as_str().unwrap_or_default().replace("\r\n", "\n"));
         }
     }
     for part in parts {
         let mut problems = Problems::default();
         let read = find(&root, part.name).and_then(|node| part.read(node, &mut problems));
         if let Some((scenario, _)) = read.filter(|_| problems.is_empty()) {
-            sheet.moves.insert(part.name.to_owned(), played::in_words(&scenario));
-            sheet.fields.extend(["moves", "played"].iter().filter_map(|key| entry(format!("{}.{key}", part.name))));
+            form_answer.moves.insert(part.name.to_owned(), played::in_words(&scenario));
+            form_answer.fields.extend(["moves", "played"].iter().filter_map(|key| entry(format!("{}.{key}", part.name))));
         }
     }
-    Some(sheet)
+    Some(form_answer)
 }
 
 /// The answer as the page would submit it.
 pub(super) fn as_shown(exercise: &Exercise, text: &str) -> String {
-    sheet(exercise, text).map_or_else(|| text.to_owned(), |sheet| sheet.text())
+    parse_answer(exercise, text).map_or_else(|| text.to_owned(), |form_answer| form_answer.text())
 }
 
 fn find<'a>(root: &'a Node, dotted_key: &str) -> Option<&'a Node> {

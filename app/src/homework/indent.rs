@@ -6,7 +6,7 @@ const INDENT: &str = "  ";
 const NEWLINE: u16 = b'\n' as u16;
 
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Key {
+pub(super) enum EditorKey {
     Tab,
     ShiftTab,
     Enter,
@@ -18,7 +18,7 @@ pub(super) fn comment_marker(extension: &str) -> &'static str {
     if matches!(extension, "lua" | "sql") { "--" } else { "#" }
 }
 
-pub(super) struct Edit {
+pub(super) struct TextEdit {
     pub replaced: Range<usize>,
     pub inserted: String,
     /// The selection after the edit.
@@ -26,11 +26,11 @@ pub(super) struct Edit {
 }
 
 /// Computes the edit for a key press. `marker` begins a comment. Returns `None` if the key changes nothing.
-pub(super) fn edit(text: &str, selection: Range<usize>, key: Key, marker: &str) -> Option<Edit> {
+pub(super) fn edit(text: &str, selection: Range<usize>, key: EditorKey, marker: &str) -> Option<TextEdit> {
     let units: Vec<u16> = text.encode_utf16().collect();
     let selected = units.get(selection.clone())?;
     let start = units[..selection.start].iter().rposition(|unit| *unit == NEWLINE).map_or(0, |at| at + 1);
-    if key == Key::Enter {
+    if key == EditorKey::Enter {
         let line = String::from_utf16_lossy(&units[start..selection.start]);
         let deeper = if opens_block(&line, marker) { INDENT } else { "" };
         let above = String::from_utf16_lossy(&units[..start]);
@@ -39,18 +39,18 @@ pub(super) fn edit(text: &str, selection: Range<usize>, key: Key, marker: &str) 
         }
         return Some(insert(selection, format!("\n{}{deeper}", indentation(&line))));
     }
-    if key == Key::Tab && selected.is_empty() {
+    if key == EditorKey::Tab && selected.is_empty() {
         return Some(insert(selection, INDENT.to_owned()));
     }
     // A selection that ends at the start of a line does not include that line.
     let last = selection.end - usize::from(selected.last() == Some(&NEWLINE));
     let end = units[last..].iter().position(|unit| *unit == NEWLINE).map_or(units.len(), |at| last + at);
     let lines = String::from_utf16_lossy(&units[start..end]);
-    let inserted = if key == Key::CtrlSlash { toggle_comment(&lines, marker) } else { shift(&lines, key) };
+    let inserted = if key == EditorKey::CtrlSlash { toggle_comment(&lines, marker) } else { shift(&lines, key) };
     let new_end = start + inserted.encode_utf16().count();
     let caret = (selection.start + new_end).saturating_sub(end).max(start);
     let selection = if selected.is_empty() { caret..caret } else { start..new_end };
-    (inserted != lines).then_some(Edit { replaced: start..end, inserted, selection })
+    (inserted != lines).then_some(TextEdit { replaced: start..end, inserted, selection })
 }
 
 fn indentation(line: &str) -> &str {
@@ -74,9 +74,9 @@ fn closes_too_deep(line: &str, above: &str, marker: &str) -> bool {
     closes && indentation(line).len() >= depth
 }
 
-fn shift(lines: &str, key: Key) -> String {
+fn shift(lines: &str, key: EditorKey) -> String {
     let shifted = lines.split('\n').map(|line| match key {
-        Key::Tab if !line.is_empty() => format!("{INDENT}{line}"),
+        EditorKey::Tab if !line.is_empty() => format!("{INDENT}{line}"),
         _ => line.strip_prefix(INDENT).or_else(|| line.strip_prefix([' ', '\t'])).unwrap_or(line).to_owned(),
     });
     shifted.collect::<Vec<_>>().join("\n")
@@ -100,9 +100,9 @@ fn toggle_comment(lines: &str, marker: &str) -> String {
     toggled.collect::<Vec<_>>().join("\n")
 }
 
-fn insert(replaced: Range<usize>, inserted: String) -> Edit {
+fn insert(replaced: Range<usize>, inserted: String) -> TextEdit {
     let caret = replaced.start + inserted.encode_utf16().count();
-    Edit { replaced, inserted, selection: caret..caret }
+    TextEdit { replaced, inserted, selection: caret..caret }
 }
 
 #[cfg(test)]
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     /// Simulates a key press in the text `marked`, in which brackets mark the selection.
-    fn press(marked: &str, key: Key) -> Option<String> {
+    fn press(marked: &str, key: EditorKey) -> Option<String> {
         let position = |mark| marked.encode_utf16().position(|unit| unit == u16::from(mark)).unwrap();
         let text = marked.replace(['[', ']'], "");
         let edit = edit(&text, position(b'[')..position(b']') - 1, key, "--")?;
@@ -124,12 +124,12 @@ mod tests {
     #[test]
     fn keys_change_only_the_indentation() {
         for (before, key, after) in [
-            ("a[]b", Key::Tab, Some("a  []b")),
-            ("🔒\na[🔒\n\nb\n]c", Key::Tab, Some("🔒\n[  a🔒\n\n  b]\nc")),
-            ("   [a\n b\nc]", Key::ShiftTab, Some("[ a\nb\nc]")),
-            ("a\n []  b", Key::ShiftTab, Some("a\n[] b")),
-            ("[]\n  a", Key::ShiftTab, None),
-            ("a\n  b[c]d", Key::Enter, Some("a\n  b\n  []d")),
+            ("a[]b", EditorKey::Tab, Some("a  []b")),
+            ("🔒\na[🔒\n\nb\n]c", EditorKey::Tab, Some("🔒\n[  a🔒\n\n  b]\nc")),
+            ("   [a\n b\nc]", EditorKey::ShiftTab, Some("[ a\nb\nc]")),
+            ("a\n []  b", EditorKey::ShiftTab, Some("a\n[] b")),
+            ("[]\n  a", EditorKey::ShiftTab, None),
+            ("a\n  b[c]d", EditorKey::Enter, Some("a\n  b\n  []d")),
         ] {
             assert_eq!(press(before, key).as_deref(), after, "{before:?}");
         }
@@ -138,10 +138,10 @@ mod tests {
     #[test]
     fn enter_indents_after_a_line_that_opens_a_block() {
         for line in ["if a then", "if f(a)THEN ", "with b as (", "else -- no", "for n = 1, 2 do"] {
-            assert_eq!(press(&format!(" {line}[]"), Key::Enter), Some(format!(" {line}\n   []")));
+            assert_eq!(press(&format!(" {line}[]"), EditorKey::Enter), Some(format!(" {line}\n   []")));
         }
         for line in ["if a then return 0 end", "-- and then", "a = strengthen", "to_do", "f()", "x = 'then'"] {
-            assert_eq!(press(&format!(" {line}[]"), Key::Enter), Some(format!(" {line}\n []")));
+            assert_eq!(press(&format!(" {line}[]"), EditorKey::Enter), Some(format!(" {line}\n []")));
         }
     }
 
@@ -154,7 +154,7 @@ mod tests {
             ("  if a then\n    b\n  end[]", "  if a then\n    b\n  end\n  []"),
             ("  a\n  ending = 1[]", "  a\n  ending = 1\n  []"),
         ] {
-            assert_eq!(press(before, Key::Enter).as_deref(), Some(after), "{before:?}");
+            assert_eq!(press(before, EditorKey::Enter).as_deref(), Some(after), "{before:?}");
         }
     }
 
@@ -166,7 +166,7 @@ mod tests {
             ("[--a\n  -- b]", "[a\n  b]"),
             ("a\n []", "a\n -- []"),
         ] {
-            assert_eq!(press(before, Key::CtrlSlash).as_deref(), Some(after), "{before:?}");
+            assert_eq!(press(before, EditorKey::CtrlSlash).as_deref(), Some(after), "{before:?}");
         }
     }
 

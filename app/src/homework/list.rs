@@ -3,8 +3,8 @@
 use course::homework::{EXERCISES, Exercise, Language, counted};
 use leptos::prelude::*;
 
-use super::content::Text;
-use super::state::{ExerciseProgress, HomeworkProgress, Passed};
+use super::content::ExerciseText;
+use super::state::{ExerciseProgress, HomeworkProgress, BestPass};
 use super::view::number_mark;
 use crate::ui::frame::IslandRoot;
 use crate::ui::import::ProgressFile;
@@ -26,7 +26,7 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
             </p>
             <p class="row">
                 {next}
-                <a class="btn" href=super::ending::PATH>"What you built"</a>
+                <a class="btn" href=super::summary::PATH>"What you built"</a>
                 <span class="muted num">{format!("{} of {} passed", progress.passed(), counted().count())}</span>
             </p>
             {parts}
@@ -56,7 +56,7 @@ fn row(exercise: &Exercise, exercise_progress: &ExerciseProgress) -> AnyView {
             {number_mark(exercise.number, exercise_progress.passed.is_some())}
             <div class="grow">
                 <h3><a href=format!("/homework/{}", exercise.slug)>{exercise.title}</a></h3>
-                <p class="ink2">{Text::of(exercise.slug).map(|text| text.plain.as_str())}</p>
+                <p class="ink2">{ExerciseText::of(exercise.slug).map(|text| text.plain.as_str())}</p>
             </div>
             <span class="hw-s num">
                 <span>{status(exercise_progress)}</span>
@@ -76,7 +76,7 @@ fn status(exercise_progress: &ExerciseProgress) -> String {
         n => format!(", {n} attempts"),
     };
     match &exercise_progress.passed {
-        Some(Passed { score: Some(score), .. }) => format!("passed in {score} moves{attempts}"),
+        Some(BestPass { score: Some(score), .. }) => format!("passed in {score} moves{attempts}"),
         Some(_) => format!("passed{attempts}"),
         None if exercise_progress.attempts > 0 => format!("not passed yet{attempts}"),
         None => "not started".to_owned(),

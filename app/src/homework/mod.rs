@@ -7,18 +7,18 @@
 //! | `state` | the learner's submissions and progress; server only |
 //! | `list` | the list of exercises; server only |
 //! | `page`, `result`, `trace` | prepare [`data`] from an exercise and its submissions; server only |
-//! | `proved`, `ending` | what the learner's lock covers, and the page that ends the homework; server only |
+//! | `lock_coverage`, `summary` | what the learner's lock covers, and the page that ends the homework; server only |
 //! | [`data`] | what the page of an exercise shows |
 //! | `view` | the components of that page |
 //! | `session` | that page's state in the browser, and its requests |
 //! | `indent` | the editor's text functions |
-//! | `forms`, [`sheet`] | the forms of `choose`, `break` and `your-lock` (server only), and what is filled into them |
+//! | `forms`, [`form_answer`] | the forms of `choose`, `break` and `your-lock` (server only), and what is filled into them |
 
 #[cfg(feature = "ssr")]
 pub mod content;
 pub mod data;
 #[cfg(feature = "ssr")]
-pub mod ending;
+pub mod summary;
 #[cfg(feature = "ssr")]
 pub mod forms;
 mod indent;
@@ -27,11 +27,11 @@ pub(crate) mod list;
 #[cfg(feature = "ssr")]
 pub mod page;
 #[cfg(feature = "ssr")]
-mod proved;
+mod lock_coverage;
 #[cfg(feature = "ssr")]
 mod result;
 mod session;
-pub mod sheet;
+pub mod form_answer;
 #[cfg(feature = "ssr")]
 pub mod state;
 #[cfg(all(test, feature = "ssr"))]
@@ -43,7 +43,7 @@ pub(crate) mod view;
 #[cfg(feature = "ssr")]
 pub use page::ExercisePage;
 #[cfg(feature = "ssr")]
-pub use state::{ExerciseProgress, HomeworkProgress, Passed, PassedAnswers, SubmissionView};
+pub use state::{ExerciseProgress, HomeworkProgress, BestPass, PassedAnswers, SubmissionView};
 
 #[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]
@@ -53,5 +53,5 @@ pub enum HomeworkPage {
     /// `/homework/{slug}`: one exercise.
     Exercise(Box<ExercisePage>),
     /// `/homework/proved`: what the learner has built.
-    Ending(ending::Ending),
+    Ending(summary::HomeworkSummary),
 }

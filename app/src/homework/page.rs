@@ -3,8 +3,8 @@
 use course::homework::{EXERCISES, Exercise, Language};
 use leptos::prelude::*;
 
-use super::content::Text;
-use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, Results, Solution, Task};
+use super::content::ExerciseText;
+use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, ExerciseResults, Solution, ExerciseSpec};
 use super::list::step_link;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ExerciseView, changed_parts};
@@ -23,7 +23,7 @@ pub struct ExercisePage {
     /// The text in the editor.
     pub text: String,
     /// When the draft was saved, in milliseconds since the Unix epoch.
-    pub kept_ms: Option<i64>,
+    pub saved_ms: Option<i64>,
     /// The submission whose result is shown.
     pub shown: Option<SubmissionView>,
     /// All submissions, newest first.
@@ -44,7 +44,7 @@ impl ExercisePage {
         static_html(|| changed_parts(self.data()))
     }
 
-    pub fn results(&self) -> Results {
+    pub fn results(&self) -> ExerciseResults {
         let is_passed = |exercise| self.progress.of(exercise).passed.is_some();
         let exercises = EXERCISES.map(|exercise| ExerciseLink {
             number: exercise.number,
@@ -61,13 +61,13 @@ impl ExercisePage {
         });
         let is_earned = is_passed(self.exercise);
         let is_offered = is_earned || self.progress.of(self.exercise).attempts >= ATTEMPTS_BEFORE_SOLUTION;
-        let solution = Text::of(self.exercise.slug).filter(|_| is_offered).map(|text| Solution {
+        let solution = ExerciseText::of(self.exercise.slug).filter(|_| is_offered).map(|text| Solution {
             is_earned,
             code: self.exercise.model.to_owned(),
-            sheet: forms::sheet(self.exercise, self.exercise.model).unwrap_or_default(),
+            form_answer: forms::parse_answer(self.exercise, self.exercise.model).unwrap_or_default(),
             discussion_html: text.discussion.clone(),
         });
-        Results {
+        ExerciseResults {
             exercises: exercises.into(),
             shown: self.shown.as_ref().map(|shown| result::report(self, shown)),
             solution,
@@ -79,25 +79,25 @@ impl ExercisePage {
         // The starter's moves only show what a file looks like. On the stage, the learner makes their own.
         let is_unplayed =
             self.exercise.language == Language::Moves && self.text == self.exercise.starter && self.shown.is_none();
-        let sheet = forms::sheet(self.exercise, if is_unplayed { "" } else { &self.text });
+        let form_answer = forms::parse_answer(self.exercise, if is_unplayed { "" } else { &self.text });
         ExerciseData {
-            task: task(self.exercise, Text::of(self.exercise.slug).unwrap_or(&Text::default()), &self.text),
-            text: sheet.as_ref().map_or_else(|| self.text.clone(), |sheet| sheet.text()),
-            sheet: sheet.unwrap_or_default(),
-            saved_ms: self.kept_ms,
+            task: task(self.exercise, ExerciseText::of(self.exercise.slug).unwrap_or(&ExerciseText::default()), &self.text),
+            text: form_answer.as_ref().map_or_else(|| self.text.clone(), |form_answer| form_answer.text()),
+            form_answer: form_answer.unwrap_or_default(),
+            saved_ms: self.saved_ms,
             grading: self.grading.clone(),
             results: self.results(),
         }
     }
 }
 
-fn task(exercise: &Exercise, text: &Text, answer: &str) -> Task {
-    Task {
+fn task(exercise: &Exercise, text: &ExerciseText, answer: &str) -> ExerciseSpec {
+    ExerciseSpec {
         slug: exercise.slug.to_owned(),
         heading_html: static_html(|| heading(exercise)),
         description_html: static_html(|| description(text)),
         reference_html: static_html(|| reference(text)),
-        input: forms::input(exercise, answer),
+        answer_kind: forms::answer_kind(exercise, answer),
         checks: forms::checks(exercise, answer),
         checks_together: text.together,
         hints: exercise.hints.map(str::to_owned).into(),
@@ -113,13 +113,13 @@ fn heading(exercise: &Exercise) -> AnyView {
     view! { <p class="eyebrow">{position}{step_link(exercise)}</p><h1>{exercise.title}</h1> }.into_any()
 }
 
-fn description(text: &Text) -> AnyView {
+fn description(text: &ExerciseText) -> AnyView {
     let primer =
         prose(&text.primer).map(|primer| view! { <section class="primer"><h2>"Good to know"</h2>{primer}</section> });
     view! { <p class="question" inner_html=text.question.clone()></p>{prose(&text.task)}{primer} }.into_any()
 }
 
-fn reference(text: &Text) -> AnyView {
+fn reference(text: &ExerciseText) -> AnyView {
     let terms = text.contract.iter().cloned().map(|(name, html)| view! { <dt>{name}</dt><dd inner_html=html></dd> });
     let contract = (!text.contract.is_empty()).then(|| view! { <dl class="contract">{terms.collect_view()}</dl> });
     let rules = prose(&text.rules)

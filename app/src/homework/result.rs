@@ -5,31 +5,31 @@ use domain::strategy::your_lock::Script;
 use leptos::prelude::IntoAny;
 
 use super::data::{
-    Counterexample, Evidence, Input, NightResult, Report, ResultKind, StoryFailure, StoryResult, belongs_to,
+    FailedCase, FailureDetails, AnswerKind, NightResult, SubmissionReport, ResultKind, StoryFailure, StoryResult, belongs_to,
 };
 use super::page::ExercisePage;
 use super::state::SubmissionView;
-use super::{ending, forms, proved, trace};
+use super::{summary, forms, lock_coverage, trace};
 use crate::ui::{static_html, words};
 
-pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
-    let base = Report {
+pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> SubmissionReport {
+    let base = SubmissionReport {
         number: attempt.number,
         name: attempt.name(),
         text: forms::as_shown(page.exercise, &attempt.text),
         nights: nights(page, attempt),
         stories: stories(page, attempt),
-        ..Report::default()
+        ..SubmissionReport::default()
     };
     match &attempt.graded {
-        Graded::Passed { .. } if page.exercise.language == Language::Lock => Report {
+        Graded::Passed { .. } if page.exercise.language == Language::Lock => SubmissionReport {
             kind: ResultKind::Passed,
             headline: "Your lock got through all six nights, and your scripts pass their test cases.".to_owned(),
             proved_html: Some(static_html(|| {
-                (proved::lists(&attempt.text), proved::download(attempt.number)).into_any()
+                (lock_coverage::lists(&attempt.text), lock_coverage::download(attempt.number)).into_any()
             })),
             links: vec![next_link(page)],
-            notes: proved::warning(&attempt.text).into_iter().collect(),
+            notes: lock_coverage::warning(&attempt.text).into_iter().collect(),
             ..base
         },
         Graded::Passed { schedules, score, details, .. } => {
@@ -50,10 +50,10 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
                 .into_iter()
                 .map(|case| (case.name, case.title))
                 .collect();
-            Report { kind: ResultKind::Passed, headline, notes, cases, links: vec![next_link(page)], ..base }
+            SubmissionReport { kind: ResultKind::Passed, headline, notes, cases, links: vec![next_link(page)], ..base }
         }
         // The nights say what went wrong. The failure's own words name the setting, for the command line.
-        Graded::Failed(failure) if !failure.nights.is_empty() && belongs_to(&failure.schedule, "night") => Report {
+        Graded::Failed(failure) if !failure.nights.is_empty() && belongs_to(&failure.schedule, "night") => SubmissionReport {
             kind: ResultKind::Failed,
             headline: failure.why.clone(),
             context: "Read its timeline below, and work out what to change.".to_owned(),
@@ -65,7 +65,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
                 Some((last, earlier @ [_, ..])) => format!("Stories {} and {last} failed.", earlier.join(", ")),
                 _ => format!("Story {} failed.", failure.schedule),
             };
-            Report {
+            SubmissionReport {
                 kind: ResultKind::Failed,
                 headline,
                 context: "Each story says what went wrong. Only the stories that you change run again, or the failed \
@@ -75,7 +75,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
                 ..base
             }
         }
-        Graded::Failed(failure) => Report {
+        Graded::Failed(failure) => SubmissionReport {
             kind: ResultKind::Failed,
             headline: format!("{}.", failure.why.trim_end_matches('.')),
             context: match page.exercise.language {
@@ -90,7 +90,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             }),
             ..base
         },
-        Graded::YourError(mistake) => Report {
+        Graded::YourError(mistake) => SubmissionReport {
             kind: ResultKind::YourError,
             headline: place(mistake),
             context: during(mistake),
@@ -100,7 +100,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
             error_line: mistake.line.map(|line| line as usize),
             ..base
         },
-        Graded::LabFailed { why } => Report {
+        Graded::LabFailed { why } => SubmissionReport {
             kind: ResultKind::LabFailed,
             headline: "The lab could not grade your answer.".to_owned(),
             context: "The attempt is not counted, and your draft is saved.".to_owned(),
@@ -111,7 +111,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Report {
 }
 
 fn stories(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResult> {
-    let Input::Stories(forms) = forms::input(page.exercise, &attempt.text) else { return Vec::new() };
+    let AnswerKind::Stories(forms) = forms::answer_kind(page.exercise, &attempt.text) else { return Vec::new() };
     let (failures, count) = match &attempt.graded {
         Graded::Passed { .. } => (Vec::new(), forms.len()),
         Graded::Failed(failure) if failure.later.is_some() => (failure.with_later().collect(), forms.len()),
@@ -119,12 +119,12 @@ fn stories(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResult> {
         Graded::Failed(failure) => (vec![&**failure], check_of(page, failure).map_or(0, |index| index + 1)),
         Graded::YourError(_) | Graded::LabFailed { .. } => return Vec::new(),
     };
-    let sheet = forms::sheet(page.exercise, &attempt.text).unwrap_or_default();
+    let form_answer = forms::parse_answer(page.exercise, &attempt.text).unwrap_or_default();
     let results = forms.into_iter().take(count).enumerate().map(|(index, form)| {
         let choices = form
             .fields
             .into_iter()
-            .filter_map(|field| Some((field.name.clone(), sheet.fields.get(&field.name)?.clone())));
+            .filter_map(|field| Some((field.name.clone(), form_answer.fields.get(&field.name)?.clone())));
         let failure = failures.iter().find(|failure| check_of(page, failure) == Some(index));
         let failure = failure.map(|failure| StoryFailure {
             why: failure.why.clone(),
@@ -153,7 +153,7 @@ fn next_link(page: &ExercisePage) -> (String, String) {
         .filter(|later| later.is_extra() == page.exercise.is_extra());
     match later.find(|exercise| page.progress.of(exercise).passed.is_none()).or_else(|| page.progress.next()) {
         Some(next) => (format!("/homework/{}", next.slug), format!("Next exercise: {}", next.title)),
-        None => (ending::PATH.to_owned(), "All passed: see what you built".to_owned()),
+        None => (summary::PATH.to_owned(), "All passed: see what you built".to_owned()),
     }
 }
 
@@ -184,16 +184,16 @@ fn later_note(page: &ExercisePage, failure: &Failure) -> String {
     format!("{} failed too. {}.", part_name(page, failure), failure.why.trim_end_matches('.'))
 }
 
-fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failure) -> Counterexample {
+fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failure) -> FailedCase {
     let check = check_of(page, failure);
     let later = failure.later.as_ref().map(|all| all.iter().filter_map(|later| check_of(page, later)).collect());
     let evidence = match (page.exercise.language == Language::Toml).then(|| trace::html(&attempt.text)).flatten() {
-        Some(html) => Evidence::Trace(html),
-        None if page.exercise.language.has_form() => Evidence::Text(String::new()),
-        None if page.steps.is_empty() => Evidence::Text(failure.steps.clone()),
-        None => Evidence::Steps(page.steps.clone()),
+        Some(html) => FailureDetails::Trace(html),
+        None if page.exercise.language.has_form() => FailureDetails::Text(String::new()),
+        None if page.steps.is_empty() => FailureDetails::Text(failure.steps.clone()),
+        None => FailureDetails::Steps(page.steps.clone()),
     };
-    Counterexample {
+    FailedCase {
         check,
         later,
         mistake: format!("The mistake: {}.", failure.headline()),

@@ -5,8 +5,8 @@ use leptos::prelude::*;
 use leptos::task::{spawn_local, tick};
 use wasm_bindgen::{JsCast, JsValue};
 
-use super::data::{ExerciseData, Grading, Results, Task};
-use super::sheet::Sheet;
+use super::data::{ExerciseData, Grading, ExerciseResults, ExerciseSpec};
+use super::form_answer::FormAnswer;
 use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;
 use crate::ui::client::http::{self, Body};
@@ -18,13 +18,13 @@ const POLL_MS: i32 = 200;
 const RETRY_MS: i32 = 2000;
 
 #[derive(Clone, Copy)]
-pub(super) struct Session {
-    pub task: StoredValue<Task>,
+pub(super) struct ExerciseSession {
+    pub task: StoredValue<ExerciseSpec>,
     /// A copy of the editor's text. It is never written back to the editor, because that would clear the browser's undo
     /// history.
     pub text: RwSignal<String>,
     /// The same answer as `text`, for an exercise with a form.
-    pub sheet: RwSignal<Sheet>,
+    pub form_answer: RwSignal<FormAnswer>,
     /// When the draft was saved, in milliseconds since the Unix epoch. `None` while it has unsaved changes.
     pub saved_ms: RwSignal<Option<i64>>,
     pub save_error: RwSignal<Option<String>>,
@@ -33,20 +33,20 @@ pub(super) struct Session {
     pub is_grading: Memo<bool>,
     /// Whether the latest grading has ended without a result.
     pub is_interrupted: RwSignal<bool>,
-    pub results: RwSignal<Results>,
+    pub results: RwSignal<ExerciseResults>,
     /// Whether the displayed result is for a different text than the one in the editor.
     pub is_outdated: Memo<bool>,
     is_saving: StoredValue<bool>,
 }
 
-impl Session {
-    pub fn new(data: ExerciseData) -> Session {
+impl ExerciseSession {
+    pub fn new(data: ExerciseData) -> ExerciseSession {
         let (text, results, grading) =
             (RwSignal::new(data.text), RwSignal::new(data.results), RwSignal::new(data.grading));
-        Session {
+        ExerciseSession {
             task: StoredValue::new(data.task),
             text,
-            sheet: RwSignal::new(data.sheet),
+            form_answer: RwSignal::new(data.form_answer),
             saved_ms: RwSignal::new(data.saved_ms),
             save_error: RwSignal::new(None),
             grading_error: RwSignal::new(None),
@@ -109,26 +109,26 @@ impl Session {
     }
 
     /// Records a change in the form.
-    pub fn fill(self, change: impl FnOnce(&mut Sheet)) {
-        self.sheet.update(change);
-        self.edit(self.sheet.with_untracked(Sheet::text));
+    pub fn fill(self, change: impl FnOnce(&mut FormAnswer)) {
+        self.form_answer.update(change);
+        self.edit(self.form_answer.with_untracked(FormAnswer::text));
     }
 
     /// Fills in the form from a draft that never reached the server, unless the learner is quicker.
-    pub async fn restore_sheet(self) {
+    pub async fn restore_form(self) {
         let Some(draft) = self.unsaved_draft() else { return };
         let restored = http::json("POST", &self.api("sheet"), Body::Text(&draft)).await;
         if let Ok(restored) = restored
             && self.unsaved_draft() == Some(draft)
         {
-            self.fill(|sheet| *sheet = restored);
+            self.fill(|form_answer| *form_answer = restored);
         }
     }
 
     /// Makes the moves of a run on the stage the answer to one part.
     pub async fn take_moves(self, part: String, run: String) {
         match http::json("GET", &self.api(&format!("played/{part}/{run}")), Body::Empty).await {
-            Ok(played) => self.fill(|sheet| sheet.replace_parts(played)),
+            Ok(played) => self.fill(|form_answer| form_answer.replace_parts(played)),
             Err(why) => self.save_error.set(Some(explain("Your moves were not saved", &why))),
         }
     }
@@ -235,7 +235,7 @@ impl Session {
         http::json("GET", &self.api("grading"), Body::Empty).await
     }
 
-    async fn wait_for_results(self) -> Result<Results, Notice> {
+    async fn wait_for_results(self) -> Result<ExerciseResults, Notice> {
         while let Some(grading) = self.progress().await? {
             self.grading.set(Some(grading));
             self.grading_error.set(None);

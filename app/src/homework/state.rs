@@ -9,12 +9,12 @@ use course::homework::{Exercise, Graded, counted};
 pub struct ExerciseProgress {
     /// The number of submissions, except those that could not be graded because of an internal error.
     pub attempts: u32,
-    pub passed: Option<Passed>,
+    pub passed: Option<BestPass>,
 }
 
 /// The best submission that passed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Passed {
+pub struct BestPass {
     /// When the learner first passed the exercise, in milliseconds since the Unix epoch.
     pub at_ms: i64,
     /// The number of test cases that the submission passed.

@@ -2,10 +2,10 @@
 
 use course::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
 
-use super::content::{self, Text};
+use super::content::{self, ExerciseText};
 use super::data::{Grading, RunningSchedule};
 use super::page::{self, ExercisePage};
-use super::state::{ExerciseProgress, HomeworkProgress, Passed, SubmissionView};
+use super::state::{ExerciseProgress, HomeworkProgress, BestPass, SubmissionView};
 use crate::ui::static_html;
 
 fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
@@ -13,12 +13,12 @@ fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
     let passed = graded.as_ref().is_some_and(Graded::is_passed);
     let shown =
         graded.map(|graded| SubmissionView { number: 4, counted: Some(3), at_ms: 0, graded, text: text.to_owned() });
-    let exercise_progress = ExerciseProgress { attempts: 2, passed: passed.then(Passed::default) };
+    let exercise_progress = ExerciseProgress { attempts: 2, passed: passed.then(BestPass::default) };
     ExercisePage {
         exercise,
         progress: HomeworkProgress { exercises: [(slug.to_owned(), exercise_progress)].into() },
         text: text.to_owned(),
-        kept_ms: None,
+        saved_ms: None,
         attempts: shown.clone().into_iter().collect(),
         shown,
         steps: Vec::new(),
@@ -48,7 +48,7 @@ fn failure() -> Failure {
 
 #[test]
 fn every_exercise_has_a_complete_text() {
-    let texts = Text::all().unwrap_or_else(|problems| panic!("{}", problems.join("\n")));
+    let texts = ExerciseText::all().unwrap_or_else(|problems| panic!("{}", problems.join("\n")));
     for exercise in EXERCISES {
         assert!(texts.contains_key(exercise.slug), "{}", exercise.slug);
     }
@@ -120,8 +120,8 @@ fn the_list_shows_the_progress() {
     let mut progress = HomeworkProgress::default();
     let html = static_html(|| super::list::main(&progress));
     assert!(html.contains(">Begin<") && html.contains("0 of 10 passed"), "{html}");
-    progress.exercises.insert("acquire".to_owned(), ExerciseProgress { attempts: 2, passed: Some(Passed::default()) });
-    let passed = Some(Passed { score: Some(9), ..Passed::default() });
+    progress.exercises.insert("acquire".to_owned(), ExerciseProgress { attempts: 2, passed: Some(BestPass::default()) });
+    let passed = Some(BestPass { score: Some(9), ..BestPass::default() });
     progress.exercises.insert("break".to_owned(), ExerciseProgress { attempts: 1, passed });
     let html = static_html(|| super::list::main(&progress));
     assert!(html.contains(">Continue with exercise 2"), "{html}");
@@ -149,7 +149,7 @@ fn a_pass_links_to_the_next_open_exercise() {
     let next_after_lease = |open: &[&str]| {
         let mut page = shown("lease", "", Some(Graded::passed(1)));
         for exercise in EXERCISES.iter().filter(|exercise| !open.contains(&exercise.slug)) {
-            page.progress.exercises.entry(exercise.slug.to_owned()).or_default().passed = Some(Passed::default());
+            page.progress.exercises.entry(exercise.slug.to_owned()).or_default().passed = Some(BestPass::default());
         }
         page.results().shown.unwrap().links.remove(0).0
     };
@@ -184,16 +184,16 @@ fn every_story_has_its_result_unless_an_earlier_release_stopped_before_it() {
 #[test]
 fn after_a_grading_the_page_shows_the_story_that_was_changed() {
     let starter = exercise("choose").unwrap().starter;
-    let mut sheet = super::forms::sheet(exercise("choose").unwrap(), starter).unwrap();
-    sheet.set("story6.lease_ms".to_owned(), "30000".to_owned());
+    let mut form_answer = super::forms::parse_answer(exercise("choose").unwrap(), starter).unwrap();
+    form_answer.set("story6.lease_ms".to_owned(), "30000".to_owned());
     let results = |text: &str, failed: &[&str]| {
         let graded = Graded::of_unpassed(failed.iter().map(|story| failed_in(story)));
         shown("choose", text, graded.or(Some(Graded::passed(11)))).results()
     };
     let first = results(starter, &["2", "6"]);
     assert_eq!(first.story_to_show(&shown("choose", starter, None).results()), Some(1));
-    assert_eq!(results(&sheet.text(), &["2"]).story_to_show(&first), Some(5));
-    assert_eq!(results(&sheet.text(), &[]).story_to_show(&first), None);
+    assert_eq!(results(&form_answer.text(), &["2"]).story_to_show(&first), Some(5));
+    assert_eq!(results(&form_answer.text(), &[]).story_to_show(&first), None);
 }
 
 #[test]
@@ -229,12 +229,12 @@ fn the_solution_is_offered_folded_after_three_failed_attempts() {
 #[test]
 fn any_script_comes_back_from_the_file_of_a_lock_as_it_was() {
     let lock = exercise("your-lock").unwrap();
-    let mut sheet = super::forms::sheet(lock, lock.model).unwrap();
-    assert_eq!(sheet.text(), lock.model);
+    let mut form_answer = super::forms::parse_answer(lock, lock.model).unwrap();
+    assert_eq!(form_answer.text(), lock.model);
     for seed in 0..300 {
         let mut random = course::homework::schedule::Random::from_seed(seed);
         let parts = ["'", "'", "\"", "\\", "\n", "\t", "\x7f", "\x01", "ü", "[settings]", "#", "a"];
-        sheet.set("scripts.release".to_owned(), (0..seed % 7).map(|_| random.choose(&parts)).collect());
-        assert_eq!(super::forms::sheet(lock, &sheet.text()).as_ref(), Some(&sheet));
+        form_answer.set("scripts.release".to_owned(), (0..seed % 7).map(|_| random.choose(&parts)).collect());
+        assert_eq!(super::forms::parse_answer(lock, &form_answer.text()).as_ref(), Some(&form_answer));
     }
 }

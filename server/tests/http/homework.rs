@@ -1,8 +1,8 @@
 //! Tests of the homework's pages: grading, stored results, drafts, and refused submissions.
 
-use app::homework::data::{Evidence, Grading, Report, ResultKind, Results};
+use app::homework::data::{FailureDetails, Grading, SubmissionReport, ResultKind, ExerciseResults};
 use app::homework::forms;
-use app::homework::sheet::Sheet;
+use app::homework::form_answer::FormAnswer;
 use app::run::puzzle::{Click, Command, PuzzleState};
 use course::homework::{EXERCISES, Exercise, acquire, break_it, choose, fence, keep, pay, redlock, release, your_lock};
 use nix::sys::signal::Signal;
@@ -22,9 +22,9 @@ impl Learner<'_> {
         self.page(&format!("/homework/{exercise}"))
     }
 
-    fn report_on(&self, exercise: &str, text: &str) -> Report {
+    fn report_on(&self, exercise: &str, text: &str) -> SubmissionReport {
         self.grade(exercise, text);
-        self.json::<Results>(&format!("/api/homework/{exercise}/results")).shown.unwrap()
+        self.json::<ExerciseResults>(&format!("/api/homework/{exercise}/results")).shown.unwrap()
     }
 
     fn draft(&self, exercise: &str, text: &str) -> Answer {
@@ -195,7 +195,7 @@ fn a_trace_shows_who_took_the_lock_and_what_the_bank_paid() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let steps = |slug, text: &str| match learner.report_on(slug, text).counterexample.unwrap().evidence {
-        Evidence::Steps(steps) => steps,
+        FailureDetails::Steps(steps) => steps,
         other => panic!("{other:?}"),
     };
     let released = steps("release", release::EXERCISE.starter);
@@ -234,7 +234,7 @@ fn a_missing_server_option_is_not_the_learners_error() {
 fn typed_answers_fill_the_forms_which_work_without_scripts() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let model = forms::sheet(&choose::EXERCISE, choose::EXERCISE.model).unwrap();
+    let model = forms::parse_answer(&choose::EXERCISE, choose::EXERCISE.model).unwrap();
     assert_eq!(choose::choices::read(&model.text()), choose::choices::read(choose::EXERCISE.model));
     learner.draft("choose", &choose::EXERCISE.model.replace("\"redlock\"", "\"<luck>\""));
     let page = learner.page("/homework/choose");
@@ -261,7 +261,7 @@ fn typed_answers_fill_the_forms_which_work_without_scripts() {
 fn each_failed_story_has_its_own_run_which_is_kept_while_the_story_is_unchanged() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let mut sheet = forms::sheet(&choose::EXERCISE, choose::EXERCISE.model).unwrap();
+    let mut sheet = forms::parse_answer(&choose::EXERCISE, choose::EXERCISE.model).unwrap();
     let mut grade_with = |changes: &[(&str, &str)]| {
         sheet.fields.extend(changes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         let stories = learner.report_on("choose", &sheet.text()).stories;
@@ -310,8 +310,8 @@ fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone(
     let [.., last] = ["B", "B", "B", "A"].map(|replica| act(json!({ "step": replica })));
     assert!(last.is_won(), "{:?}", last.text);
 
-    let mut sheet = forms::sheet(&break_it::EXERCISE, break_it::EXERCISE.model).unwrap();
-    sheet.replace_parts(learner.json::<Sheet>(&format!("/api/homework/break/played/part2/{}", last.run.unwrap())));
+    let mut sheet = forms::parse_answer(&break_it::EXERCISE, break_it::EXERCISE.model).unwrap();
+    sheet.replace_parts(learner.json::<FormAnswer>(&format!("/api/homework/break/played/part2/{}", last.run.unwrap())));
     assert!(sheet.fields.contains_key("part2.played"));
     let report = learner.report_on("break", &sheet.text());
     assert!(report.kind == ResultKind::Passed && report.notes[0].starts_with("Score: 5 moves."), "{report:?}");
@@ -454,7 +454,7 @@ fn thirty_locks_at_once_wait_in_a_visible_queue() {
     assert!(until_some("a place in the queue", || grading(&class[29])?.place) > 20);
     for learner in &class {
         until_some("the grading ends", || grading(learner).is_none().then_some(()));
-        let report = learner.json::<Results>("/api/homework/your-lock/results").shown.unwrap();
+        let report = learner.json::<ExerciseResults>("/api/homework/your-lock/results").shown.unwrap();
         assert_eq!(report.kind, ResultKind::Passed, "{report:?}");
     }
 }

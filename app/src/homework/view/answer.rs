@@ -3,17 +3,17 @@
 use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
 
-use crate::homework::data::Input;
-use crate::homework::session::Session;
+use crate::homework::data::AnswerKind;
+use crate::homework::session::ExerciseSession;
 use crate::ui::{reactive, words};
 
 /// `facts` stand at the start of the footer.
-pub(super) fn answer_form(session: Session, body: AnyView, facts: AnyView) -> AnyView {
-    let unplayed = move || match &session.task.read_value().input {
-        Input::Stage { parts, .. } => {
-            parts.iter().position(|part| !session.sheet.read().moves.contains_key(&part.name))
+pub(super) fn answer_form(session: ExerciseSession, body: AnyView, facts: AnyView) -> AnyView {
+    let unplayed = move || match &session.task.read_value().answer_kind {
+        AnswerKind::Stage { parts, .. } => {
+            parts.iter().position(|part| !session.form_answer.read().moves.contains_key(&part.name))
         }
-        Input::Code | Input::Stories(_) | Input::Lock(_) => None,
+        AnswerKind::Code | AnswerKind::Stories(_) | AnswerKind::Lock(_) => None,
     };
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
@@ -24,7 +24,7 @@ pub(super) fn answer_form(session: Session, body: AnyView, facts: AnyView) -> An
     };
     let saved = move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::clock(ms / 1000 * 1000)));
     let is_disabled = move || session.is_grading.get().then_some("true");
-    let has_shortcut = matches!(session.task.read_value().input, Input::Code | Input::Lock(_));
+    let has_shortcut = matches!(session.task.read_value().answer_kind, AnswerKind::Code | AnswerKind::Lock(_));
     let action = format!("{}#h-result", session.path());
     view! {
         <form class="panel" aria-label="Your answer" method="post" action=action id="h-form" on:submit=submit>

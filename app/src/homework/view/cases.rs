@@ -3,41 +3,41 @@
 use leptos::prelude::*;
 use leptos::task::spawn_local;
 
-use crate::homework::session::Session;
+use crate::homework::session::ExerciseSession;
 use crate::run::components::sequence::Sequence;
 use crate::run::test_case::StepLine;
 use crate::ui::reactive;
 
 #[derive(Clone)]
-enum Shown {
+enum ViewerState {
     Nothing,
     Running,
     Steps(Vec<StepLine>),
     Problem(String),
 }
 
-pub(super) fn viewer(session: Session, answer: String, cases: Vec<(String, String)>) -> Option<AnyView> {
+pub(super) fn viewer(session: ExerciseSession, answer: String, cases: Vec<(String, String)>) -> Option<AnyView> {
     let chosen = RwSignal::new(cases.first()?.0.clone());
-    let shown = RwSignal::new(Shown::Nothing);
+    let shown = RwSignal::new(ViewerState::Nothing);
     let show = move |_| {
-        if matches!(*shown.read_untracked(), Shown::Running) {
+        if matches!(*shown.read_untracked(), ViewerState::Running) {
             return;
         }
-        shown.set(Shown::Running);
+        shown.set(ViewerState::Running);
         let answer = answer.clone();
         let name = chosen.get_untracked();
         spawn_local(async move {
-            _ = shown.try_set(session.play_case(&name, &answer).await.map_or_else(Shown::Problem, Shown::Steps))
+            _ = shown.try_set(session.play_case(&name, &answer).await.map_or_else(ViewerState::Problem, ViewerState::Steps))
         });
     };
     let status = move || match shown.get() {
-        Shown::Nothing => String::new(),
-        Shown::Running => "Running …".to_owned(),
-        Shown::Steps(_) => "This is how your code ran:".to_owned(),
-        Shown::Problem(why) => why,
+        ViewerState::Nothing => String::new(),
+        ViewerState::Running => "Running …".to_owned(),
+        ViewerState::Steps(_) => "This is how your code ran:".to_owned(),
+        ViewerState::Problem(why) => why,
     };
     let picture = move || match shown.get() {
-        Shown::Steps(steps) => Some(view! { <Sequence steps /> }),
+        ViewerState::Steps(steps) => Some(view! { <Sequence steps /> }),
         _ => None,
     };
     let option = |(name, title)| {

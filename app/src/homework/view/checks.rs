@@ -2,13 +2,13 @@
 
 use leptos::prelude::*;
 
-use crate::homework::data::{Input, ResultKind, belongs_to};
-use crate::homework::session::Session;
+use crate::homework::data::{AnswerKind, ResultKind, belongs_to};
+use crate::homework::session::ExerciseSession;
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, with_code};
 
 #[derive(Clone, Copy, PartialEq)]
-enum Status {
+enum CheckStatus {
     Unknown,
     Running,
     Passed,
@@ -17,7 +17,7 @@ enum Status {
 }
 
 #[component]
-pub(super) fn Checks(session: Session) -> impl IntoView {
+pub(super) fn Checks(session: ExerciseSession) -> impl IntoView {
     let task = session.task.read_value();
     let rows = task.checks.iter().enumerate().map(|(index, (key, title))| row(session, index, key.clone(), title));
     let note =
@@ -31,45 +31,45 @@ pub(super) fn Checks(session: Session) -> impl IntoView {
     .into_any()
 }
 
-fn row(session: Session, index: usize, key: String, title: &str) -> AnyView {
-    let number = match session.task.read_value().input {
+fn row(session: ExerciseSession, index: usize, key: String, title: &str) -> AnyView {
+    let number = match session.task.read_value().answer_kind {
         // Show the check's key only if it is a number. Other keys are internal names.
-        Input::Code | Input::Lock(_) => key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone()),
-        Input::Stories(_) | Input::Stage { .. } => Some((index + 1).to_string()),
+        AnswerKind::Code | AnswerKind::Lock(_) => key.starts_with(|c: char| c.is_ascii_digit()).then(|| key.clone()),
+        AnswerKind::Stories(_) | AnswerKind::Stage { .. } => Some((index + 1).to_string()),
     };
-    let look = memo(move || match status(session, index, &key) {
-        Status::Unknown => ("", None, ""),
-        Status::Running => ("running", Some("play"), "running"),
-        Status::Passed => ("", Some("check"), "passed"),
-        Status::Failed => ("fail", Some("oct"), "failed"),
-        Status::NotRun => ("", None, "not run"),
+    let appearance = memo(move || match status(session, index, &key) {
+        CheckStatus::Unknown => ("", None, ""),
+        CheckStatus::Running => ("running", Some("play"), "running"),
+        CheckStatus::Passed => ("", Some("check"), "passed"),
+        CheckStatus::Failed => ("fail", Some("oct"), "failed"),
+        CheckStatus::NotRun => ("", None, "not run"),
     });
     view! {
-        <li class=move || look.get().0>
-            <span class="row">{reactive(move || look.get().1.map(|name| view! { <Icon name /> }))}</span>
+        <li class=move || appearance.get().0>
+            <span class="row">{reactive(move || appearance.get().1.map(|name| view! { <Icon name /> }))}</span>
             <span class="n num">{number}</span>
             <span>{with_code(title)}</span>
-            <span class="r">{reactive(move || look.get().2)}</span>
+            <span class="r">{reactive(move || appearance.get().2)}</span>
         </li>
     }
     .into_any()
 }
 
-fn status(session: Session, index: usize, key: &str) -> Status {
+fn status(session: ExerciseSession, index: usize, key: &str) -> CheckStatus {
     if let Some(grading) = &*session.grading.read() {
         let is_running = grading.running.iter().any(|schedule| belongs_to(&schedule.name, key));
-        return if is_running { Status::Running } else { Status::Unknown };
+        return if is_running { CheckStatus::Running } else { CheckStatus::Unknown };
     }
     let results = session.results.read();
-    let Some(report) = &results.shown else { return Status::Unknown };
+    let Some(report) = &results.shown else { return CheckStatus::Unknown };
     let Some(found) = &report.counterexample else {
-        return if report.kind == ResultKind::Passed { Status::Passed } else { Status::Unknown };
+        return if report.kind == ResultKind::Passed { CheckStatus::Passed } else { CheckStatus::Unknown };
     };
     match found.check {
-        None => Status::Unknown,
-        Some(_) if found.has_failed(index) => Status::Failed,
-        Some(_) if session.task.read_value().checks_together => Status::Unknown,
-        Some(failed) if index < failed || found.later.is_some() => Status::Passed,
-        Some(_) => Status::NotRun,
+        None => CheckStatus::Unknown,
+        Some(_) if found.has_failed(index) => CheckStatus::Failed,
+        Some(_) if session.task.read_value().checks_together => CheckStatus::Unknown,
+        Some(failed) if index < failed || found.later.is_some() => CheckStatus::Passed,
+        Some(_) => CheckStatus::NotRun,
     }
 }

@@ -9,8 +9,8 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use web_sys::HtmlTextAreaElement;
 
 use super::answer::answer_form;
-use crate::homework::indent::{self, Key};
-use crate::homework::session::Session;
+use crate::homework::indent::{self, EditorKey};
+use crate::homework::session::ExerciseSession;
 use crate::ui::html::escaped;
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, memo, reactive, words};
@@ -25,7 +25,7 @@ extern "C" {
 }
 
 #[component]
-pub(super) fn Editor(session: Session) -> impl IntoView {
+pub(super) fn Editor(session: ExerciseSession) -> impl IntoView {
     let area = NodeRef::<Textarea>::new();
     let (file, command) = session.task.with_value(|task| match task.slug.as_str() {
         "own-lock" => ("the name of your lock".to_owned(), "aegis grade own-lock -- COMMAND".to_owned()),
@@ -58,7 +58,7 @@ pub(super) fn Editor(session: Session) -> impl IntoView {
 
 #[component]
 pub(super) fn CodeArea(
-    session: Session,
+    session: ExerciseSession,
     area: NodeRef<Textarea>,
     /// The script that this editor holds. Without it, the editor holds the whole answer.
     #[prop(optional)]
@@ -67,11 +67,11 @@ pub(super) fn CodeArea(
     let is_hydrated = RwSignal::new(false);
     let tab_leaves = StoredValue::new(false);
     let text = memo(move || match script {
-        Some(script) => session.sheet.read().scripts.get(script.name()).cloned().unwrap_or_default(),
+        Some(script) => session.form_answer.read().scripts.get(script.name()).cloned().unwrap_or_default(),
         None => session.text.get(),
     });
     let edit = move |text| match script {
-        Some(script) => session.fill(|sheet| _ = sheet.scripts.insert(script.name().to_owned(), text)),
+        Some(script) => session.fill(|form_answer| _ = form_answer.scripts.insert(script.name().to_owned(), text)),
         None => session.edit(text),
     };
     area.on_load(move |area| {
@@ -129,7 +129,7 @@ pub(super) fn CodeArea(
 }
 
 /// Wraps each line of HTML in an element, and marks the line with the error.
-fn lines_html<'a>(session: Session, script: Option<Script>, lines: impl Iterator<Item = &'a str>) -> String {
+fn lines_html<'a>(session: ExerciseSession, script: Option<Script>, lines: impl Iterator<Item = &'a str>) -> String {
     let error_line = session
         .results
         .read()
@@ -143,7 +143,7 @@ fn lines_html<'a>(session: Session, script: Option<Script>, lines: impl Iterator
 }
 
 /// Handles a key press in the editor. Escape sets `tab_leaves`, so that the next Tab moves the focus out of the editor.
-fn handle_key(session: Session, tab_leaves: StoredValue<bool>, marker: &str, event: &KeyboardEvent) {
+fn handle_key(session: ExerciseSession, tab_leaves: StoredValue<bool>, marker: &str, event: &KeyboardEvent) {
     let (name, leaves) = (event.key(), tab_leaves.get_value());
     if name != "Shift" {
         tab_leaves.set_value(name == "Escape");
@@ -151,17 +151,17 @@ fn handle_key(session: Session, tab_leaves: StoredValue<bool>, marker: &str, eve
     match (name.as_str(), event.ctrl_key() || event.meta_key()) {
         _ if event.is_composing() || event.alt_key() => return,
         ("Enter", true) => session.submit(),
-        ("Enter", false) => apply(&event_target(event), Key::Enter, marker),
-        ("/", true) => apply(&event_target(event), Key::CtrlSlash, marker),
+        ("Enter", false) => apply(&event_target(event), EditorKey::Enter, marker),
+        ("/", true) => apply(&event_target(event), EditorKey::CtrlSlash, marker),
         ("Tab", false) if !leaves => {
-            apply(&event_target(event), if event.shift_key() { Key::ShiftTab } else { Key::Tab }, marker)
+            apply(&event_target(event), if event.shift_key() { EditorKey::ShiftTab } else { EditorKey::Tab }, marker)
         }
         _ => return,
     }
     event.prevent_default();
 }
 
-fn apply(area: &HtmlTextAreaElement, key: Key, marker: &str) {
+fn apply(area: &HtmlTextAreaElement, key: EditorKey, marker: &str) {
     let (Ok(Some(start)), Ok(Some(end))) = (area.selection_start(), area.selection_end()) else { return };
     let Some(edit) = indent::edit(&area.value(), start as usize..end as usize, key, marker) else { return };
     _ = area.set_selection_range(edit.replaced.start as u32, edit.replaced.end as u32);
@@ -173,7 +173,7 @@ fn replace_selection(text: &str) {
     exec_command(if text.is_empty() { "delete" } else { "insertText" }, false, text);
 }
 
-fn file_facts(session: Session, command: String) -> AnyView {
+fn file_facts(session: ExerciseSession, command: String) -> AnyView {
     let max_bytes = session.task.read_value().max_bytes;
     let bytes = move || session.text.read().len();
     // The footer has little room, and the size matters only near the limit.

@@ -3,8 +3,8 @@
 
 use leptos::prelude::*;
 
-use super::data::{AttemptLine, ExerciseData, ExerciseLink, Input, Solution};
-use super::session::Session;
+use super::data::{AttemptLine, ExerciseData, ExerciseLink, AnswerKind, Solution};
+use super::session::ExerciseSession;
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, reactive};
 
@@ -22,42 +22,43 @@ use checks::Checks;
 use editor::Editor;
 use result::ResultPanel;
 
-#[island]
-pub(crate) fn ExerciseView(data: ExerciseData) -> impl IntoView {
-    let input = data.task.input.clone();
-    let has_form = !matches!(input, Input::Code);
-    let session = Session::new(data);
+pub(crate) const ROOT: Root<ExerciseData> = Root { id: "exercise", view: exercise_page };
+
+fn exercise_page(data: ExerciseData) -> AnyView {
+    let answer_kind = data.task.answer_kind.clone();
+    let has_form = !matches!(answer_kind, AnswerKind::Code);
+    let session = ExerciseSession::new(data);
     Effect::new(move |_| {
         if session.is_grading.get_untracked() {
             leptos::task::spawn_local(session.resume_grading());
         }
         if has_form {
-            leptos::task::spawn_local(session.restore_sheet());
+            leptos::task::spawn_local(session.restore_form());
         }
     });
-    let content = match input {
-        Input::Code => {
+    let content = match answer_kind {
+        AnswerKind::Code => {
             beside_editor(session, view! { <Editor session /> }.into_any(), view! { <Checks session /> }.into_any())
         }
-        Input::Lock(settings) => lock::page(session, settings),
-        Input::Stories(stories) => columns(session, heading(session), stories::form(session, stories)),
-        Input::Stage { parts, question } => stage::page(session, parts, question),
+        AnswerKind::Lock(settings) => lock::page(session, settings),
+        AnswerKind::Stories(stories) => columns(session, heading(session), stories::form(session, stories)),
+        AnswerKind::Stage { parts, question } => stage::page(session, parts, question),
     };
     view! { <ExerciseBar session /><main class="hw-page" id="main">{content}</main> }.into_any()
 }
 
-fn heading(session: Session) -> AnyView {
+fn heading(session: ExerciseSession) -> AnyView {
     let html = session.task.read_value().heading_html.clone();
     view! { <header class="hw-h" inner_html=html></header> }.into_any()
 }
 
 /// The reference comes last, so that on a phone the answer follows the task.
-fn columns(session: Session, heading: AnyView, answer: AnyView) -> AnyView {
+fn columns(session: ExerciseSession, heading: AnyView, answer: AnyView) -> AnyView {
     let task = session.task.get_value();
     view! {
         <div class="hw">
             <article class="hw-t">{heading}<div class="hw-d" inner_html=task.description_html></div></article>
-            <div class="hw-w hw-answer">{answer}{hints(task.hints)}<Outcome session /></div>
+            <div class="hw-w hw-answer">{answer}{hints(task.hints)}<ResultSection session /></div>
             <div class="hw-t"><div class="hw-d" inner_html=task.reference_html></div><Checks session /></div>
         </div>
     }
@@ -65,13 +66,13 @@ fn columns(session: Session, heading: AnyView, answer: AnyView) -> AnyView {
 }
 
 /// The editor stays where it is, while the task, the result and the reference scroll past it.
-fn beside_editor(session: Session, editor: AnyView, checks: AnyView) -> AnyView {
+fn beside_editor(session: ExerciseSession, editor: AnyView, checks: AnyView) -> AnyView {
     let task = session.task.get_value();
     view! {
         <div class="hw hw-code">
             <article class="hw-t">{heading(session)}<div class="hw-d" inner_html=task.description_html></div></article>
             <div class="hw-w hw-answer">{editor}{hints(task.hints)}</div>
-            <div class="hw-w"><Outcome session /></div>
+            <div class="hw-w"><ResultSection session /></div>
             <div class="hw-t"><div class="hw-d" inner_html=task.reference_html></div>{checks}</div>
         </div>
     }
@@ -80,12 +81,12 @@ fn beside_editor(session: Session, editor: AnyView, checks: AnyView) -> AnyView 
 
 #[cfg(feature = "ssr")]
 pub(super) fn changed_parts(data: ExerciseData) -> AnyView {
-    let session = Session::new(data);
-    view! { <div id="h-parts"><ExerciseBar session /><Checks session /><Outcome session /></div> }.into_any()
+    let session = ExerciseSession::new(data);
+    view! { <div id="h-parts"><ExerciseBar session /><Checks session /><ResultSection session /></div> }.into_any()
 }
 
 #[component]
-fn ExerciseBar(session: Session) -> impl IntoView {
+fn ExerciseBar(session: ExerciseSession) -> impl IntoView {
     let link = move |ExerciseLink { number, slug, title, is_passed, is_advanced }| {
         let current = (slug == session.task.read_value().slug).then_some("page");
         let tooltip = title.clone();
@@ -122,7 +123,7 @@ fn hints(hints: Vec<String>) -> AnyView {
 }
 
 #[component]
-fn Outcome(session: Session) -> impl IntoView {
+fn ResultSection(session: ExerciseSession) -> impl IntoView {
     let solution = move || session.results.read().solution.clone().map(|solution| model_answer(session, solution));
     view! {
         <ResultPanel session />
@@ -132,12 +133,12 @@ fn Outcome(session: Session) -> impl IntoView {
     .into_any()
 }
 
-fn model_answer(session: Session, solution: Solution) -> AnyView {
-    let answer = session.task.with_value(|task| match &task.input {
-        Input::Code => code_block("Model answer", &task.extension, &solution.code),
-        Input::Lock(settings) => lock::summary(settings, &solution.sheet),
-        Input::Stories(stories) => stories::table(stories, &solution.sheet),
-        Input::Stage { parts, question } => stage::summary(parts, question, &solution.sheet),
+fn model_answer(session: ExerciseSession, solution: Solution) -> AnyView {
+    let answer = session.task.with_value(|task| match &task.answer_kind {
+        AnswerKind::Code => code_block("Model answer", &task.extension, &solution.code),
+        AnswerKind::Lock(settings) => lock::summary(settings, &solution.form_answer),
+        AnswerKind::Stories(stories) => stories::table(stories, &solution.form_answer),
+        AnswerKind::Stage { parts, question } => stage::summary(parts, question, &solution.form_answer),
     });
     let title = if solution.is_earned {
         "Model answer and discussion"
@@ -154,7 +155,7 @@ fn model_answer(session: Session, solution: Solution) -> AnyView {
     .into_any()
 }
 
-fn attempts(session: Session) -> Option<AnyView> {
+fn attempts(session: ExerciseSession) -> Option<AnyView> {
     let results = session.results.read();
     let lines = results.attempts.iter().cloned().map(|AttemptLine { number, name, date, summary }| {
         let current = results.shown.as_ref().is_some_and(|shown| shown.number == number).then_some("true");

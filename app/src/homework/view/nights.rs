@@ -1,10 +1,11 @@
-//! The six nights of `your-lock`, whose results appear as they finish, and the ungraded ones, which follow a guess.
+//! Shows the test runs ("nights") of the exercise `your-lock`. The results of the six graded ones appear as they finish.
+//! The ungraded ones appear after the learner has passed and has guessed their outcome.
 
 use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 
 use crate::homework::data::{Night, NightResult};
-use crate::homework::session::Session;
+use crate::homework::session::ExerciseSession;
 use crate::timeline;
 use crate::ui::icons::Icon;
 use crate::ui::{client, memo, outcome, reactive, with_code};
@@ -23,7 +24,7 @@ const GUESSES: [(&str, &str); 4] = [
 /// The key of the guess in the tab's storage. It keeps the ending open for a learner who comes back from a replay.
 const GUESS_KEY: &str = "guess/your-lock";
 
-pub(super) fn six(session: Session) -> AnyView {
+pub(super) fn graded(session: ExerciseSession) -> AnyView {
     let first_failed = move || {
         let results = session.results.read();
         results

@@ -3,8 +3,8 @@
 use leptos::prelude::*;
 
 use super::code_block;
-use crate::homework::data::{Counterexample, Evidence, Grading, Input, Report, ResultKind};
-use crate::homework::session::Session;
+use crate::homework::data::{FailedCase, FailureDetails, Grading, AnswerKind, SubmissionReport, ResultKind};
+use crate::homework::session::ExerciseSession;
 use crate::run::components::sequence::Sequence;
 use crate::ui::icons::Icon;
 use crate::ui::{reactive, with_code};
@@ -20,8 +20,8 @@ fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {
 }
 
 #[component]
-pub(super) fn ResultPanel(session: Session) -> impl IntoView {
-    let nights = matches!(session.task.read_value().input, Input::Lock(_)).then(|| super::nights::six(session));
+pub(super) fn ResultPanel(session: ExerciseSession) -> impl IntoView {
+    let nights = matches!(session.task.read_value().answer_kind, AnswerKind::Lock(_)).then(|| super::nights::graded(session));
     let progress = move || session.grading.get().map(progress);
     let shown = move || session.results.read().shown.clone().filter(|_| !session.is_grading.get());
     let announcement = move || match session.is_grading.get() {
@@ -80,8 +80,8 @@ fn progress(Grading { running, done, total, is_reducing, place, .. }: Grading) -
     .into_any()
 }
 
-fn report(session: Session, report: Report) -> AnyView {
-    let Report {
+fn report(session: ExerciseSession, report: SubmissionReport) -> AnyView {
+    let SubmissionReport {
         kind,
         name,
         headline,
@@ -126,12 +126,12 @@ fn report(session: Session, report: Report) -> AnyView {
     .into_any()
 }
 
-fn failure(Counterexample { mistake, expected, observed, evidence, .. }: Counterexample) -> AnyView {
+fn failure(FailedCase { mistake, expected, observed, evidence, .. }: FailedCase) -> AnyView {
     let evidence = match evidence {
-        Evidence::Steps(steps) => view! { <Sequence steps mistake /> }.into_any(),
-        Evidence::Trace(html) => view! { <div inner_html=html></div> }.into_any(),
-        Evidence::Text(text) if text.is_empty() => ().into_any(),
-        Evidence::Text(text) => {
+        FailureDetails::Steps(steps) => view! { <Sequence steps mistake /> }.into_any(),
+        FailureDetails::Trace(html) => view! { <div inner_html=html></div> }.into_any(),
+        FailureDetails::Text(text) if text.is_empty() => ().into_any(),
+        FailureDetails::Text(text) => {
             view! { <h3>"The test case"</h3>{code_block("The test case", "toml", &text)} }.into_any()
         }
     };

@@ -1,4 +1,5 @@
-//! The page of `break`: a tab with a board for each part, and a last one with the question and the result.
+//! The page of the exercise `break`, in which the learner breaks locks by hand. Each part has a tab with its puzzle, and
+//! the last tab has the closing question and the result.
 
 use leptos::prelude::*;
 use leptos::task::spawn_local;
@@ -6,15 +7,15 @@ use wasm_bindgen::JsCast;
 
 use super::answer::answer_form;
 use super::{columns, heading, number_mark};
-use crate::homework::data::{Field, StagePart};
-use crate::homework::session::Session;
-use crate::homework::sheet::Sheet;
+use crate::homework::data::{SelectField, StagePart};
+use crate::homework::session::ExerciseSession;
+use crate::homework::form_answer::FormAnswer;
 use crate::run::components::board::{Hooks, board};
 use crate::run::puzzle::PuzzleState;
 use crate::ui::{reactive, rebuilt};
 
-pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> AnyView {
-    let unplayed = parts.iter().position(|part| !session.sheet.read_untracked().moves.contains_key(&part.name));
+pub(super) fn page(session: ExerciseSession, parts: Vec<StagePart>, question: SelectField) -> AnyView {
+    let unplayed = parts.iter().position(|part| !session.form_answer.read_untracked().moves.contains_key(&part.name));
     let has_result = session.results.read_untracked().shown.is_some() && !session.is_outdated.get_untracked();
     let open = RwSignal::new(unplayed.filter(|_| !has_result).unwrap_or(parts.len()));
     let titles = parts.iter().map(|part| (Some(part.name.clone()), part.title.clone()));
@@ -45,8 +46,8 @@ pub(super) fn page(session: Session, parts: Vec<StagePart>, question: Field) -> 
     .into_any()
 }
 
-fn tab(session: Session, open: RwSignal<usize>, index: usize, part: Option<String>, title: String) -> AnyView {
-    let is_played = move || part.as_ref().is_some_and(|part| session.sheet.read().moves.contains_key(part));
+fn tab(session: ExerciseSession, open: RwSignal<usize>, index: usize, part: Option<String>, title: String) -> AnyView {
+    let is_played = move || part.as_ref().is_some_and(|part| session.form_answer.read().moves.contains_key(part));
     let current = move || (open.get() == index).then_some("step");
     view! {
         <button class="btn" id=format!("h-part-{index}") aria-current=current on:click=move |_| open.set(index)>
@@ -64,7 +65,7 @@ fn go_to(open: RwSignal<usize>, index: usize) {
     }
 }
 
-fn play(session: Session, open: RwSignal<usize>, part: &StagePart) -> AnyView {
+fn play(session: ExerciseSession, open: RwSignal<usize>, part: &StagePart) -> AnyView {
     let name = part.name.clone();
     let on_solved = Callback::new(move |state: PuzzleState| {
         session.grading_error.set(None);
@@ -85,7 +86,7 @@ fn play(session: Session, open: RwSignal<usize>, part: &StagePart) -> AnyView {
     .into_any()
 }
 
-fn form(session: Session, open: RwSignal<usize>, parts: &[StagePart], question: Field) -> AnyView {
+fn form(session: ExerciseSession, open: RwSignal<usize>, parts: &[StagePart], question: SelectField) -> AnyView {
     let played = parts.iter().cloned().enumerate().map(|(index, StagePart { name, title, .. })| {
         view! {
             <div class="hw-part" class:fail=move || session.has_failed(index)>
@@ -95,7 +96,7 @@ fn form(session: Session, open: RwSignal<usize>, parts: &[StagePart], question: 
                         {format!("Play part {}", index + 1)}
                     </button>
                 </div>
-                {reactive(move || moves(&session.sheet.read(), &name))}
+                {reactive(move || moves(&session.form_answer.read(), &name))}
             </div>
         }
         .into_any()
@@ -115,10 +116,10 @@ fn form(session: Session, open: RwSignal<usize>, parts: &[StagePart], question: 
     answer_form(session, body.into_any(), ().into_any())
 }
 
-fn reason(session: Session, name: String, (value, text): (String, String)) -> AnyView {
+fn reason(session: ExerciseSession, name: String, (value, text): (String, String)) -> AnyView {
     let entry = StoredValue::new((name.clone(), value.clone()));
-    let is_chosen = move || entry.with_value(|(name, value)| session.sheet.read().has(name, value));
-    let choose = move |_| session.fill(|sheet| sheet.fields.extend([entry.get_value()]));
+    let is_chosen = move || entry.with_value(|(name, value)| session.form_answer.read().has(name, value));
+    let choose = move |_| session.fill(|form_answer| form_answer.fields.extend([entry.get_value()]));
     view! {
         <label class="check">
             <input type="radio" name=name value=value required checked=is_chosen prop:checked=is_chosen on:change=choose />
@@ -128,8 +129,8 @@ fn reason(session: Session, name: String, (value, text): (String, String)) -> An
     .into_any()
 }
 
-fn moves(sheet: &Sheet, part: &str) -> AnyView {
-    let Some(moves) = sheet.moves.get(part) else {
+fn moves(form_answer: &FormAnswer, part: &str) -> AnyView {
+    let Some(moves) = form_answer.moves.get(part) else {
         return view! { <p>"You have not solved this part yet."</p> }.into_any();
     };
     let moves = moves.iter().cloned().map(|text| view! { <li>{text}</li> }).collect_view();
@@ -137,10 +138,10 @@ fn moves(sheet: &Sheet, part: &str) -> AnyView {
 }
 
 /// An answer that cannot be changed.
-pub(super) fn summary(parts: &[StagePart], question: &Field, sheet: &Sheet) -> AnyView {
+pub(super) fn summary(parts: &[StagePart], question: &SelectField, form_answer: &FormAnswer) -> AnyView {
     let part = |part: &StagePart| {
-        view! { <div class="hw-part"><b class="b">{part.title.clone()}</b>{moves(sheet, &part.name)}</div> }.into_any()
+        view! { <div class="hw-part"><b class="b">{part.title.clone()}</b>{moves(form_answer, &part.name)}</div> }.into_any()
     };
-    let parts = parts.iter().filter(|part| sheet.moves.contains_key(&part.name)).map(part).collect_view();
-    view! { <div class="hw-played">{parts}</div><p class="hw-part">{sheet.label(question)}</p> }.into_any()
+    let parts = parts.iter().filter(|part| form_answer.moves.contains_key(&part.name)).map(part).collect_view();
+    view! { <div class="hw-played">{parts}</div><p class="hw-part">{form_answer.label(question)}</p> }.into_any()
 }

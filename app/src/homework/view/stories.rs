@@ -1,18 +1,19 @@
-//! The form of `choose`: each story with its four choices, and with what went wrong if it has failed.
+//! The form of the exercise `choose`. Each story describes a job, and the learner picks four settings for its lock. A
+//! story that has failed also shows what went wrong.
 
 use leptos::html::Select;
 use leptos::prelude::*;
 
 use super::answer::answer_form;
-use crate::homework::data::{Field, StoryFailure, StoryForm};
-use crate::homework::session::Session;
-use crate::homework::sheet::Sheet;
+use crate::homework::data::{SelectField, StoryFailure, StoryForm};
+use crate::homework::session::ExerciseSession;
+use crate::homework::form_answer::FormAnswer;
 use crate::timeline;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
 
-pub(super) fn form(session: Session, stories: Vec<StoryForm>) -> AnyView {
+pub(super) fn form(session: ExerciseSession, stories: Vec<StoryForm>) -> AnyView {
     let stories = stories.into_iter().enumerate().map(|(index, one)| story(session, index, one));
     let count = stories.len();
     let score = move || {
@@ -24,11 +25,11 @@ pub(super) fn form(session: Session, stories: Vec<StoryForm>) -> AnyView {
     answer_form(session, stories.collect_view().into_any(), reactive(score))
 }
 
-fn story(session: Session, index: usize, StoryForm { title, text, fields }: StoryForm) -> AnyView {
+fn story(session: ExerciseSession, index: usize, StoryForm { title, text, fields }: StoryForm) -> AnyView {
     let result = memo(move || session.results.read().stories().get(index).cloned());
     let is_changed = memo(move || {
-        let sheet = session.sheet.read();
-        result.read().iter().flat_map(|result| &result.choices).any(|(name, value)| !sheet.has(name, value))
+        let form_answer = session.form_answer.read();
+        result.read().iter().flat_map(|result| &result.choices).any(|(name, value)| !form_answer.has(name, value))
     });
     let failure = memo(move || result.get()?.failure);
     let mark = move || match (result.get()?.failure, is_changed.get()) {
@@ -43,7 +44,7 @@ fn story(session: Session, index: usize, StoryForm { title, text, fields }: Stor
         <div class="hw-part hw-story" id=format!("h-story-{index}") class:fail=has_failed role="group" aria-label=label>
             <p><b class="b">{name}</b>" "{text}</p>
             <div class="hw-picks">
-                {fields.into_iter().map(|field| pick(session, field)).collect_view()}{reactive(mark)}
+                {fields.into_iter().map(|field| select_field(session, field)).collect_view()}{reactive(mark)}
             </div>
             {reactive(move || failure.get().map(|failure| what_went_wrong(failure, is_changed)))}
         </div>
@@ -67,10 +68,10 @@ fn what_went_wrong(StoryFailure { why, observed, run }: StoryFailure, is_changed
     .into_any()
 }
 
-pub(super) fn pick(session: Session, Field { name, label, options }: Field) -> AnyView {
+pub(super) fn select_field(session: ExerciseSession, SelectField { name, label, options }: SelectField) -> AnyView {
     let name = StoredValue::new(name);
-    let value = move || session.sheet.read().fields.get(&*name.read_value()).cloned().unwrap_or_default();
-    let choose = move |value| session.fill(|sheet| _ = sheet.fields.insert(name.get_value(), value));
+    let value = move || session.form_answer.read().fields.get(&*name.read_value()).cloned().unwrap_or_default();
+    let choose = move |value| session.fill(|form_answer| _ = form_answer.fields.insert(name.get_value(), value));
     let select = NodeRef::<Select>::new();
     Effect::new(move |before: Option<Option<()>>| {
         let select = select.get()?;
@@ -107,11 +108,11 @@ pub(super) fn pick(session: Session, Field { name, label, options }: Field) -> A
 }
 
 /// An answer that cannot be changed.
-pub(super) fn table(stories: &[StoryForm], sheet: &Sheet) -> AnyView {
+pub(super) fn table(stories: &[StoryForm], form_answer: &FormAnswer) -> AnyView {
     let heads = stories.iter().take(1).flat_map(|story| &story.fields);
     let heads = heads.map(|field| view! { <th>{field.label.clone()}</th> }).collect_view();
     let row = |story: &StoryForm| {
-        let cells = story.fields.iter().map(|field| view! { <td>{sheet.label(field)}</td> }).collect_view();
+        let cells = story.fields.iter().map(|field| view! { <td>{form_answer.label(field)}</td> }).collect_view();
         view! { <tr><td class="b">{story.title.clone()}</td>{cells}</tr> }.into_any()
     };
     let rows = stories.iter().map(row).collect_view();

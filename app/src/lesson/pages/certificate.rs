@@ -8,7 +8,7 @@ use leptos::prelude::*;
 
 use super::content::Lesson;
 use super::state::{LessonProgress, ProofAt};
-use crate::homework::{HomeworkProgress, Passed, ending};
+use crate::homework::{HomeworkProgress, BestPass, summary};
 use crate::ui::icons::Icon;
 use crate::ui::words;
 
@@ -116,7 +116,7 @@ fn fixed_job(data: &CertificateData) -> Option<AnyView> {
 /// The exercises that the learner passed.
 fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     let items = EXERCISES.into_iter().filter_map(|exercise| {
-        let Passed { best, score, .. } = homework_progress.of(exercise).passed?;
+        let BestPass { best, score, .. } = homework_progress.of(exercise).passed?;
         let attempt = best.map(|number| format!("?attempt={number}#h-result")).unwrap_or_default();
         let path = format!("/homework/{}{attempt}", exercise.slug);
         let score = score.map(|score| format!(", passed in {score} moves"));
@@ -125,7 +125,7 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     ticked(items).map(|list| {
         view! {
             <section id="homework">
-                <h2>"Homework"</h2>{list}<p><a class="btn" href=ending::PATH>"What you built"</a></p>
+                <h2>"Homework"</h2>{list}<p><a class="btn" href=summary::PATH>"What you built"</a></p>
             </section>
         }
         .into_any()

@@ -27,12 +27,12 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
         }
     }
     if !choices.is_empty()
-        && let Some(mut sheet) = forms::sheet(exercise, check(text.as_deref().unwrap_or_default(), exercise)?)
+        && let Some(mut form_answer) = forms::parse_answer(exercise, check(text.as_deref().unwrap_or_default(), exercise)?)
     {
         for (name, value) in choices {
-            sheet.set(name, value);
+            form_answer.set(name, value);
         }
-        text = Some(sheet.text().into_bytes());
+        text = Some(form_answer.text().into_bytes());
     }
     let text = text.ok_or("The form has no field `text`.")?;
     let grade = match button.as_deref() {

@@ -21,17 +21,17 @@ mod downloads;
 mod form;
 mod nights;
 mod scripts;
-mod sheets;
+mod form_answers;
 mod submissions;
 
 pub use submissions::Submissions;
 
 use app::Page;
-use app::homework::content::Text;
-use app::homework::data::{Grading, Results};
-use app::homework::ending::{self, Ending};
+use app::homework::content::ExerciseText;
+use app::homework::data::{Grading, ExerciseResults};
+use app::homework::summary::{self, HomeworkSummary};
 use app::homework::{
-    ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, Passed, PassedAnswers, SubmissionView,
+    ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, BestPass, PassedAnswers, SubmissionView,
 };
 use app::run::test_case;
 use axum::body::Bytes;
@@ -73,12 +73,12 @@ pub fn router() -> Router<App> {
     let submissions = rate_limited(submissions, SUBMISSIONS, SUBMISSION_MS);
     let drafts = Router::new()
         .route("/api/homework/{exercise}/draft", put(save_draft))
-        .route("/api/homework/{exercise}/sheet", post(sheets::of_text))
-        .route("/api/homework/{exercise}/played/{part}/{run}", get(sheets::of_run));
+        .route("/api/homework/{exercise}/sheet", post(form_answers::of_text))
+        .route("/api/homework/{exercise}/played/{part}/{run}", get(form_answers::of_run));
     let drafts = rate_limited(drafts, DRAFTS, 1000 / DRAFTS_PER_SECOND);
     Router::new()
         .route("/homework", get(list))
-        .route(ending::PATH, get(proved))
+        .route(summary::PATH, get(proved))
         .route("/homework/{exercise}", get(page))
         .route("/api/homework/{exercise}/grading", get(grading))
         .route("/api/homework/{exercise}/results", get(results))
@@ -100,7 +100,7 @@ impl From<SubmitError> for ApiError {
 
 fn find_exercise(name: &str) -> Result<&'static Exercise, ApiError> {
     // Fail if an exercise description cannot be parsed, rather than render an incomplete page.
-    Text::all().map_err(|problems| ApiError::lab(problems.join("; ")))?;
+    ExerciseText::all().map_err(|problems| ApiError::lab(problems.join("; ")))?;
     exercise(name).ok_or(ApiError::NotFound("exercise"))
 }
 
@@ -113,7 +113,7 @@ async fn list(State(app): State<App>, learner: Learner) -> Response {
 
 async fn proved(State(app): State<App>, learner: Learner) -> Response {
     match tokio::try_join!(homework_progress(&app, &learner), passed_answers(&app, &learner)) {
-        Ok((progress, answers)) => show(Page::Homework(HomeworkPage::Ending(Ending { progress, answers }))),
+        Ok((progress, answers)) => show(Page::Homework(HomeworkPage::Ending(HomeworkSummary { progress, answers }))),
         Err(error) => problem(ApiError::lab(error)),
     }
 }
@@ -138,13 +138,13 @@ async fn page(
                 let attempt = page.attempts.iter().find(|attempt| attempt.number == number).cloned();
                 let attempt = attempt.ok_or(ApiError::NotFound("attempt"))?;
                 // The editor shows an old submission instead of the draft, so hide the draft's save time.
-                Ok(ExercisePage { text: attempt.text.clone(), kept_ms: None, shown: Some(attempt), ..page })
+                Ok(ExercisePage { text: attempt.text.clone(), saved_ms: None, shown: Some(attempt), ..page })
             }
             (None, Some("starter")) => {
                 let control = app.homework.control().await.map_err(ApiError::lab)?;
                 let text = scripts::opening_text(&control, &learner.0, exercise, None).await.map_err(ApiError::lab)?;
                 let text = scripts::with_settings_of(&page.text, exercise, text);
-                Ok(ExercisePage { text, kept_ms: None, shown: None, ..page })
+                Ok(ExercisePage { text, saved_ms: None, shown: None, ..page })
             }
             (None, _) => Ok(page),
         }
@@ -229,7 +229,7 @@ async fn results(
     State(app): State<App>,
     Path(name): Path<String>,
     learner: Learner,
-) -> Result<Json<Results>, ApiError> {
+) -> Result<Json<ExerciseResults>, ApiError> {
     let page = load(&app, &learner, find_exercise(&name)?).await.map_err(ApiError::lab)?;
     Ok(Json(with_steps(&app, page).await.results()))
 }
@@ -277,7 +277,7 @@ async fn passed_answers(app: &App, learner: &Learner) -> Result<PassedAnswers, L
 fn to_progress(rows: Vec<Row>) -> HomeworkProgress {
     let number = |of: i64| u32::try_from(of).unwrap_or_default();
     let exercise_progress = |row: Row| {
-        let passed = row.passed_at.map(|at| Passed {
+        let passed = row.passed_at.map(|at| BestPass {
             at_ms: at.timestamp_millis(),
             schedules: row.schedules.map_or(0, i64::from).try_into().unwrap_or_default(),
             // Link to the best submission only if it is recent enough to be listed on the page.
@@ -317,7 +317,7 @@ async fn load(app: &App, learner: &Learner, exercise: &'static Exercise) -> Resu
         exercise,
         progress: homework_progress,
         // A text with a newer script in it is not the saved draft.
-        kept_ms: draft.filter(|draft| draft.text == text).map(|draft| draft.saved_at.timestamp_millis()),
+        saved_ms: draft.filter(|draft| draft.text == text).map(|draft| draft.saved_at.timestamp_millis()),
         text,
         shown: attempts.first().cloned(),
         attempts,

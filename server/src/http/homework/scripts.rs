@@ -20,9 +20,9 @@ pub(super) async fn opening_text(
     if exercise.language != Language::Lock {
         return Ok(text.to_owned());
     }
-    let mut sheet = forms::sheet(exercise, text).unwrap_or_default();
+    let mut form_answer = forms::parse_answer(exercise, text).unwrap_or_default();
     let final_answers = control.final_answers(learner).await?;
-    for (name, script) in &mut sheet.scripts {
+    for (name, script) in &mut form_answer.scripts {
         let Some(latest) = final_answers.iter().find(|answer| answer.exercise == *name && answer.is_passed) else {
             continue;
         };
@@ -33,7 +33,7 @@ pub(super) async fn opening_text(
             script.clone_from(&latest.text);
         }
     }
-    Ok(sheet.text())
+    Ok(form_answer.text())
 }
 
 /// Starting `your-lock` again replaces only its scripts.
@@ -41,7 +41,7 @@ pub(super) fn with_settings_of(draft: &str, exercise: &Exercise, text: String) -
     if exercise.language != Language::Lock {
         return text;
     }
-    let mut sheet = forms::sheet(exercise, &text).unwrap_or_default();
-    sheet.fields.extend(forms::sheet(exercise, draft).unwrap_or_default().fields);
-    sheet.text()
+    let mut form_answer = forms::parse_answer(exercise, &text).unwrap_or_default();
+    form_answer.fields.extend(forms::parse_answer(exercise, draft).unwrap_or_default().fields);
+    form_answer.text()
 }

@@ -1,7 +1,7 @@
 //! Fills in the forms of `choose` and `break` for the browser, which can read neither TOML nor a run's moves.
 
 use app::homework::forms;
-use app::homework::sheet::Sheet;
+use app::homework::form_answer::FormAnswer;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -13,22 +13,22 @@ use crate::http::App;
 use crate::http::problem::ApiError;
 use crate::http::runs::named_events;
 
-pub(super) async fn of_text(Path(name): Path<String>, body: Bytes) -> Result<Json<Sheet>, ApiError> {
+pub(super) async fn of_text(Path(name): Path<String>, body: Bytes) -> Result<Json<FormAnswer>, ApiError> {
     let exercise = find_exercise(&name)?;
     let text = form::draft(&body, exercise).map_err(ApiError::Bad)?;
-    forms::sheet(exercise, &text).map(Json).ok_or(ApiError::NotFound("form"))
+    forms::parse_answer(exercise, &text).map(Json).ok_or(ApiError::NotFound("form"))
 }
 
 pub(super) async fn of_run(
     State(app): State<App>,
     Path((name, part, run)): Path<(String, String, String)>,
-) -> Result<Json<Sheet>, ApiError> {
+) -> Result<Json<FormAnswer>, ApiError> {
     let exercise = find_exercise(&name)?;
     let part = PARTS.iter().find(|known| known.name == part).ok_or(ApiError::NotFound("part"))?;
     let events = named_events(&app, &run).await?;
     let actions = played::of_log(events.iter().map(|event| &**event));
     let actions: Vec<_> = actions.iter().map(scenario::action::to_toml_inline).collect();
     let text = format!("[{}]\nplayed = {}", part.name, serde_json::json!(actions));
-    let sheet = forms::sheet(exercise, &text).filter(|sheet| !sheet.moves.is_empty());
-    sheet.map(Json).ok_or_else(|| ApiError::Bad("The grader cannot repeat this run's moves. Start again.".to_owned()))
+    let form_answer = forms::parse_answer(exercise, &text).filter(|form_answer| !form_answer.moves.is_empty());
+    form_answer.map(Json).ok_or_else(|| ApiError::Bad("The grader cannot repeat this run's moves. Start again.".to_owned()))
 }

@@ -3,26 +3,26 @@
 use course::homework::{EXERCISES, Exercise, your_lock};
 use leptos::prelude::*;
 
-use super::content::Text;
+use super::content::ExerciseText;
 use super::forms::duration_label;
-use super::proved;
+use super::lock_coverage;
 use super::state::{HomeworkProgress, PassedAnswers};
 use super::view::code_block;
 
 pub const PATH: &str = "/homework/proved";
 
 #[derive(Clone, Debug, Default)]
-pub struct Ending {
+pub struct HomeworkSummary {
     pub progress: HomeworkProgress,
     pub answers: PassedAnswers,
 }
 
-pub(crate) fn main(Ending { progress, answers }: &Ending) -> AnyView {
+pub(crate) fn main(HomeworkSummary { progress, answers }: &HomeworkSummary) -> AnyView {
     let lock = answers.get(your_lock::EXERCISE.slug).map(String::as_str);
     let lists = lock.map(|lock| {
         view! {
             <section>
-                <h2>"Know which failure your lock covers"</h2>{proved::lists(lock)}
+                <h2>"Know which failure your lock covers"</h2>{lock_coverage::lists(lock)}
                 <p>
                     "In Spring you would not write the lock yourself. "<a class="hw-step" href="/lesson/guide">"Your own job"</a>
                     " has a tested job with ShedLock, a retry and the key."
@@ -47,7 +47,7 @@ pub(crate) fn main(Ending { progress, answers }: &Ending) -> AnyView {
 
 fn lead(lock: Option<&str>, answers: &PassedAnswers) -> String {
     let mut sentences = Vec::new();
-    if let Some(lock) = lock.and_then(proved::read) {
+    if let Some(lock) = lock.and_then(lock_coverage::read) {
         let wait = match lock.wait_ms {
             0 => "no wait".to_owned(),
             ms => format!("a wait of {}", duration_label(ms)),
@@ -74,7 +74,7 @@ fn lead(lock: Option<&str>, answers: &PassedAnswers) -> String {
 
 fn next_step(progress: &HomeworkProgress) -> AnyView {
     if let Some(next) = progress.next() {
-        let question = Text::of(next.slug).map(|text| text.question.clone());
+        let question = ExerciseText::of(next.slug).map(|text| text.question.clone());
         let label = format!("Exercise {}: {}", next.number, next.title);
         let href = format!("/homework/{}", next.slug);
         return view! { <p inner_html=question></p><p><a class="btn btn-main" href=href>{label}</a></p> }.into_any();
@@ -131,17 +131,17 @@ mod tests {
     use course::homework::counted;
 
     use super::*;
-    use crate::homework::{ExerciseProgress, Passed};
+    use crate::homework::{ExerciseProgress, BestPass};
     use crate::ui::static_html;
 
     fn page(passed: impl Iterator<Item = &'static Exercise>) -> String {
-        let mut ending = Ending::default();
+        let mut summary = HomeworkSummary::default();
         for exercise in passed {
-            let progress = ExerciseProgress { attempts: 1, passed: Some(Passed::default()) };
-            ending.progress.exercises.insert(exercise.slug.to_owned(), progress);
-            ending.answers.insert(exercise.slug.to_owned(), exercise.model.to_owned());
+            let progress = ExerciseProgress { attempts: 1, passed: Some(BestPass::default()) };
+            summary.progress.exercises.insert(exercise.slug.to_owned(), progress);
+            summary.answers.insert(exercise.slug.to_owned(), exercise.model.to_owned());
         }
-        static_html(|| main(&ending))
+        static_html(|| main(&summary))
     }
 
     #[test]

@@ -1,13 +1,13 @@
-//! An answer that is filled in instead of typed. It is stored and graded as the same TOML that `aegis grade` reads.
+//! An answer that the learner gives in a form, not as code. It is stored and graded as the same TOML that `aegis grade` reads.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::data::Field;
+use super::data::SelectField;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Sheet {
+pub struct FormAnswer {
     /// The value of each field, as a TOML literal. A field's name is a dotted key, such as `story1.renew`.
     pub fields: BTreeMap<String, String>,
     /// The moves in words, for each part of `break` that has some.
@@ -17,7 +17,7 @@ pub struct Sheet {
     pub scripts: BTreeMap<String, String>,
 }
 
-impl Sheet {
+impl FormAnswer {
     pub fn text(&self) -> String {
         let mut text = String::new();
         let mut open = "";
@@ -51,12 +51,12 @@ impl Sheet {
     }
 
     /// What is chosen in a field, in words.
-    pub fn label(&self, field: &Field) -> Option<String> {
+    pub fn label(&self, field: &SelectField) -> Option<String> {
         field.options.iter().find(|(value, _)| self.has(&field.name, value)).map(|(_, label)| label.clone())
     }
 
     /// Takes over the parts that `other` has moves for.
-    pub fn replace_parts(&mut self, other: Sheet) {
+    pub fn replace_parts(&mut self, other: FormAnswer) {
         self.fields.retain(|name, _| !name.split_once('.').is_some_and(|(part, _)| other.moves.contains_key(part)));
         self.fields.extend(other.fields);
         self.moves.extend(other.moves);

@@ -1,4 +1,5 @@
-//! What a lock that has passed `your-lock` covers, for that page and for the homework's ending.
+//! Lists the failures that the learner's lock does and does not cover, once it has passed the exercise `your-lock`. Both
+//! that exercise's page and the homework's summary show these lists.
 
 use course::homework::Exercise;
 use course::homework::your_lock::answer::Lock;
