@@ -2,7 +2,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`scenes`] | a step as scenes: predict, watch, answer, keep |
+//! | [`scenes`] | a step as scenes: predict, watch, answer, read the result |
 //! | [`finale`] | "Fix the job": five switches and six nights |
 //! | [`job`] | the last page: a recommendation for the learner's own job |
 //! | [`times`] | four runs with the user's own lock times |

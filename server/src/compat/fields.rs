@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use app::lesson::scenes::data::{Choice, Picks};
+use app::lesson::scenes::data::{Choice, RadioGroup};
 use app::matrix::{MatrixPage, Measured, RowKind, ShownCell};
 use course::lesson::advice::plan::Plan;
 use course::lesson::advice::recipe::{Key, Recipe};
@@ -147,7 +147,7 @@ pub async fn guide(tutor: &Tutor, learner: &str) -> Result<Value, TutorError> {
             right: false,
         });
         let chosen = chosen[question.field].as_str().unwrap_or_default().to_owned();
-        json!([question.text, Picks { field: question.field.to_owned(), choices: choices.collect(), chosen }])
+        json!([question.text, RadioGroup { field: question.field.to_owned(), choices: choices.collect(), chosen }])
     });
     let watched = tutor.watched_case(learner).await?.and_then(|(stage, screening)| {
         Some([case_line(&job, trial_of(&stage)?, &stage), with_show(&screening, &screening.show)])

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use app::Page;
 use app::lesson::pages::certificate::CertificateData;
-use app::lesson::pages::decision::Decision;
+use app::lesson::pages::decision::WrittenDecision;
 use app::lesson::pages::step::fragment;
 use app::lesson::pages::{LessonPage, short_route};
 use axum::body::Bytes;
@@ -134,7 +134,7 @@ async fn press_in_guide(
     } else {
         // Pages of earlier releases send a decision in free text. Keep accepting it.
         fields.retain(|_, text| !text.trim().is_empty());
-        app.tutor.decide(&learner.0, &Decision(fields)).await.map(|()| None)
+        app.tutor.decide(&learner.0, &WrittenDecision(fields)).await.map(|()| None)
     };
     match (done, wants_json(&headers)) {
         (Ok(_), true) if is_about_job => job(State(app), learner, headers).await.into_response(),

@@ -4,7 +4,7 @@
 use app::Page;
 use app::lesson::pages::LessonPage;
 use app::lesson::times::PATH;
-use app::lesson::times::compose::Request;
+use app::lesson::times::compose::TimesRequest;
 use app::lesson::times::data::TimesPage;
 use axum::extract::{Query, State};
 use axum::response::Response;
@@ -33,6 +33,6 @@ async fn page(app: State<App>, values: Values, learner: Learner) -> Response {
 }
 
 async fn data(State(app): State<App>, Query(values): Values, learner: Learner) -> Result<Json<TimesPage>, ApiError> {
-    let page = app.lock_times.page(&learner.0, &Request::new(&values)).await;
+    let page = app.lock_times.page(&learner.0, &TimesRequest::new(&values)).await;
     page.map(Json).map_err(|error| ApiError::Full(error.to_string()))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Barrier;
 
 use app::lesson::finale::PATH;
-use app::lesson::finale::data::{BenchPage, NightLine, NightPage, NightStatus, Standing};
+use app::lesson::finale::data::{BenchPage, NightLine, NightPage, NightStatus, FixStatus};
 use course::lesson::finale::{Goal, Switches};
 use domain::outcome::TickNote;
 
@@ -32,8 +32,8 @@ fn press(learner: &Learner, form: &str) {
 fn measured(learner: &Learner) -> BenchPage {
     let page = || learner.json::<BenchPage>("/api/lesson/fix");
     for _ in 0..TRIES {
-        match until_some("six nights", || Some(page()).filter(|page| page.standing != Standing::Running)) {
-            page if page.standing == Standing::Inconclusive => press(learner, "ask=again"),
+        match until_some("six nights", || Some(page()).filter(|page| page.fix_status != FixStatus::Running)) {
+            page if page.fix_status == FixStatus::Inconclusive => press(learner, "ask=again"),
             page => return page,
         }
     }
@@ -196,7 +196,7 @@ fn every_setting_is_explained_and_only_all_switches_reach_the_extra_goal() {
         assert_eq!(learner.ask("GET", &format!("{PATH}?on={switches}"), "text/plain", "").status, 303);
         let page = measured(&learner);
         assert!(page.nights.iter().all(|line| line.cause.is_some()), "{switches}: {:?}", page.nights);
-        let is_best = matches!(page.standing, Standing::Fixed { repeats, allowed } if repeats <= allowed);
+        let is_best = matches!(page.fix_status, FixStatus::Fixed { repeats, allowed } if repeats <= allowed);
         assert_eq!(is_best, switches.first_off().is_none(), "{switches}");
         assert_eq!(page.has_more_hints, !is_best, "{switches}");
     }

@@ -1,7 +1,7 @@
 //! "Try your own lock times" on real stores.
 
-use app::lesson::times::data::Finding::{self, EveryTickOnce, OutlastsLock, Overlap, PaidTwice, Skipped, TickLost};
-use app::lesson::times::data::{Measured, Status, TimesPage};
+use app::lesson::times::data::TimesFinding::{self, EveryTickOnce, OutlastsLock, Overlap, PaidTwice, Skipped, TickLost};
+use app::lesson::times::data::{TimesRunResult, TimesRunStatus, TimesPage};
 use film::timeline::Sign;
 use rand::prelude::*;
 
@@ -15,30 +15,30 @@ const SLOWEST: usize = 2;
 const CRASH: usize = 3;
 
 /// The page, once all its runs have a result. Inconclusive ones are run again.
-fn played(learner: &Learner, query: &str) -> (TimesPage, Vec<Measured>) {
+fn played(learner: &Learner, query: &str) -> (TimesPage, Vec<TimesRunResult>) {
     let mut tries = 0;
     loop {
         let page: TimesPage = learner.json(&format!("/api/lesson/times?{query}&wait_for=all"));
         assert_eq!(page.runs.len(), 4, "{query}: {:?}", page.fields);
         let measured = page.runs.iter().filter_map(|run| match &run.status {
-            Status::Measured(measured) => Some(measured.clone()),
+            TimesRunStatus::Measured(measured) => Some(measured.clone()),
             _ => None,
         });
-        let measured: Vec<Measured> = measured.collect();
+        let measured: Vec<TimesRunResult> = measured.collect();
         if measured.len() == page.runs.len() {
             return (page, measured);
         }
         tries += 1;
-        let open = page.runs.iter().filter(|run| !matches!(run.status, Status::Measured(_)));
+        let open = page.runs.iter().filter(|run| !matches!(run.status, TimesRunStatus::Measured(_)));
         assert!(tries < 2 * TRIES, "{query}: {:?}", open.collect::<Vec<_>>());
     }
 }
 
-fn count(run: &Measured, signs: &[Sign]) -> usize {
+fn count(run: &TimesRunResult, signs: &[Sign]) -> usize {
     run.timeline.items().iter().filter(|item| signs.contains(&item.sign)).count()
 }
 
-fn check(settings: &[(&str, usize, &[Finding])]) {
+fn check(settings: &[(&str, usize, &[TimesFinding])]) {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     for &(query, run, expected) in settings {
@@ -50,7 +50,7 @@ fn check(settings: &[(&str, usize, &[Finding])]) {
 fn the_default_times_show_an_overlap_that_the_suggested_ones_prevent() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let results = |runs: &[Measured]| runs.iter().map(|run| run.results.clone()).collect::<Vec<_>>();
+    let results = |runs: &[TimesRunResult]| runs.iter().map(|run| run.results.clone()).collect::<Vec<_>>();
     let (_, runs) = played(&learner, "");
     assert_eq!(results(&runs), [[EveryTickOnce], [EveryTickOnce], [Overlap], [TickLost]]);
     assert_eq!(runs.iter().map(|run| count(run, &[Sign::Paid])).collect::<Vec<_>>(), [3, 3, 3, 2]);

@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use super::data::{BenchPage, CodeLine, GoalLine, NightLine, QuestionLine, Standing, SwitchLine};
+use super::data::{BenchPage, CodeLine, GoalLine, NightLine, QuestionLine, FixStatus, SwitchLine};
 use super::{IN_EFFECT_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::press_by_digit;
@@ -24,7 +24,7 @@ pub(crate) fn BenchView(page: BenchPage) -> impl IntoView {
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
     press_by_digit(".fix-asks .opt, .fix:not(:has(.fix-asks)) [role=switch]");
     let steps = memo(move || page.read().steps.clone());
-    let is_ready = move || !remote.is_busy() && page.read().standing != Standing::Running;
+    let is_ready = move || !remote.is_busy() && page.read().fix_status != FixStatus::Running;
     view! {
         {reactive(move || step_bar(&steps.read(), Some(NUMBER), page.read_untracked().route))}
         <form class="fix" method="post" action=PATH data-ready=is_ready on:submit=move |event| remote.submit(&event)>
@@ -35,7 +35,7 @@ pub(crate) fn BenchView(page: BenchPage) -> impl IntoView {
             {goal(page)}
             {remote.alert()}
             <div class="fix-parts">{switches(page)}{source(page)}{nights(page)}</div>
-            {review(page)}
+            {feedback(page)}
         </form>
     }
     .into_any()
@@ -65,7 +65,7 @@ fn goal(page: Page) -> AnyView {
         view! { <p class="fix-kicker"><Icon name=icon />{label}</p><h2>{title}</h2><p>{detail}</p> }
     };
     let extra = move || {
-        let Standing::Fixed { repeats, allowed } = page.read().standing else { return None };
+        let FixStatus::Fixed { repeats, allowed } = page.read().fix_status else { return None };
         let text = format!("Extra goal: a repeat on at most {allowed} nights (now {repeats})");
         (is_fixed(page) && repeats > allowed).then(|| view! { <p class="fix-extra">{text}</p> })
     };
@@ -187,7 +187,7 @@ fn night(line: Memo<NightLine>) -> AnyView {
     .into_any()
 }
 
-fn review(page: Page) -> AnyView {
+fn feedback(page: Page) -> AnyView {
     let hints = memo(move || page.read().hints.join(" "));
     let hint =
         move || (!hints.read().is_empty()).then(|| view! { <p class="fix-hint"><b>"Hint "</b>{hints.get()}</p> });
@@ -198,7 +198,7 @@ fn review(page: Page) -> AnyView {
                 <h2>{reactive(move || page.read().headline.clone())}</h2>
                 <div><p>{reactive(reply)}{reactive(move || page.read().comment.clone())}</p>{reactive(hint)}</div>
             </div>
-            {tools(page)}
+            {action_buttons(page)}
         </section>
     }
     .into_any()
@@ -223,18 +223,18 @@ fn question(page: Page, QuestionLine { text, answers, .. }: QuestionLine) -> Any
     .into_any()
 }
 
-fn tools(page: Page) -> AnyView {
+fn action_buttons(page: Page) -> AnyView {
     let has_next = move || page.read().goal.is_reached && !page.read().goal.is_last;
     let needs_no_help =
         move || has_next() || page.read().switches.iter().all(|switch| switch.is_on || !switch.is_allowed);
     let is_finished = move || page.read().steps.last().is_some_and(|finale| finale.is_done);
-    let is_not = move |standing| page.read().standing != standing;
+    let is_not = move |fix_status| page.read().fix_status != fix_status;
     let show = move || if page.read().is_shown { "Show the next step" } else { "Show me" };
     let has_no_hint = move || (!page.read().has_more_hints).to_string();
     view! {
         <p class="fix-tools">
-            <a class="btn without-scripts" href=PATH hidden=move || is_not(Standing::Running)>"Update the results"</a>
-            <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(Standing::Inconclusive)>"Run again"</button>
+            <a class="btn without-scripts" href=PATH hidden=move || is_not(FixStatus::Running)>"Update the results"</a>
+            <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(FixStatus::Inconclusive)>"Run again"</button>
             <button class="btn" name="ask" value="hint" hidden=needs_no_help aria-disabled=has_no_hint>"Hint"</button>
             <button class="btn btn-quiet" name="ask" value="show" hidden=needs_no_help>{reactive(show)}</button>
             <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next() on:click=|_| focus("fix-goal")>

@@ -10,20 +10,23 @@ use serde::{Deserialize, Serialize};
 
 use super::PATH;
 use super::data::{
-    BenchPage, CodeLine, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, Standing, SwitchLine,
+    BenchPage, CodeLine, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, FixStatus, SwitchLine,
 };
 use crate::lesson::scenes::data::StepProgress;
 
 /// What the server stores about a learner in the finale.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct Bench {
+pub struct FinaleProgress {
     #[serde(default)]
     pub goal: Goal,
     pub switches: Switches,
+    /// The switches before the latest change.
     pub before: Switches,
     /// How many hints the learner has asked for since the last flip.
     pub hints: usize,
+    /// Whether "Show me" has made the latest change.
     pub is_shown: bool,
+    /// Whether the runs for these switches existed before the learner asked for them.
     pub is_reused: bool,
     pub asked: Option<Question>,
     /// The latest answer, until the next flip.
@@ -32,25 +35,25 @@ pub struct Bench {
     pub passed: Option<Question>,
 }
 
-/// The runs of one setting.
+/// The run of each night, for one setting of the switches.
 #[derive(Clone, Debug)]
-pub struct Runs {
+pub struct NightRuns {
     pub switches: Switches,
     pub nights: BTreeMap<Incident, NightStatus>,
 }
 
-impl Runs {
+impl NightRuns {
     pub fn review(&self) -> Review {
         let measured = self.nights.iter().filter_map(|(night, status)| Some((*night, status.summary()?.clone())));
         Review { switches: self.switches, nights: measured.collect() }
     }
 
-    fn standing(&self) -> Standing {
+    fn fix_status(&self) -> FixStatus {
         match self.review() {
-            review if review.is_won() => Standing::Fixed { repeats: review.repeats(), allowed: MAX_REPEATS },
-            review if review.is_complete() => Standing::Broken,
-            _ if self.nights.values().any(|status| *status == NightStatus::Running) => Standing::Running,
-            _ => Standing::Inconclusive,
+            review if review.is_won() => FixStatus::Fixed { repeats: review.repeats(), allowed: MAX_REPEATS },
+            review if review.is_complete() => FixStatus::Broken,
+            _ if self.nights.values().any(|status| *status == NightStatus::Running) => FixStatus::Running,
+            _ => FixStatus::Inconclusive,
         }
     }
 
@@ -67,41 +70,41 @@ impl Runs {
     }
 }
 
-pub fn bench(bench: Bench, runs: &Runs, before: &Review, steps: Vec<StepProgress>) -> BenchPage {
+pub fn main_page(progress: FinaleProgress, runs: &NightRuns, before: &Review, steps: Vec<StepProgress>) -> BenchPage {
     let review = runs.review();
-    let standing = runs.standing();
-    let (headline, comment) = match standing {
-        Standing::Running => (
+    let fix_status = runs.fix_status();
+    let (headline, comment) = match fix_status {
+        FixStatus::Running => (
             "The nights are running.".to_owned(),
             "Each one gets two replicas, a Postgres and a bank of its own. We skip the minutes in which they only wait.",
         ),
-        Standing::Inconclusive => (
+        FixStatus::Inconclusive => (
             "Some nights have no result.".to_owned(),
             "That says nothing about your job. It can happen on a busy machine, so run them again.",
         ),
-        Standing::Broken | Standing::Fixed { .. } => (review.headline(before), review.comment()),
+        FixStatus::Broken | FixStatus::Fixed { .. } => (review.headline(before), review.comment()),
     };
-    let goal = goal_line(bench.goal, &review);
+    let goal = goal_line(progress.goal, &review);
     let awaits_next_goal = goal.is_reached && !goal.is_last;
     let hints = if review.is_complete() && !awaits_next_goal { review.hints() } else { &[] };
     BenchPage {
         steps,
         route: None,
         goal,
-        switches: Switch::ALL.map(|switch| switch_line(bench, switch)).into(),
-        code: code(bench),
+        switches: Switch::ALL.map(|switch| switch_line(progress, switch)).into(),
+        code: code(progress),
         nights: NIGHTS.map(|night| runs.line(night, Some(before))).into(),
-        is_reused: bench.is_reused,
+        is_reused: progress.is_reused,
         score: review.score(),
-        standing,
+        fix_status,
         headline,
         comment: comment.to_owned(),
-        hints: hints.iter().take(bench.hints).map(|hint| (*hint).to_owned()).collect(),
-        has_more_hints: bench.hints < hints.len(),
-        is_shown: bench.is_shown,
-        question: bench.asked.map(question_line),
+        hints: hints.iter().take(progress.hints).map(|hint| (*hint).to_owned()).collect(),
+        has_more_hints: progress.hints < hints.len(),
+        is_shown: progress.is_shown,
+        question: progress.asked.map(question_line),
         // The reply to a guess would give away the nights that are still running.
-        reply: bench
+        reply: progress
             .answer
             .filter(|answer| !answer.turns_on() || review.is_complete())
             .map(|answer| answer.reply().to_owned()),
@@ -128,27 +131,27 @@ fn goal_line(goal: Goal, review: &Review) -> GoalLine {
     }
 }
 
-fn switch_line(bench: Bench, switch: Switch) -> SwitchLine {
+fn switch_line(progress: FinaleProgress, switch: Switch) -> SwitchLine {
     let (title, short_title) = switch.titles();
-    let needs_lock = (!bench.switches.allows(switch)).then_some("This needs the lock.");
-    let obstacle = bench.goal.why_held(switch).or(needs_lock);
+    let needs_lock = (!progress.switches.allows(switch)).then_some("This needs the lock.");
+    let obstacle = progress.goal.why_held(switch).or(needs_lock);
     SwitchLine {
         name: switch.name().to_owned(),
         number: switch.number(),
         title: title.to_owned(),
         short_title: short_title.to_owned(),
         detail: obstacle.unwrap_or(switch.detail()).to_owned(),
-        is_on: bench.switches.has(switch),
+        is_on: progress.switches.has(switch),
         is_allowed: obstacle.is_none(),
-        asks_first: bench.goal != Goal::Free && Question::before(switch) > bench.passed,
-        is_latest: bench.switches.flipped_since(bench.before) == Some(switch),
+        asks_first: progress.goal != Goal::Free && Question::before(switch) > progress.passed,
+        is_latest: progress.switches.flipped_since(progress.before) == Some(switch),
     }
 }
 
-fn code(bench: Bench) -> Vec<CodeLine> {
-    let before = listing::of(bench.before);
+fn code(progress: FinaleProgress) -> Vec<CodeLine> {
+    let before = listing::of(progress.before);
     let mut numbered = Vec::new();
-    let lines = listing::of(bench.switches).into_iter().map(|line| {
+    let lines = listing::of(progress.switches).into_iter().map(|line| {
         if line.text.is_empty() {
             numbered.clear();
         }
@@ -159,13 +162,13 @@ fn code(bench: Bench) -> Vec<CodeLine> {
     lines.collect()
 }
 
-pub fn night(bench: Bench, night: Incident, runs: &Runs, mut film: Film, steps: Vec<StepProgress>) -> NightPage {
+pub fn night(progress: FinaleProgress, night: Incident, runs: &NightRuns, mut film: Film, steps: Vec<StepProgress>) -> NightPage {
     film.scenery.lines = listing::on_stage(runs.switches);
-    let is_midway = bench.goal != Goal::Free && bench.switches != Switches::default();
+    let is_midway = progress.goal != Goal::Free && progress.switches != Switches::default();
     NightPage {
         steps,
         // A link that sets the switches also frees them, which watching one's own night must not do.
-        back: if runs.switches == bench.switches || is_midway {
+        back: if runs.switches == progress.switches || is_midway {
             PATH.to_owned()
         } else {
             format!("{PATH}?on={}", runs.switches)

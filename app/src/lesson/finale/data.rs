@@ -20,7 +20,8 @@ pub struct BenchPage {
     pub is_reused: bool,
     /// How many nights are paid exactly once.
     pub score: usize,
-    pub standing: Standing,
+    #[serde(rename = "standing")]
+    pub fix_status: FixStatus,
     pub headline: String,
     pub comment: String,
     /// The hints that the learner has asked for.
@@ -53,7 +54,7 @@ pub struct GoalLine {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Standing {
+pub enum FixStatus {
     Running,
     Inconclusive,
     Broken,

@@ -33,7 +33,7 @@ pub(crate) fn NightView(first: NightPage) -> impl IntoView {
             </header>
             {remote.alert()}
             {stage_panel(page)}
-            {ending(page)}
+            {outcome_section(page)}
         </div>
     }
     .into_any()
@@ -54,7 +54,7 @@ fn stage_panel(page: RwSignal<NightPage>) -> AnyView {
     let view = ViewChoice::new(player);
     view! {
         <section class="panel stage" aria-label="The run">
-            {strip(page)}
+            {night_links(page)}
             <Stage player view />
             {below_stage(of_reels(player), Signal::default(), Control::of_reels(player, false))}
             <Controls player is_complete=true run view />
@@ -63,7 +63,7 @@ fn stage_panel(page: RwSignal<NightPage>) -> AnyView {
     .into_any()
 }
 
-fn strip(page: RwSignal<NightPage>) -> AnyView {
+fn night_links(page: RwSignal<NightPage>) -> AnyView {
     Effect::new(|_| reveal(".lab-tick[aria-current]"));
     let NightPage { nights, shown, .. } = page.get_untracked();
     let links = nights.into_iter().enumerate().map(|(index, line)| {
@@ -77,7 +77,7 @@ fn strip(page: RwSignal<NightPage>) -> AnyView {
     .into_any()
 }
 
-fn ending(page: RwSignal<NightPage>) -> AnyView {
+fn outcome_section(page: RwSignal<NightPage>) -> AnyView {
     let shown = memo(move || page.read().shown.clone());
     let result = move || shown.with(|line| line.status.summary().map_or_else(|| chip(&line.status), outcome::summary));
     view! {

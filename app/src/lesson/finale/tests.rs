@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use course::lesson::finale::{Answer, Goal, MINUTES, NIGHTS};
 use domain::outcome::{Summary, TickNote, TickOutcome};
 
-use super::compose::{self, Bench, Runs};
+use super::compose::{self, FinaleProgress, NightRuns};
 use super::data::{BenchPage, NightStatus};
 use crate::ui::static_html;
 
@@ -24,7 +24,7 @@ const WALK: [(Goal, &str); 8] = [
 /// How long the six nights of a new setting run on two cores.
 const WAIT_SECONDS: usize = 5;
 
-fn runs(on: &str) -> Runs {
+fn runs(on: &str) -> NightRuns {
     let cells = match on {
         "" => "twice¹ twice twice¹ once¹ twice¹ twice¹",
         "lock" => "once twice once never once late",
@@ -35,7 +35,7 @@ fn runs(on: &str) -> Runs {
         "key" => "once¹² once² once¹² once¹ once¹² once¹²",
         _ => panic!("no results for {on}"),
     };
-    Runs { switches: on.parse().unwrap(), nights: NIGHTS.into_iter().zip(cells.split(' ').map(status)).collect() }
+    NightRuns { switches: on.parse().unwrap(), nights: NIGHTS.into_iter().zip(cells.split(' ').map(status)).collect() }
 }
 
 fn status(cell: &str) -> NightStatus {
@@ -45,9 +45,9 @@ fn status(cell: &str) -> NightStatus {
     NightStatus::Measured { run: String::new(), last_event: 1, summary: Summary::single(outcome, notes) }
 }
 
-fn page(goal: Goal, now: &Runs, before: &Runs) -> BenchPage {
-    let bench = Bench { goal, switches: now.switches, before: before.switches, ..Bench::default() };
-    compose::bench(bench, now, &before.review(), Vec::new())
+fn page(goal: Goal, now: &NightRuns, before: &NightRuns) -> BenchPage {
+    let progress = FinaleProgress { goal, switches: now.switches, before: before.switches, ..FinaleProgress::default() };
+    compose::main_page(progress, now, &before.review(), Vec::new())
 }
 
 fn walk() -> Vec<BenchPage> {
@@ -58,7 +58,7 @@ fn walk() -> Vec<BenchPage> {
 fn running() -> BenchPage {
     page(
         Goal::NeverTwice,
-        &Runs { nights: NIGHTS.map(|night| (night, NightStatus::Running)).into(), ..runs("") },
+        &NightRuns { nights: NIGHTS.map(|night| (night, NightStatus::Running)).into(), ..runs("") },
         &runs(""),
     )
 }

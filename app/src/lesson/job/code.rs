@@ -3,21 +3,21 @@
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
-use crate::lesson::scenes::data::{Choice, Picks};
+use crate::lesson::scenes::data::{Choice, RadioGroup};
 use crate::ui::{copy, reactive};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Code {
-    pub languages: Picks,
-    pub job: Listing,
+pub struct RecipeCode {
+    pub languages: RadioGroup,
+    pub job: RecipeStep,
     /// What the code leaves to the learner.
     pub notes_html: String,
     /// The helper, tables and libraries that the job needs, and the commands that test it.
-    pub others: Vec<Listing>,
+    pub others: Vec<RecipeStep>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Listing {
+pub struct RecipeStep {
     /// Its place among the steps, from 1.
     pub number: usize,
     /// Says what to do with the text.
@@ -30,14 +30,14 @@ pub struct Listing {
 }
 
 /// The tabs are radio buttons of the page's form, so they work without scripts. They are built once, to keep the focus.
-pub(super) fn panel(code: Memo<Code>) -> AnyView {
-    let Picks { field, choices, chosen } = code.get_untracked().languages;
+pub(super) fn panel(code: Memo<RecipeCode>) -> AnyView {
+    let RadioGroup { field, choices, chosen } = code.get_untracked().languages;
     let tabs = choices.into_iter().map(|Choice { value, html, .. }| {
         view! { <label><input class="sr" type="radio" name=field.clone() checked=value == chosen value=value />{html}</label> }
             .into_any()
     });
     let steps = move || {
-        let Code { job, others, .. } = code.get();
+        let RecipeCode { job, others, .. } = code.get();
         let numbered = |number| match others.iter().find(|other| other.number == number) {
             Some(other) => step(other.clone(), "btn", "Copy"),
             None => step(job.clone(), "btn btn-main", "Copy the job"),
@@ -57,7 +57,7 @@ pub(super) fn panel(code: Memo<Code>) -> AnyView {
     .into_any()
 }
 
-fn step(Listing { title, help_html, text, html, .. }: Listing, class: &'static str, label: &'static str) -> AnyView {
+fn step(RecipeStep { title, help_html, text, html, .. }: RecipeStep, class: &'static str, label: &'static str) -> AnyView {
     let button = copy::copy_button(class, label, &title, text);
     let heading = title.clone();
     view! {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
-use self::code::Code;
+use self::code::RecipeCode;
 use super::scenes::view::controls::submit_on_change;
 use crate::stage::remote::Remote;
 use crate::ui::icons::Icon;
@@ -25,7 +25,7 @@ pub struct JobPage {
     pub ticks_html: String,
     pub advice_html: String,
     pub nights_html: String,
-    pub code: Code,
+    pub code: RecipeCode,
 }
 
 #[island]

@@ -7,7 +7,7 @@ use course::lesson::{Check, LessonStep, STEPS, finale};
 use leptos::prelude::*;
 
 use super::content::Lesson;
-use super::state::{LessonProgress, ProofAt};
+use super::state::{LessonProgress, ProofEvent};
 use crate::homework::{HomeworkProgress, BestPass, summary};
 use crate::ui::icons::Icon;
 use crate::ui::words;
@@ -45,7 +45,7 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
     let tasks = STEPS.iter().flat_map(|step| step.tasks.iter().filter(|task| data.progress.is_done(step.number, task)));
     let done = tasks.count() + usize::from(data.progress.has_fixed_the_job());
     let passed = data.homework.passed();
-    let says = format!(
+    let completed = format!(
         "You completed {steps} of {} steps of the guided lesson and {passed} of {} homework exercises, as of {} \
          (UTC).",
         STEPS.len(),
@@ -57,7 +57,7 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
     view! {
         <main id="main" class="plain cert">
             <h1>"What was proved"</h1>
-            <p class="ink2">{says}</p>
+            <p class="ink2">{completed}</p>
             {(done == 0 && homework.is_none()).then(nothing)}
             {STEPS.iter().zip(TAKEAWAYS).map(|(step, takeaway)| tasks_of(step, takeaway, data)).collect_view()}
             {fixed_job(data)}
@@ -72,7 +72,7 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
 }
 
 /// A list with a tick before each item. `None` if there are no items.
-fn ticked(items: impl Iterator<Item = AnyView>) -> Option<AnyView> {
+fn checklist(items: impl Iterator<Item = AnyView>) -> Option<AnyView> {
     let items: Vec<_> = items.map(|item| view! { <li><Icon name="check" /> <div>{item}</div></li> }).collect();
     (!items.is_empty()).then(|| view! { <ul>{items}</ul> }.into_any())
 }
@@ -100,7 +100,7 @@ fn tasks_of(step: &LessonStep, takeaway: &'static str, data: &CertificateData) -
         Some(view! { <p>{text.title.clone()}</p> {proofs.collect_view()} }.into_any())
     });
     let takeaway = if data.progress.is_step_done(step) { takeaway } else { "You have begun this step." };
-    Some(section(format!("{}. {}", step.number, step.title()), takeaway, ticked(items)?))
+    Some(section(format!("{}. {}", step.number, step.title()), takeaway, checklist(items)?))
 }
 
 fn fixed_job(data: &CertificateData) -> Option<AnyView> {
@@ -110,7 +110,7 @@ fn fixed_job(data: &CertificateData) -> Option<AnyView> {
     });
     let nights: Vec<_> = nights.collect::<Option<_>>()?;
     let item = view! { <p>"Six bad nights, each paid exactly once"</p> {nights} }.into_any();
-    Some(section(finale::TITLE.to_owned(), FINALE_TAKEAWAY, ticked(std::iter::once(item))?))
+    Some(section(finale::TITLE.to_owned(), FINALE_TAKEAWAY, checklist(std::iter::once(item))?))
 }
 
 /// The exercises that the learner passed.
@@ -122,7 +122,7 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
         let score = score.map(|score| format!(", passed in {score} moves"));
         Some(view! { <p><a href=path>{exercise.title}</a>{score}</p> }.into_any())
     });
-    ticked(items).map(|list| {
+    checklist(items).map(|list| {
         view! {
             <section id="homework">
                 <h2>"Homework"</h2>{list}<p><a class="btn" href=summary::PATH>"What you built"</a></p>
@@ -132,7 +132,7 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     })
 }
 
-fn evidence(data: &CertificateData, ProofAt { run, event }: &ProofAt, check: Check) -> AnyView {
+fn evidence(data: &CertificateData, ProofEvent { run, event }: &ProofEvent, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
         (0, Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) => {
@@ -161,7 +161,7 @@ mod tests {
             let mut data = CertificateData::default();
             for task in step.tasks {
                 let marks = task.marks.iter().map(|mark| format!("{}/{}/{mark}", step.number, task.id));
-                data.progress.proofs.extend(marks.map(|mark| (mark, ProofAt { run: "d90a".to_owned(), event: 7 })));
+                data.progress.proofs.extend(marks.map(|mark| (mark, ProofEvent { run: "d90a".to_owned(), event: 7 })));
             }
             let html = static_html(|| main(&data));
             let (open, folded) = html.split_once("<details>").unwrap();

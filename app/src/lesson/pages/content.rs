@@ -18,7 +18,7 @@ use crate::ui::markup::Claim;
 #[derive(Debug)]
 pub struct Lesson {
     /// The steps' texts, by the step's number.
-    pub steps: BTreeMap<u8, Text>,
+    pub steps: BTreeMap<u8, StepText>,
     /// The terms in the order of the glossary.
     pub terms: Vec<Term>,
 }
@@ -34,7 +34,7 @@ pub struct Term {
 
 /// The parsed text of one lesson step.
 #[derive(Debug, Default)]
-pub struct Text {
+pub struct StepText {
     /// The step's page, without the learner's progress.
     pub page: ScenePage,
     pub tasks: Vec<TaskText>,
@@ -76,7 +76,7 @@ static ALL: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
 });
 
 /// Copies a scene into the step that it has left, as an extra that no menu offers.
-fn keep_copy(steps: &mut BTreeMap<u8, Text>, MovedScene { from, to }: &MovedScene) -> Option<()> {
+fn keep_copy(steps: &mut BTreeMap<u8, StepText>, MovedScene { from, to }: &MovedScene) -> Option<()> {
     let today = steps.get(&to.0)?;
     let scene = SceneData { id: from.1.to_owned(), is_extra: true, is_repeat: true, ..today.scene(to.1)?.clone() };
     let beats = today.beats.get(to.1)?.clone();
@@ -95,7 +95,7 @@ impl Lesson {
         ALL.as_ref().map_err(Vec::as_slice)
     }
 
-    pub fn step(number: u8) -> Option<&'static Text> {
+    pub fn step(number: u8) -> Option<&'static StepText> {
         Lesson::get().ok()?.steps.get(&number)
     }
 
@@ -104,7 +104,7 @@ impl Lesson {
     }
 }
 
-impl Text {
+impl StepText {
     pub fn task(&self, id: &str) -> Option<&TaskText> {
         self.tasks.iter().find(|task| task.id == id)
     }

@@ -20,7 +20,7 @@ const FIELDS: [(&str, &str); 5] = [
 
 /// The text of each field, by the field's name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Decision(pub BTreeMap<String, String>);
+pub struct WrittenDecision(pub BTreeMap<String, String>);
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidDecision {
@@ -32,7 +32,7 @@ pub enum InvalidDecision {
     Nul(String),
 }
 
-impl Decision {
+impl WrittenDecision {
     pub fn check(&self) -> Result<(), InvalidDecision> {
         self.0.iter().try_for_each(|(name, text)| match text {
             _ if FIELDS.iter().all(|(known, _)| known != name) => Err(InvalidDecision::UnknownField(name.clone())),

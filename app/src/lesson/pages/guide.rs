@@ -17,8 +17,8 @@ use course::lesson::advice::{Job, library};
 use course::lesson::times::Times;
 use leptos::prelude::*;
 
-use super::decision::Decision;
-use super::systems::Tested;
+use super::decision::WrittenDecision;
+use super::systems::RecordedApp;
 use crate::lesson::job::{self, JobPage};
 use crate::lesson::scenes::data::StepProgress;
 use crate::lesson::scenes::view::step_bar::step_bar;
@@ -30,12 +30,12 @@ use crate::ui::{static_html, with_code};
 #[derive(Clone, Debug)]
 pub struct Guide {
     pub job: JobPage,
-    pub decision: Decision,
+    pub decision: WrittenDecision,
     pub steps: Vec<StepProgress>,
 }
 
 /// The page's data for these answers. `tested` is what was recorded of their recommendation.
-pub fn job_page(job: &Job, tested: Option<&Tested>, now_ms: i64) -> JobPage {
+pub fn job_page(job: &Job, tested: Option<&RecordedApp>, now_ms: i64) -> JobPage {
     let read = Schedule::read(&job.cron.0, &job.zone.0);
     let schedule = read.as_ref().ok();
     JobPage {

@@ -6,7 +6,7 @@ use course::lesson::puzzle::{self, Puzzle};
 use course::lesson::trial::{BUGS, GAPS, PROMISES, STRIKES, Trial};
 use film::{Beat, Moment, Picture};
 
-use super::{Lesson, Text};
+use super::{Lesson, StepText};
 use crate::lesson::scenes::data::{Activity, Question, SceneData};
 use crate::stage::player::cut_ms;
 
@@ -27,11 +27,11 @@ pub fn of_step(number: u8) -> u8 {
     (Lesson::step(number).map_or(0.0, step_seconds) / 60.0).round() as u8
 }
 
-pub(super) fn step_seconds(text: &Text) -> f64 {
+pub(super) fn step_seconds(text: &StepText) -> f64 {
     text.page.scenes.iter().filter(|scene| !scene.is_extra).map(|scene| scene_seconds(text, scene)).sum()
 }
 
-pub(super) fn scene_seconds(text: &Text, scene: &SceneData) -> f64 {
+pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
     let most = match scene.picture {
         Picture::Fleet => FLEET_RUNS,
         Picture::Lease => 2 * LEASES_TRIED,

@@ -25,9 +25,9 @@ pub mod systems;
 #[cfg(test)]
 mod tests;
 
-pub use content::{Lesson, Text};
-use leptos::prelude::*;
-pub use state::{LessonProgress, ProofAt};
+pub use content::{Lesson, StepText};
+use leptos::prelude::AnyView;
+pub use state::{LessonProgress, ProofEvent};
 
 use super::finale::FinalePage;
 use super::scenes::data::{RouteStop, ScenePage, StepProgress};

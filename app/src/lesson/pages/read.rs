@@ -9,15 +9,15 @@ use course::lesson::{Check, LessonStep, earlier, scripts};
 use film::{Beat, Film, Moment, Picture, Show};
 use pulldown_cmark::{Event, Options, Parser};
 
-use super::content::{TaskText, Term, Text};
-use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, Profile, Question, RunData, SceneData, Switch};
+use super::content::{TaskText, Term, StepText};
+use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, StrategyIntro, Question, SceneRun, SceneData, SceneSwitch};
 use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
 
-struct Reader<'a> {
+struct StepParser<'a> {
     markup: Markup<'a>,
     problems: Vec<String>,
-    text: Text,
+    text: StepText,
 }
 
 /// Parses the glossary: headings `## word` or `## word | other name`, each followed by an explanation. Returns the
@@ -25,26 +25,26 @@ struct Reader<'a> {
 pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
     let headings = text.lines().filter_map(|line| line.strip_prefix("## "));
     let words: Vec<String> = headings.map(|heading| columns::<2>(heading)[0].to_owned()).collect();
-    let mut reader = Reader::new(&words);
+    let mut parser = StepParser::new(&words);
     let mut terms = Vec::new();
     for section in text.split("\n## ").skip(1) {
         let (heading, rest) = section.split_once('\n').unwrap_or((section, ""));
         let [word, other_name] = columns(heading).map(str::to_owned);
-        let html = reader.line(rest);
+        let html = parser.line(rest);
         if html.is_empty() {
-            reader.problems.push(format!("the term {word:?} has no explanation"));
+            parser.problems.push(format!("the term {word:?} has no explanation"));
         }
         terms.push(Term { word, other_name: Some(other_name).filter(|name| !name.is_empty()), html });
     }
-    (terms, reader.problems)
+    (terms, parser.problems)
 }
 
 /// Parses a step's Markdown. Returns the parsed text and any errors.
-pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (Text, Vec<String>) {
-    let mut reader = Reader::new(terms);
+pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (StepText, Vec<String>) {
+    let mut parser = StepParser::new(terms);
     let (title, rest) = text.split_once('\n').unwrap_or((text, ""));
     let title = title.strip_prefix("# ").unwrap_or_else(|| {
-        reader.problems.push("the first line must be `# Title`".to_owned());
+        parser.problems.push("the first line must be `# Title`".to_owned());
         title
     });
     let (quoted, rest): (Vec<&str>, Vec<&str>) = {
@@ -56,18 +56,18 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (Text, Ve
         (quoted, lines.collect())
     };
     if quoted.is_empty() {
-        reader.problems.push("the title must be followed by a subtitle, as `> …`".to_owned());
+        parser.problems.push("the title must be followed by a subtitle, as `> …`".to_owned());
     }
-    reader.text.page.step = step.number;
-    reader.text.page.title = title.trim().to_owned();
-    reader.text.page.topic = quoted.join(" ");
-    reader.text.page.exercises.extend(exercises_of_step(step.number).map(|exercise| ExerciseLink {
+    parser.text.page.step = step.number;
+    parser.text.page.title = title.trim().to_owned();
+    parser.text.page.topic = quoted.join(" ");
+    parser.text.page.exercises.extend(exercises_of_step(step.number).map(|exercise| ExerciseLink {
         path: format!("/homework/{}", exercise.slug),
         title: exercise.title.to_owned(),
         minutes: exercise.minutes,
     }));
-    reader.parts(step, &rest);
-    (reader.text, reader.problems)
+    parser.parts(step, &rest);
+    (parser.text, parser.problems)
 }
 
 /// Returns the names of all strategies and of their deliberately broken variants.
@@ -99,9 +99,9 @@ fn in_new_tab(html: &str) -> String {
     html.replace("<a href=", "<a target=\"_blank\" href=")
 }
 
-impl<'a> Reader<'a> {
-    fn new(terms: &'a [String]) -> Reader<'a> {
-        Reader { markup: Markup { terms }, problems: Vec::new(), text: Text::default() }
+impl<'a> StepParser<'a> {
+    fn new(terms: &'a [String]) -> StepParser<'a> {
+        StepParser { markup: Markup { terms }, problems: Vec::new(), text: StepText::default() }
     }
 
     /// Converts Markdown paragraphs to HTML.
@@ -161,12 +161,12 @@ impl<'a> Reader<'a> {
     }
 
     fn scene(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let mut row = self.row(step, words, body);
-        if step.scene(&row.id).is_some_and(|rules| rules.picture == Picture::Lease) {
-            row.runs.extend(LeaseRun::all().map(|run| self.lease_run(run)));
+        let mut data = self.scene_block(step, words, body);
+        if step.scene(&data.id).is_some_and(|rules| rules.picture == Picture::Lease) {
+            data.runs.extend(LeaseRun::all().map(|run| self.lease_run(run)));
         }
-        let Some(rules) = step.scene(&row.id).filter(|_| !row.runs.is_empty() && !row.headline.is_empty()) else {
-            let id = row.id;
+        let Some(rules) = step.scene(&data.id).filter(|_| !data.runs.is_empty() && !data.headline.is_empty()) else {
+            let id = data.id;
             return self.problems.push(format!(
                 "scene {id:?} must be listed in its lesson step's `SCENES`, and must have the lines \
                  `+ scenario | label | ending` and `! headline`"
@@ -174,12 +174,12 @@ impl<'a> Reader<'a> {
         };
         // The beats of the learner's test depend on the learner's choices.
         let has_beats =
-            rules.picture == Picture::Test || self.text.beats.get(&row.id).is_some_and(|beats| beats.len() > 1);
-        if row.runs.len() > 1 && !has_beats {
-            self.problems.push(format!("scene {:?} has several runs, so it must have several beats", row.id));
+            rules.picture == Picture::Test || self.text.beats.get(&data.id).is_some_and(|beats| beats.len() > 1);
+        if data.runs.len() > 1 && !has_beats {
+            self.problems.push(format!("scene {:?} has several runs, so it must have several beats", data.id));
         }
         let mut before = None;
-        for run in row.runs.iter_mut().filter(|_| rules.picture.has_switches()) {
+        for run in data.runs.iter_mut().filter(|_| rules.picture.has_switches()) {
             let opening =
                 scripts::find(&run.script).map(|script| Show::of(Film::before(&script.setup, scripts::TICK_MS)));
             if opening != before {
@@ -187,7 +187,7 @@ impl<'a> Reader<'a> {
                 before = opening;
             }
         }
-        self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..row });
+        self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..data });
     }
 
     /// Parses the introduction of a scene's strategy. The header names the scene. The body has a code block with the
@@ -198,7 +198,7 @@ impl<'a> Reader<'a> {
         let profile = line("+ ").zip(line("- "));
         let command = highlight::html("sql", &code.join("\n"));
         match (self.text.page.scenes.iter_mut().find(|other| other.id == scene), profile) {
-            (Some(scene), Some((choose, beware))) => scene.profile = Some(Profile { command, choose, beware }),
+            (Some(scene), Some((choose, beware))) => scene.profile = Some(StrategyIntro { command, choose, beware }),
             _ => {
                 self.problems.push(format!("`meet {scene}` must name an earlier scene, and have a `+` and a `-` line"))
             }
@@ -207,11 +207,11 @@ impl<'a> Reader<'a> {
 
     /// Parses an `:::activity` embed: a puzzle, matrix, editor or quiz task. The embed's id is the task's tab.
     fn activity(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let mut row = self.row(step, words, body);
-        let activity = match step.task_of_tab(&row.id).map(|task| task.check) {
+        let mut data = self.scene_block(step, words, body);
+        let activity = match step.task_of_tab(&data.id).map(|task| task.check) {
             Some(Check::Puzzle(id)) => {
-                let earlier = step.task_of_tab(&row.id).and_then(|task| task.stepped_scene());
-                row.runs.extend(earlier.map(|scene| RunData { script: scene.script.to_owned(), ..RunData::default() }));
+                let earlier = step.task_of_tab(&data.id).and_then(|task| task.stepped_scene());
+                data.runs.extend(earlier.map(|scene| SceneRun { script: scene.script.to_owned(), ..SceneRun::default() }));
                 Activity::Puzzle(id.to_owned())
             }
             Some(Check::Matrix(_)) => Activity::Matrix,
@@ -220,12 +220,12 @@ impl<'a> Reader<'a> {
             Some(Check::Scenes | Check::Trial(_)) | None => {
                 return self.problems.push(format!(
                     "the id of activity {:?} must match the id of a puzzle, matrix, editor or quiz task",
-                    row.id
+                    data.id
                 ));
             }
         };
-        let html = in_new_tab(&row.html);
-        self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..row });
+        let html = in_new_tab(&data.html);
+        self.text.page.scenes.push(SceneData { html, activity: Some(activity), ..data });
     }
 
     /// Parses the tab with the trade-offs: `id | title | subtitle`, `! headline` and `= text`. The server adds the table.
@@ -269,9 +269,9 @@ impl<'a> Reader<'a> {
     /// - `^ id | label`, for a button that leads from the conclusion to an extra
     /// - `> label`, if the scene stops until the learner strikes with this button
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
-    fn row(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
+    fn scene_block(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
         let [id, title, subtitle] = columns(words).map(str::to_owned);
-        let mut row = SceneData {
+        let mut data = SceneData {
             is_extra: step.is_extra(&id),
             is_repeat: earlier::repeated_scene(step.number, &id).is_some(),
             id,
@@ -282,31 +282,31 @@ impl<'a> Reader<'a> {
         let mut story = Vec::new();
         for line in body {
             match line.split_at_checked(2) {
-                Some(("+ ", run)) => row.runs.push(self.run(run)),
-                Some(("@ ", beat)) => self.beat(&row.id, beat),
-                Some(("> ", text)) => row.strike = Some(plain(text)),
-                Some(("~ ", code)) => row.added.extend(code.split('|').map(|code| code.trim().to_owned())),
+                Some(("+ ", run)) => data.runs.push(self.run(run)),
+                Some(("@ ", beat)) => self.beat(&data.id, beat),
+                Some(("> ", text)) => data.strike = Some(plain(text)),
+                Some(("~ ", code)) => data.added.extend(code.split('|').map(|code| code.trim().to_owned())),
                 Some(("& ", switch)) => {
                     let [label, text] = columns(switch);
-                    row.switch = Some(Switch { label: plain(label), html: self.html(text) });
+                    data.switch = Some(SceneSwitch { label: plain(label), html: self.html(text) });
                 }
-                Some(("^ ", sequel)) => row.sequel = Some(columns::<2>(sequel).map(plain).into()),
-                Some(("! ", text)) => row.headline = self.line(text),
-                Some(("= ", text)) => row.after += &self.html(text),
+                Some(("^ ", follow_up)) => data.follow_up = Some(columns::<2>(follow_up).map(plain).into()),
+                Some(("! ", text)) => data.headline = self.line(text),
+                Some(("= ", text)) => data.after += &self.html(text),
                 _ => story.push(*line),
             }
         }
-        row.html = self.html(&story.join("\n"));
-        let is_puzzle = step.task_of_tab(&row.id).is_some_and(|task| matches!(task.check, Check::Puzzle(_)));
-        if row.title.is_empty() || row.html.is_empty() || (row.after.is_empty() && !is_puzzle) {
-            let id = &row.id;
+        data.html = self.html(&story.join("\n"));
+        let is_puzzle = step.task_of_tab(&data.id).is_some_and(|task| matches!(task.check, Check::Puzzle(_)));
+        if data.title.is_empty() || data.html.is_empty() || (data.after.is_empty() && !is_puzzle) {
+            let id = &data.id;
             self.problems
                 .push(format!("scene or activity {id:?} must have a title, a text and a conclusion (`= text`)"));
         }
-        row
+        data
     }
 
-    fn run(&mut self, line: &str) -> RunData {
+    fn run(&mut self, line: &str) -> SceneRun {
         let [script, label, ending, after] = columns(line);
         match Ending::named(ending) {
             Some(ending) => drop(self.text.endings.insert(script.to_owned(), ending)),
@@ -315,12 +315,12 @@ impl<'a> Reader<'a> {
                  or counts such as `3 ran, 1 paid`"
             )),
         }
-        RunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after), opening: None }
+        SceneRun { script: script.to_owned(), label: label.to_owned(), after: self.line(after), opening: None }
     }
 
-    fn lease_run(&mut self, run: LeaseRun) -> RunData {
+    fn lease_run(&mut self, run: LeaseRun) -> SceneRun {
         self.text.endings.insert(run.script(), run.ending());
-        RunData { script: run.script(), label: run.title().to_owned(), after: run.explanation(), opening: None }
+        SceneRun { script: run.script(), label: run.title().to_owned(), after: run.explanation(), opening: None }
     }
 
     fn beat(&mut self, scene: &str, line: &str) {

@@ -3,7 +3,7 @@
 use course::lesson::{SHORT_ROUTE, finale};
 
 use super::Lesson;
-use crate::lesson::scenes::data::{RouteStop, ScenePage, Shortcut};
+use crate::lesson::scenes::data::{RouteStop, ScenePage, ShortRouteLink};
 
 /// What the agenda promises. A test adds up the route's scenes and the finale.
 pub(crate) const MINUTES: u8 = 15;
@@ -18,14 +18,14 @@ pub fn path((step, scene): (u8, &str)) -> String {
 }
 
 /// Where the route leads from this scene. `None` if the scene is not on it.
-pub(super) fn after(step: u8, scene: &str) -> Option<Shortcut> {
+pub(super) fn after(step: u8, scene: &str) -> Option<ShortRouteLink> {
     let index = SHORT_ROUTE.iter().position(|stop| *stop == (step, scene))?;
     let title = match SHORT_ROUTE.get(index + 1) {
         Some(&(step, next)) => Lesson::step(step)?.scene(next)?.title.clone(),
         None => finale::TITLE.to_owned(),
     };
     let stop = RouteStop { number: index + 1, ..FINALE };
-    Some(Shortcut { from: scene.to_owned(), stop, path: path_of(stop.number + 1), title })
+    Some(ShortRouteLink { from: scene.to_owned(), stop, path: path_of(stop.number + 1), title })
 }
 
 /// The address of the stop with this number, counted from 1.
@@ -38,7 +38,7 @@ pub(crate) fn path_of(number: usize) -> String {
 
 /// Puts a page on the route, if its selected scene is one of the stops.
 pub fn join(page: &mut ScenePage) {
-    let here = (page.step, page.learned.scene.as_str());
+    let here = (page.step, page.learner.scene.as_str());
     page.shortcut = after(here.0, here.1);
     let follows_gap = SHORT_ROUTE.windows(2).any(|two| two[1] == here && two[0].0 != page.step);
     if let Some(scene) = page.scenes.iter_mut().find(|scene| follows_gap && scene.id == here.1) {

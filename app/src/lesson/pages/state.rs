@@ -9,7 +9,7 @@ use crate::lesson::scenes::data::StepProgress;
 
 /// Points to the logged event that shows that the learner reached a subgoal of a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProofAt {
+pub struct ProofEvent {
     pub run: String,
     /// The event's sequence number in the run's log.
     pub event: u64,
@@ -20,11 +20,11 @@ pub struct LessonProgress {
     /// Answers by step and question, such as `1/p1`. An answer with several choices is a comma-separated list.
     pub answers: BTreeMap<String, String>,
     /// The event that proves each completed subgoal. Keys have the form `step/task/subgoal`, such as `1/a/done`.
-    pub proofs: BTreeMap<String, ProofAt>,
+    pub proofs: BTreeMap<String, ProofEvent>,
 }
 
 impl LessonProgress {
-    pub fn proof(&self, step: u8, task: &str, mark: &str) -> Option<&ProofAt> {
+    pub fn proof(&self, step: u8, task: &str, mark: &str) -> Option<&ProofEvent> {
         let key = format!("{step}/{task}/{mark}");
         self.proofs.get(&key).or_else(|| self.proofs.get(course::lesson::earlier::former_mark(&key)?))
     }

@@ -7,7 +7,7 @@ use domain::event::CommandName;
 use domain::strategy::{self, Info, LockAt};
 use leptos::prelude::*;
 
-pub use self::measured::{Tested, grid};
+pub use self::measured::{RecordedApp, grid};
 use crate::application::gallery::{self, GalleryGrid};
 use crate::ui::frame::IslandRoot;
 use crate::ui::markup::{Claim, Markup};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use course::lesson::{Check, SHORT_ROUTE, STEPS, earlier, finale, puzzle, scripts};
 use film::Picture;
 
-use super::{Lesson, LessonProgress, ProofAt, minutes, short_route};
+use super::{Lesson, LessonProgress, ProofEvent, minutes, short_route};
 use crate::lesson::scenes::data::SceneData;
 use crate::ui::markup::term_id;
 
@@ -55,7 +55,7 @@ fn a_step_that_was_finished_in_an_earlier_release_stays_finished() {
             for letter in letters.chars() {
                 let task = step.task(&letter.to_string()).unwrap();
                 let proof =
-                    |mark| (format!("{}/{letter}/{mark}", step.number), ProofAt { run: String::new(), event: 1 });
+                    |mark| (format!("{}/{letter}/{mark}", step.number), ProofEvent { run: String::new(), event: 1 });
                 progress.proofs.extend(task.marks.iter().map(proof));
             }
             assert!(progress.steps()[usize::from(step.number) - 1].is_done, "step {} of {release}", step.number);

@@ -21,8 +21,9 @@ pub struct ScenePage {
     /// The homework that the step offers once it is finished, easiest first.
     pub exercises: Vec<ExerciseLink>,
     /// Set if the learner has come by the short route.
-    pub shortcut: Option<Shortcut>,
-    pub learned: LearnerState,
+    pub shortcut: Option<ShortRouteLink>,
+    #[serde(rename = "learned")]
+    pub learner: LearnerState,
 }
 
 /// How far the learner is on the short route. The finale is its last stop.
@@ -34,7 +35,7 @@ pub struct RouteStop {
 
 /// Where the short route leads from the scene `from`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Shortcut {
+pub struct ShortRouteLink {
     pub from: String,
     pub stop: RouteStop,
     pub path: String,
@@ -61,11 +62,12 @@ pub struct SceneData {
     /// The label of the button with which the learner strikes, if the scene stops for that and not for a question.
     pub strike: Option<String>,
     /// The switch that the scene offers once the learner has seen the job without it.
-    pub switch: Option<Switch>,
+    pub switch: Option<SceneSwitch>,
     /// The stage marks each line of code that contains one of these as new.
     pub added: Vec<String>,
     /// The id of an extra that the conclusion offers, and the label of its button.
-    pub sequel: Option<(String, String)>,
+    #[serde(rename = "sequel")]
+    pub follow_up: Option<(String, String)>,
     /// Whether this is a side trip, which does not count for finishing the step.
     pub is_extra: bool,
     /// Whether this extra repeats a main scene, so that no menu offers it.
@@ -75,18 +77,18 @@ pub struct SceneData {
     pub key: Option<Question>,
     /// The part of the stage that `key` is about.
     pub look: Option<Part>,
-    pub runs: Vec<RunData>,
+    pub runs: Vec<SceneRun>,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
     pub headline: String,
     /// The conclusion in full, as HTML.
     pub after: String,
     pub picture: Picture,
-    pub profile: Option<Profile>,
+    pub profile: Option<StrategyIntro>,
     pub activity: Option<Activity>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Switch {
+pub struct SceneSwitch {
     pub label: String,
     /// What it changes, as HTML.
     pub html: String,
@@ -94,7 +96,7 @@ pub struct Switch {
 
 /// Introduces a strategy. Each field is HTML.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Profile {
+pub struct StrategyIntro {
     /// The command that decides who gets the lock.
     pub command: String,
     pub choose: String,
@@ -120,7 +122,7 @@ pub enum Activity {
 
 /// One run of a scene.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct RunData {
+pub struct SceneRun {
     /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
     #[serde(rename = "stage")]
     pub script: String,
@@ -163,7 +165,7 @@ pub struct LearnerState {
     pub scene: String,
     /// The learner's answers by the question's id. An answer with several choices is a comma-separated list.
     pub answers: BTreeMap<String, String>,
-    /// The results of finished runs, by scenario name (`RunData::script`).
+    /// The results of finished runs, by scenario name (`SceneRun::script`).
     pub results: BTreeMap<String, StoredResult>,
     /// The ids of the step's tasks that are done.
     pub done: BTreeSet<String>,
@@ -181,7 +183,7 @@ pub struct LearnerState {
     /// Hints for the current activity or test. `None` once the task's requirements are met.
     pub hints: Option<Hints>,
     /// The scenario that the learner ran last in the editor.
-    pub own: Option<OwnRun>,
+    pub own: Option<EditorRun>,
     /// The measured costs of each strategy. Empty unless a matrix activity is selected.
     pub costs: Vec<(String, Cost)>,
 }
@@ -227,10 +229,10 @@ pub struct OpenRun {
 /// The form in which the learner builds a test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TestForm {
-    pub bug: Picks,
-    pub strike: Picks,
-    pub gap: Picks,
-    pub promise: Picks,
+    pub bug: RadioGroup,
+    pub strike: RadioGroup,
+    pub gap: RadioGroup,
+    pub promise: RadioGroup,
     /// The listing of the broken lock.
     pub lines: Vec<Line>,
     /// For each choice of `gap`, the line below it. `None` stands for the end of the listing.
@@ -241,7 +243,7 @@ pub struct TestForm {
 
 /// A group of radio buttons.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Picks {
+pub struct RadioGroup {
     /// The name of the form's field.
     pub field: String,
     pub choices: Vec<Choice>,
@@ -250,20 +252,22 @@ pub struct Picks {
 
 /// A scenario that the learner wrote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OwnRun {
+pub struct EditorRun {
     pub script: String,
     pub strategy: String,
-    pub state: OwnState,
+    pub state: EditorRunState,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OwnState {
+pub enum EditorRunState {
     /// The scenario was loaded from the database, and has not run since the server started.
     NotRun,
     /// The scenario was rejected without being run. Contains the reason.
     Refused(String),
-    Runs,
-    Over {
+    #[serde(rename = "Runs")]
+    Running,
+    #[serde(rename = "Over")]
+    Finished {
         /// The exit status that `aegis run` would return for this scenario.
         exit: u8,
         outcome: String,
@@ -308,7 +312,7 @@ impl SceneData {
     }
 
     /// The runs that start together with this one, in a scene with switches.
-    pub fn setting_of(&self, script: &str) -> &[RunData] {
+    pub fn setting_of(&self, script: &str) -> &[SceneRun] {
         let mut settings = self.runs.chunks(self.picture.runs_per_setting().unwrap_or(usize::MAX));
         settings.find(|runs| runs.iter().any(|run| run.script == script)).unwrap_or_default()
     }

@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use super::data::{Activity, LearnerState, RunData, SceneData, ScenePage, Shortcut};
+use super::data::{Activity, LearnerState, SceneRun, SceneData, ScenePage, ShortRouteLink};
 use crate::stage::player::{Pace, Player};
 use crate::stage::remote::{Poll, Remote};
 use crate::stage::screening::RunStatus;
@@ -11,37 +11,51 @@ use crate::ui::client::http::Fields;
 
 /// The current phase of a scene, which determines what the learner does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Phase {
+pub(crate) enum ScenePhase {
     /// The run has not started. The learner predicts its outcome.
     Predict,
     /// The run is playing back frame by frame.
     Watch,
     /// Playback is paused just before the outcome, until the learner answers a question about the run.
-    Stop,
+    Stopped,
     /// The result has been saved.
-    Keep,
+    Done,
     /// The run cannot be used to complete the lesson task, so the learner must repeat it.
     Retry,
     /// The learner works with a puzzle, the editor, the quiz or the matrix.
     Activity,
 }
 
+impl ScenePhase {
+    /// The value of `data-moment`, by which the style sheet tells the phases apart.
+    pub(crate) fn css_name(self) -> &'static str {
+        match self {
+            ScenePhase::Predict => "predict",
+            ScenePhase::Watch => "watch",
+            ScenePhase::Stopped => "stop",
+            ScenePhase::Done => "keep",
+            ScenePhase::Retry => "retry",
+            ScenePhase::Activity => "activity",
+        }
+    }
+}
+
 #[derive(Clone, Copy)]
 pub(crate) struct SceneState {
     page: StoredValue<ScenePage>,
-    pub learned: RwSignal<LearnerState>,
+    pub learner: RwSignal<LearnerState>,
     pub player: Player,
     pub remote: Remote<LearnerState>,
 }
 
 impl SceneState {
     pub(crate) fn new(mut page: ScenePage) -> SceneState {
-        let mut learned = std::mem::take(&mut page.learned);
+        let mut learner = std::mem::take(&mut page.learner);
         SceneState {
             remote: Remote::new(&format!("/lesson/{}", page.step), &format!("/api/lesson/steps/{}", page.step)),
             page: StoredValue::new(page),
-            player: Player::new(std::mem::take(&mut learned.show), Pace::Reading),
-            learned: RwSignal::new(learned),
+            player: Player::new(std::mem::take(&mut learner.show), Pace::Reading),
+            learner: RwSignal::new(learner),
         }
     }
 
@@ -56,37 +70,37 @@ impl SceneState {
 
     /// Calls `read` with the selected scene.
     pub(crate) fn scene<R>(self, read: impl FnOnce(&SceneData) -> R) -> R {
-        let id = self.learned.read().scene.clone();
+        let id = self.learner.read().scene.clone();
         self.page(|page| read(page.scenes.iter().find(|scene| scene.id == id).unwrap_or(&SceneData::default())))
     }
 
     /// Where the short route leads from here, if the learner is on it.
-    pub(crate) fn shortcut(self) -> Option<Shortcut> {
-        self.page(|page| page.shortcut.clone()).filter(|shortcut| shortcut.from == self.learned.read().scene)
+    pub(crate) fn shortcut(self) -> Option<ShortRouteLink> {
+        self.page(|page| page.shortcut.clone()).filter(|shortcut| shortcut.from == self.learner.read().scene)
     }
 
     pub(crate) fn run_id(self) -> Option<String> {
-        self.learned.read().run.as_ref().map(|run| run.id.clone())
+        self.learner.read().run.as_ref().map(|run| run.id.clone())
     }
 
     pub(crate) fn status(self) -> Option<RunStatus> {
-        self.learned.read().run.as_ref().map(|run| run.status.clone())
+        self.learner.read().run.as_ref().map(|run| run.status.clone())
     }
 
     /// Whether the results of the runs on screen have been saved.
-    pub(crate) fn is_kept(self) -> bool {
-        let learned = self.learned.read();
-        learned.run.as_ref().is_some_and(|run| learned.result_of(&run.id).is_some())
+    pub(crate) fn is_saved(self) -> bool {
+        let learner = self.learner.read();
+        learner.run.as_ref().is_some_and(|run| learner.result_of(&run.id).is_some())
     }
 
     /// Whether the learner has finished this step, in this release or in an earlier one.
     pub(crate) fn is_complete(self) -> bool {
-        self.page(|page| self.learned.read().steps.iter().any(|step| step.number == page.step && step.is_done))
+        self.page(|page| self.learner.read().steps.iter().any(|step| step.number == page.step && step.is_done))
     }
 
     /// The run that the learner watches by itself, if the scene has several.
-    pub(crate) fn single_run(self) -> Option<RunData> {
-        let open = self.learned.read().run.clone()?;
+    pub(crate) fn single_run(self) -> Option<SceneRun> {
+        let open = self.learner.read().run.clone()?;
         self.scene(|scene| {
             scene.runs.iter().find(|run| run.script == open.script && open.runs.len() < scene.runs.len()).cloned()
         })
@@ -94,26 +108,26 @@ impl SceneState {
 
     /// Whether the learner watches a result that only an earlier release could have played.
     pub(crate) fn shows_retired_run(self) -> bool {
-        let learned = self.learned.read();
-        let stored = learned.run.as_ref().and_then(|run| learned.result_of(&run.id));
+        let learner = self.learner.read();
+        let stored = learner.run.as_ref().and_then(|run| learner.result_of(&run.id));
         stored.is_some_and(|(script, _)| self.scene(|scene| scene.runs.iter().all(|run| run.script != *script)))
     }
 
-    pub(crate) fn phase(self) -> Phase {
+    pub(crate) fn phase(self) -> ScenePhase {
         let Some(status) = self.status() else {
             return self.scene(|scene| match scene.activity {
-                None => Phase::Predict,
-                Some(Activity::Tradeoffs(_)) => Phase::Keep,
-                Some(_) if self.learned.read().is_complete(scene) => Phase::Keep,
-                Some(_) => Phase::Activity,
+                None => ScenePhase::Predict,
+                Some(Activity::Tradeoffs(_)) => ScenePhase::Done,
+                Some(_) if self.learner.read().is_complete(scene) => ScenePhase::Done,
+                Some(_) => ScenePhase::Activity,
             });
         };
         let has_reached_end = self.player.has_reached_end();
         match status {
-            RunStatus::Failed(_) if has_reached_end => Phase::Retry,
-            RunStatus::Stopped if has_reached_end => Phase::Stop,
-            RunStatus::Ended if has_reached_end && self.is_kept() => Phase::Keep,
-            _ => Phase::Watch,
+            RunStatus::Failed(_) if has_reached_end => ScenePhase::Retry,
+            RunStatus::Stopped if has_reached_end => ScenePhase::Stopped,
+            RunStatus::Ended if has_reached_end && self.is_saved() => ScenePhase::Done,
+            _ => ScenePhase::Watch,
         }
     }
 
@@ -121,7 +135,7 @@ impl SceneState {
     /// watched to its end is reported, so that the server saves its result.
     pub(super) fn poll(self) -> Option<Poll> {
         let fetch = |after_ms| Poll { after_ms, form: None };
-        let is_unsaved = self.player.has_reached_end() && !self.is_kept() && self.remote.error.read().is_none();
+        let is_unsaved = self.player.has_reached_end() && !self.is_saved() && self.remote.error.read().is_none();
         match self.status()? {
             RunStatus::Ended if is_unsaved => {
                 Some(Poll { after_ms: 0.0, form: Some(vec![("seen".to_owned(), self.run_id()?)]) })
@@ -131,8 +145,8 @@ impl SceneState {
     }
 
     /// Shows the server's answer to a form, and plays on if the form asks for that.
-    pub(super) fn show_answer(self, learned: LearnerState, form: &Fields) {
-        self.show(learned);
+    pub(super) fn show_answer(self, learner: LearnerState, form: &Fields) {
+        self.show(learner);
         let has = |field: &str| form.iter().any(|(name, _)| name == field);
         if has("watch") {
             self.player.rewind(Pace::Reading);
@@ -141,17 +155,17 @@ impl SceneState {
         }
     }
 
-    pub(super) fn show(self, mut learned: LearnerState) {
-        let runs = |learned: &LearnerState| learned.run.as_ref().map(|run| run.runs.clone());
-        let is_other_run = runs(&learned) != runs(&self.learned.read_untracked());
-        self.player.update(std::mem::take(&mut learned.show));
-        if *self.learned.read_untracked() != learned {
-            self.learned.set(learned);
+    pub(super) fn show(self, mut learner: LearnerState) {
+        let runs = |learner: &LearnerState| learner.run.as_ref().map(|run| run.runs.clone());
+        let is_other_run = runs(&learner) != runs(&self.learner.read_untracked());
+        self.player.update(std::mem::take(&mut learner.show));
+        if *self.learner.read_untracked() != learner {
+            self.learner.set(learner);
         }
         if is_other_run {
             self.player.rewind(Pace::Reading);
             // A run that the learner has seen before opens at its result.
-            if untrack(|| self.is_kept()) {
+            if untrack(|| self.is_saved()) {
                 self.player.seek(usize::MAX);
             }
         }

@@ -5,27 +5,27 @@ use film::{Cut, Show};
 use leptos::prelude::*;
 
 use super::data::*;
-use super::state::{Phase, SceneState};
+use super::state::{ScenePhase, SceneState};
 use crate::stage::screening::RunStatus;
 
-fn learned(cuts: usize, status: RunStatus) -> LearnerState {
+fn learner(cuts: usize, status: RunStatus) -> LearnerState {
     let run = OpenRun { id: "r".to_owned(), script: "both".to_owned(), runs: vec!["r".to_owned()], status };
     let show = Show { reels: Vec::new(), cuts: vec![Cut::default(); cuts] };
     LearnerState { scene: "two".to_owned(), show, run: Some(run), ..LearnerState::default() }
 }
 
-fn kept(cuts: usize) -> LearnerState {
+fn saved(cuts: usize) -> LearnerState {
     let result = StoredResult { run: "r".to_owned(), ..StoredResult::default() };
-    LearnerState { results: [("both".to_owned(), result)].into(), ..learned(cuts, RunStatus::Ended) }
+    LearnerState { results: [("both".to_owned(), result)].into(), ..learner(cuts, RunStatus::Ended) }
 }
 
 fn state() -> SceneState {
     let scenes = vec![SceneData { id: "two".to_owned(), ..SceneData::default() }];
-    let learned = LearnerState { scene: "two".to_owned(), ..LearnerState::default() };
-    SceneState::new(ScenePage { scenes, learned, ..ScenePage::default() })
+    let learner = LearnerState { scene: "two".to_owned(), ..LearnerState::default() };
+    SceneState::new(ScenePage { scenes, learner, ..ScenePage::default() })
 }
 
-fn place(state: SceneState) -> (usize, Phase) {
+fn position(state: SceneState) -> (usize, ScenePhase) {
     (state.player.at.get(), state.phase())
 }
 
@@ -33,22 +33,22 @@ fn place(state: SceneState) -> (usize, Phase) {
 fn question_and_result_wait_until_the_picture_has_reached_them() {
     Owner::new().with(|| {
         let state = state();
-        assert_eq!(state.phase(), Phase::Predict);
-        state.show(learned(4, RunStatus::Stopped));
-        assert_eq!(place(state), (0, Phase::Watch));
+        assert_eq!(state.phase(), ScenePhase::Predict);
+        state.show(learner(4, RunStatus::Stopped));
+        assert_eq!(position(state), (0, ScenePhase::Watch));
         state.player.seek(9);
-        assert_eq!(place(state), (3, Phase::Stop), "the scrubber cannot pass the question");
+        assert_eq!(position(state), (3, ScenePhase::Stopped), "the scrubber cannot pass the question");
         state.player.seek(1);
-        assert_eq!(state.phase(), Phase::Stop, "the question stays while the learner looks back");
+        assert_eq!(state.phase(), ScenePhase::Stopped, "the question stays while the learner looks back");
 
-        state.show(learned(6, RunStatus::Ended));
-        assert_eq!(place(state), (1, Phase::Watch));
+        state.show(learner(6, RunStatus::Ended));
+        assert_eq!(position(state), (1, ScenePhase::Watch));
         assert!(state.poll().is_none(), "a run is not reported before its end has been shown");
         state.player.seek(5);
-        assert_eq!(state.phase(), Phase::Watch, "the server has not stored the result yet");
+        assert_eq!(state.phase(), ScenePhase::Watch, "the server has not stored the result yet");
         assert_eq!(state.poll().unwrap().form, Some(vec![("seen".to_owned(), "r".to_owned())]));
-        state.show(kept(6));
-        assert_eq!(state.phase(), Phase::Keep);
+        state.show(saved(6));
+        assert_eq!(state.phase(), ScenePhase::Done);
         assert!(state.poll().is_none());
     });
 }
@@ -57,8 +57,8 @@ fn question_and_result_wait_until_the_picture_has_reached_them() {
 fn a_run_that_was_seen_before_opens_at_its_result() {
     Owner::new().with(|| {
         let state = state();
-        state.show(kept(6));
-        assert_eq!(place(state), (5, Phase::Keep));
+        state.show(saved(6));
+        assert_eq!(position(state), (5, ScenePhase::Done));
     });
 }
 

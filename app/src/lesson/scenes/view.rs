@@ -1,5 +1,7 @@
-//! The components of a lesson step's page: from top to bottom the title with the tabs, the picture, and the dock that
-//! says what to do now. Every change is a form submission, so the page also works without JavaScript.
+//! The components of a lesson step's page: from top to bottom the title with the tabs, the picture, and the dock,
+//! which is the panel that says what to do now.
+//!
+//! Every change is a form submission, so the page also works without JavaScript.
 
 mod activity;
 pub(crate) mod controls;
@@ -10,9 +12,9 @@ mod explanation;
 mod fleet;
 mod lease;
 mod one_switch;
-mod orders;
+mod command_orders;
 mod picture;
-mod places;
+mod scheduler_map;
 mod puzzle;
 mod questions;
 mod result;
@@ -26,7 +28,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsValue;
 
 use super::data::ScenePage;
-use super::state::{Phase, SceneState};
+use super::state::{ScenePhase, SceneState};
 use crate::stage::AddedCode;
 use crate::ui::client::{self, http};
 use crate::ui::{memo, reactive, rebuilt};
@@ -40,7 +42,7 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
     provide_context(state);
     provide_context(AddedCode(memo(move || state.scene(|scene| scene.added.clone()))));
     Effect::new(move |_| untrack(|| state.player.start()));
-    state.remote.connect(move |learned, form| state.show_answer(learned, form), move || state.poll());
+    state.remote.connect(move |learner, form| state.show_answer(learner, form), move || state.poll());
     let has_activity = memo(move || state.scene(|scene| scene.activity.is_some() && scene.puzzle().is_none()));
     client::on_change("/api/lesson/events", has_activity, move || state.remote.refresh());
     name_scene_in_address(state);
@@ -63,7 +65,7 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
         Some(id) => puzzle::puzzle(state, &id),
         None => view! { {picture::picture(state)} <Dock /> }.into_any(),
     };
-    let moment = memo(move || format!("{:?}", state.phase()).to_lowercase());
+    let moment = memo(move || state.phase().css_name().to_owned());
     view! {
         <div class="story" on:submit=submit>{story(state)} <Tabs /></div>
         <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
@@ -77,7 +79,7 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
 
 /// Gives each scene an entry in the browser's history, so that a reload and the back button return to it.
 fn name_scene_in_address(state: SceneState) {
-    let scene = memo(move || state.learned.read().scene.clone());
+    let scene = memo(move || state.learner.read().scene.clone());
     Effect::new(move |before: Option<String>| {
         let now = scene.get();
         let before = before.unwrap_or_else(|| now.clone());
@@ -108,7 +110,7 @@ fn name_scene_in_address(state: SceneState) {
 
 /// On a phone, the stage takes the place of the story and the tabs once a run has begun. "Text" brings them back.
 fn story(state: SceneState) -> AnyView {
-    let steps = memo(move || state.learned.read().steps.clone());
+    let steps = memo(move || state.learner.read().steps.clone());
     let route = memo(move || state.shortcut().map(|shortcut| shortcut.stop));
     view! {
         <h1 class="sr">{state.page(|page| page.title.clone())}</h1>
@@ -121,8 +123,8 @@ fn story(state: SceneState) -> AnyView {
 
 fn announcement(state: SceneState) -> &'static str {
     match state.phase() {
-        Phase::Stop => "The run has stopped for you.",
-        Phase::Keep if state.status().is_some() => "The run is over.",
+        ScenePhase::Stopped => "The run has stopped for you.",
+        ScenePhase::Done if state.status().is_some() => "The run is over.",
         _ => "",
     }
 }

@@ -4,7 +4,7 @@ use course::lesson::times::duration::{self, words};
 use course::lesson::times::{Case, Field, Findings, Form, Plan, Problem, Suggestion, Times, code, interval_late_ms};
 use film::timeline::{Sign, Timeline};
 
-use super::data::{Code, FieldData, Finding, Measured, RunData, Status, TimesPage};
+use super::data::{LockCode, FieldData, TimesFinding, TimesRunResult, TimesRun, TimesRunStatus, TimesPage};
 use super::{PATH, labels};
 use crate::ui::highlight;
 
@@ -12,7 +12,7 @@ const DAY_MS: u64 = 86_400_000;
 
 /// What an address asks for. A value that it leaves out is the default one.
 #[derive(Clone, Debug)]
-pub struct Request {
+pub struct TimesRequest {
     form: Form,
     times: Result<Times, Vec<Problem>>,
     is_filled_in: bool,
@@ -32,8 +32,8 @@ pub enum WaitFor {
     All,
 }
 
-impl Request {
-    pub fn new(query: &[(String, String)]) -> Request {
+impl TimesRequest {
+    pub fn new(query: &[(String, String)]) -> TimesRequest {
         let value = |name: &str| query.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str());
         let mut form = Form::from(Times::default());
         for field in Field::ALL {
@@ -50,7 +50,7 @@ impl Request {
             _ => {}
         }
         let is_filled_in = form != typed;
-        Request {
+        TimesRequest {
             times: if is_filled_in { form.read() } else { times },
             form,
             is_filled_in,
@@ -65,12 +65,12 @@ impl Request {
         self.times.iter().flat_map(|times| Case::ALL.map(|case| Plan::new(case, *times))).collect()
     }
 
-    /// Takes one status for each of the [`Request::plans`].
-    pub fn page(&self, statuses: Vec<Status>) -> TimesPage {
+    /// Takes one status for each of the [`TimesRequest::plans`].
+    pub fn page(&self, statuses: Vec<TimesRunStatus>) -> TimesPage {
         let times = self.times.as_ref().ok();
         let suggestion = times.filter(|_| self.is_suggested).map(|times| Suggestion::for_job(*times));
         let suggestion = suggestion.filter(|suggestion| Some(&suggestion.times) == times);
-        let run = |(plan, status): (Plan, Status)| RunData {
+        let run = |(plan, status): (Plan, TimesRunStatus)| TimesRun {
             name: plan.case.name().to_owned(),
             title: plan.case.title(&plan.times),
             status,
@@ -91,7 +91,7 @@ impl Request {
             runs: self.plans().into_iter().zip(statuses).map(run).collect(),
             code: times.map(|times| {
                 let annotation = code::annotation(times);
-                Code {
+                LockCode {
                     annotation_html: highlight::html("java", &annotation),
                     annotation,
                     redis_key: code::redis_key(times),
@@ -138,23 +138,23 @@ fn query(form: &Form) -> String {
     query.finish()
 }
 
-pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> Measured {
+pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> TimesRunResult {
     let is_harmless = findings == Findings::default();
     let outlasts_lock = timeline.marks.iter().any(|mark| mark.sign == Sign::Unlocked);
     let all = [
-        (is_harmless && !outlasts_lock, Finding::EveryTickOnce),
-        (outlasts_lock && !findings.overlaps, Finding::OutlastsLock),
-        (findings.paid_twice > 0, Finding::PaidTwice),
-        (findings.overlaps, Finding::Overlap),
-        (findings.is_first_lost, Finding::TickLost),
-        (findings.skipped > 0, Finding::Skipped(findings.skipped)),
+        (is_harmless && !outlasts_lock, TimesFinding::EveryTickOnce),
+        (outlasts_lock && !findings.overlaps, TimesFinding::OutlastsLock),
+        (findings.paid_twice > 0, TimesFinding::PaidTwice),
+        (findings.overlaps, TimesFinding::Overlap),
+        (findings.is_first_lost, TimesFinding::TickLost),
+        (findings.skipped > 0, TimesFinding::Skipped(findings.skipped)),
     ];
-    labels::fit(&mut timeline, findings);
+    labels::adapt(&mut timeline, findings);
     // Times of day would repeat themselves.
     if plan.length_ms() >= DAY_MS {
         timeline.count_from_zero();
     }
-    Measured {
+    TimesRunResult {
         results: all.into_iter().filter(|(holds, _)| *holds).map(|(_, finding)| finding).collect(),
         cause: plan.cause(findings),
         notes: plan.notes(),

@@ -20,8 +20,8 @@ pub struct TimesPage {
     /// Where ShedLock would not do what the runs show.
     pub warning: Option<String>,
     /// Empty while a field has a problem.
-    pub runs: Vec<RunData>,
-    pub code: Option<Code>,
+    pub runs: Vec<TimesRun>,
+    pub code: Option<LockCode>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -37,24 +37,24 @@ pub struct FieldData {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct RunData {
+pub struct TimesRun {
     pub name: String,
     pub title: String,
-    pub status: Status,
+    pub status: TimesRunStatus,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Status {
+pub enum TimesRunStatus {
     Running,
     /// With the reason.
     Inconclusive(String),
-    Measured(Measured),
+    Measured(TimesRunResult),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Measured {
-    pub results: Vec<Finding>,
+pub struct TimesRunResult {
+    pub results: Vec<TimesFinding>,
     /// Which number caused the results.
     pub cause: String,
     /// What the run has shortened, and other remarks.
@@ -64,7 +64,7 @@ pub struct Measured {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Finding {
+pub enum TimesFinding {
     EveryTickOnce,
     /// A job ran without its lock, and did no harm only because no tick came meanwhile.
     OutlastsLock,
@@ -77,7 +77,7 @@ pub enum Finding {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Code {
+pub struct LockCode {
     pub annotation: String,
     pub annotation_html: String,
     pub redis_key: String,

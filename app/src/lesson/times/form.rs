@@ -36,7 +36,7 @@ pub(super) fn view(state: State) -> AnyView {
             // Enter presses a form's first button.
             <button hidden>"Run"</button>
             <input type="hidden" name="wait_for" value="all" />
-            <fieldset><legend>"Your job"</legend>{job}{interval_offer(state)}</fieldset>
+            <fieldset><legend>"Your job"</legend>{job}{interval_hint(state)}</fieldset>
             <fieldset>
                 <legend>"Your lock"</legend>
                 {lock}
@@ -94,7 +94,7 @@ fn field(state: State, index: usize, FieldData { name, label, hint, text, stops,
     .into_any()
 }
 
-fn interval_offer(state: State) -> AnyView {
+fn interval_hint(state: State) -> AnyView {
     let late = memo(move || state.page.read().interval_late.clone());
     view! {
         <p class="times-note">

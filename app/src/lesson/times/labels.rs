@@ -3,7 +3,7 @@
 use course::lesson::times::Findings;
 use film::timeline::{Lane, Sign, Timeline};
 
-pub(super) fn fit(timeline: &mut Timeline, findings: Findings) {
+pub(super) fn adapt(timeline: &mut Timeline, findings: Findings) {
     name_first_tick(timeline);
     name_minimums(timeline);
     keep_skips_within_leases(timeline);

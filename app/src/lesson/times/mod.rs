@@ -20,7 +20,7 @@ mod runs;
 
 use leptos::prelude::*;
 
-use self::data::{Status, TimesPage};
+use self::data::{TimesRunStatus, TimesPage};
 use crate::ui::client::http::{self, Body, Notice};
 use crate::ui::{client, reactive};
 
@@ -35,7 +35,7 @@ struct State {
     /// Counts the changes. Only the answers to the latest one are shown.
     changes: StoredValue<u64>,
     /// Whether the page still shows the values from before the latest change.
-    is_behind: RwSignal<bool>,
+    is_stale: RwSignal<bool>,
     /// Counts the answers that have filled in values, which the fields must then take over.
     fills: RwSignal<u64>,
     error: RwSignal<Option<String>>,
@@ -45,7 +45,7 @@ impl State {
     fn load(self, query: String) {
         self.changes.update_value(|count| *count += 1);
         let change = self.changes.get_value();
-        self.is_behind.set(true);
+        self.is_stale.set(true);
         leptos::task::spawn_local(async move {
             client::sleep(SETTLE_MS).await;
             let mut query = Some(query);
@@ -58,7 +58,7 @@ impl State {
 
     /// Returns the query that waits for the next run, if one is still under way.
     fn receive(self, answer: Result<TimesPage, Notice>) -> Option<String> {
-        self.is_behind.set(false);
+        self.is_stale.set(false);
         let page =
             answer.map_err(|Notice { title, detail }| self.error.set(Some(format!("{title}. {detail}")))).ok()?;
         self.error.set(None);
@@ -80,7 +80,7 @@ impl State {
 
 impl TimesPage {
     fn next_query(&self) -> Option<String> {
-        let ended = self.runs.iter().filter(|run| run.status != Status::Running).count();
+        let ended = self.runs.iter().filter(|run| run.status != TimesRunStatus::Running).count();
         (ended < self.runs.len()).then(|| format!("{}&wait_for={}", self.query, ended + 1))
     }
 }
@@ -91,7 +91,7 @@ pub(crate) fn TimesView(page: TimesPage) -> impl IntoView {
     let state = State {
         page: RwSignal::new(page),
         changes: StoredValue::new(0),
-        is_behind: RwSignal::new(false),
+        is_stale: RwSignal::new(false),
         fills: RwSignal::new(0),
         error: RwSignal::new(None),
     };
@@ -109,14 +109,14 @@ pub(crate) fn TimesView(page: TimesPage) -> impl IntoView {
         });
     });
     let is_busy = move || {
-        let is_waiting = state.is_behind.get() || state.page.read().next_query().is_some();
+        let is_waiting = state.is_stale.get() || state.page.read().next_query().is_some();
         (is_waiting && state.error.read().is_none()).to_string()
     };
     let alert = move || state.error.get().map(|error| view! { <p class="bad" role="alert">{error}</p> });
     view! {
         <main id="main" class="times-page">
             {form::view(state)}
-            <div class="times-answer" aria-busy=is_busy class:times-stale=move || state.is_behind.get() || state.error.read().is_some()>
+            <div class="times-answer" aria-busy=is_busy class:times-stale=move || state.is_stale.get() || state.error.read().is_some()>
                 {reactive(alert)}
                 {runs::view(state.page)}
             </div>

@@ -3,7 +3,7 @@
 use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 
-use super::data::{Code, Finding, Measured, RunData, Status, TimesPage};
+use super::data::{LockCode, TimesFinding, TimesRunResult, TimesRun, TimesRunStatus, TimesPage};
 use crate::timeline;
 use crate::ui::copy::copy_button;
 use crate::ui::outcome::Chip;
@@ -38,13 +38,13 @@ fn suggestion((reasons, fixed): (Vec<String>, Option<(String, String)>)) -> Opti
     (!reasons.is_empty()).then(|| view.into_any())
 }
 
-fn run(run: Memo<Option<RunData>>) -> AnyView {
+fn run(run: Memo<Option<TimesRun>>) -> AnyView {
     let title = memo(move || run.read().as_ref().map(|run| run.title.clone()));
-    let status = memo(move || run.get().map_or(Status::Running, |run| run.status));
+    let status = memo(move || run.get().map_or(TimesRunStatus::Running, |run| run.status));
     let results = move || match &*status.read() {
-        Status::Running => ().into_any(),
-        Status::Inconclusive(_) => Chip::Inconclusive.view(),
-        Status::Measured(measured) => measured.results.iter().copied().map(chip).collect_view().into_any(),
+        TimesRunStatus::Running => ().into_any(),
+        TimesRunStatus::Inconclusive(_) => Chip::Inconclusive.view(),
+        TimesRunStatus::Measured(measured) => measured.results.iter().copied().map(chip).collect_view().into_any(),
     };
     view! {
         <section class="times-run" data-run=run.get_untracked().map(|run| run.name)>
@@ -55,19 +55,19 @@ fn run(run: Memo<Option<RunData>>) -> AnyView {
     .into_any()
 }
 
-fn body(status: Status) -> AnyView {
+fn body(status: TimesRunStatus) -> AnyView {
     match status {
-        Status::Running => view! {
+        TimesRunStatus::Running => view! {
             <p class="times-wait">
                 "Running …"<button class="btn without-scripts" form="times-form">"Show the result"</button>
             </p>
         }
         .into_any(),
-        Status::Inconclusive(why) => {
+        TimesRunStatus::Inconclusive(why) => {
             view! { <p class="times-wait">{why}<button class="btn" form="times-form">"Run it again"</button></p> }
                 .into_any()
         }
-        Status::Measured(Measured { cause, notes, timeline, .. }) => view! {
+        TimesRunStatus::Measured(TimesRunResult { cause, notes, timeline, .. }) => view! {
             {timeline::still(timeline, None)}
             <p class="times-cause">{with_code(&cause)}</p>
             {notes.into_iter().map(|note| view! { <p class="times-note">{with_code(&note)}</p> }).collect_view()}
@@ -76,21 +76,21 @@ fn body(status: Status) -> AnyView {
     }
 }
 
-fn chip(finding: Finding) -> AnyView {
+fn chip(finding: TimesFinding) -> AnyView {
     match finding {
-        Finding::EveryTickOnce => Chip::Tick(TickOutcome::Once).titled("Every tick paid once".to_owned()),
-        Finding::OutlastsLock => Chip::Tick(TickOutcome::Overlap).titled("The run outlasts its lock".to_owned()),
-        Finding::PaidTwice => Chip::Tick(TickOutcome::Twice).view(),
-        Finding::Overlap => Chip::Tick(TickOutcome::Overlap).titled("Two runs overlap".to_owned()),
-        Finding::TickLost => Chip::Tick(TickOutcome::Never).titled("Its own tick is lost".to_owned()),
-        Finding::Skipped(count) => {
+        TimesFinding::EveryTickOnce => Chip::Tick(TickOutcome::Once).titled("Every tick paid once".to_owned()),
+        TimesFinding::OutlastsLock => Chip::Tick(TickOutcome::Overlap).titled("The run outlasts its lock".to_owned()),
+        TimesFinding::PaidTwice => Chip::Tick(TickOutcome::Twice).view(),
+        TimesFinding::Overlap => Chip::Tick(TickOutcome::Overlap).titled("Two runs overlap".to_owned()),
+        TimesFinding::TickLost => Chip::Tick(TickOutcome::Never).titled("Its own tick is lost".to_owned()),
+        TimesFinding::Skipped(count) => {
             Chip::NextSkipped.titled(format!("{} skipped", timeline::ticks(count as usize, "later")))
         }
     }
 }
 
-fn listing(code: Option<Code>) -> AnyView {
-    let Some(Code { annotation, annotation_html, redis_key }) = code else {
+fn listing(code: Option<LockCode>) -> AnyView {
+    let Some(LockCode { annotation, annotation_html, redis_key }) = code else {
         return view! { <p>"The code appears when all values can be read."</p> }.into_any();
     };
     view! {

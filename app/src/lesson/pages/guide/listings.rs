@@ -15,7 +15,7 @@ pub(super) fn html(File { role, path, text }: &File, marks: &[&str]) -> String {
     let plain: Vec<&str> = text.lines().collect();
     // The later fold comes first, so that the earlier one keeps its place.
     let folds = match role {
-        Role::Job => [for_the_lab(&plain), set_up(&plain).or_else(|| imports(&plain))],
+        Role::Job => [lab_only_code(&plain), set_up(&plain).or_else(|| imports(&plain))],
         _ => [Some((0..plain.len(), "lines")), None],
     };
     for (range, what) in folds.into_iter().flatten() {
@@ -55,7 +55,7 @@ fn set_up(lines: &[&str]) -> Option<Fold> {
 }
 
 /// The function that only the lab's bank needs. It ends with its closing brace, or in Python with its `return`.
-fn for_the_lab(lines: &[&str]) -> Option<Fold> {
+fn lab_only_code(lines: &[&str]) -> Option<Fold> {
     let first = lines.iter().position(|line| line.contains(FOR_THE_LAB))?;
     let indent = lines[first].len() - lines[first].trim_start().len();
     let is_python = lines[first].starts_with('#');

@@ -12,7 +12,7 @@ use leptos::prelude::*;
 use scheduler_rules::verdict::{Struck, Verdict, Word};
 
 use super::times_link;
-use crate::lesson::pages::systems::Tested;
+use crate::lesson::pages::systems::RecordedApp;
 use crate::ui::icons::Icon;
 use crate::ui::outcome;
 
@@ -40,7 +40,7 @@ struct Row {
 }
 
 impl Row {
-    fn of(tested: &Tested, trial: Trial) -> Row {
+    fn of(tested: &RecordedApp, trial: Trial) -> Row {
         let result = tested.results.get(trial).and_then(|recorded| {
             let verdict = if is_night(trial) { recorded.verdict.nightly() } else { recorded.verdict };
             let summary = Summary { count: 1, ticks: 1, ..verdict.outcome.clone()? };
@@ -76,7 +76,7 @@ impl Row {
     }
 }
 
-fn verdict(tested: &Tested, trial: Trial) -> Option<&Verdict> {
+fn verdict(tested: &RecordedApp, trial: Trial) -> Option<&Verdict> {
     Some(&tested.results.faults.get(&trial)?.verdict)
 }
 
@@ -91,7 +91,7 @@ fn holder_and_waiter(verdict: &Verdict) -> Option<(&Struck, &Struck)> {
 }
 
 /// The rows of the nights, and those of the other faults, the worst first.
-fn rows(job: &Job, tested: &Tested) -> (Vec<Row>, Vec<Row>) {
+fn rows(job: &Job, tested: &RecordedApp) -> (Vec<Row>, Vec<Row>) {
     let mut nights = Vec::new();
     let mut others = Vec::new();
     for (night, trial, detail) in NIGHTS {
@@ -114,11 +114,11 @@ fn rows(job: &Job, tested: &Tested) -> (Vec<Row>, Vec<Row>) {
         others.push(Row { title, detail, ..Row::of(tested, trial) }.only(waiter));
     }
     for trial in Trial::ALL.into_iter().filter(|trial| !is_night(*trial) && *trial != Trial::Healthy) {
-        match beyond_the_test(job, trial) {
+        match why_not_measured(job, trial) {
             Some(detail) => others.push(Row { title: trial.title(), detail, result: None, path: None }),
             None if tested.not_applicable(trial).is_some() => {}
             None if trial == Trial::AllDown => {
-                others.push(Row { detail: after_an_outage(job), ..Row::of(tested, trial) })
+                others.push(Row { detail: outage_detail(job), ..Row::of(tested, trial) })
             }
             None => others.push(Row::of(tested, trial)),
         }
@@ -131,7 +131,7 @@ fn rows(job: &Job, tested: &Tested) -> (Vec<Row>, Vec<Row>) {
 }
 
 /// The test's outage lasts seconds, so its row must say what a longer one does.
-fn after_an_outage(job: &Job) -> &'static str {
+fn outage_detail(job: &Job) -> &'static str {
     match job.plan().recipe() {
         None => Trial::AllDown.detail(),
         Some(Recipe::Lease(..) | Recipe::Finale) => "The missed tick is caught up at the next start, however late",
@@ -141,7 +141,7 @@ fn after_an_outage(job: &Job) -> &'static str {
 }
 
 /// Why the recorded result of a fault says nothing about this job.
-fn beyond_the_test(job: &Job, trial: Trial) -> Option<&'static str> {
+fn why_not_measured(job: &Job, trial: Trial) -> Option<&'static str> {
     match trial {
         Trial::RollingRestart if job.length != Length::Seconds => {
             Some("A job as long as yours may outlast the grace period, and then it’s a crash")
@@ -155,7 +155,7 @@ fn beyond_the_test(job: &Job, trial: Trial) -> Option<&'static str> {
     }
 }
 
-fn method(job: &Job, tested: &Tested) -> String {
+fn method_note(job: &Job, tested: &RecordedApp) -> String {
     let limit = match job.length {
         Length::Seconds => "",
         Length::Minutes => " We haven’t measured a job of minutes.",
@@ -177,7 +177,7 @@ fn count(rows: &[Row]) -> String {
     }
 }
 
-pub(super) fn panels(job: &Job, tested: &Tested) -> AnyView {
+pub(super) fn panels(job: &Job, tested: &RecordedApp) -> AnyView {
     let (nights, others) = rows(job, tested);
     let mut results = nights.iter().filter_map(|row| row.result.as_ref());
     let skipped = results
@@ -188,7 +188,7 @@ pub(super) fn panels(job: &Job, tested: &Tested) -> AnyView {
     view! {
         <section class="panel">
             <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>
-            <p>{method(job, tested)}{has_lock_times.then(|| times_link(None))}{skipped}</p>
+            <p>{method_note(job, tested)}{has_lock_times.then(|| times_link(None))}{skipped}</p>
             {list(nights)}
         </section>
         <details class="panel">

@@ -6,7 +6,7 @@ use domain::catalog::Dialect;
 use leptos::prelude::*;
 use scenario::cron::zone;
 
-use crate::lesson::scenes::data::{Choice, Picks};
+use crate::lesson::scenes::data::{Choice, RadioGroup};
 use crate::lesson::scenes::view::controls::radios;
 use crate::ui::with_code;
 
@@ -22,7 +22,7 @@ pub(super) fn form(job: &Job) -> AnyView {
             right: false,
         });
         let chosen = answers[question.field].as_str().unwrap_or_default().to_owned();
-        let picks = Picks { field: question.field.to_owned(), choices: choices.collect(), chosen };
+        let picks = RadioGroup { field: question.field.to_owned(), choices: choices.collect(), chosen };
         radios(&format!("{number}. {}", question.text), &picks)
     };
     view! {

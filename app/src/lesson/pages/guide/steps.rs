@@ -10,17 +10,17 @@ use leptos::prelude::*;
 
 use super::{listings, times_link};
 use crate::diagnose::NOT_IN_EFFECT;
-use crate::lesson::job::code::{Code, Listing};
-use crate::lesson::scenes::data::{Choice, Picks};
+use crate::lesson::job::code::{RecipeCode, RecipeStep};
+use crate::lesson::scenes::data::{Choice, RadioGroup};
 use crate::ui::{static_html, with_code};
 
 /// Each file comes after those that it needs.
 const ORDER: [Role; 6] = [Role::Libraries, Role::Tables, Role::Helper, Role::Properties, Role::Job, Role::Part];
 
-pub(super) fn code(job: &Job, schedule: Option<&Schedule>) -> Code {
+pub(super) fn code(job: &Job, schedule: Option<&Schedule>) -> RecipeCode {
     let tab = |one: Language| Choice { value: one.name(), html: one.title().into(), note: String::new(), right: false };
     let choices = Language::ALL.map(tab).into();
-    let languages = Picks { field: "language".into(), choices, chosen: job.language.name() };
+    let languages = RadioGroup { field: "language".into(), choices, chosen: job.language.name() };
     let zone = schedule.map(|schedule| format!("\"{}\"", schedule.zone));
     let marks: Vec<&str> = [KEY_HEADER, "@SchedulerLock", "cron=", "settle.zone=", "cron:", "Cron:"]
         .into_iter()
@@ -29,13 +29,13 @@ pub(super) fn code(job: &Job, schedule: Option<&Schedule>) -> Code {
     let (files, times) = (job.files(schedule), job.lock_times(schedule));
     let ordered: Vec<&File> = ORDER.iter().flat_map(|role| files.iter().filter(|file| file.role == *role)).collect();
     let number = |file| 1 + ordered.iter().take_while(|other| **other != file).count();
-    let mut others: Vec<Listing> =
+    let mut others: Vec<RecipeStep> =
         files.iter().map(|file| step(number(file), job.plan(), times, file, &marks)).collect();
     others.push(test(files.len() + 1, job.plan()));
-    Code { languages, job: others.remove(0), notes_html: static_html(|| duties(job)), others }
+    RecipeCode { languages, job: others.remove(0), notes_html: static_html(|| duties(job)), others }
 }
 
-fn step(number: usize, plan: Plan, times: Option<Times>, file: &File, marks: &[&str]) -> Listing {
+fn step(number: usize, plan: Plan, times: Option<Times>, file: &File, marks: &[&str]) -> RecipeStep {
     let name = file.path.trim_start_matches("src/main/java/com/example/demo/");
     let title = match file.role {
         Role::Libraries => format!("Add the libraries to your {name}"),
@@ -50,7 +50,7 @@ fn step(number: usize, plan: Plan, times: Option<Times>, file: &File, marks: &[&
         (Role::Properties, Some(Recipe::Finale)) | (Role::Job, None | Some(Recipe::Lease(..)))
     );
     let help = || view! { {with_code(help(plan, file.role, name))}{has_times.then(|| times_link(times))} }.into_any();
-    Listing { number, title, help_html: static_html(help), html: listings::html(file, marks), text: file.text.clone() }
+    RecipeStep { number, title, help_html: static_html(help), html: listings::html(file, marks), text: file.text.clone() }
 }
 
 fn help(plan: Plan, role: Role, name: &str) -> &'static str {
@@ -88,11 +88,11 @@ fn help(plan: Plan, role: Role, name: &str) -> &'static str {
     }
 }
 
-fn test(number: usize, plan: Plan) -> Listing {
+fn test(number: usize, plan: Plan) -> RecipeStep {
     let text = format!("aegis app example {} my-job\naegis app test my-job\n", plan.name());
     let help = "This writes our version into a folder, and runs it under real faults. In a checkout, the command is \
                 `scripts/aegis`.";
-    Listing {
+    RecipeStep {
         number,
         title: "Repeat our test".to_owned(),
         help_html: static_html(|| with_code(help)),
@@ -128,8 +128,8 @@ mod tests {
 
     #[test]
     fn the_steps_lead_from_the_libraries_to_the_job_and_its_test() {
-        let Code { job, others, .. } = code(&Job::default(), None);
-        let mut steps: Vec<Listing> = others.into_iter().chain([job]).collect();
+        let RecipeCode { job, others, .. } = code(&Job::default(), None);
+        let mut steps: Vec<RecipeStep> = others.into_iter().chain([job]).collect();
         steps.sort_by_key(|step| step.number);
         let names = ["pom.xml", "schema.sql", "DoneMark", "Locks", "properties", "SettleInvoices", "Bank", "test"];
         assert_eq!(steps.len(), names.len());
@@ -145,7 +145,7 @@ mod tests {
             (Job { worse: Worse::Neither, ..Job::default() }, "lockAtMostFor = \"30m\""),
             (Job { language: Language::Python, ..Job::default() }, "lease=timedelta"),
         ] {
-            let Code { job, others, .. } = code(&job, None);
+            let RecipeCode { job, others, .. } = code(&job, None);
             let step = others.into_iter().chain([job]).find(|step| step.help_html.contains(times::PATH)).unwrap();
             assert!(step.text.contains(time), "{}", step.text);
         }

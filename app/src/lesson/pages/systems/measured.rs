@@ -34,7 +34,7 @@ const WITH_RETRY: [Scheduler; 5] = [
 ];
 
 /// An application of the gallery, with what is recorded of it.
-pub struct Tested {
+pub struct RecordedApp {
     pub name: String,
     pub profile: Profile,
     pub results: Results,
@@ -42,7 +42,7 @@ pub struct Tested {
     pub runs: BTreeSet<Trial>,
 }
 
-impl Tested {
+impl RecordedApp {
     pub fn not_applicable(&self, trial: Trial) -> Option<Verdict> {
         Verdict::not_applicable(trial, &self.profile, REPLICAS)
     }
@@ -63,7 +63,7 @@ impl Tested {
             (None, Some(recorded)) => {
                 let mut result = AppResult { remarks: Vec::new(), ..AppResult::of(&recorded.verdict) };
                 let happened = std::mem::take(&mut result.sentences);
-                caveat = unlike_the_lesson(&recorded.verdict);
+                caveat = difference_from_lesson(&recorded.verdict);
                 if recorded.is_outdated(trial, &self.profile) {
                     let age = "with earlier faults and rules, so today’s test may find something else";
                     caveat =
@@ -108,7 +108,7 @@ fn paid_before_skips(verdict: &Verdict) -> Option<TickOutcome> {
 }
 
 /// The lesson strikes only the replica that runs the job, so the same fault can end better there.
-fn unlike_the_lesson(verdict: &Verdict) -> Option<String> {
+fn difference_from_lesson(verdict: &Verdict) -> Option<String> {
     let nightly = verdict.clone().nightly();
     let worst = nightly.outcome.as_ref()?.outcome;
     if paid_before_skips(verdict).is_some() {
@@ -135,7 +135,7 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// `selected` names a cell, as in `quartz/pause`.
-pub fn grid(all: &[Tested], selected: Option<&str>) -> GalleryGrid {
+pub fn grid(all: &[RecordedApp], selected: Option<&str>) -> GalleryGrid {
     let mut faults = Trial::ALL.to_vec();
     faults.sort_by_key(|trial| trial.section());
     let column = |scheduler: Scheduler| {
@@ -153,7 +153,7 @@ pub fn grid(all: &[Tested], selected: Option<&str>) -> GalleryGrid {
 }
 
 /// As in "Every 10 s (pg-boss: 60 s)".
-fn periods(all: &[Tested]) -> Option<String> {
+fn periods(all: &[RecordedApp]) -> Option<String> {
     let shortest = all.iter().map(|tested| tested.profile.period_s).min()?;
     let slower = all.iter().filter(|tested| tested.profile.period_s != shortest);
     let exceptions: String =
@@ -161,7 +161,7 @@ fn periods(all: &[Tested]) -> Option<String> {
     Some(format!("Every {shortest} s{exceptions}"))
 }
 
-fn last_date(all: &[Tested]) -> Option<String> {
+fn last_date(all: &[RecordedApp]) -> Option<String> {
     all.iter().flat_map(|tested| Trial::every().filter_map(|trial| Some(tested.results.get(trial)?.date))).max()
 }
 
@@ -181,8 +181,8 @@ mod tests {
 
     #[test]
     fn a_cell_says_when_the_strike_of_the_lesson_ended_better() {
-        assert!(unlike_the_lesson(&paid_twice("late")).unwrap().contains("“paid late”"));
-        assert_eq!(unlike_the_lesson(&paid_twice("twice")), None);
+        assert!(difference_from_lesson(&paid_twice("late")).unwrap().contains("“paid late”"));
+        assert_eq!(difference_from_lesson(&paid_twice("twice")), None);
     }
 
     #[test]
@@ -195,7 +195,7 @@ mod tests {
     fn a_cell_tells_current_outdated_and_missing_results_apart() {
         let under = |rules| json!({ "rules": rules, "date": "2027-01-02", "verdict": Verdict::default() });
         let faults = json!({ "healthy": under(RULES), "pause": under(1) });
-        let tested = Tested {
+        let tested = RecordedApp {
             name: "quartz".to_owned(),
             profile: from_value(json!({ "store": "postgres", "period_s": 10, "is_aligned": true, "recover_s": 5 }))
                 .unwrap(),

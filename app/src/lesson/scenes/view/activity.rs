@@ -13,7 +13,7 @@ pub(super) fn activity(state: SceneState) -> AnyView {
     if let Some(Activity::Quiz(questions)) = activity {
         return quiz(state, id, questions);
     }
-    let hints = memo(move || state.learned.read().hints.clone());
+    let hints = memo(move || state.learner.read().hints.clone());
     let status = move || match hints.get() {
         Some(hints) => open_hints(&hints),
         None => view! {
@@ -28,7 +28,7 @@ pub(super) fn activity(state: SceneState) -> AnyView {
 /// Renders the quiz one question at a time. Skipped questions are asked again at the end.
 fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
     let (count, questions, task) = (questions.len(), StoredValue::new(questions), StoredValue::new(task));
-    let is_right = move |index: &usize| questions.with_value(|all| state.learned.read().is_right(&all[*index]));
+    let is_right = move |index: &usize| questions.with_value(|all| state.learner.read().is_right(&all[*index]));
     let next_open = move |from: usize| (from..count).chain(0..from).find(|index| !is_right(index));
     let current = RwSignal::new(next_open(0).unwrap_or_default());
     let section = NodeRef::<leptos::html::Div>::new();
@@ -42,15 +42,15 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
             false => Some(button(QUIET, "Skip this question", go_on)),
         };
         let class = if next_open(0).is_some() { "btn" } else { MAIN };
-        let is_passed = state.learned.read().hints.is_none();
+        let is_passed = state.learner.read().hints.is_none();
         let finish = is_passed.then(|| submit(class, "finish", &task.get_value(), "Finish the quiz"));
-        let again = questions.with_value(|all| scenes_of_misses(&state.learned.read(), &all[current.get()..][..1]));
+        let again = questions.with_value(|all| links_to_missed_scenes(&state.learner.read(), &all[current.get()..][..1]));
         actions(state, again.filter(|_| !is_right).into_iter().chain(next).chain(finish).collect())
     };
     let question = move |index: usize| {
         let question = questions.with_value(|all| all.get(index).cloned()).unwrap_or_default();
         let label = Signal::derive(move || {
-            let score = questions.with_value(|all| first_tries(&state.learned.read(), all));
+            let score = questions.with_value(|all| right_on_first_try(&state.learner.read(), all));
             format!("Question {} of {count} · {score} right at the first try", index + 1)
         });
         questions::with_replies(state, label, question, Box::new(below))
@@ -60,18 +60,18 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
 }
 
 /// How the finished quiz went.
-pub(super) fn score(learned: &LearnerState, questions: &[Question]) -> AnyView {
-    let answered = questions.iter().filter(|question| learned.answers.contains_key(&question.id)).count();
-    let text = format!("You got {} of {answered} right at the first try. ", first_tries(learned, questions));
-    view! { <p class="dock-text">{text}{scenes_of_misses(learned, questions)}</p> }.into_any()
+pub(super) fn score(learner: &LearnerState, questions: &[Question]) -> AnyView {
+    let answered = questions.iter().filter(|question| learner.answers.contains_key(&question.id)).count();
+    let text = format!("You got {} of {answered} right at the first try. ", right_on_first_try(learner, questions));
+    view! { <p class="dock-text">{text}{links_to_missed_scenes(learner, questions)}</p> }.into_any()
 }
 
-fn first_tries(learned: &LearnerState, questions: &[Question]) -> usize {
-    questions.iter().filter(|question| learned.is_right(question) && !learned.has_missed(question)).count()
+fn right_on_first_try(learner: &LearnerState, questions: &[Question]) -> usize {
+    questions.iter().filter(|question| learner.is_right(question) && !learner.has_missed(question)).count()
 }
 
-fn scenes_of_misses(learned: &LearnerState, questions: &[Question]) -> Option<AnyView> {
-    let missed = questions.iter().filter(|question| learned.has_missed(question));
+fn links_to_missed_scenes(learner: &LearnerState, questions: &[Question]) -> Option<AnyView> {
+    let missed = questions.iter().filter(|question| learner.has_missed(question));
     let links: Vec<&str> = missed.map(|question| question.hint.as_str()).collect();
     let html = format!("Have another look at {}.", links.join(", "));
     (!links.is_empty()).then(|| view! { <span class="dock-text quiz-again" inner_html=html></span> }.into_any())

@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use crate::lesson::scenes::data::{Choice, Hints, Picks};
+use crate::lesson::scenes::data::{Choice, Hints, RadioGroup};
 use crate::lesson::scenes::state::SceneState;
 
 pub(super) const MAIN: &str = "btn btn-main";
@@ -41,7 +41,7 @@ pub(super) fn body(content: impl IntoView) -> AnyView {
     view! { <div class="dock-body">{content}</div> }.into_any()
 }
 
-pub(crate) fn radios(legend: &str, picks: &Picks) -> AnyView {
+pub(crate) fn radios(legend: &str, picks: &RadioGroup) -> AnyView {
     let choices = picks.choices.iter().cloned().map(|Choice { value, html, note, .. }| {
         view! {
             <label class="opt">

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
 use super::{activity, fleet, lease, one_switch, questions, result, scene_state, switches, test_form};
-use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::controls::press_by_digit;
 use crate::stage::player::Pace;
 use crate::stage::screening::RunStatus;
@@ -18,11 +18,11 @@ pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
     let dock = NodeRef::<html::Section>::new();
     let shown =
-        memo(move || (state.phase(), state.learned.read().scene.clone(), state.run_id(), state.single_run().is_some()));
+        memo(move || (state.phase(), state.learner.read().scene.clone(), state.run_id(), state.single_run().is_some()));
     Effect::new(move |before: Option<()>| {
         let phase = shown.read().0;
         if let Some(dock) = dock.get_untracked() {
-            draw_attention(dock, phase, before.is_none());
+            move_focus(dock, phase, before.is_none());
         }
     });
     press_by_digit(".dock .opt");
@@ -37,7 +37,7 @@ pub(super) fn Dock() -> impl IntoView {
 
 /// Moves the focus to what the learner needs next, and scrolls there on a phone. Leaves the focus alone if the learner
 /// is reading a popover, or has put it somewhere while the page was loading.
-fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
+fn move_focus(dock: web_sys::HtmlElement, phase: ScenePhase, is_page_new: bool) {
     let find = |css| document().query_selector(css).ok().flatten();
     if find(".term-text:popover-open, .explanation:popover-open").is_some() || (is_page_new && find(":focus").is_some())
     {
@@ -49,16 +49,16 @@ fn draw_attention(dock: web_sys::HtmlElement, phase: Phase, is_page_new: bool) {
     _ = dock.focus_with_options(&options);
     match phase {
         _ if is_page_new => {}
-        Phase::Stop | Phase::Keep | Phase::Retry => reveal(dock.into()),
-        Phase::Watch if is_narrow() => find(".stage").into_iter().for_each(reveal),
-        Phase::Predict | Phase::Activity if is_narrow() => window().scroll_to_with_x_and_y(0.0, 0.0),
+        ScenePhase::Stopped | ScenePhase::Done | ScenePhase::Retry => reveal(dock.into()),
+        ScenePhase::Watch if is_narrow() => find(".stage").into_iter().for_each(reveal),
+        ScenePhase::Predict | ScenePhase::Activity if is_narrow() => window().scroll_to_with_x_and_y(0.0, 0.0),
         _ => {}
     }
 }
 
-fn content(state: SceneState, phase: Phase) -> AnyView {
-    let is_guessing = phase == Phase::Predict && questions::open_prediction(state).is_some();
-    if phase != Phase::Retry && !is_guessing && !state.shows_retired_run() {
+fn content(state: SceneState, phase: ScenePhase) -> AnyView {
+    let is_guessing = phase == ScenePhase::Predict && questions::open_prediction(state).is_some();
+    if phase != ScenePhase::Retry && !is_guessing && !state.shows_retired_run() {
         match state.scene(|scene| scene.picture) {
             Picture::Switches => return switches::dock(state, phase),
             Picture::Fleet => return fleet::dock(state, phase),
@@ -67,16 +67,16 @@ fn content(state: SceneState, phase: Phase) -> AnyView {
             _ => {}
         }
     }
-    let has_intro = matches!(phase, Phase::Predict | Phase::Watch | Phase::Activity);
+    let has_intro = matches!(phase, ScenePhase::Predict | ScenePhase::Watch | ScenePhase::Activity);
     let content = match phase {
-        Phase::Predict if state.scene(|scene| scene.picture == Picture::Test) => test_form::dock(),
-        Phase::Predict => questions::predict(state),
-        Phase::Watch => watch(state),
+        ScenePhase::Predict if state.scene(|scene| scene.picture == Picture::Test) => test_form::dock(),
+        ScenePhase::Predict => questions::predict(state),
+        ScenePhase::Watch => watch(state),
 
-        Phase::Stop => questions::stop(state),
-        Phase::Keep => result::keep(state),
-        Phase::Retry => result::retry(state),
-        Phase::Activity => activity::activity(state),
+        ScenePhase::Stopped => questions::stop(state),
+        ScenePhase::Done => result::conclusion(state),
+        ScenePhase::Retry => result::retry(state),
+        ScenePhase::Activity => activity::activity(state),
     };
     (content, has_intro.then(|| intro(state))).into_any()
 }
@@ -85,7 +85,7 @@ fn watch(state: SceneState) -> AnyView {
     let question = state.scene(|scene| scene.prediction.as_ref().map(|question| question.html.clone()));
     let single = state.single_run().map(|run| run.label);
     let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
-    let back = single.is_some().then(|| submit(QUIET, "scene", &state.learned.read().scene, "Back to all runs"));
+    let back = single.is_some().then(|| submit(QUIET, "scene", &state.learner.read().scene, "Back to all runs"));
     let picture = state.scene(|scene| scene.picture);
     let title = single.or(question).unwrap_or_else(|| match state.player.show.read_untracked().reels.len() {
         _ if picture == Picture::Way => "Follow the tick of each replica through the map.".to_owned(),
@@ -121,7 +121,7 @@ fn manual_progress(state: SceneState) -> AnyView {
     let buttons = move || match state.status() {
         Some(RunStatus::Ended) => vec![submit(MAIN, "seen", &state.run_id().unwrap_or_default(), "Keep this result")],
         Some(status) if status.poll_ms().is_some() => {
-            vec![submit(MAIN, "scene", &state.learned.read().scene, "Update the picture")]
+            vec![submit(MAIN, "scene", &state.learner.read().scene, "Update the picture")]
         }
         _ => Vec::new(),
     };

@@ -4,7 +4,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, submit};
-use crate::lesson::scenes::data::{OwnRun, OwnState};
+use crate::lesson::scenes::data::{EditorRun, EditorRunState};
 use crate::lesson::scenes::state::SceneState;
 use crate::ui::html::escaped;
 use crate::ui::icons::Icon;
@@ -15,7 +15,7 @@ use crate::ui::{memo, reactive};
 const DRAFT: &str = "own";
 
 pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>) -> AnyView {
-    let own = memo(move || state.learned.read().own.clone());
+    let own = memo(move || state.learner.read().own.clone());
     let (script, strategy) = match own.get_untracked() {
         Some(own) => (own.script, own.strategy),
         None => (example.clone(), "pg-lease".to_owned()),
@@ -73,20 +73,20 @@ fn strategy_list(strategies: Vec<String>, selected: &str) -> AnyView {
     .into_any()
 }
 
-fn outcome(own: Option<OwnRun>) -> AnyView {
+fn outcome(own: Option<EditorRun>) -> AnyView {
     match own.map(|own| (own.strategy, own.state)) {
-        None | Some((_, OwnState::NotRun)) => {
+        None | Some((_, EditorRunState::NotRun)) => {
             view! { <p class="muted">"The verdict of your run will appear here."</p> }.into_any()
         }
-        Some((strategy, OwnState::Runs)) => view! {
+        Some((strategy, EditorRunState::Running)) => view! {
             <p>{format!("Your scenario is running with the strategy {strategy}. The time limit is three minutes.")}</p>
             <button class="btn" name="clear" formnovalidate>"Stop the run"</button>
         }
         .into_any(),
-        Some((_, OwnState::Refused(why))) => {
+        Some((_, EditorRunState::Refused(why))) => {
             view! { <p class="b">"The scenario was not run."</p> <pre>{why}</pre> }.into_any()
         }
-        Some((strategy, OwnState::Over { exit, outcome, checks, run })) => view! {
+        Some((strategy, EditorRunState::Finished { exit, outcome, checks, run })) => view! {
             <p class="b">{format!("Under {strategy}: {outcome}.")}</p>
             <ul>{checks.into_iter().map(expectation).collect_view()}</ul>
             <p class="muted">{format!("In a terminal, “aegis run” would exit with status {exit}.")}</p>

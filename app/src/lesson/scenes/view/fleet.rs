@@ -1,13 +1,16 @@
-//! The dock of the fleet: the learner switches the lock and the idempotency key, and their runs fill a table. The scene
-//! lists the lock alone first, because the guess is about that run, and then the key, both, neither, and the control.
+//! The panel below the stage in the scene with many replicas. The learner turns the lock and the idempotency key on and
+//! off, and the results fill a table.
+//!
+//! The scene lists its runs in this order: only the lock (the run that the learner predicts), only the key, both,
+//! neither, and a control run in which no replica is late.
 
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, submit};
 use super::switches::{cell, current, follow_switches, goal, story, switch};
 use super::{dock, result};
-use crate::lesson::scenes::data::RunData;
-use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::lesson::scenes::data::SceneRun;
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::ui::icons::Icon;
 
 /// A row of the table.
@@ -28,20 +31,20 @@ const ROWS: [Row; 4] = [
 const GUESSED: usize = 0;
 const CONTROL: usize = 4;
 
-pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
+pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     let shown = state.single_run();
     let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
-    let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
-    let mut ended = shown.filter(|_| phase == Phase::Keep);
+    let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
+    let mut ended = shown.filter(|_| phase == ScenePhase::Done);
     if let Some(run) = ended.as_mut().filter(|_| index == Some(GUESSED) && !is_complete)
-        && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learned.read()))
+        && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learner.read()))
     {
         run.after = format!("{answer} {}", run.after);
     }
     let story = story(state, ended, is_complete && index != Some(CONTROL));
     let buttons = match phase {
-        Phase::Watch => dock::playing(state, None),
-        _ if is_complete => (actions(state, result::onward(state)), form(state, index, "btn")).into_any(),
+        ScenePhase::Watch => dock::playing(state, None),
+        _ if is_complete => (actions(state, result::continue_buttons(state)), form(state, index, "btn")).into_any(),
         _ => {
             let goal = view! { <ul class="nights-goals">{goal("Run each setting to fill the table", false)}</ul> };
             (goal, form(state, index, MAIN)).into_any()
@@ -50,7 +53,7 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
     view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, index)}</div> }.into_any()
 }
 
-fn run(state: SceneState, index: usize) -> RunData {
+fn run(state: SceneState, index: usize) -> SceneRun {
     state.scene(|scene| scene.runs.get(index).cloned()).unwrap_or_default()
 }
 
@@ -78,7 +81,7 @@ fn form(state: SceneState, shown: Option<usize>, class: &'static str) -> AnyView
 fn table(state: SceneState, shown: Option<usize>) -> AnyView {
     let rows = ROWS.map(|row| {
         let run = run(state, row.run);
-        let jobs = state.learned.read().results.get(&run.script).and_then(|stored| Some(stored.result.tally?.jobs));
+        let jobs = state.learner.read().results.get(&run.script).and_then(|stored| Some(stored.result.tally?.jobs));
         view! {
             <tr>
                 <th scope="row">{run.label.clone()}</th>

@@ -1,5 +1,7 @@
-//! The dock of "Choose the lease": a slider, and below each of its leases how the two nights went. The scene lists
-//! both nights of each fixed lease, and then those of each renewed one.
+//! The panel below the stage in the scene "Choose the lease". A slider sets the length of the lease, and a table shows
+//! how each length did in two test runs ("nights"): a slow job and a crash.
+//!
+//! The scene lists both runs of each fixed lease first, and then those of each renewed lease.
 
 use film::lease_choice::{LEASE_MINUTES, TAKEOVER_MINUTES};
 use leptos::prelude::*;
@@ -7,8 +9,8 @@ use leptos::prelude::*;
 use super::controls::{MAIN, actions, heading, intro};
 use super::switches::{follow_switches, goal, switch};
 use super::{dock, result};
-use crate::lesson::scenes::data::{LearnerState, RunData, Switch};
-use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::lesson::scenes::data::{LearnerState, SceneRun, SceneSwitch};
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::marks::capitalized;
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt};
@@ -20,54 +22,54 @@ const CRASH: usize = 1;
 const FIRST_CHOICE: usize = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Setting {
+struct LeaseSetting {
     /// An index into [`LEASE_MINUTES`].
     lease: usize,
     is_renewed: bool,
 }
 
-impl Setting {
-    fn of_run(index: usize) -> Setting {
+impl LeaseSetting {
+    fn of_run(index: usize) -> LeaseSetting {
         let setting = index / NIGHTS.len();
-        Setting { lease: setting % LEASE_MINUTES.len(), is_renewed: setting >= LEASE_MINUTES.len() }
+        LeaseSetting { lease: setting % LEASE_MINUTES.len(), is_renewed: setting >= LEASE_MINUTES.len() }
     }
 
-    fn run(self, state: SceneState, night: usize) -> RunData {
+    fn run(self, state: SceneState, night: usize) -> SceneRun {
         let index = (usize::from(self.is_renewed) * LEASE_MINUTES.len() + self.lease) * NIGHTS.len() + night;
         state.scene(|scene| scene.runs.get(index).cloned()).unwrap_or_default()
     }
 
-    fn all(is_renewed: bool) -> impl Iterator<Item = Setting> {
-        (0..LEASE_MINUTES.len()).map(move |lease| Setting { lease, is_renewed })
+    fn all(is_renewed: bool) -> impl Iterator<Item = LeaseSetting> {
+        (0..LEASE_MINUTES.len()).map(move |lease| LeaseSetting { lease, is_renewed })
     }
 
     /// `None` if the learner has not run it.
     fn has_failed(self, state: SceneState, night: usize) -> Option<bool> {
         let script = self.run(state, night).script;
-        state.learned.with(|learned: &LearnerState| Some(learned.results.get(&script)?.result.is_harm))
+        state.learner.with(|learner: &LearnerState| Some(learner.results.get(&script)?.result.is_harm))
     }
 }
 
-pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
-    let open = state.learned.read().run.as_ref().map(|run| run.script.clone());
+pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
+    let open = state.learner.read().run.as_ref().map(|run| run.script.clone());
     let shown = state.scene(|scene| scene.runs.iter().position(|run| Some(&run.script) == open.as_ref()));
-    let shown = shown.map(Setting::of_run);
+    let shown = shown.map(LeaseSetting::of_run);
     let lease = RwSignal::new(shown.map_or(FIRST_CHOICE, |setting| setting.lease));
     let is_renewed = RwSignal::new(shown.is_some_and(|setting| setting.is_renewed));
-    let chosen = move || Setting { lease: lease.get(), is_renewed: is_renewed.get() };
-    let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
-    let has_seen_failure = |night| Setting::all(false).any(|one| one.has_failed(state, night) == Some(true));
+    let chosen = move || LeaseSetting { lease: lease.get(), is_renewed: is_renewed.get() };
+    let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
+    let has_seen_failure = |night| LeaseSetting::all(false).any(|one| one.has_failed(state, night) == Some(true));
     let offer = state.scene(|scene| scene.switch.clone()).filter(|_| has_seen_failure(SLOW) && has_seen_failure(CRASH));
-    let story = story(state, shown.filter(|_| phase == Phase::Keep), offer.clone(), is_complete);
+    let story = story(state, shown.filter(|_| phase == ScenePhase::Done), offer.clone(), is_complete);
     let script = move || Some(chosen().run(state, SLOW).script);
-    let buttons = if phase == Phase::Watch {
+    let buttons = if phase == ScenePhase::Watch {
         dock::playing(state, None)
     } else {
         // Only the renewal changes the code. A new picture would move the slider away from under the finger.
         let renewal = memo(move || is_renewed.get());
-        follow_switches(state, move || Some(Setting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW).script));
+        follow_switches(state, move || Some(LeaseSetting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW).script));
         view! {
-            {is_complete.then(|| actions(state, result::onward(state)))}
+            {is_complete.then(|| actions(state, result::continue_buttons(state)))}
             <form class="acts with-scripts" method="post" action=state.address()>
                 {offer.as_ref().map(|offer| switch(&offer.label, is_renewed))}
                 <button class=if is_complete { "btn" } else { MAIN } name="open" value=script><Icon name="play" />"Run both nights"</button>
@@ -89,7 +91,7 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
 }
 
 /// What to try next. `ended` is the setting whose nights have just been shown.
-fn story(state: SceneState, ended: Option<Setting>, offer: Option<Switch>, is_complete: bool) -> AnyView {
+fn story(state: SceneState, ended: Option<LeaseSetting>, offer: Option<SceneSwitch>, is_complete: bool) -> AnyView {
     let failed = move |night| ended.and_then(|setting| setting.has_failed(state, night));
     let lede = |html: String| view! { <div id="lede" class="lede" inner_html=html></div> }.into_any();
     let advice = move |text: &str| lede(format!("<p>{text}</p>"));
@@ -113,7 +115,7 @@ fn story(state: SceneState, ended: Option<Setting>, offer: Option<Switch>, is_co
     rebuilt(move || state.player.last() > 0, draw)
 }
 
-fn slider(lease: RwSignal<usize>, phase: Phase) -> AnyView {
+fn slider(lease: RwSignal<usize>, phase: ScenePhase) -> AnyView {
     let slide = move |event| _ = event_target_value(&event).parse().map(|index| lease.set(index));
     view! {
         <label class="lease-slider with-scripts">
@@ -124,7 +126,7 @@ fn slider(lease: RwSignal<usize>, phase: Phase) -> AnyView {
                 max=LEASE_MINUTES.len() - 1
                 value=lease.get_untracked()
                 aria-valuetext=move || format!("{} minutes", LEASE_MINUTES[lease.get()])
-                disabled=phase == Phase::Watch
+                disabled=phase == ScenePhase::Watch
                 on:input=slide
             />
         </label>
@@ -133,14 +135,14 @@ fn slider(lease: RwSignal<usize>, phase: Phase) -> AnyView {
 }
 
 /// The results of the fixed leases, or of the renewed ones.
-fn table(state: SceneState, chosen: Setting) -> AnyView {
-    let settings = move || Setting::all(chosen.is_renewed);
-    let head = |one: Setting| {
+fn table(state: SceneState, chosen: LeaseSetting) -> AnyView {
+    let settings = move || LeaseSetting::all(chosen.is_renewed);
+    let head = |one: LeaseSetting| {
         view! { <th scope="col" aria-current=(one == chosen).then_some("true")>{LEASE_MINUTES[one.lease]}</th> }
     };
-    let cell = move |one: Setting, night| {
+    let cell = move |one: LeaseSetting, night| {
         let script = one.run(state, night).script;
-        let result = state.learned.read().results.get(&script).map(|stored| stored.result.clone());
+        let result = state.learner.read().results.get(&script).map(|stored| stored.result.clone());
         let button = result.map(|result| {
             let words = capitalized(&result.words);
             let title = words.clone();
@@ -167,11 +169,11 @@ fn table(state: SceneState, chosen: Setting) -> AnyView {
 }
 
 fn without_scripts(state: SceneState, offers_renewal: bool) -> AnyView {
-    let option = |one: Setting| {
+    let option = |one: LeaseSetting| {
         let label = format!("{} min{}", LEASE_MINUTES[one.lease], if one.is_renewed { ", renewed" } else { "" });
         view! { <option value=one.run(state, SLOW).script>{label}</option> }
     };
-    let settings = Setting::all(false).chain(Setting::all(true).filter(|_| offers_renewal));
+    let settings = LeaseSetting::all(false).chain(LeaseSetting::all(true).filter(|_| offers_renewal));
     view! {
         <form class="acts without-scripts" method="post" action=state.address()>
             <select class="pick" name="open" aria-label="Lease">{settings.map(option).collect_view()}</select>

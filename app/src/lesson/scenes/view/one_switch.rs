@@ -1,25 +1,25 @@
-//! The dock of a scene with two runs and one switch. The learner sees the first run, and then gets the switch that
-//! makes the second.
+//! The panel below the stage in a scene with two runs and one switch. The learner watches the first run, and then turns
+//! on the switch to start the second.
 
 use leptos::prelude::*;
 
 use super::controls::{MAIN, actions, intro};
 use super::switches::{cell, current, ending, follow_switches, goal, switch};
 use super::{dock, result};
-use crate::lesson::scenes::data::{RunData, Switch};
-use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::lesson::scenes::data::{SceneRun, SceneSwitch};
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::ui::icons::Icon;
 use crate::ui::rebuilt;
 
-pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
+pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     let shown = state.single_run();
     let (runs, offer) = state.scene(|scene| (scene.runs.clone(), scene.switch.clone().unwrap_or_default()));
     let index = runs.iter().position(|run| Some(run) == shown.as_ref());
-    let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
+    let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
     let is_on = RwSignal::new(index == Some(1));
-    let mut ended = shown.filter(|_| phase == Phase::Keep);
+    let mut ended = shown.filter(|_| phase == ScenePhase::Done);
     if let Some(run) = ended.as_mut().filter(|_| !is_complete)
-        && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learned.read()))
+        && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learner.read()))
     {
         run.after = format!("{answer} {}", run.after);
     }
@@ -33,21 +33,21 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
         },
     );
     let buttons = match phase {
-        Phase::Watch => dock::playing(state, None),
-        _ if is_complete => (actions(state, result::onward(state)), form(state, &offer, is_on, true)).into_any(),
+        ScenePhase::Watch => dock::playing(state, None),
+        _ if is_complete => (actions(state, result::continue_buttons(state)), form(state, &offer, is_on, true)).into_any(),
         _ => form(state, &offer, is_on, false),
     };
     view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, &runs, index)}</div> }
         .into_any()
 }
 
-fn form(state: SceneState, Switch { label, .. }: &Switch, is_on: RwSignal<bool>, is_complete: bool) -> AnyView {
+fn form(state: SceneState, SceneSwitch { label, .. }: &SceneSwitch, is_on: RwSignal<bool>, is_complete: bool) -> AnyView {
     let script = move || state.scene(|scene| Some(scene.runs.get(usize::from(is_on.get()))?.script.clone()));
     follow_switches(state, script);
-    let is_offered = state.scene(|scene| state.learned.read().has_result(scene));
+    let is_offered = state.scene(|scene| state.learner.read().has_result(scene));
     let task =
         if is_offered { format!("Switch on “{label}”, and run it again") } else { "Run one tick".to_owned() };
-    let is_new = move || script().is_some_and(|script| !state.learned.read().results.contains_key(&script));
+    let is_new = move || script().is_some_and(|script| !state.learner.read().results.contains_key(&script));
     view! {
         {(!is_complete).then(|| view! { <ul class="nights-goals">{goal(&task, false)}</ul> })}
         <form class="acts with-scripts" method="post" action=state.address()>
@@ -58,8 +58,8 @@ fn form(state: SceneState, Switch { label, .. }: &Switch, is_on: RwSignal<bool>,
     .into_any()
 }
 
-fn table(state: SceneState, runs: &[RunData], shown: Option<usize>) -> AnyView {
-    let row = |(index, run): (usize, &RunData)| {
+fn table(state: SceneState, runs: &[SceneRun], shown: Option<usize>) -> AnyView {
+    let row = |(index, run): (usize, &SceneRun)| {
         let is_current = current(state, shown == Some(index));
         view! { <tr><th scope="row">{run.label.clone()}</th><td aria-current=is_current>{cell(state, run)}</td></tr> }
             .into_any()

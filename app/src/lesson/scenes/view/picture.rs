@@ -3,9 +3,9 @@
 use film::{Part, Picture, RunResult};
 use leptos::prelude::*;
 
-use super::{costs, editor, orders, places, test_code, test_form};
-use crate::lesson::scenes::data::{Activity, RunData};
-use crate::lesson::scenes::state::{Phase, SceneState};
+use super::{costs, editor, command_orders, scheduler_map, test_code, test_form};
+use crate::lesson::scenes::data::{Activity, SceneRun};
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::controls::Controls;
 use crate::stage::marks::verdict;
 use crate::stage::screening::RunStatus;
@@ -20,14 +20,14 @@ pub(super) fn picture(state: SceneState) -> AnyView {
         let reels = state.player.show.read().reels.len();
         // Each setting of the switches has its own words beside its timelines.
         let setting = state.run_id().filter(|_| reels > 1 && state.scene(|scene| scene.picture.has_switches()));
-        (state.learned.read().scene.clone(), reels, is_building, setting)
+        (state.learner.read().scene.clone(), reels, is_building, setting)
     };
     rebuilt(key, move |(_, reels, is_building, _)| match state.scene(|scene| scene.activity.clone()) {
         None if is_building => test_form::form(state),
         None | Some(Activity::Puzzle(_)) => stage_panel(state, reels),
         Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
         Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
-        Some(Activity::Matrix) => reactive(move || costs::costs(&state.learned.read().costs)),
+        Some(Activity::Matrix) => reactive(move || costs::costs(&state.learner.read().costs)),
         Some(Activity::Quiz(_)) => ().into_any(),
     })
 }
@@ -35,7 +35,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
 fn stage_panel(state: SceneState, reels: usize) -> AnyView {
     let player = state.player;
     let look = Signal::derive(move || {
-        state.scene(|scene| scene.look).filter(|_| state.phase() == Phase::Stop && player.is_at_end())
+        state.scene(|scene| scene.look).filter(|_| state.phase() == ScenePhase::Stopped && player.is_at_end())
     });
     let picture = state.scene(|scene| scene.picture);
     let view = ViewChoice::new(player);
@@ -53,16 +53,16 @@ fn stage_panel(state: SceneState, reels: usize) -> AnyView {
         view.kind.set(MachineKind::Task);
     }
     let body = match picture {
-        Picture::Way => places::way(state),
+        Picture::Way => scheduler_map::tick_path(state),
         Picture::Flow => view! { <Stage player view extent=Extent::Flow /> }.into_any(),
         _ if reels <= 1 => {
             let timeline = below_stage(of_reels(player), Signal::default(), Control::of_reels(player, true));
             view! { <Stage player view look />{timeline} }.into_any()
         }
-        Picture::Places => places::places(state, view, look),
-        Picture::Orders => orders::orders(state),
+        Picture::Places => scheduler_map::lock_positions(state, view, look),
+        Picture::Orders => command_orders::view(state),
         _ => {
-            let has_test = !state.learned.read_untracked().statements.is_empty();
+            let has_test = !state.learner.read_untracked().statements.is_empty();
             let test = has_test.then(|| test_code::running(state));
             // A question is about the first run.
             view! { <div class="compared">{test}{timelines(state, view, look, 0, Signal::default())}</div> }.into_any()
@@ -90,7 +90,7 @@ pub(super) fn timelines(
     let turn = memo(move || player.show.read().cuts.get(player.at.get())?.turn.filter(|_| picture != Picture::Lease));
     let opened = RwSignal::new(turn.get_untracked());
     Effect::watch(move || turn.get(), move |turn, _, _| opened.set(*turn), false);
-    let run = |(reel, run): (usize, RunData)| {
+    let run = |(reel, run): (usize, SceneRun)| {
         let result = result(state, reel);
         // A strike hits all runs.
         let look = Signal::derive(move || look.get().filter(|_| reel == asked || is_strike));
@@ -111,7 +111,7 @@ pub(super) fn timelines(
         };
         let class = move || match look.get() {
             Some(_) => "look",
-            None if picked.get() == Some(reel) && state.phase() != Phase::Stop => "picked",
+            None if picked.get() == Some(reel) && state.phase() != ScenePhase::Stopped => "picked",
             None => "",
         };
         Run { title, why: (above, reactive(why)).into_any(), result: beside, class: Signal::derive(class), look }
@@ -120,8 +120,8 @@ pub(super) fn timelines(
 }
 
 /// The runs of the selected scene, or of its open setting, each with the index of its reel.
-pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, RunData)> {
-    let open = state.learned.read().run.as_ref().map(|run| run.script.clone());
+pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, SceneRun)> {
+    let open = state.learner.read().run.as_ref().map(|run| run.script.clone());
     let runs = state.scene(|scene| match open.filter(|_| scene.picture.has_switches()) {
         Some(script) => scene.setting_of(&script).to_vec(),
         None => scene.runs.clone(),
@@ -132,14 +132,14 @@ pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, RunData)> 
 /// A reel's result, while the last cut is shown.
 pub(super) fn result(state: SceneState, reel: usize) -> Memo<Option<RunResult>> {
     memo(move || {
-        let learned = state.learned.read();
-        let (_, result) = learned.result_of(learned.run.as_ref()?.runs.get(reel)?)?;
+        let learner = state.learner.read();
+        let (_, result) = learner.result_of(learner.run.as_ref()?.runs.get(reel)?)?;
         state.player.is_at_end().then(|| result.clone())
     })
 }
 
 /// A button that plays one of several runs by itself, on the large stage.
-pub(super) fn enlarge(state: SceneState, run: &RunData) -> AnyView {
+pub(super) fn enlarge(state: SceneState, run: &SceneRun) -> AnyView {
     view! {
         <form class="enlarge" method="post" action=state.address()>
             <button class="link" name="watch" value=run.script.clone()>"Watch alone"<span class="sr">{format!(": {}", run.label)}</span></button>

@@ -1,4 +1,5 @@
-//! Puts a puzzle's board on a step's page. The board keeps its own state, and the page only adds the story and the way on.
+//! Puts a puzzle's board on a step's page. The board keeps its own state, and the page only adds the
+//! introduction and the button to continue.
 
 use leptos::prelude::*;
 
@@ -8,7 +9,7 @@ use crate::lesson::scenes::state::SceneState;
 use crate::run::components::board::{Hooks, board};
 
 pub(super) fn puzzle(state: SceneState, id: &str) -> AnyView {
-    let onward = move || actions(state, result::onward(state));
+    let onward = move || actions(state, result::continue_buttons(state));
     let story = state.scene(|scene| prose(&scene.html));
     let hooks = Hooks {
         intro: Some(Callback::new(move |()| untrack(|| intro(state)))),

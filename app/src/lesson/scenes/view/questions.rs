@@ -10,9 +10,9 @@ use crate::ui::{memo, reactive};
 
 /// Asks for a prediction, which also starts the scene. If there is none to make, offers only the start.
 pub(super) fn predict(state: SceneState) -> AnyView {
-    let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
+    let (scene, learner) = (state.scene(SceneData::clone), state.learner.read());
     let script = scene.runs.first().map(|run| run.script.clone()).unwrap_or_default();
-    let earlier = scene.runs.iter().filter(|run| learned.results.contains_key(&run.script));
+    let earlier = scene.runs.iter().filter(|run| learner.results.contains_key(&run.script));
     let earlier = earlier.map(|run| submit(QUIET, "watch", &run.script, &format!("Your earlier run: {}", run.label)));
     let buttons = |start| actions(state, [start].into_iter().chain(earlier).collect());
     let Some(Question { id, html, choices, .. }) = open_prediction(state) else {
@@ -44,15 +44,15 @@ pub(super) fn predict(state: SceneState) -> AnyView {
 
 /// The scene's prediction, unless it is too late for that.
 pub(super) fn open_prediction(state: SceneState) -> Option<Question> {
-    let learned = state.learned.read();
-    let question = state.scene(|scene| scene.prediction.clone().filter(|_| !learned.has_result(scene)));
-    question.filter(|question| !learned.answers.contains_key(&question.id))
+    let learner = state.learner.read();
+    let question = state.scene(|scene| scene.prediction.clone().filter(|_| !learner.has_result(scene)));
+    question.filter(|question| !learner.answers.contains_key(&question.id))
 }
 
 /// Adds the learner's prediction to the dock's label.
 pub(super) fn with_guess(state: SceneState, label: &str) -> String {
     let question = state.scene(|scene| scene.prediction.clone()).unwrap_or_default();
-    match &state.learned.read().chosen(&question)[..] {
+    match &state.learner.read().chosen(&question)[..] {
         [] => label.to_owned(),
         chosen => format!("{label} · you guessed {}", quoted(chosen.iter().copied(), "and")),
     }
@@ -89,7 +89,7 @@ pub(super) fn with_replies(
     below: Box<dyn Fn(bool) -> AnyView + Send>,
 ) -> AnyView {
     let Question { id, html, choices, after, .. } = question.clone();
-    let chosen = memo(move || state.learned.read().chosen(&question).first().copied().cloned());
+    let chosen = memo(move || state.learner.read().chosen(&question).first().copied().cloned());
     let is_right = memo(move || chosen.get().is_some_and(|choice| choice.right));
     let reply = move || {
         let html = match chosen.get()? {

@@ -5,20 +5,20 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
 use super::{activity, explanation, questions};
-use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, Profile, SceneData};
+use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, StrategyIntro, SceneData};
 use crate::lesson::scenes::state::SceneState;
 use crate::stage::player::Pace;
 use crate::stage::screening::RunStatus;
 use crate::ui::html::escaped;
 
-pub(super) fn keep(state: SceneState) -> AnyView {
-    let (scene, learned) = (state.scene(SceneData::clone), state.learned.read());
+pub(super) fn conclusion(state: SceneState) -> AnyView {
+    let (scene, learner) = (state.scene(SceneData::clone), state.learner.read());
     let text = |html: &str| view! { <div class="dock-text" inner_html=html.to_owned()></div> }.into_any();
-    let Some(run) = &learned.run else {
+    let Some(run) = &learner.run else {
         let (head, score) = match &scene.activity {
             Some(Activity::Tradeoffs(_)) => (heading("What to take away", &scene.headline), None),
             Some(Activity::Quiz(questions)) => {
-                (heading("Done", &scene.title), Some(activity::score(&learned, questions)))
+                (heading("Done", &scene.title), Some(activity::score(&learner, questions)))
             }
             _ => (heading("Done", &scene.title), None),
         };
@@ -36,12 +36,12 @@ pub(super) fn keep(state: SceneState) -> AnyView {
     }
     let is_test = scene.picture == Picture::Test;
     let change = |class| submit(class, "test", "show", "Change my test");
-    if let Some(hints) = learned.hints.as_ref().filter(|_| is_test) {
+    if let Some(hints) = learner.hints.as_ref().filter(|_| is_test) {
         let content = (open_hints(hints), actions(state, vec![change(MAIN), again]));
         return (heading("What happened", "This test doesn’t tell the two locks apart yet."), body(content)).into_any();
     }
     let mut buttons = next(state);
-    buttons.extend(scene.sequel.iter().map(|(id, label)| submit("btn", "scene", id, label)));
+    buttons.extend(scene.follow_up.iter().map(|(id, label)| submit("btn", "scene", id, label)));
     buttons.push(again);
     match is_test {
         true => buttons.extend([submit("btn", "save", "test", "Save as file"), change(QUIET)]),
@@ -50,14 +50,14 @@ pub(super) fn keep(state: SceneState) -> AnyView {
     let head = view! {
         <div class="dock-side">
             {heading(&questions::with_guess(state, "What happened"), &scene.headline)}
-            {correction(&scene, &learned).map(|html| view! { <p class="correction" inner_html=html></p> })}
+            {correction(&scene, &learner).map(|html| view! { <p class="correction" inner_html=html></p> })}
         </div>
     };
     (head, body((profile(state), text(&scene.after), actions(state, buttons)))).into_any()
 }
 
 pub(super) fn retry(state: SceneState) -> AnyView {
-    let (Some(RunStatus::Failed(why)), Some(run)) = (state.status(), state.learned.read().run.clone()) else {
+    let (Some(RunStatus::Failed(why)), Some(run)) = (state.status(), state.learner.read().run.clone()) else {
         return ().into_any();
     };
     let again = submit(MAIN, "open", &run.script, "Run again");
@@ -65,9 +65,9 @@ pub(super) fn retry(state: SceneState) -> AnyView {
 }
 
 /// Answers the learner's prediction, as HTML.
-pub(super) fn correction(scene: &SceneData, learned: &LearnerState) -> Option<String> {
-    let question = scene.prediction.as_ref().filter(|question| learned.answers.contains_key(&question.id))?;
-    Some(match learned.is_right(question) {
+pub(super) fn correction(scene: &SceneData, learner: &LearnerState) -> Option<String> {
+    let question = scene.prediction.as_ref().filter(|question| learner.answers.contains_key(&question.id))?;
+    Some(match learner.is_right(question) {
         true => "You called it.".to_owned(),
         false => format!("The answer was {}. {}", questions::quoted(question.right(), "or"), question.after),
     })
@@ -75,7 +75,7 @@ pub(super) fn correction(scene: &SceneData, learned: &LearnerState) -> Option<St
 
 /// The introduction of the scene's strategy, if it has one.
 fn profile(state: SceneState) -> Option<AnyView> {
-    let Profile { command, choose, beware } = state.scene(|scene| scene.profile.clone())?;
+    let StrategyIntro { command, choose, beware } = state.scene(|scene| scene.profile.clone())?;
     let view = view! {
         <div class="profile">
             <div><h3>"The command that decides"</h3><pre inner_html=command></pre></div>
@@ -87,13 +87,13 @@ fn profile(state: SceneState) -> Option<AnyView> {
 }
 
 fn next(state: SceneState) -> Vec<AnyView> {
-    let mut buttons = onward(state);
+    let mut buttons = continue_buttons(state);
     buttons.extend(next_scene(state).is_none().then(|| explanation::opener(QUIET, "Explanation")));
     buttons
 }
 
 /// The button to continue. After the step's last scene, also a link to its first exercise.
-pub(super) fn onward(state: SceneState) -> Vec<AnyView> {
+pub(super) fn continue_buttons(state: SceneState) -> Vec<AnyView> {
     if let Some(next) = state.shortcut() {
         return vec![view! { <a class=MAIN href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
     }
@@ -110,16 +110,16 @@ fn next_button(state: SceneState) -> AnyView {
         return submit(MAIN, "scene", &open.id, &format!("Next: {}", open.title));
     }
     let number = state.page(|page| page.step);
-    let step = state.learned.read().steps.iter().find(|step| step.number > number).cloned();
+    let step = state.learner.read().steps.iter().find(|step| step.number > number).cloned();
     step.map(|step| view! { <a class=MAIN href=step.path()>{format!("Next: {}", step.title)}</a> }).into_any()
 }
 
 /// The first other scene that the step still needs, counted from the selected one.
 fn next_scene(state: SceneState) -> Option<SceneData> {
-    let learned = state.learned.read();
-    let is_other = |scene: &&SceneData| scene.id != learned.scene;
+    let learner = state.learner.read();
+    let is_other = |scene: &&SceneData| scene.id != learner.scene;
     state.page(|page| {
         let mut others = page.scenes.iter().skip_while(is_other).chain(&page.scenes).filter(is_other);
-        others.find(|scene| !scene.is_extra && !learned.is_complete(scene)).cloned()
+        others.find(|scene| !scene.is_extra && !learner.is_complete(scene)).cloned()
     })
 }

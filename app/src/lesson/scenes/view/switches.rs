@@ -1,13 +1,15 @@
-//! The dock of the partition: the learner picks a lock and two faults, and their runs fill a table. The scene lists its
-//! runs in the order of that table, row by row.
+//! The panel below the stage in the scene about a network partition. The learner picks a lock and up to two faults, and
+//! the results fill a table. The scene lists its runs in the order of that table, row by row.
+//!
+//! The other scenes with switches reuse this module's switch, goals and table cells.
 
 use domain::outcome::{Summary, TickOutcome};
 use leptos::prelude::*;
 
 use super::controls::{MAIN, actions, heading, intro};
 use super::{dock, result};
-use crate::lesson::scenes::data::RunData;
-use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::lesson::scenes::data::SceneRun;
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::rebuilt;
@@ -15,30 +17,30 @@ use crate::ui::rebuilt;
 const LOCKS: usize = 2;
 const GOALS: [(TickOutcome, &str); 2] =
     [(TickOutcome::Twice, "Get it paid twice"), (TickOutcome::Never, "Leave it unpaid")];
-const ROWS: [(Faults, &str); 4] = [
-    (Faults { is_cut: false, is_dead: false }, "healthy"),
-    (Faults { is_cut: false, is_dead: true }, "dead"),
-    (Faults { is_cut: true, is_dead: false }, "cut off"),
-    (Faults { is_cut: true, is_dead: true }, "cut off, and dead"),
+const ROWS: [(PartitionFaults, &str); 4] = [
+    (PartitionFaults { is_cut: false, is_dead: false }, "healthy"),
+    (PartitionFaults { is_cut: false, is_dead: true }, "dead"),
+    (PartitionFaults { is_cut: true, is_dead: false }, "cut off"),
+    (PartitionFaults { is_cut: true, is_dead: true }, "cut off, and dead"),
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Faults {
+struct PartitionFaults {
     is_cut: bool,
     is_dead: bool,
 }
 
-pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
+pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     let shown = state.single_run();
     let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
-    let is_complete = state.scene(|scene| state.learned.read().is_complete(scene));
+    let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
     let has_cut = index.is_some_and(|index| ROWS[index / LOCKS].0.is_cut);
-    let story = story(state, shown.filter(|_| phase == Phase::Keep), is_complete && has_cut);
+    let story = story(state, shown.filter(|_| phase == ScenePhase::Done), is_complete && has_cut);
     let buttons = match phase {
-        Phase::Watch => dock::playing(state, None),
+        ScenePhase::Watch => dock::playing(state, None),
         _ => form(state, index.unwrap_or(0), is_complete),
     };
-    let onward = (is_complete && phase != Phase::Watch).then(|| actions(state, result::onward(state)));
+    let onward = (is_complete && phase != ScenePhase::Watch).then(|| actions(state, result::continue_buttons(state)));
     view! {
         <div class="nights">
             <div class="nights-play">{(!is_complete).then(|| goals(state))}{onward}{buttons}</div>
@@ -50,7 +52,7 @@ pub(super) fn dock(state: SceneState, phase: Phase) -> AnyView {
 }
 
 /// The ending of the run on the stage, and the introduction before a run or once the switches have chosen another.
-pub(super) fn story(state: SceneState, ended: Option<RunData>, is_complete: bool) -> AnyView {
+pub(super) fn story(state: SceneState, ended: Option<SceneRun>, is_complete: bool) -> AnyView {
     let has_ended = ended.is_some();
     rebuilt(
         move || has_ended && state.player.last() > 0,
@@ -76,7 +78,7 @@ pub(super) fn follow_switches(state: SceneState, script: impl Fn() -> Option<Str
 }
 
 /// Says why the run ended as it did, and adds the scene's conclusion once it is complete.
-pub(super) fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyView {
+pub(super) fn ending(state: SceneState, run: SceneRun, is_complete: bool) -> AnyView {
     let (head, conclusion) = match is_complete {
         true => state.scene(|scene| (heading("", &scene.headline), scene.after.clone())),
         false => (heading("What happened", &run.label), String::new()),
@@ -85,8 +87,8 @@ pub(super) fn ending(state: SceneState, run: RunData, is_complete: bool) -> AnyV
         .into_any()
 }
 
-fn outcome(state: SceneState, run: &RunData) -> Option<Summary> {
-    state.learned.read().results.get(&run.script)?.result.outcome.clone()
+fn outcome(state: SceneState, run: &SceneRun) -> Option<Summary> {
+    state.learner.read().results.get(&run.script)?.result.outcome.clone()
 }
 
 fn goals(state: SceneState) -> AnyView {
@@ -113,7 +115,7 @@ fn form(state: SceneState, index: usize, is_complete: bool) -> AnyView {
     let is_cut = RwSignal::new(faults.is_cut);
     let is_dead = RwSignal::new(faults.is_dead);
     let script = move || {
-        let chosen = Faults { is_cut: is_cut.get(), is_dead: is_dead.get() };
+        let chosen = PartitionFaults { is_cut: is_cut.get(), is_dead: is_dead.get() };
         let row = ROWS.iter().position(|(faults, _)| *faults == chosen)?;
         state.scene(|scene| Some(scene.runs.get(row * LOCKS + lock.get())?.script.clone()))
     };
@@ -172,7 +174,7 @@ pub(super) fn current(state: SceneState, is_open: bool) -> impl Fn() -> Option<&
 }
 
 /// Without scripts the switches cannot work, so an empty cell starts its run.
-pub(super) fn cell(state: SceneState, run: &RunData) -> AnyView {
+pub(super) fn cell(state: SceneState, run: &SceneRun) -> AnyView {
     let script = run.script.clone();
     match outcome(state, run) {
         Some(summary) => {

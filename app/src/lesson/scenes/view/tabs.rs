@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::{explanation, scene_state};
 use crate::lesson::scenes::data::{ExerciseLink, LearnerState, SceneData};
-use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::marks::capitalized;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
@@ -20,8 +20,8 @@ pub(super) fn Tabs() -> impl IntoView {
     let (mut extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
     let ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
     extras.retain(|scene| !scene.is_repeat);
-    let is_in_extra = memo(move || ids.contains(&state.learned.read().scene));
-    let selected = memo(move || state.learned.read().scene.clone());
+    let is_in_extra = memo(move || ids.contains(&state.learner.read().scene));
+    let selected = memo(move || state.learner.read().scene.clone());
     Effect::new(move |_| {
         selected.track();
         request_animation_frame(show_current_tab);
@@ -76,11 +76,11 @@ fn close_menu() {
 fn tab(state: SceneState, scene: SceneData) -> AnyView {
     let (id, title) = (scene.id.clone(), scene.title.clone());
     let scene = StoredValue::new(scene);
-    let is_current = memo(move || scene.with_value(|scene| state.learned.read().scene == scene.id));
+    let is_current = memo(move || scene.with_value(|scene| state.learner.read().scene == scene.id));
     let status = memo(move || {
-        let learned = state.learned.read();
+        let learner = state.learner.read();
         let phase = is_current.get().then(|| state.phase());
-        scene.with_value(|scene| status(scene, &learned, phase))
+        scene.with_value(|scene| status(scene, &learner, phase))
     });
     let status = move || {
         let (icon, text) = status.get();
@@ -96,9 +96,9 @@ fn tab(state: SceneState, scene: SceneData) -> AnyView {
 }
 
 /// The icon and the text below a tab's title. `phase` is given for the selected tab.
-fn status(scene: &SceneData, learned: &LearnerState, phase: Option<Phase>) -> (Option<&'static str>, String) {
-    let is_complete = learned.is_complete(scene);
-    let result = scene.runs.first().and_then(|run| learned.results.get(&run.script)).map(|stored| &stored.result);
+fn status(scene: &SceneData, learner: &LearnerState, phase: Option<ScenePhase>) -> (Option<&'static str>, String) {
+    let is_complete = learner.is_complete(scene);
+    let result = scene.runs.first().and_then(|run| learner.results.get(&run.script)).map(|stored| &stored.result);
     let only_result = result.filter(|_| scene.runs.len() == 1 && !scene.is_hands_on());
     let icon = match only_result {
         Some(RunResult { outcome: Some(summary), .. }) => Chip::Tick(summary.outcome).icon(),
@@ -111,9 +111,9 @@ fn status(scene: &SceneData, learned: &LearnerState, phase: Option<Phase>) -> (O
         _ if is_complete && scene.is_hands_on() => "Solved".to_owned(),
         _ if is_complete && scene.activity.is_some() => "Done".to_owned(),
         _ if is_complete => format!("{} runs compared", scene.runs.len()),
-        (Some(Phase::Watch), _) => "Running".to_owned(),
-        (Some(Phase::Stop), _) => "Stopped for you".to_owned(),
-        (Some(Phase::Activity), _) => "Your turn".to_owned(),
+        (Some(ScenePhase::Watch), _) => "Running".to_owned(),
+        (Some(ScenePhase::Stopped), _) => "Stopped for you".to_owned(),
+        (Some(ScenePhase::Activity), _) => "Your turn".to_owned(),
         _ if scene.is_hands_on() => "Try it yourself".to_owned(),
         _ if scene.activity.is_some() => "Not done yet".to_owned(),
         _ => "Not run yet".to_owned(),

@@ -1,4 +1,4 @@
-//! A test as code. Beside its runs, it has a marker at its next statement.
+//! Shows a scene's test as Java code. While the test's runs play, a marker points to the next statement.
 
 use leptos::prelude::*;
 
@@ -8,7 +8,7 @@ use crate::ui::{highlight, reactive};
 
 pub(super) fn running(state: SceneState) -> AnyView {
     let beat = move || state.player.show.read().cuts.get(state.player.at.get()).map(|cut| cut.beat);
-    let code = reactive(move || listing(&state.learned.read().statements, beat()));
+    let code = reactive(move || listing(&state.learner.read().statements, beat()));
     view! { <div class="st-card test-code">{header("file", "The test", ().into_any())}{code}</div> }.into_any()
 }
 

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, body, heading, radios, submit, submit_on_change};
 use super::test_code;
-use crate::lesson::scenes::data::{Choice, Picks, TestForm};
+use crate::lesson::scenes::data::{Choice, RadioGroup, TestForm};
 use crate::lesson::scenes::state::SceneState;
 use crate::stage::marks::{badge, header};
 use crate::ui::icons::Icon;
@@ -13,7 +13,7 @@ use crate::ui::{highlight, memo, reactive};
 const ID: &str = "test";
 
 pub(super) fn form(state: SceneState) -> AnyView {
-    let test = memo(move || state.learned.read().test.clone());
+    let test = memo(move || state.learner.read().test.clone());
     let Some(first) = test.get_untracked() else { return ().into_any() };
     let lines = memo(move || test.get().map(|test| test.lines));
     let listing = move || {
@@ -37,7 +37,7 @@ pub(super) fn form(state: SceneState) -> AnyView {
             <div class="test-picks">{radios("4. Say what must hold", &first.promise)}</div>
             <div class="st-card test-code test-file">
                 {header("file", "Your test", submit(QUIET, "save", "test", "Save as file"))}
-                {reactive(move || test_code::listing(&state.learned.read().statements, None))}
+                {reactive(move || test_code::listing(&state.learner.read().statements, None))}
                 <details>
                     <summary>"Show it as a scenario file"</summary>
                     <pre tabindex="0" role="group" aria-label="Your test as a scenario file" inner_html=file></pre>
@@ -74,7 +74,7 @@ fn listing(test: &TestForm) -> AnyView {
     (lines.collect_view(), gap_before(None), line(String::new(), "}")).into_any()
 }
 
-fn gap(picks: &Picks, choice: &Choice) -> AnyView {
+fn gap(picks: &RadioGroup, choice: &Choice) -> AnyView {
     view! {
         <label class="test-gap">
             <input type="radio" name=picks.field.clone() value=choice.value.clone() checked=choice.value == picks.chosen />

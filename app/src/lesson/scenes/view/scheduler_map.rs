@@ -1,11 +1,11 @@
-//! The pictures of step 2: the map of the scheduler, with a tick that travels through it, or with the three places of
-//! a lock and a timeline for each.
+//! The diagram of a scheduler's parts, for step 2 of the lesson. One scene moves a tick through it. Another marks the
+//! three positions at which a lock could be taken, and shows a timeline for each.
 
 use film::{Change, Frame, Part, Replica, Verb, euros};
 use leptos::prelude::*;
 
 use super::picture::{runs, timelines};
-use crate::lesson::scenes::state::{Phase, SceneState};
+use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::ViewChoice;
 use crate::stage::marks::{badge, classes, colour};
 use crate::ui::icons::Icon;
@@ -14,9 +14,9 @@ use crate::ui::{memo, reactive};
 /// The run with the lock on the handler, which the question in this picture is about.
 const HANDLER: usize = 1;
 
-/// The parts that a tick passes. Each is also a class.
+/// The parts that a tick passes. The lower-case name of each is also its CSS class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Station {
+enum SchedulerPart {
     Catalog,
     Binder,
     Timer,
@@ -26,34 +26,34 @@ enum Station {
     Audit,
 }
 
-impl Station {
+impl SchedulerPart {
     /// Where a replica's tick is. The first two captions share the frame before the tick.
-    fn of(replica: &Replica, frame: &Frame, cut: usize) -> Station {
+    fn of(replica: &Replica, frame: &Frame, cut: usize) -> SchedulerPart {
         match frame.change {
-            _ if replica.tick.is_none() && cut == 0 => Station::Catalog,
-            _ if replica.tick.is_none() => Station::Binder,
-            _ if replica.state().is_final() => Station::Audit,
-            Change::Replied(Verb::Pay, _) if replica.is_running => Station::Bank,
-            _ if replica.has_grant => Station::Handler,
-            _ => Station::Timer,
+            _ if replica.tick.is_none() && cut == 0 => SchedulerPart::Catalog,
+            _ if replica.tick.is_none() => SchedulerPart::Binder,
+            _ if replica.state().is_final() => SchedulerPart::Audit,
+            Change::Replied(Verb::Pay, _) if replica.is_running => SchedulerPart::Bank,
+            _ if replica.has_grant => SchedulerPart::Handler,
+            _ => SchedulerPart::Timer,
         }
     }
 }
 
 /// The map with the tick of the scene's run.
-pub(super) fn way(state: SceneState) -> AnyView {
+pub(super) fn tick_path(state: SceneState) -> AnyView {
     let frame = Signal::derive(move || state.player.frame(0));
     view! { <div class="places is-live">{map(state, frame, ().into_any())}</div> }.into_any()
 }
 
-pub(super) fn places(state: SceneState, view: ViewChoice, look: Signal<Option<Part>>) -> AnyView {
+pub(super) fn lock_positions(state: SceneState, view: ViewChoice, look: Signal<Option<Part>>) -> AnyView {
     // The learner's guess is highlighted until the result corrects it.
     let picked = memo(move || {
         let question = state.scene(|scene| scene.prediction.clone())?;
-        if state.phase() == Phase::Keep && !state.learned.read().is_right(&question) {
+        if state.phase() == ScenePhase::Done && !state.learner.read().is_right(&question) {
             return question.choices.iter().position(|choice| choice.right);
         }
-        let chosen = *state.learned.read().chosen(&question).first()?;
+        let chosen = *state.learner.read().chosen(&question).first()?;
         question.choices.iter().position(|choice| choice == chosen)
     });
     let marks = runs(state).map(|(reel, run)| {
@@ -67,16 +67,16 @@ pub(super) fn places(state: SceneState, view: ViewChoice, look: Signal<Option<Pa
 /// Without a `frame`, each part only says what it is for.
 fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyView {
     let scenery = state.player.show.read().reels.first().map(|reel| reel.scenery.clone()).unwrap_or_default();
-    let part = move |station: Station, owner: Option<String>, icon: &'static str, name: &'static str, text: AnyView| {
+    let part = move |scheduler_part: SchedulerPart, owner: Option<String>, icon: &'static str, name: &'static str, text: AnyView| {
         let ticks = memo(move || {
             let Some(frame) = frame.get() else { return Vec::new() };
             let own = frame.replicas.iter().filter(|replica| owner.as_ref().is_none_or(|name| *name == replica.name));
-            let here = own.filter(|replica| Station::of(replica, &frame, state.player.at.get()) == station);
+            let here = own.filter(|replica| SchedulerPart::of(replica, &frame, state.player.at.get()) == scheduler_part);
             here.map(|replica| replica.name.clone()).collect()
         });
         let tick =
             |name: &String| view! { <i class=format!("way-tick {}", colour(name))>{format!("{name}’s tick")}</i> };
-        let base = format!("way-part {station:?}").to_lowercase();
+        let base = format!("way-part {scheduler_part:?}").to_lowercase();
         view! {
             <div class=move || classes(&base, [("here", !ticks.read().is_empty())])>
                 <b>{(!icon.is_empty()).then(|| view! { <Icon name=icon /> })}{name}</b>
@@ -86,19 +86,19 @@ fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyVi
         }
         .into_any()
     };
-    let shared = move |station, icon, name, purpose: &'static str, now: fn(&Frame) -> Vec<(String, String)>| {
+    let shared = move |scheduler_part, icon, name, purpose: &'static str, now: fn(&Frame) -> Vec<(String, String)>| {
         let line = |(replica, text): (String, String)| view! { <p class="way-row">{badge(&replica)}{text}</p> };
         let rows = move || frame.read().as_ref().map(now).unwrap_or_default().into_iter().map(line).collect_view();
-        part(station, None, icon, name, view! { <p>{purpose}</p>{reactive(rows)} }.into_any())
+        part(scheduler_part, None, icon, name, view! { <p>{purpose}</p>{reactive(rows)} }.into_any())
     };
     let replicas = scenery.replicas.iter().enumerate().map(|(index, name)| {
-        let own = |station, title, text: &'static str| part(station, Some(name.clone()), "", title, text.into_any());
+        let own = |scheduler_part, title, text: &'static str| part(scheduler_part, Some(name.clone()), "", title, text.into_any());
         view! {
             <div class=format!("way-replica at-{index} {}", colour(name))>
                 {badge(name)}
-                {own(Station::Binder, "Binder", "gives each schedule a timer")}
-                {own(Station::Timer, "Timer", "fires the tick")}
-                {own(Station::Handler, "Handler", "settleInvoices()")}
+                {own(SchedulerPart::Binder, "Binder", "gives each schedule a timer")}
+                {own(SchedulerPart::Timer, "Timer", "fires the tick")}
+                {own(SchedulerPart::Handler, "Handler", "settleInvoices()")}
             </div>
         }
         .into_any()
@@ -106,11 +106,11 @@ fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyVi
     let row = view! { <p>"in Postgres"</p><code>{scenery.schedule.clone()}<br />{scenery.cron.clone()}</code> };
     view! {
         <div class="way" role="group" aria-label="The way of a tick">
-            {part(Station::Catalog, None, "db", "Catalog", row.into_any())}
+            {part(SchedulerPart::Catalog, None, "db", "Catalog", row.into_any())}
             {replicas.collect_view()}
-            {shared(Station::Lock, "lock", "Lock store", "in Postgres or Redis", holder)}
-            {shared(Station::Bank, "bank", "Bank", "pays out, and can’t take it back", payments)}
-            {shared(Station::Audit, "table", "Audit table", "in Postgres", audit_rows)}
+            {shared(SchedulerPart::Lock, "lock", "Lock store", "in Postgres or Redis", holder)}
+            {shared(SchedulerPart::Bank, "bank", "Bank", "pays out, and can’t take it back", payments)}
+            {shared(SchedulerPart::Audit, "table", "Audit table", "in Postgres", audit_rows)}
             {marks}
         </div>
     }

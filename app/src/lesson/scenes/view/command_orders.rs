@@ -4,13 +4,13 @@ use film::{Change, Frame, Message, Show};
 use leptos::prelude::*;
 
 use super::picture::{enlarge, result, runs};
-use crate::lesson::scenes::data::RunData;
+use crate::lesson::scenes::data::SceneRun;
 use crate::lesson::scenes::state::SceneState;
 use crate::stage::marks::{badge, colour, verdict};
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
 
-pub(super) fn orders(state: SceneState) -> AnyView {
+pub(super) fn view(state: SceneState) -> AnyView {
     view! { <div class="orders">{runs(state).map(|(reel, run)| order(state, reel, run)).collect_view()}</div> }
         .into_any()
 }
@@ -25,7 +25,7 @@ fn answered(show: &Show, reel: usize, cut: usize) -> Vec<Message> {
     frames.iter().filter(|frame| matches!(frame.change, Change::Replied(..))).filter_map(reply).collect()
 }
 
-fn order(state: SceneState, reel: usize, run: RunData) -> AnyView {
+fn order(state: SceneState, reel: usize, run: SceneRun) -> AnyView {
     let player = state.player;
     let (result, label) = (result(state, reel), run.label.clone());
     let commands = move || answered(&player.show.read(), reel, player.at.get()).into_iter().enumerate();
