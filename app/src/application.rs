@@ -22,7 +22,7 @@ pub struct ApplicationPage {
     pub name: String,
     /// The replicas, the store and the period, in words.
     pub settings: String,
-    pub rows: Vec<Row>,
+    pub rows: Vec<FaultRow>,
     pub advice: Vec<String>,
     /// The first sentences of `advice`, which stand above the table.
     pub answer: Vec<String>,
@@ -31,7 +31,7 @@ pub struct ApplicationPage {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Row {
+pub struct FaultRow {
     pub trial: Trial,
     pub section: Section,
     pub applies: bool,
@@ -40,11 +40,11 @@ pub struct Row {
     pub shown: Option<AppResult>,
     pub run: Option<String>,
     /// Set while the result is one that `aegis app test` has left in the data folder.
-    pub recorded: Option<Recorded>,
+    pub recorded: Option<RecordedResult>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Recorded {
+pub struct RecordedResult {
     /// The file's name without its extension.
     pub stem: String,
     /// When the run began, ready to show.
@@ -63,18 +63,18 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
     let intro =
         format!("Each run starts {}. The lab then causes one fault, and the bank counts the payments.", first.settings);
     let page = RwSignal::new(first);
-    let is_silent = RwSignal::new(false);
-    Effect::new(move |_| leptos::task::spawn_local(poll(page, is_silent)));
+    let is_unreachable = RwSignal::new(false);
+    Effect::new(move |_| leptos::task::spawn_local(poll(page, is_unreachable)));
     let is_busy = memo(move || page.read().running() > 0);
     let status = move || match page.read().running() {
-        _ if is_silent.get() => "The server does not answer. Trying again …".to_owned(),
+        _ if is_unreachable.get() => "The server does not answer. Trying again …".to_owned(),
         0 => String::new(),
         1 => "One run is under way. It follows the real clock, so it can take some minutes.".to_owned(),
         count => format!("{count} runs are under way. They follow the real clock, so they can take some minutes."),
     };
-    let row = move |first: Row| {
+    let row = move |first: FaultRow| {
         let row = memo(move || page.read().rows.iter().find(|row| row.trial == first.trial).unwrap_or(&first).clone());
-        view! { <FaultRow row is_busy /> }
+        view! { <FaultRowView row is_busy /> }
     };
     let group = move |section: Section| {
         let rows = move || Vec::from_iter(page.read().rows.iter().filter(|row| row.section == section).cloned());
@@ -121,29 +121,29 @@ fn divider(section: Section, columns: usize) -> AnyView {
         .into_any()
 }
 
-async fn poll(page: RwSignal<ApplicationPage>, is_silent: RwSignal<bool>) {
+async fn poll(page: RwSignal<ApplicationPage>, is_unreachable: RwSignal<bool>) {
     while page.read_untracked().running() > 0 {
         sleep(POLL_MS).await;
         let newest = http::json("GET", "/api/app", Body::Empty).await;
-        is_silent.set(newest.map(|newest| page.set(newest)).is_err());
+        is_unreachable.set(newest.map(|newest| page.set(newest)).is_err());
     }
 }
 
 #[component]
-fn FaultRow(row: Memo<Row>, is_busy: Memo<bool>) -> impl IntoView {
-    let Row { trial, applies, .. } = row.get_untracked();
+fn FaultRowView(row: Memo<FaultRow>, is_busy: Memo<bool>) -> impl IntoView {
+    let FaultRow { trial, applies, .. } = row.get_untracked();
     let outcome = move || match row.get() {
-        Row { is_running: true, .. } => view! { <span class="mx-busy runs">"Running"</span> }.into_any(),
-        Row { shown: None, .. } => view! { <span class="og-none">"not run yet"</span> }.into_any(),
-        Row { shown: Some(result), .. } => view! { <AppSummary result /> }.into_any(),
+        FaultRow { is_running: true, .. } => view! { <span class="mx-busy runs">"Running"</span> }.into_any(),
+        FaultRow { shown: None, .. } => view! { <span class="og-none">"not run yet"</span> }.into_any(),
+        FaultRow { shown: Some(result), .. } => view! { <AppSummary result /> }.into_any(),
     };
     let finished = move || Some(row.get()).filter(|row| !row.is_running);
     let sentences = move || finished()?.shown.map(|result| view! { <AppSentences result /> });
     let date = move || finished()?.recorded.map(|run| view! { <small>{format!("Tested on {}", run.time)}</small> });
     let link = move || {
-        let Row { run, recorded, .. } = finished()?;
+        let FaultRow { run, recorded, .. } = finished()?;
         let (href, title) = match recorded {
-            Some(Recorded { stem, time }) => {
+            Some(RecordedResult { stem, time }) => {
                 (format!("/matrix/recorded/{stem}"), Some(format!("Open the run of {time}")))
             }
             None => (format!("/runs/{}", run?), None),

@@ -1,7 +1,7 @@
 //! Tests the server-rendered matrix page: its cells, and the bar that explains the selected one.
 #![cfg(feature = "ssr")]
 
-use app::matrix::{CellName, Guess, Heading, MatrixPage, MatrixQuery, Measured, Obstacle, PendingRun, Row, ShownCell};
+use app::matrix::{CellName, Guess, RowHeading, MatrixPage, MatrixQuery, CellResult, WhyImpossible, PendingRun, Row, ShownCell};
 use app::{Page, document};
 use domain::matrix::{Coverage, Figures, Limit};
 use domain::outcome::TickOutcome::{self, Late, Once, Twice};
@@ -11,21 +11,21 @@ fn open(strategy: &str) -> ShownCell {
     ShownCell { name: CellName::new(strategy, "long-pause"), ..ShownCell::default() }
 }
 
-fn result(outcome: TickOutcome) -> Measured {
+fn result(outcome: TickOutcome) -> CellResult {
     let summary = Summary::single(outcome, [TickNote::BothRan].into());
     let figures = Some(Figures { summary: Some(summary), ..Figures::default() });
-    Measured { coverage: Coverage::NotCovered, why: None, figures, run: Some("c51e".to_owned()), outdated: false }
+    CellResult { coverage: Coverage::NotCovered, why: None, figures, run: Some("c51e".to_owned()), outdated: false }
 }
 
-fn guessed(guess: Guess, result: Measured) -> ShownCell {
+fn guessed(guess: Guess, result: CellResult) -> ShownCell {
     ShownCell { guess: Some(guess), measured: Some(result), ..open("pg-lease") }
 }
 
 /// The `<main>` of a page with one row, whose last cell is selected.
 fn render(cells: &[ShownCell]) -> String {
-    let heading = Heading { fault: "long-pause".to_owned(), title: "Long pause".to_owned(), ..Heading::default() };
+    let heading = RowHeading { fault: "long-pause".to_owned(), title: "Long pause".to_owned(), ..RowHeading::default() };
     let page = MatrixPage {
-        place: MatrixQuery::default().with_cell(cells.last().unwrap().name.clone()),
+        query: MatrixQuery::default().with_cell(cells.last().unwrap().name.clone()),
         strategies: cells.iter().map(|cell| cell.name.strategy.clone()).collect(),
         rows: vec![Row { heading, cells: cells.to_vec() }],
         explanation: "A <slept>.".to_owned(),
@@ -63,9 +63,9 @@ fn guess_of_an_earlier_release_stays_visible_and_keeps_its_meaning() {
 #[test]
 fn result_that_proves_nothing_decides_no_guess_and_can_be_run_again() {
     let guess = Guess::Outcome(Twice);
-    let unsure = Measured { coverage: Coverage::Inconclusive, ..result(Twice) };
+    let unsure = CellResult { coverage: Coverage::Inconclusive, ..result(Twice) };
     check(guessed(guess, unsure), &["Inconclusive", "run-all"], &["Paid twice", "You were right"]);
-    let older = Measured { outdated: true, ..result(Twice) };
+    let older = CellResult { outdated: true, ..result(Twice) };
     check(guessed(guess, older), &["Paid twice", "older script", "run-all"], &["You were right"]);
     let again = ShownCell { pending_run: Some(PendingRun::Runs), ..guessed(guess, result(Twice)) };
     check(again, &["Running", "You said “twice”"], &["Paid twice", "slept", "Watch the run"]);
@@ -82,7 +82,7 @@ fn limit_stands_beside_the_outcome_and_links_to_the_longer_run() {
 
 #[test]
 fn every_open_cell_takes_four_guesses_and_one_offers_them_unasked() {
-    let impossible = ShownCell { obstacle: Some(Obstacle::NeedsStore), ..open("none") };
+    let impossible = ShownCell { obstacle: Some(WhyImpossible::NeedsStore), ..open("none") };
     let html = render(&[impossible, open("pg-claim"), open("redlock"), guessed(Guess::Outcome(Once), result(Once))]);
     let count = |text| html.split("<td").skip(1).map(|cell| cell.matches(text).count()).collect::<Vec<_>>();
     assert_eq!(count("needs a store"), [1, 0, 0, 0]);

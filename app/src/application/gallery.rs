@@ -41,7 +41,7 @@ pub struct Column {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GalleryCell {
-    pub finding: Finding,
+    pub finding: GalleryResult,
     /// The one detail that the grid has room for. A selected cell shows them all.
     pub note: Option<String>,
     /// Explains the finding in whole sentences.
@@ -56,7 +56,7 @@ pub struct GalleryCell {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Finding {
+pub enum GalleryResult {
     NotApplicable,
     NotMeasured,
     Outdated(AppResult),
@@ -137,7 +137,7 @@ pub(crate) fn Gallery(grid: GalleryGrid) -> impl IntoView {
         }
     });
     view! {
-        {lasting(state)}
+        {lasting_harm_links(state)}
         {pager(state)}
         <section class="panel og-box" aria-label="Outcomes by fault and scheduler">
             <table class="og">
@@ -153,7 +153,7 @@ pub(crate) fn Gallery(grid: GalleryGrid) -> impl IntoView {
 }
 
 /// Links to the cells whose harm does not end, whichever row they are in.
-fn lasting(state: State) -> Option<AnyView> {
+fn lasting_harm_links(state: State) -> Option<AnyView> {
     let grid = state.grid.read_value();
     let mut links = Vec::new();
     for (index, column) in grid.columns.iter().enumerate() {
@@ -203,7 +203,7 @@ fn cell(state: State, position: Position) -> AnyView {
                 tabindex=move || (state.has_keys.get() && !is_selected.get()).then_some("-1")
                 on:click=move |event| state.click(position, &event)
                 on:keydown=move |event| state.press(position, &event)>
-                <span class="og-outcome">{outcome(&in_brief(&column.cells[position.0]))}</span>
+                <span class="og-outcome">{outcome(&with_main_note_only(&column.cells[position.0]))}</span>
             </a>
             {reactive(move || is_selected.get().then(inline))}
         </td>
@@ -211,27 +211,27 @@ fn cell(state: State, position: Position) -> AnyView {
     .into_any()
 }
 
-fn in_brief(cell: &GalleryCell) -> GalleryCell {
+fn with_main_note_only(cell: &GalleryCell) -> GalleryCell {
     let mut brief = cell.clone();
-    if let Finding::Outdated(result) | Finding::Current(result) = &mut brief.finding {
+    if let GalleryResult::Outdated(result) | GalleryResult::Current(result) = &mut brief.finding {
         result.details = Vec::from_iter(cell.note.clone());
     }
     brief
 }
 
 fn all_details(cell: &GalleryCell) -> Option<AnyView> {
-    let (Finding::Outdated(result) | Finding::Current(result)) = &cell.finding else { return None };
+    let (GalleryResult::Outdated(result) | GalleryResult::Current(result)) = &cell.finding else { return None };
     let has_more = result.details != cell.note.as_slice();
     has_more.then(|| view! { <span class="oc-notes">{result.details.join(" · ")}</span> }.into_any())
 }
 
 fn outcome(cell: &GalleryCell) -> AnyView {
     match cell.finding.clone() {
-        Finding::Current(result) if cell.skips_only_later => Chip::NextSkipped.with_notes("oc-line", &result.details),
-        Finding::NotApplicable => view! { <span class="og-none">"not applicable"</span> }.into_any(),
-        Finding::NotMeasured => view! { <span class="og-none">"not measured"</span> }.into_any(),
-        Finding::Outdated(result) => view! { <AppSummary result /><i class="oc-notes">" outdated"</i> }.into_any(),
-        Finding::Current(result) => view! { <AppSummary result /> }.into_any(),
+        GalleryResult::Current(result) if cell.skips_only_later => Chip::NextSkipped.with_notes("oc-line", &result.details),
+        GalleryResult::NotApplicable => view! { <span class="og-none">"not applicable"</span> }.into_any(),
+        GalleryResult::NotMeasured => view! { <span class="og-none">"not measured"</span> }.into_any(),
+        GalleryResult::Outdated(result) => view! { <AppSummary result /><i class="oc-notes">" outdated"</i> }.into_any(),
+        GalleryResult::Current(result) => view! { <AppSummary result /> }.into_any(),
     }
 }
 

@@ -22,16 +22,16 @@ use crate::ui::icons::Icon;
 
 /// A file written by `aegis run --record`. Only the events are deserialized.
 #[derive(Deserialize)]
-struct Recorded {
+struct RecordedLog {
     events: Vec<Event>,
 }
 
 static SHOW: LazyLock<Option<Show>> = LazyLock::new(|| {
-    let recorded: Recorded = serde_json::from_str(include_str!("collision.json")).ok()?;
+    let recorded: RecordedLog = serde_json::from_str(include_str!("collision.json")).ok()?;
     Film::of(&recorded.events).map(Show::of)
 });
 
-struct Way<'a> {
+struct EntryCard<'a> {
     icon: &'static str,
     title: &'static str,
     text: &'a str,
@@ -39,7 +39,7 @@ struct Way<'a> {
     button: &'static str,
 }
 
-const LESSON: Way = Way {
+const LESSON: EntryCard = EntryCard {
     icon: "book",
     title: "Take the lesson",
     text: "You begin without a lock, build one, and then break four real ones. At the end you fix the job, and get a \
@@ -48,7 +48,7 @@ const LESSON: Way = Way {
     button: "Begin the lesson",
 };
 
-const LAB: Way = Way {
+const LAB: EntryCard = EntryCard {
     icon: "flask",
     title: "Open the lab",
     text: "Choose a lock, fire a tick, and pause or crash whoever holds it. You can wind every run back, and read each \
@@ -57,7 +57,7 @@ const LAB: Way = Way {
     button: "Open the lab",
 };
 
-const OWN_JOB: Way = Way {
+const OWN_JOB: EntryCard = EntryCard {
     icon: "term",
     title: "Test your own job",
     text: "The job that you run in production can go through the same faults, with any scheduler. You’ll see when it \
@@ -93,16 +93,16 @@ pub(crate) fn page() -> AnyView {
                 {SHOW.clone().map(|show| view! { <IslandRoot id="replay"><Replay show /></IslandRoot> })}
             </div>
             <div class="ways">
-                {way(Way { text: &lesson, ..LESSON }, view! { <a href=short_route::path_of(1)>{shorter}</a> }.into_any())}
-                {way(LAB, "You can start without the lesson".into_any())}
-                {way(OWN_JOB, view! { <a href="/own-lock">"Or test only your lock"</a> }.into_any())}
+                {entry_card(EntryCard { text: &lesson, ..LESSON }, view! { <a href=short_route::path_of(1)>{shorter}</a> }.into_any())}
+                {entry_card(LAB, "You can start without the lesson".into_any())}
+                {entry_card(OWN_JOB, view! { <a href="/own-lock">"Or test only your lock"</a> }.into_any())}
             </div>
         </main>
     }
     .into_any()
 }
 
-fn way(Way { icon, title, text, href, button }: Way, note: AnyView) -> AnyView {
+fn entry_card(EntryCard { icon, title, text, href, button }: EntryCard, note: AnyView) -> AnyView {
     view! {
         <section class="panel">
             <h2><Icon name=icon />{title}</h2>

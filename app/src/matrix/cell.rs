@@ -10,18 +10,18 @@ use super::CellName;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShownCell {
     pub name: CellName,
-    pub obstacle: Option<Obstacle>,
+    pub obstacle: Option<WhyImpossible>,
     /// Why this server cannot run the cell.
     pub lack: Option<Lack>,
     pub guess: Option<Guess>,
     /// The latest result.
-    pub measured: Option<Measured>,
+    pub measured: Option<CellResult>,
     pub pending_run: Option<PendingRun>,
 }
 
 /// Why a fault cannot happen to a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Obstacle {
+pub enum WhyImpossible {
     NeedsStore,
     NeedsLock,
     OtherKindOfLock,
@@ -36,7 +36,7 @@ pub enum Guess {
 
 /// The result of one fault under one lock.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Measured {
+pub struct CellResult {
     pub coverage: Coverage,
     /// Why the result is inconclusive or not applicable. In the race of a run, also which replicas the faults hit.
     pub why: Option<String>,
@@ -57,12 +57,12 @@ pub enum PendingRun {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CellState<'a> {
-    Impossible(Obstacle),
+    Impossible(WhyImpossible),
     Lacking(Lack),
     /// The cell has no result, and takes a guess.
     Open,
     Pending(PendingRun),
-    Measured(&'a Measured),
+    Measured(&'a CellResult),
 }
 
 /// Counts the guesses that have a result.
@@ -97,7 +97,7 @@ impl Guess {
     }
 
     /// `None` if the result decides nothing.
-    pub fn is_right(self, result: &Measured) -> Option<bool> {
+    pub fn is_right(self, result: &CellResult) -> Option<bool> {
         match self {
             _ if result.outdated || !result.coverage.is_conclusive() => None,
             Guess::Outcome(outcome) => Some(outcome == result.summary()?.outcome),
@@ -106,7 +106,7 @@ impl Guess {
     }
 }
 
-impl Measured {
+impl CellResult {
     /// `None` if the run proves nothing.
     pub fn summary(&self) -> Option<&Summary> {
         self.figures.as_ref()?.summary.as_ref().filter(|_| self.coverage.is_conclusive())
@@ -130,7 +130,7 @@ impl ShownCell {
     }
 
     /// The latest result, unless the cell is being run again.
-    pub fn shown_result(&self) -> Option<&Measured> {
+    pub fn shown_result(&self) -> Option<&CellResult> {
         match self.state() {
             CellState::Measured(result) => Some(result),
             _ => None,
@@ -149,7 +149,7 @@ impl ShownCell {
     }
 
     /// What the cell says about the learner's guess.
-    pub(super) fn said(&self) -> Option<String> {
+    pub(super) fn guess_label(&self) -> Option<String> {
         let guess = self.guess?;
         let words = match guess {
             _ if self.shown_result().and_then(|result| guess.is_right(result)) == Some(true) => {

@@ -4,7 +4,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`place`] | the part of the page's state that is stored in its address |
+//! | [`query`] | the part of the page's state that is stored in its address |
 //! | `cell` | what a cell shows, and how a guess compares with its result |
 //! | `state` | the page's data in the browser, and the requests that update it |
 //! | `focus` | moves the keyboard focus, and keeps it when the data changes |
@@ -20,21 +20,22 @@ use serde::{Deserialize, Serialize};
 
 mod cell;
 pub(crate) mod focus;
-pub mod place;
+pub mod query;
 pub(crate) mod selection;
 mod state;
 #[cfg(feature = "ssr")]
 pub mod tradeoffs;
 pub(crate) mod view;
 
-pub use cell::{CellState, Guess, Measured, Obstacle, PendingRun, Score, ShownCell};
-pub use place::{CellName, Extent, MatrixQuery, Retry};
+pub use cell::{CellState, Guess, CellResult, WhyImpossible, PendingRun, Score, ShownCell};
+pub use query::{CellName, Subset, MatrixQuery, Retry};
 
 /// The data of the matrix page. All of it is sent to the browser, so it must not reveal results that the learner has
 /// yet to guess.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct MatrixPage {
-    pub place: MatrixQuery,
+    #[serde(rename = "place")]
+    pub query: MatrixQuery,
     /// The strategies, one per column.
     pub strategies: Vec<String>,
     /// The rows that are shown. A race has one.
@@ -57,13 +58,13 @@ pub struct MatrixPage {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
-    pub heading: Heading,
+    pub heading: RowHeading,
     /// In the order of the columns.
     pub cells: Vec<ShownCell>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Heading {
+pub struct RowHeading {
     /// The fault's name in addresses, or the id of the run that is raced.
     pub fault: String,
     pub title: String,
@@ -89,7 +90,7 @@ pub struct Race {
     /// One reel for each column.
     pub show: Show,
     /// The faults that can be raced instead.
-    pub others: Vec<Heading>,
+    pub others: Vec<RowHeading>,
 }
 
 /// The indices of a cell's row and column.
@@ -105,20 +106,20 @@ impl MatrixPage {
     }
 
     pub fn selected(&self) -> Option<&ShownCell> {
-        self.cells().find(|cell| self.place.cell.as_ref() == Some(&cell.name))
+        self.cells().find(|cell| self.query.cell.as_ref() == Some(&cell.name))
     }
 
     /// The cell that offers its guesses unasked: the first open one from the selected cell on. Without a selection, the
     /// search starts at a cell near the top that the lesson does not ask about.
     fn next_open(&self) -> Option<&CellName> {
         let suggested = CellName::new(pg_claim::INFO.name, Incident::LongJob.name());
-        let start = self.place.cell.as_ref().unwrap_or(&suggested);
+        let start = self.query.cell.as_ref().unwrap_or(&suggested);
         let from_start = self.cells().skip_while(|cell| cell.name != *start);
         from_start.chain(self.cells()).find(|cell| cell.state() == CellState::Open).map(|cell| &cell.name)
     }
 
     /// The index of the one row that a phone shows.
     fn current_row(&self) -> usize {
-        self.rows.iter().position(|row| self.place.named_fault() == Some(&row.heading.fault)).unwrap_or(0)
+        self.rows.iter().position(|row| self.query.named_fault() == Some(&row.heading.fault)).unwrap_or(0)
     }
 }

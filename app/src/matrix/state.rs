@@ -15,7 +15,7 @@ const API: &str = "/api/matrix/page";
 #[derive(Clone, Copy)]
 pub(super) struct MatrixState {
     pub page: RwSignal<MatrixPage>,
-    pub place: Memo<MatrixQuery>,
+    pub query: Memo<MatrixQuery>,
     /// The cell that offers its guesses unasked.
     pub next_open: Memo<Option<CellName>>,
     /// The error from the last form submission. Shown until the learner's next action.
@@ -33,7 +33,7 @@ impl MatrixState {
         let page = RwSignal::new(page);
         MatrixState {
             page,
-            place: memo(move || page.read().place.clone()),
+            query: memo(move || page.read().query.clone()),
             next_open: memo(move || page.read().next_open().cloned()),
             refusal: RwSignal::new(None),
             refresh_error: RwSignal::new(None),
@@ -53,7 +53,7 @@ impl MatrixState {
 
     /// The address of a link that changes something about the current place.
     pub fn href(self, change: impl Fn(MatrixQuery) -> MatrixQuery + Send + Sync + 'static) -> Signal<String> {
-        Signal::derive(move || change(self.place.get()).href())
+        Signal::derive(move || change(self.query.get()).href())
     }
 
     pub fn notice(self) -> Option<Notice> {
@@ -62,10 +62,10 @@ impl MatrixState {
 
     /// Posts the form, then refreshes the page's data.
     pub fn submit(self, fields: Fields) {
-        let place = self.place.get_untracked();
-        let path = format!("{API}{}", place.query());
-        let next = place.clone().after(&fields);
-        if next != place {
+        let query = self.query.get_untracked();
+        let path = format!("{API}{}", query.query_string());
+        let next = query.clone().after(&fields);
+        if next != query {
             push_address(&next.href());
         }
         spawn_local(async move {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use app::lesson::scenes::data::{Choice, RadioGroup};
-use app::matrix::{MatrixPage, Measured, RowKind, ShownCell};
+use app::matrix::{MatrixPage, CellResult, RowKind, ShownCell};
 use course::lesson::advice::plan::Plan;
 use course::lesson::advice::recipe::{Key, Recipe};
 use course::lesson::advice::{Job, QUESTIONS, Store};
@@ -75,13 +75,13 @@ pub async fn matrix(
         json["group"] = json!(if row.heading.kind == RowKind::Incident { "Everyday faults" } else { "More faults" });
         for (json, cell) in each(&mut json["cells"], &row.cells) {
             let prediction = cell.guess.and_then(|guess| {
-                let at = times.get(&board.job(&cell.name, &page.place).ok()?.key())?;
+                let at = times.get(&board.job(&cell.name, &page.query).ok()?.key())?;
                 Some(json!({ "covered": guess.expects_one_payment(), "at_ms": at.timestamp_millis() }))
             });
             json["strategy"] = json!(cell.name.strategy);
             json["applies"] = json!(cell.obstacle.is_none());
             json["prediction"] = json!(prediction);
-            if page.place.cell.as_ref() == Some(&cell.name) {
+            if page.query.cell.as_ref() == Some(&cell.name) {
                 opened = opened_cell(board, page, cell).await;
                 opened["title"] = json!(row.heading.title);
                 opened["cell"] = json.clone();
@@ -103,9 +103,9 @@ pub async fn matrix(
 }
 
 async fn opened_cell(board: &Board, page: &MatrixPage, cell: &ShownCell) -> Value {
-    let guard = page.place.guard;
+    let guard = page.query.guard;
     // Before the result, the expectation would give away the right guess.
-    let measured = as_reported(cell, &page.place).filter(|measured| measured.coverage.is_conclusive());
+    let measured = as_reported(cell, &page.query).filter(|measured| measured.coverage.is_conclusive());
     let expected = match measured.and_then(|measured| measured.cell.expected()) {
         Some(Expectation::Coverage(it)) => {
             json!({ "coverage": it.with_guard(guard), "limit": it.limit(guard), "why": it.why })
@@ -129,7 +129,7 @@ async fn opened_cell(board: &Board, page: &MatrixPage, cell: &ShownCell) -> Valu
 }
 
 fn race_line(cell: &ShownCell, json: &Value) -> Value {
-    let verdict = cell.shown_result().and_then(Measured::summary).map(|summary| {
+    let verdict = cell.shown_result().and_then(CellResult::summary).map(|summary| {
         let outcome = summary.outcome;
         json!({ "is_harm": !outcome.is_good(), "title": outcome.title(), "note": summary.details().join(", ") })
     });

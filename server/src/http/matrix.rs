@@ -16,7 +16,7 @@
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
-use app::matrix::{CellName, Extent, Guess, MatrixQuery, Retry};
+use app::matrix::{CellName, Subset, Guess, MatrixQuery, Retry};
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -71,23 +71,23 @@ struct Params {
     #[serde(default)]
     retry: Retry,
     #[serde(default)]
-    rows: Extent,
+    rows: Subset,
     #[serde(default)]
-    columns: Extent,
+    columns: Subset,
     /// The export format: `markdown` or `json`.
     form: Option<String>,
 }
 
 impl Params {
     /// Shows more rows or columns if the address names one of them.
-    fn place(self) -> Result<MatrixQuery, ApiError> {
+    fn into_query(self) -> Result<MatrixQuery, ApiError> {
         let cell = self.cell.as_deref().map(cell).transpose()?;
         if let Some(name) = &self.strategy {
             check_strategy(name)?;
         }
         let fault = cell.as_ref().map(|cell| &cell.fault).or(self.fault.as_ref());
         let fault = fault.map(|name| Board::fault(name)).transpose()?;
-        let rows = if fault.is_none_or(|fault| fault.incident.is_some()) { self.rows } else { Extent::All };
+        let rows = if fault.is_none_or(|fault| fault.incident.is_some()) { self.rows } else { Subset::All };
         let mut named = self.strategy.iter().chain(cell.as_ref().map(|cell| &cell.strategy));
         let has_main_lock = self
             .race
@@ -95,7 +95,7 @@ impl Params {
             .and_then(faults::find)
             .or(fault)
             .is_none_or(|fault| strategy::ALL.iter().any(|info| is_main(info.name) && fault.concerns(info)));
-        let columns = if has_main_lock && named.all(|name| is_main(name)) { self.columns } else { Extent::All };
+        let columns = if has_main_lock && named.all(|name| is_main(name)) { self.columns } else { Subset::All };
         let guard = guard(self.guard.as_deref())?;
         let fault = self.fault.filter(|_| cell.is_none());
         Ok(MatrixQuery { guard, retry: self.retry, cell, fault, race: self.race, rows, columns })
@@ -107,8 +107,8 @@ fn whole(guard_name: Option<&str>, retry: Retry) -> Result<MatrixQuery, ApiError
     Ok(MatrixQuery {
         guard: guard(guard_name)?,
         retry,
-        rows: Extent::All,
-        columns: Extent::All,
+        rows: Subset::All,
+        columns: Subset::All,
         ..MatrixQuery::default()
     })
 }
@@ -156,7 +156,7 @@ impl From<StartError> for ApiError {
 }
 
 async fn page(State(app): State<App>, Query(params): Query<Params>, learner: Learner) -> Response {
-    let shown = async { Ok::<_, ApiError>(app.board.page(&learner.0, params.place()?).await?) };
+    let shown = async { Ok::<_, ApiError>(app.board.page(&learner.0, params.into_query()?).await?) };
     match shown.await {
         Ok(page) => show(Page::Matrix(Box::new(page))),
         Err(error) => problem(error),
@@ -189,7 +189,7 @@ async fn page_data(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let strategy = params.strategy.clone();
-    let page = app.board.page(&learner.0, params.place()?).await?;
+    let page = app.board.page(&learner.0, params.into_query()?).await?;
     if compat::is_needed(&headers) {
         let answer = compat::fields::matrix(&app.lab, &app.board, &learner.0, &page, strategy).await;
         return Ok(Json(answer.map_err(ApiError::lab)?).into_response());
@@ -222,12 +222,12 @@ async fn press(
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
     let done = async {
-        let place = params.place()?;
-        execute(&app, &learner, &place, command(&fields)?).await?;
-        Ok::<_, ApiError>(place.after(&fields))
+        let query = params.into_query()?;
+        execute(&app, &learner, &query, command(&fields)?).await?;
+        Ok::<_, ApiError>(query.after(&fields))
     };
     match done.await {
-        Ok(place) => Redirect::to(&place.href()).into_response(),
+        Ok(query) => Redirect::to(&query.href()).into_response(),
         Err(error) => problem(error),
     }
 }
@@ -239,8 +239,8 @@ async fn press_in_background(
     learner: Learner,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Result<StatusCode, ApiError> {
-    let place = params.place()?;
-    execute(&app, &learner, &place, command(&fields)?).await?;
+    let query = params.into_query()?;
+    execute(&app, &learner, &query, command(&fields)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -264,32 +264,32 @@ fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
 }
 
 /// Executes a matrix command. Returns how many runs were queued or cancelled.
-async fn execute(app: &App, learner: &Learner, place: &MatrixQuery, command: Command) -> Result<usize, ApiError> {
+async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: Command) -> Result<usize, ApiError> {
     let (board, learner) = (&app.board, learner.0.as_str());
     let jobs: Vec<Job> = match command {
         Command::Guess(cell, guess) => {
-            let job = board.job(&cell, place)?;
+            let job = board.job(&cell, query)?;
             board.guess(learner, &job, guess).await?;
             guess.outcome().map(|_| job).into_iter().collect()
         }
         Command::Cancel => return Ok(app.matrix_queue.cancel(learner)),
-        Command::Run(Target::Cell(cell)) => vec![board.job(&cell, place)?],
+        Command::Run(Target::Cell(cell)) => vec![board.job(&cell, query)?],
         Command::Run(Target::Row(fault)) => {
             let fault = Board::fault(&fault)?.name;
             board
-                .unmeasured(learner, &MatrixQuery { rows: Extent::All, ..place.clone() }, |cell| cell.fault == fault)
+                .unmeasured(learner, &MatrixQuery { rows: Subset::All, ..query.clone() }, |cell| cell.fault == fault)
                 .await?
         }
         Command::Run(Target::Column(name)) => {
             check_strategy(&name)?;
             board
-                .unmeasured(learner, &MatrixQuery { columns: Extent::All, ..place.clone() }, |cell| {
+                .unmeasured(learner, &MatrixQuery { columns: Subset::All, ..query.clone() }, |cell| {
                     cell.strategy == name
                 })
                 .await?
         }
-        Command::Run(Target::All) => board.unmeasured(learner, place, |_| true).await?,
-        Command::Run(Target::Race(script)) => board.race_jobs(learner, &script, place).await?,
+        Command::Run(Target::All) => board.unmeasured(learner, query, |_| true).await?,
+        Command::Run(Target::Race(script)) => board.race_jobs(learner, &script, query).await?,
     };
     Ok(app.matrix_queue.start(learner, jobs)?)
 }

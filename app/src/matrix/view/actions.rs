@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::menu::LinkMenu;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Extent, MatrixQuery, Score};
+use crate::matrix::{Subset, MatrixQuery, Score};
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
@@ -18,13 +18,13 @@ pub(super) fn actions(state: MatrixState) -> AnyView {
     };
     let begun = move || {
         let count = state.page.read().begun_among_more;
-        (count > 0 && state.place.read().rows == Extent::Main)
+        (count > 0 && state.query.read().rows == Subset::Main)
             .then(|| format!("You have tried {count} under More faults"))
     };
     view! {
         <div class="mx-actions">
-            {more(state, "faults", |place| &mut place.rows)}
-            {more(state, "locks", |place| &mut place.columns)}
+            {more(state, "faults", |query| &mut query.rows)}
+            {more(state, "locks", |query| &mut query.columns)}
             <span class="grow muted mx-wide">{reactive(begun)}</span>
             <span class="muted mx-score">{reactive(score)}</span>
             {run_or_cancel(state)}
@@ -35,11 +35,11 @@ pub(super) fn actions(state: MatrixState) -> AnyView {
 }
 
 /// The link that shows more or fewer `things`. Fewer also ends the selection, which may not be among them.
-pub(super) fn more(state: MatrixState, things: &'static str, extent: fn(&mut MatrixQuery) -> &mut Extent) -> AnyView {
-    let shows_all = move || *extent(&mut state.place.get()) == Extent::All;
-    let href = state.href(move |mut place| {
-        *extent(&mut place) = if shows_all() { Extent::Main } else { Extent::All };
-        if shows_all() { place.with_fault(None) } else { place }
+pub(super) fn more(state: MatrixState, things: &'static str, subset: fn(&mut MatrixQuery) -> &mut Subset) -> AnyView {
+    let shows_all = move || *subset(&mut state.query.get()) == Subset::All;
+    let href = state.href(move |mut query| {
+        *subset(&mut query) = if shows_all() { Subset::Main } else { Subset::All };
+        if shows_all() { query.with_fault(None) } else { query }
     });
     let label = move || {
         let (icon, word) = if shows_all() { ("minus", "Fewer") } else { ("plus", "More") };
@@ -61,7 +61,7 @@ pub(super) fn run_or_cancel(state: MatrixState) -> AnyView {
         };
         Some((name, text, page.race.is_some() && has_rest && page.unfinished == 0))
     });
-    let value = move || state.place.get().race.unwrap_or_else(|| "all".to_owned());
+    let value = move || state.query.get().race.unwrap_or_else(|| "all".to_owned());
     let button = move || match action.get() {
         Some((name, text, is_main)) => {
             view! { <button class="btn" class:btn-main=is_main id=RUN_BUTTON_ID name=name value=value>{text}</button> }
@@ -74,7 +74,7 @@ pub(super) fn run_or_cancel(state: MatrixState) -> AnyView {
 
 fn export(state: MatrixState) -> AnyView {
     let link = move |form: &'static str, text: &'static str| {
-        let href = move || format!("/api/matrix/export?form={form}{}", state.place.read().query().replace('?', "&"));
+        let href = move || format!("/api/matrix/export?form={form}{}", state.query.read().query_string().replace('?', "&"));
         view! { <a href=href download="">{text}</a> }.into_any()
     };
     view! {

@@ -7,7 +7,7 @@ use leptos::prelude::*;
 
 use super::{detail, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellName, CellState, Measured, Obstacle, PendingRun, Position, ShownCell, focus};
+use crate::matrix::{CellName, CellState, CellResult, WhyImpossible, PendingRun, Position, ShownCell, focus};
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
@@ -15,7 +15,7 @@ use crate::ui::{memo, reactive};
 pub(super) fn table_cell(state: MatrixState, position: Position) -> AnyView {
     let cell = state.select(move |page| page.cell(position).cloned().unwrap_or_default());
     let name = cell.read_untracked().name.clone();
-    let is_selected = memo(move || state.place.read().cell.as_ref() == Some(&cell.read().name));
+    let is_selected = memo(move || state.query.read().cell.as_ref() == Some(&cell.read().name));
     let is_next = move || state.next_open.read().as_ref() == Some(&cell.read().name);
     let content = move || {
         let shown = cell.get();
@@ -23,7 +23,7 @@ pub(super) fn table_cell(state: MatrixState, position: Position) -> AnyView {
             CellState::Impossible(_) => status(&shown),
             CellState::Open => guesses(&shown),
             CellState::Lacking(_) | CellState::Pending(_) | CellState::Measured(_) => {
-                let href = move || state.place.get().with_cell(cell.get().name).href();
+                let href = move || state.query.get().with_cell(cell.get().name).href();
                 let current = move || is_selected.get().then_some("true");
                 view! { <a class="og-link" id=shown.name.id() href=href aria-current=current>{status(&shown)}</a> }
                     .into_any()
@@ -76,25 +76,25 @@ pub(super) fn guesses(cell: &ShownCell) -> AnyView {
     };
     let label = format!("Your guess for {}", lock_title(&cell.name.strategy));
     let buttons = Vec::from(TickOutcome::OF_A_TICK.map(button));
-    view! { <div class="mx-guess" role="group" aria-label=label>{buttons}</div>{said(cell)} }.into_any()
+    view! { <div class="mx-guess" role="group" aria-label=label>{buttons}</div>{guess_label(cell)} }.into_any()
 }
 
 /// The cell's chip, with the learner's guess and the notes.
 pub(super) fn status(cell: &ShownCell) -> AnyView {
     let notes = cell.shown_result().map(notes).filter(|notes| !notes.is_empty());
     let notes = notes.map(|notes| view! { " " <span class="oc-notes">{notes.join(" · ")}</span> });
-    view! { <span class="og-outcome">{chip(cell)}{said(cell)}{notes}</span> }.into_any()
+    view! { <span class="og-outcome">{chip(cell)}{guess_label(cell)}{notes}</span> }.into_any()
 }
 
-fn said(cell: &ShownCell) -> Option<AnyView> {
-    cell.said().map(|text| view! { <i class="mx-said">{format!(" {text}")}</i> }.into_any())
+fn guess_label(cell: &ShownCell) -> Option<AnyView> {
+    cell.guess_label().map(|text| view! { <i class="mx-said">{format!(" {text}")}</i> }.into_any())
 }
 
 pub(super) fn chip(cell: &ShownCell) -> AnyView {
     let (class, text) = match cell.state() {
-        CellState::Impossible(Obstacle::NeedsStore) => ("og-none", "needs a store"),
-        CellState::Impossible(Obstacle::NeedsLock) => ("og-none", "needs a lock"),
-        CellState::Impossible(Obstacle::OtherKindOfLock) => ("og-none", "not for this lock"),
+        CellState::Impossible(WhyImpossible::NeedsStore) => ("og-none", "needs a store"),
+        CellState::Impossible(WhyImpossible::NeedsLock) => ("og-none", "needs a lock"),
+        CellState::Impossible(WhyImpossible::OtherKindOfLock) => ("og-none", "not for this lock"),
         CellState::Lacking(lack) => ("og-none", lack.label()),
         CellState::Open => ("og-none", "not run yet"),
         CellState::Pending(PendingRun::Waits) => ("mx-busy", "Waiting"),
@@ -107,7 +107,7 @@ pub(super) fn chip(cell: &ShownCell) -> AnyView {
     view! { <span class=class>{text}</span> }.into_any()
 }
 
-fn notes(result: &Measured) -> Vec<String> {
+fn notes(result: &CellResult) -> Vec<String> {
     let mut notes = result.summary().map(Summary::details).unwrap_or_default();
     notes.extend(result.limit().map(|limit| limit.to_string()));
     let has_failed = result.figures.as_ref().is_some_and(|figures| !figures.adapter_failures.is_empty());

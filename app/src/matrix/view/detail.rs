@@ -85,7 +85,7 @@ fn text_and_buttons(state: MatrixState, Detail { cell, text, timeline, row_needs
     let race = if row_needs_run {
         view! { <button class="btn" name="race" value=fault>"Race all locks"</button> }.into_any()
     } else {
-        let href = move || MatrixQuery { race: Some(fault.clone()), ..state.place.get() }.href();
+        let href = move || MatrixQuery { race: Some(fault.clone()), ..state.query.get() }.href();
         view! { <a class="btn" href=href>"Race all locks"</a> }.into_any()
     };
     let address = result.and_then(|result| Some(format!("/runs/{}", result.run.as_ref()?)));

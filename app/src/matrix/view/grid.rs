@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::{actions, cell, detail, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellName, Heading, MatrixQuery, RowKind};
+use crate::matrix::{CellName, RowHeading, MatrixQuery, RowKind};
 use crate::ui::icons::Icon;
 use crate::ui::{client, reactive, rebuilt};
 
@@ -15,16 +15,16 @@ pub(super) fn grid(state: MatrixState) -> AnyView {
     };
     // Scroll to what the address names, or to the rows or columns that have just been added.
     Effect::new(move |before: Option<MatrixQuery>| {
-        let place = state.place.get();
+        let query = state.query.get();
         let target = match before {
-            Some(before) if before.rows != place.rows => Some(".og-divider + tr + tr + tr th"),
-            Some(before) if before.columns != place.columns => Some(".og .current td:nth-child(10)"),
+            Some(before) if before.rows != query.rows => Some(".og-divider + tr + tr + tr th"),
+            Some(before) if before.columns != query.columns => Some(".og .current td:nth-child(10)"),
             Some(_) => None,
-            None if place.cell.is_some() => Some(".og .selected"),
+            None if query.cell.is_some() => Some(".og .selected"),
             None => Some(".og .current th"),
         };
         request_animation_frame(move || target.into_iter().for_each(client::reveal));
-        place
+        query
     });
     view! {
         {pager(state)}
@@ -37,7 +37,7 @@ pub(super) fn grid(state: MatrixState) -> AnyView {
     .into_any()
 }
 
-fn table(state: MatrixState, strategies: Vec<String>, headings: &[Heading]) -> AnyView {
+fn table(state: MatrixState, strategies: Vec<String>, headings: &[RowHeading]) -> AnyView {
     let columns = strategies.len();
     let first_of_more = headings.iter().position(|heading| heading.kind == RowKind::Scripted);
     let rows = headings.iter().enumerate().map(|(index, heading)| {
@@ -61,7 +61,7 @@ fn table(state: MatrixState, strategies: Vec<String>, headings: &[Heading]) -> A
     .into_any()
 }
 
-fn row(state: MatrixState, index: usize, heading: Heading, columns: usize) -> AnyView {
+fn row(state: MatrixState, index: usize, heading: RowHeading, columns: usize) -> AnyView {
     let is_current = state.select(move |page| page.current_row() == index);
     let run = run_button(state, "run-row", heading.fault, &heading.title, |cell| &cell.fault);
     view! {
@@ -100,7 +100,7 @@ fn pager(state: MatrixState) -> AnyView {
         Some(page.rows[index].heading.clone())
     };
     let link = move |offset, label: &'static str| {
-        let href = state.href(move |place| place.with_fault(heading(offset).map(|heading| heading.fault)));
+        let href = state.href(move |query| query.with_fault(heading(offset).map(|heading| heading.fault)));
         view! { <a class="btn btn-quiet" href=href aria-label=label><Icon name="right" /></a> }
     };
     let detail = move || {

@@ -36,8 +36,8 @@ pub(super) fn header(state: MatrixState) -> AnyView {
 
 fn check(state: MatrixState) -> AnyView {
     let link = move |guard| {
-        let href = state.href(move |place| MatrixQuery { guard, ..place });
-        let current = move || (state.place.read().guard == guard).then_some("true");
+        let href = state.href(move |query| MatrixQuery { guard, ..query });
+        let current = move || (state.query.read().guard == guard).then_some("true");
         view! { <a href=href aria-current=current>{guard_title(guard)}<small>{guard_text(guard)}</small></a> }
     };
     view! {
@@ -45,7 +45,7 @@ fn check(state: MatrixState) -> AnyView {
             <span aria-hidden="true">"Bank’s check"</span>
             <LinkMenu>
                 <summary class="btn">
-                    <span class="sr">"Bank’s check: "</span>{reactive(move || guard_title(state.place.read().guard))}<Icon name="down" />
+                    <span class="sr">"Bank’s check: "</span>{reactive(move || guard_title(state.query.read().guard))}<Icon name="down" />
                 </summary>
                 <div>{[None].into_iter().chain(Guard::ALL.map(Some)).map(link).collect_view()}</div>
             </LinkMenu>
@@ -64,8 +64,8 @@ fn guard_text(guard: Option<Guard>) -> &'static str {
 }
 
 fn retry(state: MatrixState) -> AnyView {
-    let is_on = move || state.place.read().retry == Retry::On;
-    let href = state.href(move |place| MatrixQuery { retry: if is_on() { Retry::Off } else { Retry::On }, ..place });
+    let is_on = move || state.query.read().retry == Retry::On;
+    let href = state.href(move |query| MatrixQuery { retry: if is_on() { Retry::Off } else { Retry::On }, ..query });
     let key = move |event: KeyboardEvent| {
         if event.key() == " " {
             event.prevent_default();

@@ -41,7 +41,7 @@ pub(crate) fn MatrixView(page: MatrixPage) -> impl IntoView {
     let body = move |is_race| if is_race { race::race(state) } else { grid::grid(state) };
     view! {
         <main id="main" class="mx-page" data-busy=move || is_busy.get().to_string() on:click=click>
-            <form method="post" action=state.href(|place| place) data-focus-fallback=header::TITLE_ID on:submit=submit>
+            <form method="post" action=state.href(|query| query) data-focus-fallback=header::TITLE_ID on:submit=submit>
                 {header::header(state)}
                 <p class="mx-notice" role="status">{reactive(notice)}</p>
                 {rebuilt(move || state.page.read().race.is_some(), body)}

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::menu::LinkMenu;
 use super::{actions, cell, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellState, Heading, MatrixQuery, RowKind};
+use crate::matrix::{CellState, RowHeading, MatrixQuery, RowKind};
 use crate::stage::ViewChoice;
 use crate::stage::controls::Controls;
 use crate::stage::player::{Pace, Player};
@@ -29,9 +29,9 @@ pub(super) fn race(state: MatrixState) -> AnyView {
     };
     view! {
         <div class="mx-actions mx-above">
-            <a class="btn mx-pill" href=state.href(|place| MatrixQuery { race: None, ..place })>"Back to the matrix"</a>
+            <a class="btn mx-pill" href=state.href(|query| MatrixQuery { race: None, ..query })>"Back to the matrix"</a>
             {other_faults(state)}
-            {actions::more(state, "locks", |place| &mut place.columns)}
+            {actions::more(state, "locks", |query| &mut query.columns)}
             <span class="grow mx-wide"></span>
             {actions::run_or_cancel(state)}
         </div>
@@ -79,8 +79,8 @@ fn run_of_lock(state: MatrixState, reel: usize, strategy: &str) -> Run {
 
 fn other_faults(state: MatrixState) -> AnyView {
     let others = state.select(|page| page.race.as_ref().map(|race| race.others.clone()).unwrap_or_default());
-    let link = move |Heading { fault, title, .. }| {
-        let href = move || MatrixQuery { race: Some(fault.clone()), ..state.place.get() }.href();
+    let link = move |RowHeading { fault, title, .. }| {
+        let href = move || MatrixQuery { race: Some(fault.clone()), ..state.query.get() }.href();
         view! { <a href=href>{title}</a> }
     };
     view! {

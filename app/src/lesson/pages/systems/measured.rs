@@ -7,7 +7,7 @@ use domain::outcome::{TickNote, TickOutcome};
 use scheduler_rules::gallery::Results;
 use scheduler_rules::verdict::{Verdict, Word};
 
-use crate::application::gallery::{Column, Finding, GalleryCell, GalleryGrid};
+use crate::application::gallery::{Column, GalleryResult, GalleryCell, GalleryGrid};
 use crate::run::data::AppResult;
 
 const REPLICAS: usize = 2;
@@ -55,10 +55,10 @@ impl RecordedApp {
     fn cell(&self, trial: Trial) -> GalleryCell {
         let mut caveat = None;
         let (finding, text) = match (self.not_applicable(trial), self.results.get(trial)) {
-            (Some(verdict), _) => (Finding::NotApplicable, verdict.sentences.join(" ")),
+            (Some(verdict), _) => (GalleryResult::NotApplicable, verdict.sentences.join(" ")),
             (None, None) => {
                 let command = format!("aegis app gallery {}", self.name);
-                (Finding::NotMeasured, format!("No result is recorded for this. `{command}` measures it."))
+                (GalleryResult::NotMeasured, format!("No result is recorded for this. `{command}` measures it."))
             }
             (None, Some(recorded)) => {
                 let mut result = AppResult { remarks: Vec::new(), ..AppResult::of(&recorded.verdict) };
@@ -68,9 +68,9 @@ impl RecordedApp {
                     let age = "with earlier faults and rules, so today’s test may find something else";
                     caveat =
                         Some(format!("This was measured on {} {age}. {}", recorded.date, caveat.unwrap_or_default()));
-                    (Finding::Outdated(result), happened)
+                    (GalleryResult::Outdated(result), happened)
                 } else {
-                    (Finding::Current(result), happened)
+                    (GalleryResult::Current(result), happened)
                 }
             }
         };
@@ -202,10 +202,10 @@ mod tests {
             results: from_value(json!({ "faults": faults })).unwrap(),
             runs: [Trial::Healthy].into(),
         };
-        assert!(matches!(tested.cell(Trial::Healthy), GalleryCell { finding: Finding::Current(_), has_run: true, .. }));
-        assert!(matches!(tested.cell(Trial::Pause), GalleryCell { finding: Finding::Outdated(_), has_run: false, .. }));
-        assert_eq!(tested.cell(Trial::Race).finding, Finding::NotMeasured);
-        assert_eq!(tested.cell(Trial::StoreEmptied).finding, Finding::NotApplicable);
+        assert!(matches!(tested.cell(Trial::Healthy), GalleryCell { finding: GalleryResult::Current(_), has_run: true, .. }));
+        assert!(matches!(tested.cell(Trial::Pause), GalleryCell { finding: GalleryResult::Outdated(_), has_run: false, .. }));
+        assert_eq!(tested.cell(Trial::Race).finding, GalleryResult::NotMeasured);
+        assert_eq!(tested.cell(Trial::StoreEmptied).finding, GalleryResult::NotApplicable);
         let grid = grid(&[tested], Some("quartz/cut"));
         assert_eq!(grid.faults[grid.selected.0], Trial::Cut);
         assert_eq!(grid.facts[2].1, "2027-01-02");

@@ -51,14 +51,14 @@ pub struct MatrixQuery {
     pub fault: Option<String>,
     /// The fault's name or the run's id whose race is shown instead of the grid.
     pub race: Option<String>,
-    pub rows: Extent,
-    pub columns: Extent,
+    pub rows: Subset,
+    pub columns: Subset,
 }
 
 /// How many of the faults, or of the locks, the page shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Extent {
+pub enum Subset {
     /// Those of the lesson, and the learner's own locks.
     #[default]
     Main,
@@ -76,20 +76,20 @@ pub enum Retry {
 
 impl MatrixQuery {
     pub fn href(&self) -> String {
-        format!("/matrix{}", self.query())
+        format!("/matrix{}", self.query_string())
     }
 
     /// Returns the query string including `?`, or an empty string for the default state. The values need no URL
     /// escaping.
-    pub(super) fn query(&self) -> String {
+    pub(super) fn query_string(&self) -> String {
         let parts = [
             self.guard.map(|guard| format!("guard={guard}")),
             (self.retry == Retry::Off).then(|| "retry=off".to_owned()),
             self.cell.as_ref().map(|cell| format!("cell={cell}")),
             self.fault.as_ref().map(|fault| format!("fault={fault}")),
             self.race.as_ref().map(|race| format!("race={race}")),
-            (self.rows == Extent::All).then(|| "rows=all".to_owned()),
-            (self.columns == Extent::All).then(|| "columns=all".to_owned()),
+            (self.rows == Subset::All).then(|| "rows=all".to_owned()),
+            (self.columns == Subset::All).then(|| "columns=all".to_owned()),
         ];
         let parts: Vec<String> = parts.into_iter().flatten().collect();
         if parts.is_empty() { String::new() } else { format!("?{}", parts.join("&")) }
@@ -127,9 +127,9 @@ mod tests {
     #[test]
     fn a_guess_selects_its_cell_and_keeps_the_setup() {
         assert_eq!(MatrixQuery::default().href(), "/matrix");
-        let place = MatrixQuery { guard: Some(Guard::MaxSeen), retry: Retry::Off, ..MatrixQuery::default() };
-        let place = place.after(&[("predict".to_owned(), "own/x/failover/late".to_owned())]);
-        assert_eq!(place.cell, Some(CellName::new("own/x", "failover")));
-        assert_eq!(place.href(), "/matrix?guard=max-seen&retry=off&cell=own/x/failover");
+        let query = MatrixQuery { guard: Some(Guard::MaxSeen), retry: Retry::Off, ..MatrixQuery::default() };
+        let query = query.after(&[("predict".to_owned(), "own/x/failover/late".to_owned())]);
+        assert_eq!(query.cell, Some(CellName::new("own/x", "failover")));
+        assert_eq!(query.href(), "/matrix?guard=max-seen&retry=off&cell=own/x/failover");
     }
 }
