@@ -2,7 +2,7 @@
 //!
 //! | module, from the bottom | content |
 //! |---|---|
-//! | `turns` | queues in which learners take turns |
+//! | `fair_queue` | queues in which learners take turns |
 //! | [`control`] | the control plane: the database of learners' data |
 //! | [`live`] | the runs that learners control in the browser |
 //! | `timeline` | the timeline that stands for a stored run |
@@ -25,5 +25,5 @@ pub mod matrix;
 mod shutdown;
 pub mod site;
 mod timeline;
-mod turns;
+mod fair_queue;
 pub mod tutor;

@@ -25,7 +25,7 @@ pub fn of_first_release(step: &LessonStep, name: &str, value: &str) -> Option<(&
 
 impl Tutor {
     /// Handles the button `name=value` of a scene that has become a puzzle. Returns `false` for any other button.
-    pub async fn press_stepped(
+    pub async fn handle_stepped_scene_form(
         &self,
         learner: &str,
         step: &'static LessonStep,

@@ -47,7 +47,7 @@ const SHUTDOWN_LIMIT: Duration = Duration::from_secs(10);
 const INVALID_PASSWORD: &str = "28P01";
 
 /// What is needed to start the lab's own Postgres, which stores learners and finished runs.
-pub(crate) struct EmbeddedConfig<'a> {
+pub(crate) struct PrivatePostgresConfig<'a> {
     pub(crate) warden: &'a Warden,
     pub(crate) user: Option<&'a User>,
     pub(crate) data_dir: &'a DataDir,
@@ -58,7 +58,7 @@ const RESTART_DELAY: Duration = Duration::from_millis(200);
 const MAX_RESTART_DELAY: Duration = Duration::from_secs(10);
 
 /// A running cluster.
-pub(super) struct Embedded {
+pub(super) struct PrivatePostgres {
     supervisor: Arc<Supervisor>,
     _sockets: Sockets,
     /// The lock on the cluster's folder. `None` once the cluster was stopped.
@@ -108,8 +108,8 @@ impl Supervisor {
     }
 }
 
-impl Embedded {
-    pub(super) async fn start(config: EmbeddedConfig<'_>) -> Result<Embedded, LabError> {
+impl PrivatePostgres {
+    pub(super) async fn start(config: PrivatePostgresConfig<'_>) -> Result<PrivatePostgres, LabError> {
         let folder = config.data_dir.control();
         config.data_dir.make(&folder)?;
         let lock = try_lock(&folder)?.ok_or_else(|| LabError::ControlBusy { path: folder.clone() })?;
@@ -147,7 +147,7 @@ impl Embedded {
             let supervisor = supervisor.clone();
             async move { supervisor.run().await }
         });
-        Ok(Embedded { supervisor, _sockets: sockets, lock: Mutex::new(Some(lock)) })
+        Ok(PrivatePostgres { supervisor, _sockets: sockets, lock: Mutex::new(Some(lock)) })
     }
 
     pub(super) fn options(&self) -> PgConnectOptions {

@@ -50,14 +50,14 @@ pub struct ExerciseSummary {
 from_row!(ExerciseSummary: exercise, submissions, attempts, best, schedules, score, passed_at);
 
 /// A submission without the details of its result.
-pub struct Answer {
+pub struct FinalAnswer {
     pub exercise: String,
     pub text: String,
     pub is_passed: bool,
     pub submitted_at: DateTime<Utc>,
 }
 
-from_row!(Answer: exercise, text, is_passed, submitted_at);
+from_row!(FinalAnswer: exercise, text, is_passed, submitted_at);
 
 struct SubmissionRow {
     id: i64,
@@ -148,7 +148,7 @@ impl Control {
     }
 
     /// For each exercise, the latest submission that has passed, or else the latest one.
-    pub async fn final_answers(&self, learner: &str) -> Result<Vec<Answer>, LabError> {
+    pub async fn final_answers(&self, learner: &str) -> Result<Vec<FinalAnswer>, LabError> {
         let answers = sqlx::query_as(
             "select distinct on (exercise) exercise, text, result = 'passed' as is_passed, submitted_at \
              from homework_submissions where learner = $1 order by exercise, is_passed desc, submitted_at desc",

@@ -53,7 +53,7 @@ use sqlx::{Connection, PgPool};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-use cluster::{Embedded, EmbeddedConfig};
+use cluster::{PrivatePostgres, PrivatePostgresConfig};
 use place::Place;
 
 static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| engine::migrations::embedded("control"));
@@ -67,7 +67,7 @@ const STATEMENT_LIMIT_MS: &str = "10000";
 
 pub struct Control {
     pool: PgPool,
-    embedded: Option<Embedded>,
+    private: Option<PrivatePostgres>,
     place: Place,
 }
 
@@ -79,8 +79,8 @@ impl Control {
                 Place::Database { variable, url } => Control::in_database(variable, url).await?,
                 place @ Place::Private { .. } => {
                     let config =
-                        EmbeddedConfig { warden: lab.warden(), user: lab.store_user(), data_dir: lab.data_dir() };
-                    Control::embedded(config, place).await?
+                        PrivatePostgresConfig { warden: lab.warden(), user: lab.store_user(), data_dir: lab.data_dir() };
+                    Control::private(config, place).await?
                 }
             });
             let closing = control.clone();
@@ -98,16 +98,16 @@ impl Control {
         let (connection, options) = connect::connect(variable, &url).await?;
         connection.close().await?;
         let pool = open(options).await.map_err(|error| address::no_answer(variable, &url, error))?;
-        Ok(Control { pool, embedded: None, place: Place::Database { variable, url } })
+        Ok(Control { pool, private: None, place: Place::Database { variable, url } })
     }
 
     /// Start a private Postgres in the data folder.
-    async fn embedded(config: EmbeddedConfig<'_>, place: Place) -> Result<Control, LabError> {
-        let embedded = Embedded::start(config).await?;
-        match open(embedded.options()).await {
-            Ok(pool) => Ok(Control { pool, embedded: Some(embedded), place }),
+    async fn private(config: PrivatePostgresConfig<'_>, place: Place) -> Result<Control, LabError> {
+        let private = PrivatePostgres::start(config).await?;
+        match open(private.options()).await {
+            Ok(pool) => Ok(Control { pool, private: Some(private), place }),
             Err(error) => {
-                embedded.stop().await;
+                private.stop().await;
                 Err(error)
             }
         }
@@ -132,8 +132,8 @@ impl Control {
     /// Close all connections, and shut down the private Postgres if there is one.
     pub async fn close(&self) {
         self.pool.close().await;
-        if let Some(embedded) = &self.embedded {
-            embedded.stop().await;
+        if let Some(private) = &self.private {
+            private.stop().await;
         }
     }
 }

@@ -39,7 +39,7 @@ pub enum Place {
     /// A private Postgres in this data folder.
     Private {
         folder: PathBuf,
-        ignored: Option<Ignored>,
+        ignored: Option<IgnoreReason>,
     },
     Database {
         variable: &'static str,
@@ -48,7 +48,7 @@ pub enum Place {
 }
 
 /// Why `DATABASE_URL` does not count, although it is set.
-pub enum Ignored {
+pub enum IgnoreReason {
     NotPostgres,
     OtherTables { url: String },
 }
@@ -61,10 +61,10 @@ impl Place {
         }
         let ignored = match config.common_database_url.as_deref() {
             None | Some("") => None,
-            Some(url) if has_other_scheme(url) => Some(Ignored::NotPostgres),
-            Some(url) => match ask(COMMON_VARIABLE, url, is_empty_or_ours).await {
+            Some(url) if has_other_scheme(url) => Some(IgnoreReason::NotPostgres),
+            Some(url) => match with_connection(COMMON_VARIABLE, url, is_empty_or_ours).await {
                 Ok(true) => return Ok(Place::Database { variable: COMMON_VARIABLE, url: url.to_owned() }),
-                Ok(false) => Some(Ignored::OtherTables { url: url.to_owned() }),
+                Ok(false) => Some(IgnoreReason::OtherTables { url: url.to_owned() }),
                 // The database may hold the lab's data. Going on without it would split that data between two places.
                 Err(error) => {
                     return Err(LabError::Config(format!(
@@ -100,11 +100,11 @@ impl fmt::Display for Place {
     }
 }
 
-impl fmt::Display for Ignored {
+impl fmt::Display for IgnoreReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Ignored::NotPostgres => f.write_str("it does not begin with postgres://"),
-            Ignored::OtherTables { url } => write!(
+            IgnoreReason::NotPostgres => f.write_str("it does not begin with postgres://"),
+            IgnoreReason::OtherTables { url } => write!(
                 f,
                 "{} has the tables of another program. To use that database anyway, set {OWN_VARIABLE}",
                 address::without_password(url)
@@ -115,17 +115,17 @@ impl fmt::Display for Ignored {
 
 /// Checks that the database in `variable` accepts a connection.
 pub async fn check_database(variable: &'static str, url: &str) -> Result<(), LabError> {
-    ask(variable, url, PgConnection::close).await
+    with_connection(variable, url, PgConnection::close).await
 }
 
-/// Connects to the database in `variable`, and hands the connection to `question`. Each has a time limit.
-async fn ask<T, F: Future<Output = sqlx::Result<T>>>(
+/// Connects to the database in `variable`, and hands the connection to `action`. Each has a time limit.
+async fn with_connection<T, F: Future<Output = sqlx::Result<T>>>(
     variable: &'static str,
     url: &str,
-    question: impl FnOnce(PgConnection) -> F,
+    action: impl FnOnce(PgConnection) -> F,
 ) -> Result<T, LabError> {
     let (connection, _) = connect(variable, url).await?;
-    match timeout(ACQUIRE_LIMIT, question(connection)).await {
+    match timeout(ACQUIRE_LIMIT, action(connection)).await {
         Ok(answer) => answer.map_err(|error| address::no_answer(variable, url, error)),
         Err(_) => Err(LabError::Silent { what: format!("the database in {variable}"), limit: ACQUIRE_LIMIT }),
     }

@@ -33,7 +33,7 @@ const MISSING: ApiError = ApiError::NotFound("application");
 
 pub fn router() -> Router<App> {
     Router::new()
-        .route("/app", get(page).post(press))
+        .route("/app", get(page).post(submit_form))
         .route("/api/app", get(data))
         .route("/systems", get(gallery))
         .route("/systems/{name}/{fault}", get(recorded_run))
@@ -41,11 +41,11 @@ pub fn router() -> Router<App> {
 }
 
 #[derive(Deserialize)]
-struct Selection {
+struct GalleryQuery {
     cell: Option<String>,
 }
 
-async fn gallery(Query(selection): Query<Selection>) -> Response {
+async fn gallery(Query(selection): Query<GalleryQuery>) -> Response {
     let mut grid = systems::grid(&recorded::TESTED, selection.cell.as_deref());
     let cell = grid.name(grid.selected).unwrap_or_default();
     if let Some(events) = cell.split_once('/').and_then(|(name, fault)| recorded_events(name, fault).ok()) {
@@ -64,7 +64,7 @@ pub(super) fn recorded_events(name: &str, fault: &str) -> Result<Vec<Arc<Event>>
 }
 
 #[derive(Deserialize)]
-struct Opening {
+struct RunQuery {
     /// The planned time of the tick at which the run opens, instead of its worst.
     tick: Option<i64>,
     /// The event at which it opens.
@@ -74,17 +74,17 @@ struct Opening {
 async fn recorded_run(
     State(app): State<App>,
     Path((name, fault)): Path<(String, String)>,
-    Query(opening): Query<Opening>,
+    Query(query): Query<RunQuery>,
 ) -> Response {
-    store_recorded(&app, &name, &fault, opening).await.map_or_else(problem, |path| Redirect::to(&path).into_response())
+    store_recorded(&app, &name, &fault, query).await.map_or_else(problem, |path| Redirect::to(&path).into_response())
 }
 
 /// Returns the run's address. The run belongs to nobody, so no visitor can rename or delete it for the others.
-async fn store_recorded(app: &App, name: &str, fault: &str, opening: Opening) -> Result<String, ApiError> {
+async fn store_recorded(app: &App, name: &str, fault: &str, query: RunQuery) -> Result<String, ApiError> {
     let events = recorded_events(name, fault)?;
-    let is_asked = |kind: &Kind| matches!(kind, Kind::SlotDue { slot, .. } if Some(slot.fire_ms) == opening.tick);
+    let is_asked = |kind: &Kind| matches!(kind, Kind::SlotDue { slot, .. } if Some(slot.fire_ms) == query.tick);
     let of_tick = events.iter().find(|event| is_asked(&event.kind)).map(|event| event.seq);
-    let at = opening.at.or(of_tick).map(|seq| format!("?at={seq}"));
+    let at = query.at.or(of_tick).map(|seq| format!("?at={seq}"));
     Ok(format!("/runs/{}{}", app.archive.save(None, &events).await?, at.unwrap_or_default()))
 }
 
@@ -104,13 +104,13 @@ async fn data(State(app): State<App>) -> Result<Json<ApplicationPage>, ApiError>
 }
 
 #[derive(Deserialize)]
-struct Button {
+struct RunForm {
     fault: Option<Trial>,
 }
 
-async fn press(State(app): State<App>, learner: Learner, Form(button): Form<Button>) -> Response {
+async fn submit_form(State(app): State<App>, learner: Learner, Form(form): Form<RunForm>) -> Response {
     let Some(table) = app.application else { return problem(MISSING) };
-    let trials = button.fault.map_or(Trial::ALL.to_vec(), |trial| vec![trial]);
+    let trials = form.fault.map_or(Trial::ALL.to_vec(), |trial| vec![trial]);
     match table.start(&trials, learner.0) {
         Ok(()) => Redirect::to("/app").into_response(),
         Err(busy) => problem(ApiError::Conflict(busy.to_string())),

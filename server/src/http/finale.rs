@@ -33,15 +33,15 @@ const INTERVAL_MS: u64 = 100;
 
 pub fn router() -> Router<App> {
     Router::new()
-        .route(PATH, get(bench))
+        .route(PATH, get(main_page))
         .route("/lesson/fix/{night}", get(night))
-        .route("/api/lesson/fix", get(bench_data))
+        .route("/api/lesson/fix", get(main_page_data))
         .route("/api/lesson/fix/{night}", get(night_data))
-        .merge(rate_limited(Router::new().route(PATH, post(press)), BURST, INTERVAL_MS))
+        .merge(rate_limited(Router::new().route(PATH, post(submit_form)), BURST, INTERVAL_MS))
 }
 
 #[derive(Deserialize)]
-struct Setting {
+struct FinaleQuery {
     on: Option<String>,
     route: Option<String>,
 }
@@ -51,27 +51,27 @@ fn page(page: Result<FinalePage, ApiError>) -> Response {
 }
 
 /// Leaves the setting out of the address, so that a reload does not undo later flips.
-fn back_to_bench(done: Result<(), TutorError>) -> Response {
+fn back_to_main_page(done: Result<(), TutorError>) -> Response {
     done.map_or_else(|error| problem(error.into()), |()| Redirect::to(PATH).into_response())
 }
 
-async fn bench(app: State<App>, Query(setting): Query<Setting>, learner: Learner) -> Response {
-    if setting.route.is_some_and(|route| route == "short")
+async fn main_page(app: State<App>, Query(query): Query<FinaleQuery>, learner: Learner) -> Response {
+    if query.route.is_some_and(|route| route == "short")
         && let Err(error) = app.tutor.set_route_stop(&learner.0, Some(short_route::FINALE)).await
     {
         return problem(ApiError::lab(error));
     }
-    match setting.on {
-        Some(on) => back_to_bench(async { app.finale.handle(&learner.0, Request::Set(on.parse()?)).await }.await),
-        None => page(bench_data(app, learner).await.map(|data| FinalePage::Bench(data.0))),
+    match query.on {
+        Some(on) => back_to_main_page(async { app.finale.handle(&learner.0, Request::Set(on.parse()?)).await }.await),
+        None => page(main_page_data(app, learner).await.map(|data| FinalePage::Bench(data.0))),
     }
 }
 
-async fn bench_data(State(app): State<App>, learner: Learner) -> Result<Json<BenchPage>, ApiError> {
+async fn main_page_data(State(app): State<App>, learner: Learner) -> Result<Json<BenchPage>, ApiError> {
     Ok(Json(app.finale.page(&learner.0).await?))
 }
 
-async fn press(
+async fn submit_form(
     app: State<App>,
     learner: Learner,
     headers: HeaderMap,
@@ -79,8 +79,8 @@ async fn press(
 ) -> Response {
     let done = async { app.finale.handle(&learner.0, request(&fields)?).await }.await;
     match done {
-        _ if !wants_json(&headers) => back_to_bench(done),
-        Ok(()) => bench_data(app, learner).await.into_response(),
+        _ if !wants_json(&headers) => back_to_main_page(done),
+        Ok(()) => main_page_data(app, learner).await.into_response(),
         Err(error) => ApiError::from(error).into_response(),
     }
 }
@@ -101,17 +101,17 @@ fn request(fields: &[(String, String)]) -> Result<Request, TutorError> {
     }
 }
 
-async fn night(app: State<App>, name: Path<String>, setting: Query<Setting>, learner: Learner) -> Response {
-    page(night_data(app, name, setting, learner).await.map(|data| FinalePage::Night(data.0)))
+async fn night(app: State<App>, name: Path<String>, query: Query<FinaleQuery>, learner: Learner) -> Response {
+    page(night_data(app, name, query, learner).await.map(|data| FinalePage::Night(data.0)))
 }
 
 async fn night_data(
     State(app): State<App>,
     Path(name): Path<String>,
-    Query(setting): Query<Setting>,
+    Query(query): Query<FinaleQuery>,
     learner: Learner,
 ) -> Result<Json<NightPage>, ApiError> {
     let night = NIGHTS.into_iter().find(|night| night.name() == name).ok_or(ApiError::NotFound("night"))?;
-    let switches = setting.on.unwrap_or_default().parse().map_err(TutorError::from)?;
+    let switches = query.on.unwrap_or_default().parse().map_err(TutorError::from)?;
     Ok(Json(app.finale.night(&learner.0, switches, night).await?))
 }

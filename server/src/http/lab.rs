@@ -21,7 +21,7 @@ use super::pages::{not_opened, problem, run_page, show_run};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::compat::lab::{FAULTS, set_gated, tick_json};
-use crate::live::{OpenError, Start, Ticks};
+use crate::live::{OpenError, StartRequest, TickMode};
 
 const TICK_PATH: &str = "/lab/tick";
 
@@ -47,19 +47,19 @@ fn is_browser(headers: &HeaderMap) -> bool {
 }
 
 #[derive(Deserialize)]
-struct Opening {
+struct LabQuery {
     view: Option<String>,
 }
 
 /// Show the learner's live session, and start one if there is none.
 async fn page(
     State(app): State<App>,
-    Query(opening): Query<Opening>,
+    Query(query): Query<LabQuery>,
     learner: Learner,
     headers: HeaderMap,
 ) -> Response {
     let open = async {
-        if is_browser(&headers) && opening.view.as_deref() != Some("full") {
+        if is_browser(&headers) && query.view.as_deref() != Some("full") {
             app.sessions.open_by_hand(&learner.0).await
         } else {
             app.sessions.open(&learner.0).await
@@ -76,7 +76,7 @@ async fn page(
 }
 
 #[derive(Deserialize)]
-struct Choice {
+struct LabForm {
     strategy: Option<String>,
     /// Whether the lab runs by hand.
     gated: Option<bool>,
@@ -86,11 +86,11 @@ struct Choice {
     fault: String,
 }
 
-impl Choice {
+impl LabForm {
     async fn start(&self, app: &App, learner: &Learner, incident: Option<Incident>) -> Result<(), OpenError> {
         let set = SetupChange { strategy: self.strategy.as_deref().map(Into::into), ..SetupChange::default() };
-        let ticks = self.gated.map(|gated| if gated { Ticks::ByHand } else { Ticks::OnTimers });
-        app.sessions.start(&learner.0, Start { set, ticks, incident, replicas: self.replicas }).await.map(drop)
+        let ticks = self.gated.map(|gated| if gated { TickMode::ByHand } else { TickMode::OnTimers });
+        app.sessions.start(&learner.0, StartRequest { set, ticks, incident, replicas: self.replicas }).await.map(drop)
     }
 
     /// Leads to the lab. A learner who must wait for one posts this choice to `path` again.
@@ -106,7 +106,7 @@ impl Choice {
 }
 
 /// Starts the lab again with another lock or number of replicas, or by hand, or on timers. The old session is saved as a run.
-async fn change(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<Choice>) -> Response {
+async fn change(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<LabForm>) -> Response {
     let started = match choice.gated {
         Some(gated) if !is_browser(&headers) => set_gated(&app.sessions, &learner.0, gated).await,
         _ => choice.start(&app, &learner, None).await,
@@ -115,7 +115,7 @@ async fn change(State(app): State<App>, learner: Learner, headers: HeaderMap, Fo
 }
 
 /// Starts the lab again, and plays an incident. Without a fault, both replicas wake together.
-async fn play(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<Choice>) -> Response {
+async fn play(State(app): State<App>, learner: Learner, headers: HeaderMap, Form(choice): Form<LabForm>) -> Response {
     let alias = FAULTS.iter().find(|(name, ..)| *name == choice.fault).map(|(.., incident)| *incident);
     let plain = choice.fault.is_empty().then_some(Incident::WakeTogether);
     let Some(incident) = Incident::named(&choice.fault).or(alias).or(plain) else {

@@ -58,8 +58,8 @@ const CASE_LIMIT: Duration = Duration::from_secs(25);
 
 pub fn router() -> Router<App> {
     let changes = Router::new()
-        .route("/lesson/{step}", post(press))
-        .route("/lesson/guide", post(press_in_guide))
+        .route("/lesson/{step}", post(submit_form))
+        .route("/lesson/guide", post(submit_guide_form))
         .route(PROGRESS_PATH, post(import).layer(DefaultBodyLimit::max(PROGRESS_LIMIT)));
     let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
     Router::new()
@@ -68,7 +68,7 @@ pub fn router() -> Router<App> {
         .route("/lesson/certificate", get(certificate))
         .route("/lesson/guide", get(guide))
         .route("/api/lesson/guide", get(job))
-        .route("/api/lesson/steps/{step}", get(learned))
+        .route("/api/lesson/steps/{step}", get(learner_state))
         .route("/lesson/{step}", get(step))
         .route("/lesson/{step}/parts", get(parts))
         .route(PROGRESS_PATH, get(export))
@@ -121,7 +121,7 @@ async fn job(State(app): State<App>, learner: Learner, headers: HeaderMap) -> Re
     Ok(Json(app.tutor.job_page(&learner.0).await?).into_response())
 }
 
-async fn press_in_guide(
+async fn submit_guide_form(
     State(app): State<App>,
     learner: Learner,
     headers: HeaderMap,
@@ -199,17 +199,17 @@ async fn step(
     }
 }
 
-async fn learned(
+async fn learner_state(
     State(app): State<App>,
     Path(step): Path<String>,
     learner: Learner,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let learned = app.tutor.learned(&learner.0, find_step(&step)?).await?;
+    let learner_state = app.tutor.learned(&learner.0, find_step(&step)?).await?;
     if compat::is_needed(&headers) {
-        return Ok(Json(compat::fields::with_show(&learned, &learned.show)).into_response());
+        return Ok(Json(compat::fields::with_show(&learner_state, &learner_state.show)).into_response());
     }
-    Ok(Json(learned).into_response())
+    Ok(Json(learner_state).into_response())
 }
 
 async fn parts(State(app): State<App>, Path(step): Path<String>, learner: Learner) -> Result<Html<String>, ApiError> {
@@ -231,7 +231,7 @@ pub(super) fn wants_json(headers: &HeaderMap) -> bool {
 }
 
 /// Handles a form posted from a lesson step.
-async fn press(
+async fn submit_form(
     State(app): State<App>,
     Path(step): Path<String>,
     learner: Learner,
@@ -243,7 +243,7 @@ async fn press(
     }
     let (wants_json, wants_parts) = (wants_json(&headers), headers.contains_key(PARTS));
     match run_form(&app, &learner.0, &step, &headers, &fields).await {
-        Ok(()) if wants_json => learned(State(app), Path(step), learner, headers).await.into_response(),
+        Ok(()) if wants_json => learner_state(State(app), Path(step), learner, headers).await.into_response(),
         Ok(()) if wants_parts => parts(State(app), Path(step), learner).await.into_response(),
         Ok(()) => Redirect::to(&format!("/lesson/{step}")).into_response(),
         Err(error) if wants_json || wants_parts => ApiError::from(error).into_response(),
@@ -294,7 +294,7 @@ async fn run_form(
     for (name, value) in fields {
         let (name, value) = compat::forms::of_first_release(step, name, value).unwrap_or((name, value));
         // Today's page sends `open` for a puzzle if it cannot replay the result of an earlier release.
-        if (compat::is_needed(headers) || name == "open") && tutor.press_stepped(learner, step, name, value).await? {
+        if (compat::is_needed(headers) || name == "open") && tutor.handle_stepped_scene_form(learner, step, name, value).await? {
             return Ok(());
         }
         return match (name, field("script").zip(field("strategy"))) {

@@ -19,7 +19,7 @@ use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::live::{DecisionSummary, LiveSession, OpenError, Start};
+use crate::live::{DecisionSummary, LiveSession, OpenError, StartRequest};
 
 /// The rate limit for the actions of one learner.
 const PER_SECOND: u64 = 20;
@@ -49,7 +49,7 @@ pub fn starts() -> Router<App> {
 async fn start(
     State(app): State<App>,
     learner: Learner,
-    Json(start): Json<Start>,
+    Json(start): Json<StartRequest>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = app.sessions.start(&learner.0, start).await?;
     Ok((StatusCode::CREATED, Json(json!({ "run": live.id() }))))
@@ -128,7 +128,7 @@ async fn fire_again(
 }
 
 #[derive(Deserialize)]
-struct Back {
+struct UndoQuery {
     /// How many moves to undo. `None`: one.
     count: Option<usize>,
 }
@@ -138,7 +138,7 @@ struct Back {
 async fn back(
     State(app): State<App>,
     Path(id): Path<String>,
-    Query(Back { count }): Query<Back>,
+    Query(UndoQuery { count }): Query<UndoQuery>,
     learner: Learner,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let live = controlled(&app, &id, &learner)?;

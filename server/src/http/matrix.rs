@@ -46,8 +46,8 @@ const BURST: u32 = 60;
 
 pub fn router() -> Router<App> {
     let changes = Router::new()
-        .route("/matrix", post(press))
-        .route("/api/matrix/page", post(press_in_background))
+        .route("/matrix", post(submit_form))
+        .route("/api/matrix/page", post(submit_in_background))
         .route("/api/matrix/predictions", post(predict))
         .route("/api/matrix/runs", post(run).delete(cancel));
     let changes = rate_limited(changes, BURST, 1000 / PER_SECOND);
@@ -103,7 +103,7 @@ impl Params {
 }
 
 /// The API always works on all rows and columns.
-fn whole(guard_name: Option<&str>, retry: Retry) -> Result<MatrixQuery, ApiError> {
+fn full_matrix(guard_name: Option<&str>, retry: Retry) -> Result<MatrixQuery, ApiError> {
     Ok(MatrixQuery {
         guard: guard(guard_name)?,
         retry,
@@ -165,17 +165,17 @@ async fn page(State(app): State<App>, Query(params): Query<Params>, learner: Lea
 
 /// The event at which a recorded run opens.
 #[derive(Deserialize)]
-struct Opening {
+struct RecordedRunQuery {
     at: Option<u64>,
 }
 
 async fn recorded(
     State(app): State<App>,
     Path(name): Path<String>,
-    Query(opening): Query<Opening>,
+    Query(query): Query<RecordedRunQuery>,
     learner: Learner,
 ) -> Response {
-    let at = opening.at.map(|seq| format!("?at={seq}")).unwrap_or_default();
+    let at = query.at.map(|seq| format!("?at={seq}")).unwrap_or_default();
     match app.board.store_recorded(&learner.0, &name).await {
         Ok(id) => Redirect::to(&format!("/runs/{id}{at}")).into_response(),
         Err(error) => problem(error.into()),
@@ -198,15 +198,15 @@ async fn page_data(
 }
 
 /// An operation on the matrix, requested by a form or through the API.
-enum Command {
+enum MatrixCommand {
     /// Stores a guess. If it is an outcome, the cell runs at once.
     Guess(CellName, Guess),
-    Run(Target),
+    Run(RunTarget),
     Cancel,
 }
 
 /// Selects what to run: cells of the failure matrix, or a strategy comparison (race).
-enum Target {
+enum RunTarget {
     Cell(CellName),
     Row(String),
     Column(String),
@@ -215,7 +215,7 @@ enum Target {
 }
 
 /// Handles a plain form post from the matrix page, sent before hydration or without JavaScript.
-async fn press(
+async fn submit_form(
     State(app): State<App>,
     Query(params): Query<Params>,
     learner: Learner,
@@ -233,7 +233,7 @@ async fn press(
 }
 
 /// Handles a button press that the hydrated matrix page sends in the background.
-async fn press_in_background(
+async fn submit_in_background(
     State(app): State<App>,
     Query(params): Query<Params>,
     learner: Learner,
@@ -244,43 +244,43 @@ async fn press_in_background(
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn command(fields: &[(String, String)]) -> Result<Command, ApiError> {
+fn command(fields: &[(String, String)]) -> Result<MatrixCommand, ApiError> {
     let unknown =
         || ApiError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
     let [(name, value)] = fields else { return Err(unknown()) };
     Ok(match name.as_str() {
         "predict" => {
             let (name, word) = value.rsplit_once('/').ok_or_else(unknown)?;
-            Command::Guess(cell(name)?, Guess::named(word).ok_or_else(unknown)?)
+            MatrixCommand::Guess(cell(name)?, Guess::named(word).ok_or_else(unknown)?)
         }
-        "run" => Command::Run(Target::Cell(cell(value)?)),
-        "run-row" => Command::Run(Target::Row(value.clone())),
-        "run-column" => Command::Run(Target::Column(value.clone())),
-        "run-all" => Command::Run(Target::All),
-        "race" => Command::Run(Target::Race(value.clone())),
-        "cancel" => Command::Cancel,
+        "run" => MatrixCommand::Run(RunTarget::Cell(cell(value)?)),
+        "run-row" => MatrixCommand::Run(RunTarget::Row(value.clone())),
+        "run-column" => MatrixCommand::Run(RunTarget::Column(value.clone())),
+        "run-all" => MatrixCommand::Run(RunTarget::All),
+        "race" => MatrixCommand::Run(RunTarget::Race(value.clone())),
+        "cancel" => MatrixCommand::Cancel,
         _ => return Err(unknown()),
     })
 }
 
 /// Executes a matrix command. Returns how many runs were queued or cancelled.
-async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: Command) -> Result<usize, ApiError> {
+async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: MatrixCommand) -> Result<usize, ApiError> {
     let (board, learner) = (&app.board, learner.0.as_str());
     let jobs: Vec<Job> = match command {
-        Command::Guess(cell, guess) => {
+        MatrixCommand::Guess(cell, guess) => {
             let job = board.job(&cell, query)?;
             board.guess(learner, &job, guess).await?;
             guess.outcome().map(|_| job).into_iter().collect()
         }
-        Command::Cancel => return Ok(app.matrix_queue.cancel(learner)),
-        Command::Run(Target::Cell(cell)) => vec![board.job(&cell, query)?],
-        Command::Run(Target::Row(fault)) => {
+        MatrixCommand::Cancel => return Ok(app.matrix_queue.cancel(learner)),
+        MatrixCommand::Run(RunTarget::Cell(cell)) => vec![board.job(&cell, query)?],
+        MatrixCommand::Run(RunTarget::Row(fault)) => {
             let fault = Board::fault(&fault)?.name;
             board
                 .unmeasured(learner, &MatrixQuery { rows: Subset::All, ..query.clone() }, |cell| cell.fault == fault)
                 .await?
         }
-        Command::Run(Target::Column(name)) => {
+        MatrixCommand::Run(RunTarget::Column(name)) => {
             check_strategy(&name)?;
             board
                 .unmeasured(learner, &MatrixQuery { columns: Subset::All, ..query.clone() }, |cell| {
@@ -288,8 +288,8 @@ async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: Com
                 })
                 .await?
         }
-        Command::Run(Target::All) => board.unmeasured(learner, query, |_| true).await?,
-        Command::Run(Target::Race(script)) => board.race_jobs(learner, &script, query).await?,
+        MatrixCommand::Run(RunTarget::All) => board.unmeasured(learner, query, |_| true).await?,
+        MatrixCommand::Run(RunTarget::Race(script)) => board.race_jobs(learner, &script, query).await?,
     };
     Ok(app.matrix_queue.start(learner, jobs)?)
 }
@@ -299,7 +299,7 @@ async fn cells(
     Query(params): Query<Params>,
     learner: Learner,
 ) -> Result<Json<Value>, ApiError> {
-    Ok(Json(app.board.json(&learner.0, &whole(params.guard.as_deref(), params.retry)?).await?))
+    Ok(Json(app.board.json(&learner.0, &full_matrix(params.guard.as_deref(), params.retry)?).await?))
 }
 
 #[derive(Deserialize)]
@@ -323,8 +323,8 @@ async fn predict(
         (None, Some(covered)) => Guess::Covered(covered),
         _ => return Err(ApiError::Bad("Give either `outcome` (once, late, twice or never) or `covered`.".to_owned())),
     };
-    let command = Command::Guess(cell(&body.cell)?, guess);
-    execute(&app, &learner, &whole(body.guard.as_deref(), body.retry)?, command).await?;
+    let command = MatrixCommand::Guess(cell(&body.cell)?, guess);
+    execute(&app, &learner, &full_matrix(body.guard.as_deref(), body.retry)?, command).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -348,17 +348,17 @@ async fn run(
     Json(body): Json<RunBody>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let target = match (body.cell, body.row, body.column, body.all, body.race) {
-        (Some(name), None, None, false, None) => Target::Cell(cell(&name)?),
-        (None, Some(row), None, false, None) => Target::Row(row),
-        (None, None, Some(column), false, None) => Target::Column(column),
-        (None, None, None, true, None) => Target::All,
-        (None, None, None, false, Some(race)) => Target::Race(race),
+        (Some(name), None, None, false, None) => RunTarget::Cell(cell(&name)?),
+        (None, Some(row), None, false, None) => RunTarget::Row(row),
+        (None, None, Some(column), false, None) => RunTarget::Column(column),
+        (None, None, None, true, None) => RunTarget::All,
+        (None, None, None, false, Some(race)) => RunTarget::Race(race),
         _ => {
             let text = "Give exactly one of `cell`, `row`, `column`, `race`, or `all: true`.";
             return Err(ApiError::Bad(text.to_owned()));
         }
     };
-    let started = execute(&app, &learner, &whole(body.guard.as_deref(), body.retry)?, Command::Run(target)).await?;
+    let started = execute(&app, &learner, &full_matrix(body.guard.as_deref(), body.retry)?, MatrixCommand::Run(target)).await?;
     Ok((StatusCode::ACCEPTED, Json(json!({ "started": started }))))
 }
 
@@ -367,7 +367,7 @@ async fn cancel(State(app): State<App>, learner: Learner) -> Json<Value> {
 }
 
 async fn export(State(app): State<App>, Query(params): Query<Params>, learner: Learner) -> Result<Response, ApiError> {
-    let matrix = app.board.export(&learner.0, &whole(params.guard.as_deref(), params.retry)?).await?;
+    let matrix = app.board.export(&learner.0, &full_matrix(params.guard.as_deref(), params.retry)?).await?;
     let (kind, name, text) = match params.form.as_deref() {
         None | Some("markdown") => ("text/markdown; charset=utf-8", "matrix.md", matrix.markdown()),
         Some("json") => ("application/json", "matrix.json", matrix.json().to_string()),

@@ -15,7 +15,7 @@ use super::App;
 
 /// The labels of the request counter.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Route {
+struct RequestLabels {
     method: String,
     route: String,
     status: u16,
@@ -23,7 +23,7 @@ struct Route {
 
 pub struct Metrics {
     registry: Registry,
-    requests: Family<Route, Counter>,
+    requests: Family<RequestLabels, Counter>,
     /// The number of open event streams.
     pub streams: Gauge,
     /// Events sent on streams.
@@ -34,7 +34,7 @@ pub struct Metrics {
 impl Metrics {
     pub fn new() -> Self {
         let mut registry = Registry::with_prefix("aegis");
-        let (requests, streams) = (Family::<Route, Counter>::default(), Gauge::default());
+        let (requests, streams) = (Family::<RequestLabels, Counter>::default(), Gauge::default());
         let (events_sent, sessions) = (Counter::default(), Gauge::default());
         registry.register("http_requests", "HTTP responses", requests.clone());
         registry.register("event_streams", "Open event streams", streams.clone());
@@ -49,7 +49,7 @@ pub async fn count(State(app): State<App>, request: Request, next: Next) -> Resp
     let method = request.method().to_string();
     let route = request.extensions().get::<MatchedPath>().map_or("other", |path| path.as_str()).to_owned();
     let response = next.run(request).await;
-    app.metrics.requests.get_or_create(&Route { method, route, status: response.status().as_u16() }).inc();
+    app.metrics.requests.get_or_create(&RequestLabels { method, route, status: response.status().as_u16() }).inc();
     response
 }
 

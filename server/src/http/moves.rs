@@ -26,12 +26,12 @@ pub fn router() -> Router<App> {
 /// Whether this link would open. It is read exactly as a visitor's request is, so that no limit can be overlooked.
 pub(super) fn can_replay(address: &str) -> bool {
     let Ok(uri) = address.parse() else { return false };
-    Query::<Moves>::try_from_uri(&uri).is_ok_and(|moves| moves.read().is_ok())
+    Query::<MovesQuery>::try_from_uri(&uri).is_ok_and(|moves| moves.read().is_ok())
 }
 
 /// The URL parameters that describe a step-by-step session: its set-up and the learner's decisions (moves).
 #[derive(Deserialize)]
-struct Moves {
+struct MovesQuery {
     /// The set-up in the syntax of scenario files.
     #[serde(default)]
     setup: String,
@@ -42,7 +42,7 @@ struct Moves {
     view: String,
 }
 
-impl Moves {
+impl MovesQuery {
     fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
         let (setup, actions) =
             decisions::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
@@ -62,7 +62,7 @@ impl Moves {
 }
 
 /// Asks for confirmation before replaying a step-by-step session from a URL, because that ends the current session.
-async fn moves(State(app): State<App>, Query(query): Query<Moves>) -> Response {
+async fn moves(State(app): State<App>, Query(query): Query<MovesQuery>) -> Response {
     match query.read_for(&app) {
         Ok((_, actions)) => {
             let moves = actions.iter().filter(|action| !matches!(action, Action::PassTime { .. }));
@@ -75,7 +75,7 @@ async fn moves(State(app): State<App>, Query(query): Query<Moves>) -> Response {
 
 /// Starts a new live session and replays the learner's decisions that the form lists. The learner's previous session is
 /// saved as a run.
-async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<Moves>) -> Response {
+async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<MovesQuery>) -> Response {
     let (setup, actions) = match form.read_for(&app) {
         Ok(read) => read,
         Err(error) => return problem(error),

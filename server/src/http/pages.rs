@@ -85,7 +85,7 @@ async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learne
         check_owner(&app, &id, &learner).await?;
         if let Ok(live) = owned(&app, &id, &learner) {
             if live.tag().is_none() {
-                app.sessions.dismiss_watchers(&learner.0);
+                app.sessions.forget_links(&learner.0);
             }
             // Use a separate task, so that the run is stored even if the client disconnects.
             tokio::spawn(async move { live.suspend(Closing::EndedByOwner).await }).await.map_err(ApiError::lab)?;

@@ -89,7 +89,7 @@ pub(super) const PROBLEM: &str = "application/problem+json";
 const MAX_DETAIL: usize = 2000;
 
 #[derive(Serialize)]
-struct Body {
+struct ProblemDetails {
     title: &'static str,
     status: u16,
     detail: String,
@@ -113,7 +113,7 @@ fn shortened(detail: String) -> String {
 }
 
 pub(super) fn respond(status: StatusCode, title: &'static str, detail: String, whose: Blame) -> Response {
-    let body = Body { title, status: status.as_u16(), detail: shortened(detail), whose };
+    let body = ProblemDetails { title, status: status.as_u16(), detail: shortened(detail), whose };
     (status, [(header::CONTENT_TYPE, PROBLEM)], Json(body)).into_response()
 }
 

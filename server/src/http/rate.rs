@@ -19,7 +19,7 @@ use super::problem::ApiError;
 const LEARNERS_PER_ADDRESS: u32 = 50;
 
 #[derive(Clone, Copy)]
-enum Counted {
+enum LimitBy {
     /// Requests without a learner's cookie count as one learner per address.
     Learners,
     Addresses,
@@ -28,7 +28,7 @@ enum Counted {
 /// Learners share this many counters per address, so that made-up cookies cannot fill the memory.
 type Counter = u16;
 
-impl KeyExtractor for Counted {
+impl KeyExtractor for LimitBy {
     type Key = (IpAddr, Option<Counter>);
 
     fn extract<T>(&self, request: &Request<T>) -> Result<Self::Key, GovernorError> {
@@ -36,8 +36,8 @@ impl KeyExtractor for Counted {
             request.extensions().get::<ConnectInfo<SocketAddr>>().ok_or(GovernorError::UnableToExtractKey)?;
         let counter = |learner: Learner| Counter::from_str_radix(&learner.0[..4], 16).ok();
         Ok(match self {
-            Counted::Learners => (peer.ip(), Learner::of(request.headers()).and_then(counter)),
-            Counted::Addresses => (peer.ip(), None),
+            LimitBy::Learners => (peer.ip(), Learner::of(request.headers()).and_then(counter)),
+            LimitBy::Addresses => (peer.ip(), None),
         })
     }
 }
@@ -47,11 +47,11 @@ pub(super) fn rate_limited(routes: Router<App>, burst: u32, interval_ms: u64) ->
     let interval_ns = interval_ms * 1_000_000;
     // The outer limit comes first, so that a learner's refused requests do not use up what the address has left.
     let (class_burst, class_ns) = (burst * LEARNERS_PER_ADDRESS, interval_ns / u64::from(LEARNERS_PER_ADDRESS));
-    limited(limited(routes, Counted::Addresses, class_burst, class_ns), Counted::Learners, burst, interval_ns)
+    limited(limited(routes, LimitBy::Addresses, class_burst, class_ns), LimitBy::Learners, burst, interval_ns)
 }
 
-fn limited(routes: Router<App>, counted: Counted, burst: u32, interval_ns: u64) -> Router<App> {
-    let mut config = GovernorConfigBuilder::default().key_extractor(counted);
+fn limited(routes: Router<App>, limit_by: LimitBy, burst: u32, interval_ns: u64) -> Router<App> {
+    let mut config = GovernorConfigBuilder::default().key_extractor(limit_by);
     let Some(limit) = config.per_nanosecond(interval_ns).burst_size(burst).finish() else { return routes };
     routes.layer(GovernorLayer::new(limit).error_handler(|error| match error {
         GovernorError::TooManyRequests { .. } => ApiError::TooMany.into_response(),

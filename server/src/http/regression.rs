@@ -15,12 +15,12 @@ use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
 use super::runs::named_events;
-use crate::turns::Turns;
+use crate::fair_queue::FairQueue;
 
 /// The timeout for each of two phases: waiting for other regression tests to finish, and running this one.
 const LIMIT: Duration = Duration::from_secs(60);
 
-static CHECKING: LazyLock<Turns> = LazyLock::new(|| Turns::new(1));
+static CHECKING: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(1));
 
 pub fn router() -> Router<App> {
     Router::new().route("/api/runs/{id}/regression-test", post(write))

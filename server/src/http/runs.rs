@@ -26,7 +26,7 @@ use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
 use crate::live;
-use crate::turns::Turns;
+use crate::fair_queue::FairQueue;
 
 /// The maximum number of events in one response.
 const PAGE: usize = 5_000;
@@ -36,7 +36,7 @@ pub(super) const IMPORT_LIMIT: usize = 64 * 1024 * 1024;
 pub(super) const IMPORT_PATH: &str = "/api/runs/import";
 
 /// Limits the number of concurrent imports. Further requests wait for a permit.
-static IMPORTS: LazyLock<Turns> = LazyLock::new(|| Turns::new(2));
+static IMPORTS: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(2));
 
 pub fn router() -> Router<App> {
     Router::new()
@@ -122,7 +122,7 @@ async fn list(State(app): State<App>, learner: Learner) -> Result<Response, ApiE
 }
 
 #[derive(Deserialize)]
-struct Page {
+struct LogQuery {
     #[serde(default)]
     after: u64,
     limit: Option<usize>,
@@ -131,7 +131,7 @@ struct Page {
     packed: bool,
 }
 
-async fn log(State(app): State<App>, Path(id): Path<String>, Query(page): Query<Page>) -> Result<Response, ApiError> {
+async fn log(State(app): State<App>, Path(id): Path<String>, Query(page): Query<LogQuery>) -> Result<Response, ApiError> {
     let log = find_log(&app, &id).await?;
     let events = log.page(page.after, page.limit.unwrap_or(PAGE).min(PAGE));
     let events: Vec<&Event> = events.iter().map(Arc::as_ref).collect();
@@ -139,7 +139,7 @@ async fn log(State(app): State<App>, Path(id): Path<String>, Query(page): Query<
 }
 
 #[derive(Deserialize)]
-struct Position {
+struct PositionQuery {
     /// The sequence number of the last event to include.
     at: u64,
     schedule: String,
@@ -152,7 +152,7 @@ struct Position {
 async fn machine(
     State(app): State<App>,
     Path(id): Path<String>,
-    Query(position): Query<Position>,
+    Query(position): Query<PositionQuery>,
 ) -> Result<Html<String>, ApiError> {
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
@@ -164,7 +164,7 @@ async fn machine(
 async fn steps(
     State(app): State<App>,
     Path(id): Path<String>,
-    Query(position): Query<Position>,
+    Query(position): Query<PositionQuery>,
 ) -> Result<Html<String>, ApiError> {
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
-use crate::turns::Turns;
+use crate::fair_queue::FairQueue;
 
 const QUEUE_LIMIT: Duration = Duration::from_secs(60);
 const SEARCH_LIMIT: Duration = Duration::from_secs(10);
@@ -28,7 +28,7 @@ const TOTAL_LIMIT: Duration = Duration::from_secs(70);
 /// The most states that the model checker may explore. This bounds its memory: a state takes a few kilobytes.
 const MAX_STATES: usize = 30_000;
 
-static SEARCHES: LazyLock<Turns> = LazyLock::new(|| Turns::new(2));
+static SEARCHES: LazyLock<FairQueue> = LazyLock::new(|| FairQueue::new(2));
 
 pub fn router() -> Router<App> {
     Router::new().route("/api/search/{harm}", post(answer))

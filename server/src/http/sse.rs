@@ -85,7 +85,7 @@ async fn events(
         let count = log.newest();
         return Err(ApiError::Bad(format!("This run has only {count} events, so there are none after {after}.")));
     }
-    let reader = Reader {
+    let reader = LogReader {
         log,
         after,
         packed: start.packed,
@@ -196,7 +196,7 @@ impl Drop for StreamPermit {
 }
 
 /// Reads a run's log on behalf of one event stream.
-struct Reader {
+struct LogReader {
     log: Arc<Log>,
     after: u64,
     packed: bool,
@@ -207,7 +207,7 @@ struct Reader {
     shutdown: CancellationToken,
 }
 
-impl Reader {
+impl LogReader {
     fn stream(self) -> impl Stream<Item = Result<Message, Infallible>> {
         futures_util::stream::unfold(self, |mut reader| async move {
             let message = reader.next().await?;

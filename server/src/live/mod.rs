@@ -7,10 +7,10 @@ mod limits;
 mod queue;
 mod restart;
 mod session;
-mod shortcuts;
+mod one_click_faults;
 mod start;
 mod watchdog;
-mod watchers;
+mod shared_links;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -28,9 +28,9 @@ pub use self::limits::{Limits, starts_at_once};
 use self::queue::WaitingQueue;
 use self::session::Purpose;
 pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, WatchGuard};
-pub use self::start::{Start, Ticks};
+pub use self::start::{StartRequest, TickMode};
 use crate::control::archive::RunArchive;
-use crate::turns::LearnerLocks;
+use crate::fair_queue::LearnerLocks;
 use engine::arena::budget::Room;
 use engine::lab::Lab;
 use engine::run::connections;
@@ -82,7 +82,7 @@ struct Shared {
     /// Held while a session is opened, so that two pages of one learner get the same session.
     opening: LearnerLocks,
     /// To avoid a deadlock, never lock this while holding `open`.
-    line: Mutex<WaitingQueue>,
+    queue: Mutex<WaitingQueue>,
     /// The run id and set-up of each learner's lab session that was closed for being idle. The entry is removed when
     /// the learner sees their next session.
     suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
@@ -91,7 +91,7 @@ struct Shared {
     /// The owner of each lab run that was named, shared or watched.
     linked: Mutex<BTreeMap<RunId, String>>,
     /// When each learner's latest lab ended. The three maps above forget those who have been away for too long.
-    left: Mutex<BTreeMap<String, Instant>>,
+    ended_at: Mutex<BTreeMap<String, Instant>>,
 }
 
 impl Sessions {
@@ -110,11 +110,11 @@ impl Sessions {
             folder,
             open: Mutex::default(),
             opening: LearnerLocks::default(),
-            line: Mutex::default(),
+            queue: Mutex::default(),
             suspended: Mutex::default(),
             idle: Mutex::default(),
             linked: Mutex::default(),
-            left: Mutex::default(),
+            ended_at: Mutex::default(),
         }))
     }
 
@@ -137,7 +137,7 @@ impl Sessions {
                 }
             }
         }
-        if let Err(error) = self.recall_setups().await {
+        if let Err(error) = self.restore_setups().await {
             tracing::warn!(%error, "the learners' latest set-ups cannot be read, so their labs start with the default");
         }
     }
@@ -165,7 +165,7 @@ impl Sessions {
     async fn open_lab(&self, owner: &str, setup: Setup, replaces: bool) -> Result<Arc<LiveSession>, OpenError> {
         let reservation = self.reserve(owner)?;
         run_detached(async move {
-            let Reservation { sessions, owner } = &reservation;
+            let LabReservation { sessions, owner } = &reservation;
             let _guard = sessions.0.opening.lock(owner).await;
             let old = match sessions.find(owner) {
                 Some(live) if !replaces => return Ok(live),
@@ -184,19 +184,19 @@ impl Sessions {
         .await
     }
 
-    fn reserve(&self, owner: &str) -> Result<Reservation, OpenError> {
-        let mut line = self.0.line.lock();
-        match line.position(owner, self.labs(), &self.0.lab_owners(), Instant::now()) {
-            0 => line.reserve(owner),
+    fn reserve(&self, owner: &str) -> Result<LabReservation, OpenError> {
+        let mut queue = self.0.queue.lock();
+        match queue.position(owner, self.labs(), &self.0.lab_owners(), Instant::now()) {
+            0 => queue.reserve(owner),
             position => return Err(OpenError::InLine { position }),
         }
-        Ok(Reservation { sessions: self.clone(), owner: owner.to_owned() })
+        Ok(LabReservation { sessions: self.clone(), owner: owner.to_owned() })
     }
 
     /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they can open a lab
     /// session now.
     pub fn wait_in_queue(&self, owner: &str) -> usize {
-        self.0.line.lock().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
+        self.0.queue.lock().position(owner, self.labs(), &self.0.lab_owners(), Instant::now())
     }
 
     /// The maximum number of concurrent sessions on the lab page.
@@ -213,10 +213,10 @@ impl Sessions {
     pub async fn open_labelled(
         &self,
         owner: &str,
-        called: SessionLabel,
+        label: SessionLabel,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, OpenError> {
-        self.begin(owner, Purpose::Page(called), setup, Vec::new(), None).await
+        self.begin(owner, Purpose::Page(label), setup, Vec::new(), None).await
     }
 
     /// Refuses a run that needs what this server lacks.
@@ -253,7 +253,7 @@ impl Sessions {
             Ok(live)
         });
         let live = match old {
-            Some(old) if room == Room::Instead => Box::pin(old.yield_to(start)).await?,
+            Some(old) if room == Room::Instead => Box::pin(old.close_stores_for(start)).await?,
             _ => start.await?,
         };
         self.0.open.lock().push(live.clone());
@@ -290,14 +290,14 @@ impl Sessions {
 
 /// Makes a learner's lab session count toward the session limit while it is still starting. Dropping this value ends
 /// the reservation.
-struct Reservation {
+struct LabReservation {
     sessions: Sessions,
     owner: String,
 }
 
-impl Drop for Reservation {
+impl Drop for LabReservation {
     fn drop(&mut self) {
-        self.sessions.0.line.lock().release(&self.owner);
+        self.sessions.0.queue.lock().release(&self.owner);
     }
 }
 
@@ -321,12 +321,12 @@ impl Shared {
     /// Notes the end of a learner's lab, and forgets the learners who have not come back.
     fn note_departure(&self, owner: &str) {
         let present = self.lab_owners();
-        let mut left = self.left.lock();
-        left.insert(owner.to_owned(), Instant::now());
+        let mut ended_at = self.ended_at.lock();
+        ended_at.insert(owner.to_owned(), Instant::now());
         let is_gone = |other: &String, at: &mut Instant| {
             other != owner && at.elapsed() >= self.limits.remembered && !present.contains(other)
         };
-        let gone: BTreeMap<String, Instant> = left.extract_if(.., is_gone).collect();
+        let gone: BTreeMap<String, Instant> = ended_at.extract_if(.., is_gone).collect();
         self.suspended.lock().retain(|other, _| !gone.contains_key(other));
         self.idle.lock().retain(|other, _| !gone.contains_key(other));
         self.linked.lock().retain(|_, other| !gone.contains_key(other));

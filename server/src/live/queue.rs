@@ -65,17 +65,17 @@ mod tests {
 
     #[test]
     fn a_free_lab_goes_to_the_first_learner_who_is_still_there() {
-        let (mut line, start) = (WaitingQueue::default(), Instant::now());
+        let (mut queue, start) = (WaitingQueue::default(), Instant::now());
         let owners = ["owner".to_owned()];
-        assert_eq!(["ann", "bob", "ann", "owner"].map(|name| line.position(name, 1, &owners, start)), [1, 2, 1, 0]);
-        assert_eq!(["new", "bob"].map(|name| line.position(name, 1, &[], start)), [2, 1], "the lab is kept for ann");
+        assert_eq!(["ann", "bob", "ann", "owner"].map(|name| queue.position(name, 1, &owners, start)), [1, 2, 1, 0]);
+        assert_eq!(["new", "bob"].map(|name| queue.position(name, 1, &[], start)), [2, 1], "the lab is kept for ann");
 
         let later = start + ABSENT_AFTER;
-        assert!(line.needs_a_lab(1, &owners, start) && !line.needs_a_lab(1, &owners, later));
-        assert_eq!(line.position("bob", 1, &[], later), 0);
-        line.reserve("bob");
-        assert_eq!(["ann", "new"].map(|name| line.position(name, 1, &[], later)), [1, 2], "ann has kept her position");
-        line.release("bob");
-        assert_eq!(line.position("ann", 1, &[], later), 0);
+        assert!(queue.needs_a_lab(1, &owners, start) && !queue.needs_a_lab(1, &owners, later));
+        assert_eq!(queue.position("bob", 1, &[], later), 0);
+        queue.reserve("bob");
+        assert_eq!(["ann", "new"].map(|name| queue.position(name, 1, &[], later)), [1, 2], "ann has kept her position");
+        queue.release("bob");
+        assert_eq!(queue.position("ann", 1, &[], later), 0);
     }
 }

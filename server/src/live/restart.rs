@@ -13,13 +13,13 @@ use crate::control::runs::StoredRun;
 
 impl Sessions {
     /// Treats each learner's latest lab like one that has just been closed, unless it ended too long ago.
-    pub(super) async fn recall_setups(&self) -> Result<(), LabError> {
+    pub(super) async fn restore_setups(&self) -> Result<(), LabError> {
         let mut names = Incident::ALL.map(Incident::name).to_vec();
         names.push("live");
         let since = Utc::now() - self.0.limits.remembered;
         for run in Control::of(&self.0.lab).await?.latest_lab_runs(&names, since).await? {
             if let Some((owner, setup)) = run.owner.clone().zip(self.setup_after(&run)) {
-                self.0.left.lock().insert(owner.clone(), Instant::now());
+                self.0.ended_at.lock().insert(owner.clone(), Instant::now());
                 self.0.suspended.lock().insert(owner, (run.id, setup));
             }
         }

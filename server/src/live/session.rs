@@ -33,13 +33,13 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::watchdog::Activity;
+use super::watchdog::LastActivity;
 use super::{SessionLabel, Shared};
 
 /// How long `decision_summary` waits for a running action to finish.
 const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
 
-/// How long `come_to_rest` waits for the stores.
+/// How long `wait_until_quiet` waits for the stores.
 const SETTLE_LIMIT: Duration = Duration::from_millis(500);
 
 /// How long an event from a replica, a store or the simulated bank may take to reach the event log.
@@ -62,17 +62,17 @@ pub struct LiveSession {
     /// An undo replaces it.
     env: Mutex<Environment>,
     /// Holds the log while the stores are closed to make room for others.
-    parked_log: Mutex<Option<Arc<Log>>>,
+    detached_log: Mutex<Option<Arc<Log>>>,
     /// An undo does not wait for its old stores to close.
     closing_stores: TaskTracker,
     /// The set-up that the learner chose, and the one with which the run began.
     chosen: Setup,
     first_setup: Setup,
     /// The learner's past actions. This mutex is held during each action, so actions run one at a time.
-    history: tokio::sync::Mutex<History>,
+    history: tokio::sync::Mutex<MoveLog>,
     /// A summary of `history` that can be read while a running action holds the `history` mutex.
     summary: Mutex<DecisionSummary>,
-    pub(super) activity: Mutex<Activity>,
+    pub(super) activity: Mutex<LastActivity>,
     /// The ids of the earlier log segments.
     full_segments: Mutex<Vec<RunId>>,
     /// Cancelled when the session is closed. The running action is aborted, and new ones are refused.
@@ -83,11 +83,11 @@ pub struct LiveSession {
 }
 
 /// The learner's actions in this session, kept for undo and replay.
-struct History {
+struct MoveLog {
     player: Player,
     /// The number of undos so far. A script stops when this number changes.
     undo_count: u32,
-    is_worth_storing: bool,
+    should_store: bool,
     has_ended: bool,
 }
 
@@ -151,18 +151,18 @@ impl LiveSession {
         let env = Environment::open(&shared.lab, plan, connections).await?;
         let player = Player::new(&env, first_setup.clone(), 0);
         let summary = Mutex::new(DecisionSummary::of(&player.decisions, None));
-        let history = History { player, undo_count: 0, is_worth_storing: true, has_ended: false };
+        let history = MoveLog { player, undo_count: 0, should_store: true, has_ended: false };
         let live = LiveSession {
             owner: owner.to_owned(),
             tag,
             env: Mutex::new(env),
-            parked_log: Mutex::default(),
+            detached_log: Mutex::default(),
             closing_stores: TaskTracker::new(),
             chosen,
             first_setup,
             history: tokio::sync::Mutex::new(history),
             summary,
-            activity: Mutex::new(Activity::now()),
+            activity: Mutex::new(LastActivity::now()),
             full_segments: Mutex::default(),
             ending: CancellationToken::new(),
             journal: Mutex::default(),
@@ -194,8 +194,8 @@ impl LiveSession {
     /// Returns the current log segment. When a segment ends with `EndReason::Segment`, call this again to get the next
     /// one.
     pub fn log(&self) -> Arc<Log> {
-        let parked = self.parked_log.lock();
-        parked.clone().unwrap_or_else(|| self.env.lock().recorder.log())
+        let detached = self.detached_log.lock();
+        detached.clone().unwrap_or_else(|| self.env.lock().recorder.log())
     }
 
     pub fn setup(&self) -> Setup {
@@ -233,7 +233,7 @@ impl LiveSession {
 
     /// Plays a new session's script as the learner would, one move at a time, so that each can be undone. Stops if a
     /// move fails, which is logged, or at the first undo.
-    pub(super) async fn play_singly(self: Arc<Self>, script: Vec<Action>) {
+    pub(super) async fn play_move_by_move(self: Arc<Self>, script: Vec<Action>) {
         if let Err(error) = self.make_moves(script).await
             && self.history.lock().await.undo_count == 0
             && !self.is_over()
@@ -301,7 +301,7 @@ impl LiveSession {
     }
 
     /// Waits until each running replica waits for its next move or is held up by a fault, and the log says so.
-    pub async fn come_to_rest(&self) {
+    pub async fn wait_until_quiet(&self) {
         let env = self.env();
         let names = env.replicas.names();
         // A paused or crashed replica answers with an error, and is at rest too.

@@ -11,7 +11,7 @@ use engine::run::actions::check_change;
 use serde::Deserialize;
 
 use super::session::Purpose;
-use super::{LiveSession, OpenError, Reservation, Sessions, run_detached};
+use super::{LiveSession, OpenError, LabReservation, Sessions, run_detached};
 
 /// An own lock's lease passes in real time, so an incident shortens it to this.
 const OWN_LEASE_MS: u64 = 5000;
@@ -19,22 +19,22 @@ const OWN_LEASE_MS: u64 = 5000;
 /// What differs from the learner's latest choice.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Start {
+pub struct StartRequest {
     pub set: SetupChange,
     /// Without this, an incident has two replicas, however many were chosen before.
     pub replicas: Option<usize>,
-    pub ticks: Option<Ticks>,
+    pub ticks: Option<TickMode>,
     pub incident: Option<Incident>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ticks {
+pub enum TickMode {
     ByHand,
     OnTimers,
 }
 
-impl Start {
+impl StartRequest {
     fn applied_to(&self, mut setup: Setup) -> Result<Setup, OpenError> {
         setup.apply(&self.set);
         // A minimum that the new lock or lease cannot keep must not stand in the way of choosing them.
@@ -52,9 +52,9 @@ impl Start {
             };
             setup.replica.retain(|name, _| setup.replicas.contains(name));
         }
-        match self.incident.map(|_| Ticks::ByHand).or(self.ticks) {
-            Some(Ticks::ByHand) => setup.gated = Gated::Yes(Vec::new()),
-            Some(Ticks::OnTimers) => setup.gated = Gated::No,
+        match self.incident.map(|_| TickMode::ByHand).or(self.ticks) {
+            Some(TickMode::ByHand) => setup.gated = Gated::Yes(Vec::new()),
+            Some(TickMode::OnTimers) => setup.gated = Gated::No,
             None => {}
         }
         setup.cron = setup.gated == Gated::No;
@@ -85,18 +85,18 @@ impl Start {
 impl Sessions {
     /// The learner's lab session. If there is none, opens one as they left it, or else by hand with the tick due.
     pub async fn open_by_hand(&self, owner: &str) -> Result<Arc<LiveSession>, OpenError> {
-        self.start_in_turn(owner, None).await
+        self.start_exclusively(owner, None).await
     }
 
     /// Replaces the learner's lab session. If the request is refused or fails, the old session goes on.
-    pub async fn start(&self, owner: &str, start: Start) -> Result<Arc<LiveSession>, OpenError> {
-        self.start_in_turn(owner, Some(start)).await
+    pub async fn start(&self, owner: &str, start: StartRequest) -> Result<Arc<LiveSession>, OpenError> {
+        self.start_exclusively(owner, Some(start)).await
     }
 
-    async fn start_in_turn(&self, owner: &str, start: Option<Start>) -> Result<Arc<LiveSession>, OpenError> {
+    async fn start_exclusively(&self, owner: &str, start: Option<StartRequest>) -> Result<Arc<LiveSession>, OpenError> {
         let reservation = self.reserve(owner)?;
         run_detached(async move {
-            let Reservation { sessions, owner } = &reservation;
+            let LabReservation { sessions, owner } = &reservation;
             let _guard = sessions.0.opening.lock(owner).await;
             match (start, sessions.find(owner)) {
                 (None, Some(live)) => {
@@ -105,7 +105,7 @@ impl Sessions {
                 }
                 (None, None) => match sessions.reopen_idle(owner).await? {
                     Some(live) => Ok(live),
-                    None => sessions.start_now(owner, &Start::default()).await,
+                    None => sessions.start_now(owner, &StartRequest::default()).await,
                 },
                 (Some(start), _) => {
                     let live = sessions.start_now(owner, &start).await?;
@@ -117,7 +117,7 @@ impl Sessions {
         .await
     }
 
-    async fn start_now(&self, owner: &str, start: &Start) -> Result<Arc<LiveSession>, OpenError> {
+    async fn start_now(&self, owner: &str, start: &StartRequest) -> Result<Arc<LiveSession>, OpenError> {
         let chosen = start.applied_to(self.latest_choice(owner))?;
         let (setup, mut opening) = start.script(&chosen)?;
         self.check(&setup, &opening)?;
@@ -130,10 +130,10 @@ impl Sessions {
             if self.0.linked.lock().contains_key(&old.id()) {
                 old.close_as(Closing::Replaced).await;
             } else {
-                old.make_way().await;
+                old.close_for_restart().await;
             }
         }
-        tokio::spawn(live.clone().play_singly(moves));
+        tokio::spawn(live.clone().play_move_by_move(moves));
         Ok(live)
     }
 

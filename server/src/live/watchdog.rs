@@ -13,7 +13,7 @@ use super::{LiveSession, Shared, idle};
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Copy)]
-pub(super) struct Activity {
+pub(super) struct LastActivity {
     /// The number of open pages that show the session.
     pub pages: usize,
     /// When a browser page last stopped showing the session.
@@ -22,9 +22,9 @@ pub(super) struct Activity {
     pub acted_at: Instant,
 }
 
-impl Activity {
-    pub fn now() -> Activity {
-        Activity { pages: 0, watched_at: Instant::now(), acted_at: Instant::now() }
+impl LastActivity {
+    pub fn now() -> LastActivity {
+        LastActivity { pages: 0, watched_at: Instant::now(), acted_at: Instant::now() }
     }
 }
 
@@ -64,7 +64,7 @@ async fn keep_within_limits(live: &LiveSession) {
 }
 
 async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
-    let Activity { pages, watched_at, acted_at } = *live.activity.lock();
+    let LastActivity { pages, watched_at, acted_at } = *live.activity.lock();
     let (limits, is_lab) = (shared.limits, live.tag().is_none());
     let unwatched = if pages == 0 { watched_at.max(acted_at).elapsed() } else { Duration::ZERO };
     let is_idle = unwatched >= limits.unwatched || (is_lab && acted_at.elapsed() >= limits.inactive);
@@ -76,7 +76,7 @@ async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
     }
     // A learner who waits for a start is not idle.
     let Some(_guard) = shared.opening.try_lock(live.owner()).filter(|_| !live.is_over()) else { return };
-    let is_needed = shared.line.lock().needs_a_lab(limits.sessions, &shared.lab_owners(), Instant::now().into_std());
+    let is_needed = shared.queue.lock().needs_a_lab(limits.sessions, &shared.lab_owners(), Instant::now().into_std());
     if is_needed {
         idle::close(live, shared, IdleReason::PlaceNeeded).await;
     } else if unwatched >= limits.abandoned {

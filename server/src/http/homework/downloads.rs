@@ -13,7 +13,7 @@ use zip::result::ZipResult;
 use zip::write::SimpleFileOptions;
 
 use super::{ApiError, App, Learner, find_exercise};
-use crate::control::homework::Answer;
+use crate::control::homework::FinalAnswer;
 
 pub(super) async fn one(
     State(app): State<App>,
@@ -40,7 +40,7 @@ pub(super) async fn all(State(app): State<App>, learner: Learner) -> Result<impl
     Ok((headers, zip(answers).map_err(ApiError::lab)?))
 }
 
-fn zip(answers: Vec<Answer>) -> ZipResult<Vec<u8>> {
+fn zip(answers: Vec<FinalAnswer>) -> ZipResult<Vec<u8>> {
     let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
     for answer in answers {
         // The answer to `own-lock` only names a program.

@@ -67,7 +67,7 @@ const PARTS: &str = "x-parts";
 
 pub fn router() -> Router<App> {
     let submissions = Router::new()
-        .route("/homework/{exercise}", post(press))
+        .route("/homework/{exercise}", post(submit_form))
         .route("/api/homework/{exercise}/grading", post(start_grading))
         .route("/api/homework/{exercise}/cases/{case}", post(play_case));
     let submissions = rate_limited(submissions, SUBMISSIONS, SUBMISSION_MS);
@@ -78,7 +78,7 @@ pub fn router() -> Router<App> {
     let drafts = rate_limited(drafts, DRAFTS, 1000 / DRAFTS_PER_SECOND);
     Router::new()
         .route("/homework", get(list))
-        .route(summary::PATH, get(proved))
+        .route(summary::PATH, get(summary_page))
         .route("/homework/{exercise}", get(page))
         .route("/api/homework/{exercise}/grading", get(grading))
         .route("/api/homework/{exercise}/results", get(results))
@@ -111,7 +111,7 @@ async fn list(State(app): State<App>, learner: Learner) -> Response {
     }
 }
 
-async fn proved(State(app): State<App>, learner: Learner) -> Response {
+async fn summary_page(State(app): State<App>, learner: Learner) -> Response {
     match tokio::try_join!(homework_progress(&app, &learner), passed_answers(&app, &learner)) {
         Ok((progress, answers)) => show(Page::Homework(HomeworkPage::Ending(HomeworkSummary { progress, answers }))),
         Err(error) => problem(ApiError::lab(error)),
@@ -160,7 +160,7 @@ async fn page(
 }
 
 /// Handles the homework form: saves the draft or grades the submission.
-async fn press(
+async fn submit_form(
     State(app): State<App>,
     Path(name): Path<String>,
     learner: Learner,

@@ -43,18 +43,18 @@ impl LiveSession {
     }
 
     /// Closes the session for a new start. A run in which nothing but the opening has happened is not stored.
-    pub(in crate::live) async fn make_way(&self) {
+    pub(in crate::live) async fn close_for_restart(&self) {
         self.ending.cancel();
         let mut history = self.history.lock().await;
         let opening = history.player.decisions.opening;
-        history.is_worth_storing = opening == 0 || history.player.step as usize > opening;
+        history.should_store = opening == 0 || history.player.step as usize > opening;
         drop(history);
         self.close_as(Closing::Replaced).await;
     }
 
     /// Ends a session that its owner has never seen, without storing it.
     pub(in crate::live) async fn discard(&self) {
-        self.history.lock().await.is_worth_storing = false;
+        self.history.lock().await.should_store = false;
         self.close().await;
     }
 
@@ -81,7 +81,7 @@ impl LiveSession {
             shared.note_departure(&self.owner);
         }
         let journal = self.journal.lock().take();
-        if history.is_worth_storing {
+        if history.should_store {
             shared.store(&self.owner, &self.log(), journal).await;
         } else if let Some(journal) = journal {
             journal.discard();

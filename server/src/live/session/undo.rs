@@ -38,7 +38,7 @@ impl LiveSession {
         };
         let (connections, room) = self.reserve_successor(&self.setup()).await.map_err(not_undone)?;
         let present =
-            if room == Room::Instead { Some(self.park(&mut history.player, Closing::StoresLost).await) } else { None };
+            if room == Room::Instead { Some(self.close_stores(&mut history.player, Closing::StoresLost).await) } else { None };
         if let Err(error) = self.rebuild(&mut history.player, connections, earlier, &undone.cue).await {
             if let Some(present) = present
                 && self.restore(&mut history.player, &present).await.is_err()
@@ -61,7 +61,7 @@ impl LiveSession {
     }
 
     /// Closes the stores for the start of another session. If that succeeds, the caller must close this one.
-    pub(in crate::live) async fn yield_to<T>(
+    pub(in crate::live) async fn close_stores_for<T>(
         &self,
         start: impl Future<Output = Result<T, ActError>>,
     ) -> Result<T, ActError> {
@@ -72,7 +72,7 @@ impl LiveSession {
             self.suspend(Closing::Replaced).await;
             return start.await;
         }
-        let present = self.park(&mut history.player, Closing::Replaced).await;
+        let present = self.close_stores(&mut history.player, Closing::Replaced).await;
         let started = start.await;
         if started.is_ok() {
             self.give_up();
@@ -90,11 +90,11 @@ impl LiveSession {
 
     /// Closes the stores without a trace in the log. Returns where the run stood. The log gets `cause` only if the
     /// session is given up.
-    async fn park(&self, player: &mut Player, cause: Closing) -> Cue {
+    async fn close_stores(&self, player: &mut Player, cause: Closing) -> Cue {
         let env = self.env();
         player.record_time(&env);
         let present = Cue::Recorded(player.present(&env));
-        self.parked_log.lock().get_or_insert_with(|| env.recorder.detach());
+        self.detached_log.lock().get_or_insert_with(|| env.recorder.detach());
         env.recorder.note(Kind::BrokenOff { cause: Some(cause) });
         env.end(EndReason::Closed).await;
         present
@@ -108,10 +108,10 @@ impl LiveSession {
         restored.await.inspect_err(|_| self.give_up())
     }
 
-    /// Lets the parked log end with the closing of its stores.
+    /// Ends the session. The detached log gets the events that were recorded when its stores were closed.
     fn give_up(&self) {
         self.ending.cancel();
-        if let Some(log) = self.parked_log.lock().take() {
+        if let Some(log) = self.detached_log.lock().take() {
             self.env().recorder.take_over(log);
         }
     }
@@ -135,8 +135,8 @@ impl LiveSession {
             }
         }
         {
-            let mut parked = self.parked_log.lock();
-            new.recorder.take_over(parked.take().unwrap_or_else(|| old.recorder.detach()));
+            let mut detached = self.detached_log.lock();
+            new.recorder.take_over(detached.take().unwrap_or_else(|| old.recorder.detach()));
             player.catch_up_list(&new);
             *self.env.lock() = new;
         }

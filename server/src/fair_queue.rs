@@ -1,4 +1,4 @@
-//! Shares the server among learners. [`Turns`] is a queue in which one learner's many jobs do not hold up the others,
+//! Shares the server among learners. [`FairQueue`] is a queue in which one learner's many jobs do not hold up the others,
 //! and [`LearnerLocks`] orders the requests of one learner without making anybody else wait.
 //!
 //! A queue in which each learner has at most one entry needs neither, because the order of arrival is fair there.
@@ -9,28 +9,28 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, watch};
 
-/// A number of places that are given out in rounds. In each round, every learner may start their oldest waiting job.
+/// A semaphore that gives out its permits in rounds. In each round, every learner may start their oldest waiting job.
 #[derive(Clone)]
-pub struct Turns(Arc<Mutex<Queue>>);
+pub struct FairQueue(Arc<Mutex<QueueState>>);
 
-/// How many places a job takes.
+/// How many permits a job takes.
 #[derive(Clone, Copy)]
-pub enum Needs {
-    OnePlace,
-    AllPlaces,
+pub enum Permits {
+    One,
+    All,
 }
 
-/// A job's entry in the queue, and later its place. Dropping the ticket gives up either.
+/// A job's entry in the queue, and later its permits. Dropping the ticket gives up either.
 pub struct Ticket {
-    turns: Turns,
+    fair_queue: FairQueue,
     number: u64,
-    places: usize,
+    permits: usize,
     has_turn: watch::Receiver<bool>,
 }
 
 #[derive(Default)]
-struct Queue {
-    places: usize,
+struct QueueState {
+    permits: usize,
     taken: usize,
     last_number: u64,
     waiting: BTreeMap<u64, Waiter>,
@@ -40,50 +40,50 @@ struct Queue {
 
 struct Waiter {
     learner: String,
-    places: usize,
+    permits: usize,
     has_turn: watch::Sender<bool>,
 }
 
-impl Turns {
-    pub fn new(places: usize) -> Turns {
-        Turns(Arc::new(Mutex::new(Queue { places, ..Queue::default() })))
+impl FairQueue {
+    pub fn new(permits: usize) -> FairQueue {
+        FairQueue(Arc::new(Mutex::new(QueueState { permits, ..QueueState::default() })))
     }
 
-    /// Waits for one place.
+    /// Waits for one permit.
     pub async fn take(&self, learner: &str) -> Ticket {
-        let ticket = self.join(learner, Needs::OnePlace);
+        let ticket = self.join(learner, Permits::One);
         ticket.turn().await;
         ticket
     }
 
-    pub fn join(&self, learner: &str, needs: Needs) -> Ticket {
+    pub fn join(&self, learner: &str, wanted: Permits) -> Ticket {
         let mut queue = self.0.lock();
-        let places = match needs {
-            Needs::OnePlace => 1,
-            Needs::AllPlaces => queue.places,
+        let permits = match wanted {
+            Permits::One => 1,
+            Permits::All => queue.permits,
         };
         queue.last_number += 1;
         let number = queue.last_number;
         let (sender, has_turn) = watch::channel(false);
-        queue.waiting.insert(number, Waiter { learner: learner.to_owned(), places, has_turn: sender });
+        queue.waiting.insert(number, Waiter { learner: learner.to_owned(), permits, has_turn: sender });
         queue.admit();
-        Ticket { turns: self.clone(), number, places, has_turn }
+        Ticket { fair_queue: self.clone(), number, permits, has_turn }
     }
 }
 
-impl Queue {
-    /// Gives out places until the next job does not fit. Smaller jobs do not pass it, or it might wait for ever.
+impl QueueState {
+    /// Gives out permits until the next job does not fit. Smaller jobs do not pass it, or it might wait for ever.
     fn admit(&mut self) {
-        while self.taken < self.places
+        while self.taken < self.permits
             && let Some((_, number)) = self.ranks().min()
-            && self.taken + self.waiting[&number].places <= self.places
+            && self.taken + self.waiting[&number].permits <= self.permits
             && let Some(waiter) = self.waiting.remove(&number)
         {
             if self.served.contains(&waiter.learner) {
                 self.served.clear();
             }
             self.served.insert(waiter.learner);
-            self.taken += waiter.places;
+            self.taken += waiter.permits;
             waiter.has_turn.send_replace(true);
         }
     }
@@ -99,15 +99,15 @@ impl Queue {
 }
 
 impl Ticket {
-    /// Returns when the job has its place.
+    /// Returns when the job has its permits.
     pub async fn turn(&self) {
         // The queue keeps the sender until it has sent `true`.
         _ = self.has_turn.clone().wait_for(|has_turn| *has_turn).await;
     }
 
-    /// The job's position among those that wait, from 1. `None` once it has its place.
+    /// The job's position among those that wait, from 1. `None` once it has its permits.
     pub fn position(&self) -> Option<usize> {
-        let queue = self.turns.0.lock();
+        let queue = self.fair_queue.0.lock();
         let own = queue.ranks().find(|(_, number)| *number == self.number)?;
         Some(queue.ranks().filter(|rank| *rank <= own).count())
     }
@@ -115,9 +115,9 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        let mut queue = self.turns.0.lock();
+        let mut queue = self.fair_queue.0.lock();
         if queue.waiting.remove(&self.number).is_none() {
-            queue.taken -= self.places;
+            queue.taken -= self.permits;
         }
         queue.admit();
     }
@@ -150,8 +150,8 @@ mod tests {
     use super::*;
 
     /// One job for each letter, which names its learner.
-    fn join(turns: &Turns, learners: &str) -> Vec<(char, Ticket)> {
-        learners.chars().map(|name| (name, turns.join(&name.to_string(), Needs::OnePlace))).collect()
+    fn join(fair_queue: &FairQueue, learners: &str) -> Vec<(char, Ticket)> {
+        learners.chars().map(|name| (name, fair_queue.join(&name.to_string(), Permits::One))).collect()
     }
 
     fn runs(ticket: &Ticket) -> bool {
@@ -164,7 +164,7 @@ mod tests {
 
     #[test]
     fn learners_take_turns_in_the_order_that_their_positions_promise() {
-        let mut jobs = join(&Turns::new(1), "aaaabbc");
+        let mut jobs = join(&FairQueue::new(1), "aaaabbc");
         let positions: Vec<usize> = jobs.iter().filter_map(|(_, ticket)| ticket.position()).collect();
         assert_eq!(positions, [3, 5, 6, 1, 4, 2]);
         assert_eq!((0..7).map(|_| end_one(&mut jobs)).collect::<String>(), "abcabaa");
@@ -172,26 +172,26 @@ mod tests {
 
     #[test]
     fn learners_who_keep_coming_back_do_not_starve_a_long_list() {
-        let turns = Turns::new(1);
-        let mut jobs = join(&turns, "aaabc");
+        let fair_queue = FairQueue::new(1);
+        let mut jobs = join(&fair_queue, "aaabc");
         for expected in "abcabca".chars() {
             assert_eq!(end_one(&mut jobs), expected);
-            jobs.extend(join(&turns, &expected.to_string()));
+            jobs.extend(join(&fair_queue, &expected.to_string()));
         }
     }
 
     #[test]
-    fn a_job_that_needs_all_places_runs_alone_and_can_be_cancelled() {
-        let turns = Turns::new(2);
-        let first = turns.join("a", Needs::OnePlace);
-        let cancelled = turns.join("b", Needs::AllPlaces);
-        let second = turns.join("c", Needs::OnePlace);
+    fn a_job_that_needs_all_permits_runs_alone_and_can_be_cancelled() {
+        let fair_queue = FairQueue::new(2);
+        let first = fair_queue.join("a", Permits::One);
+        let cancelled = fair_queue.join("b", Permits::All);
+        let second = fair_queue.join("c", Permits::One);
         assert!(!runs(&cancelled) && !runs(&second));
         drop(cancelled);
         assert!(runs(&second));
 
-        let heavy = turns.join("b", Needs::AllPlaces);
-        let last = turns.join("d", Needs::OnePlace);
+        let heavy = fair_queue.join("b", Permits::All);
+        let last = fair_queue.join("d", Permits::One);
         drop((first, second));
         assert!(runs(&heavy) && !runs(&last));
         drop(heavy);

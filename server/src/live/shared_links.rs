@@ -1,5 +1,5 @@
-//! Keeps the link to a lab working when its owner starts the lab again. A run whose link may be in other hands is
-//! always stored, and leads on to the owner's present lab until they end a run themselves.
+//! Keeps the link to a lab working when its owner starts the lab again. A run whose link may have been shared is
+//! always stored, and links to the owner's current lab until the owner ends a run.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ impl Sessions {
     }
 
     /// The links to the learner's runs so far no longer lead to their later ones.
-    pub fn dismiss_watchers(&self, owner: &str) {
+    pub fn forget_links(&self, owner: &str) {
         self.0.linked.lock().retain(|_, other| other != owner);
     }
 

@@ -28,7 +28,7 @@ impl LiveSession {
     /// Pauses a replica while it runs a job of `schedule`, and returns the replica's name. Fires the schedule first if
     /// no replica is running such a job. The replica resumes after `seconds`.
     ///
-    /// Without `seconds`, it stays paused, and a timer that is about to fire the schedule is given the time to.
+    /// Without `seconds`, it stays paused, and if a timer is about to fire the schedule, this waits for it.
     pub async fn pause_holder(self: Arc<Self>, schedule: &str, seconds: Option<u64>) -> Result<String, ActError> {
         if seconds.is_some_and(|seconds| !(1..=MAX_PAUSE_S).contains(&seconds)) {
             return Err(ActError::BadValue(format!("a pause must last 1 to {MAX_PAUSE_S} seconds")));
@@ -47,8 +47,8 @@ impl LiveSession {
         let follows_timer = setup.cron
             && setup.catalog().iter().any(|one| one.name == schedule && one.follows_every_s() && !one.paused);
         let awaits_timer = seconds.is_none() && follows_timer && setup.every_s <= MAX_AWAITED_PERIOD_S;
-        let patience = Duration::from_secs(if awaits_timer { setup.every_s + 1 } else { 0 });
-        let name = self.find_holder(schedule, patience).await?;
+        let wait_limit = Duration::from_secs(if awaits_timer { setup.every_s + 1 } else { 0 });
+        let name = self.find_holder(schedule, wait_limit).await?;
         self.act(Action::Pause(vec![name.clone()])).await?;
         if let Some(seconds) = seconds {
             tokio::spawn(self.resume_after(name.clone(), Duration::from_secs(seconds)));
@@ -56,7 +56,7 @@ impl LiveSession {
         Ok(name)
     }
 
-    async fn find_holder(&self, schedule: &str, patience: Duration) -> Result<String, ActError> {
+    async fn find_holder(&self, schedule: &str, wait_limit: Duration) -> Result<String, ActError> {
         let holder = |run: &RunState| {
             let enough_us = Some(now_us() + MIN_WORK_LEFT_US);
             let found = running_attempts(run).find(|(_, attempt)| {
@@ -64,7 +64,7 @@ impl LiveSession {
             });
             found.map(|(id, _)| id.replica.clone())
         };
-        if let Some(name) = self.env().state_watch.until(patience, holder).await {
+        if let Some(name) = self.env().state_watch.until(wait_limit, holder).await {
             return Ok(name);
         }
         // Retry, because the replicas skip a fired slot if the previous holder has not released the lock yet.
