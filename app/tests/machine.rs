@@ -3,11 +3,11 @@
 use app::run::machine::{Positions, Trace, html};
 use domain::event::{Event, Kind};
 use domain::setup::{Setup, SetupChange};
-use sample::{Log, SETTLE, SampleAttempt};
+use sample::{SampleLog, SETTLE, SampleAttempt};
 
 use crate::sample;
 
-fn moves(log: &mut Log, at_ms: f64, go: &SampleAttempt, states: &[&str]) {
+fn moves(log: &mut SampleLog, at_ms: f64, go: &SampleAttempt, states: &[&str]) {
     for (i, two) in states.windows(2).enumerate() {
         let kind = Kind::Strategy {
             attempt: Some(go.id.clone()),
@@ -22,8 +22,8 @@ fn moves(log: &mut Log, at_ms: f64, go: &SampleAttempt, states: &[&str]) {
 }
 
 /// Builds a log in which A is working, B is waiting after two requests for the lock, and C is idle.
-fn log() -> Log {
-    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
+fn log() -> SampleLog {
+    let mut log = SampleLog::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     let a = log.due(1000.0, "A", SETTLE);
     let b = log.due(1001.0, "B", SETTLE);
     moves(&mut log, 1002.0, &a, &["idle", "acquiring", "entering", "working"]);
@@ -39,7 +39,7 @@ fn positions(events: &[Event], chosen: &str) -> Positions {
 #[test]
 fn every_transition_is_in_both_pictures_and_in_the_list() {
     for info in domain::strategy::ALL {
-        let page = html(&Log::new(Setup { strategy: info.name.into(), ..Setup::live() }).events, SETTLE, "A");
+        let page = html(&SampleLog::new(Setup { strategy: info.name.into(), ..Setup::live() }).events, SETTLE, "A");
         for (from, on, to) in info.transitions {
             let [from, on, to] = [*from, *on, *to].map(domain::strategy::label_in_words);
             assert_eq!(page.matches(&format!("<title>{from} → {to}: {on}<")).count(), 2, "{}: {on}", info.name);
@@ -122,7 +122,7 @@ fn dead_replica_is_shown_as_crashed() {
 
 #[test]
 fn variant_is_shown_with_its_difference() {
-    let log = Log::new(Setup { strategy: "pg-lease/host-token".into(), ..Setup::live() });
+    let log = SampleLog::new(Setup { strategy: "pg-lease/host-token".into(), ..Setup::live() });
     assert!(html(&log.events, SETTLE, "").contains("<b>host-token</b>: The token is the host"));
     assert!(html(&[], SETTLE, "").is_empty());
 }

@@ -8,9 +8,9 @@ use domain::event::{Fault, Kind, ProcessName, ProcessState, Source};
 use domain::ids::Endpoint;
 use domain::setup::Setup;
 
-use crate::sample::{Log, SETTLE, dead_holder};
+use crate::sample::{SampleLog, SETTLE, dead_holder};
 
-fn find(log: &Log, target: Target, path: &[&str]) -> Option<EntryKind> {
+fn find(log: &SampleLog, target: Target, path: &[&str]) -> Option<EntryKind> {
     let root = EntryKind::Submenu(target.entries(&RunState::of(&log.events), SETTLE));
     path.iter().try_fold(root, |kind, name| {
         let EntryKind::Submenu(entries) = kind else { return None };
@@ -20,7 +20,7 @@ fn find(log: &Log, target: Target, path: &[&str]) -> Option<EntryKind> {
 
 #[test]
 fn cut_becomes_heal_only_for_the_nodes_that_are_cut() {
-    let mut log = Log::new(Setup { strategy: "redlock".into(), ..Setup::live() });
+    let mut log = SampleLog::new(Setup { strategy: "redlock".into(), ..Setup::live() });
     let what = Fault::Cut { replica: "A".to_owned(), endpoint: Endpoint::Redis(2) };
     log.record(100.0, Source::Runner, Kind::FaultBegan { fault: 1, what });
     let wire = |path: &[&str]| find(&log, Target::StoreWire("A".to_owned()), path);
@@ -43,7 +43,7 @@ fn crashed_replica_can_only_be_started_or_removed() {
 
 #[test]
 fn shared_store_cannot_be_paused() {
-    let log = Log::new(Setup::live());
+    let log = SampleLog::new(Setup::live());
     assert_eq!(find(&log, Target::Store, &["Pause"]), Some(EntryKind::Unavailable));
     assert_eq!(
         find(&log, Target::Store, &["Restart"]),
@@ -53,7 +53,7 @@ fn shared_store_cannot_be_paused() {
 
 #[test]
 fn lease_cannot_run_out_while_its_store_is_paused_and_the_button_says_so() {
-    let mut log = Log::new(Setup::by_hand());
+    let mut log = SampleLog::new(Setup::by_hand());
     log.fire(100.0, SETTLE);
     let attempt = log.due(101.0, "A", SETTLE);
     log.acquire(102.0, &attempt, Some(1));

@@ -5,10 +5,10 @@ use domain::action::Action;
 use domain::event::{Blame, Kind, Problem, Source};
 use domain::setup::Setup;
 
-use crate::sample::Log;
+use crate::sample::SampleLog;
 
-fn failed_pause(whose: Blame) -> Log {
-    let mut log = Log::new(Setup::live());
+fn failed_pause(whose: Blame) -> SampleLog {
+    let mut log = SampleLog::new(Setup::live());
     log.record(100.0, Source::Runner, Kind::StepBegan { step: 1, action: Action::Pause(vec!["Z".to_owned()]) });
     let problem = Some(Problem { whose, text: "Z cannot be paused".to_owned() });
     log.record(101.0, Source::Runner, Kind::StepEnded { step: 1, problem });

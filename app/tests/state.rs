@@ -13,13 +13,13 @@ use domain::ids::Endpoint;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::packed::{pack_text, unpack_text};
 use domain::setup::{Setup, SetupChange};
-use sample::{Log, SETTLE, collision, paused_holder, rejected_effect};
+use sample::{SampleLog, SETTLE, collision, paused_holder, rejected_effect};
 
 use crate::sample;
 
 /// The page of a stored run with this log.
-pub fn page(log: &Log) -> String {
-    document(Page::Run(Box::new(RunPage::new("run".to_owned(), &log.events, false, false))), None)
+pub fn page(log: &SampleLog) -> String {
+    document(Page::Run(Box::new(RunPage::new("run".to_owned(), &log.events, false, false))))
 }
 
 #[test]
@@ -32,12 +32,12 @@ fn audit_marks_slots_that_several_replicas_executed() {
 
 #[test]
 fn a_job_with_done_marks_has_one_row_for_each_marked_tick() {
-    let rows = |log: &Log| {
+    let rows = |log: &SampleLog| {
         let sheets = rows::sheets(&RunState::of(&log.events), Some(SETTLE));
         sheets.into_iter().find(|sheet| sheet.table.starts_with("done marks")).map(|sheet| sheet.rows)
     };
     assert_eq!(rows(&collision()), None);
-    let mut log = Log::new(Setup { strategy: "redis-set-nx".into(), done_mark: true, ..Setup::by_hand() });
+    let mut log = SampleLog::new(Setup { strategy: "redis-set-nx".into(), done_mark: true, ..Setup::by_hand() });
     assert_eq!(rows(&log), Some(Vec::new()));
     for (at_ms, name) in [(100.0, "B"), (200.0, "A")] {
         let attempt = log.due(at_ms, name, SETTLE).id;
@@ -49,7 +49,7 @@ fn a_job_with_done_marks_has_one_row_for_each_marked_tick() {
 
 #[test]
 fn the_jump_of_a_clock_is_told_in_the_words_of_the_stage() {
-    let mut log = Log::new(Setup::by_hand());
+    let mut log = SampleLog::new(Setup::by_hand());
     log.step(100.0, Action::Node(NodeAction::ClockShift { clock_shift: Endpoint::Redis(1), ms: 600_000 }));
     log.step(200.0, Action::Clock { replica: vec!["A".to_owned()], shift_ms: -2000 });
     let moves: Vec<String> = RunState::of(&log.events).track.causes.into_iter().map(|cause| cause.text).collect();
@@ -58,7 +58,7 @@ fn the_jump_of_a_clock_is_told_in_the_words_of_the_stage() {
 
 #[test]
 fn skipped_slot_does_not_hide_the_attempt_at_work() {
-    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
+    let mut log = SampleLog::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     let inside = log.due(100.0, "A", SETTLE);
     log.acquire(110.0, &inside, Some(1));
     log.enter(120.0, &inside, Some(1));
@@ -69,8 +69,8 @@ fn skipped_slot_does_not_hide_the_attempt_at_work() {
 
 #[test]
 fn a_lease_runs_out_only_once() {
-    let may_have_lease = |log: &Log| RunState::of(&log.events).may_have_lease();
-    let mut log = Log::new(Setup::by_hand());
+    let may_have_lease = |log: &SampleLog| RunState::of(&log.events).may_have_lease();
+    let mut log = SampleLog::new(Setup::by_hand());
     let first = log.due(100.0, "A", SETTLE);
     let second = log.due(101.0, "B", SETTLE);
     assert!(!may_have_lease(&log));
@@ -141,8 +141,8 @@ fn state_of_a_long_run_stays_small() {
 }
 
 /// A log in which `pg-lease` grants and releases epoch 4, and the run then switches to `strategy`.
-fn changed_to(strategy: &str) -> Log {
-    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
+fn changed_to(strategy: &str) -> SampleLog {
+    let mut log = SampleLog::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     log.lease_slot(1000.0, SETTLE, &["A", "B", "C"], 4);
     log.set(2400.0, SetupChange { strategy: Some(strategy.into()), ..SetupChange::default() });
     log
@@ -177,7 +177,7 @@ fn stored_run_shows_all_strategies_and_checks() {
 #[test]
 fn time_that_an_undo_repeats_counts_once() {
     const MINUTE: f64 = 60_000.0;
-    let mut log = Log::new(Setup::by_hand());
+    let mut log = SampleLog::new(Setup::by_hand());
     log.due(1000.0, "A", SETTLE);
     let undone = Kind::Undone { wall_ms: 0, setup: Box::new(Setup::by_hand()), catalog: Vec::new() };
     log.record(7.0 * MINUTE, Source::Runner, undone);
@@ -189,7 +189,7 @@ fn time_that_an_undo_repeats_counts_once() {
 
 #[test]
 fn stored_run_names_its_set_up_and_outcome_and_has_no_controls() {
-    let mut log = Log::new(Setup::default());
+    let mut log = SampleLog::new(Setup::default());
     log.none_slot(1000.0, SETTLE, &["A", "B"]);
     log.record(9000.0, Source::Runner, Kind::Ended { why: domain::event::EndReason::Done });
     let html = page(&log);

@@ -51,8 +51,8 @@ use engine::lab::{Lab, LabConfig};
 use engine::output;
 use tokio::task::LocalSet;
 
-use table::{Contention, Figure, Table};
-use visit::Visit;
+use table::{Contention, Measurement, Table};
+use visit::BrowserSession;
 
 /// Why something could not be measured.
 type Failure = Box<dyn std::error::Error>;
@@ -110,7 +110,7 @@ fn lab_config(data: PathBuf) -> LabConfig {
 }
 
 /// Opens an in-process lab, and measures store start-up, link overhead and the lock strategies.
-async fn on_stores(data: PathBuf, contentions: Rc<RefCell<Vec<Contention>>>) -> Result<Vec<Figure>, Failure> {
+async fn on_stores(data: PathBuf, contentions: Rc<RefCell<Vec<Contention>>>) -> Result<Vec<Measurement>, Failure> {
     let lab = Lab::open(lab_config(data)).await?;
     let measured = async {
         let (made, arena) = arena::measure(&lab).await?;
@@ -131,8 +131,8 @@ async fn on_stores(data: PathBuf, contentions: Rc<RefCell<Vec<Contention>>>) -> 
 }
 
 /// Measures a live session of three replicas in the browser.
-async fn in_browser(data: PathBuf) -> Result<Vec<Figure>, Failure> {
-    let visit = Visit::open(&data).await?;
+async fn in_browser(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
+    let visit = BrowserSession::open(&data).await?;
     let measured = async {
         let mut figures = vec![on_screen::measure(&visit).await?];
         figures.extend(memory::measure(&visit).await?);
@@ -145,8 +145,8 @@ async fn in_browser(data: PathBuf) -> Result<Vec<Figure>, Failure> {
 }
 
 /// Measures a busy live session in the browser.
-async fn in_busy_browser(data: PathBuf) -> Result<Vec<Figure>, Failure> {
-    let visit = Visit::busiest(&data, frames::CATEGORIES).await?;
+async fn in_busy_browser(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
+    let visit = BrowserSession::busiest(&data, frames::CATEGORIES).await?;
     let measured = async {
         let mut figures = vec![frames::measure(&visit).await?];
         figures.extend(long_log::measure(&visit).await?);

@@ -18,7 +18,7 @@ const ORIGIN_US: u64 = 5_000_000_000;
 /// 2026-11-29 21:00:00 UTC.
 const WALL_MS: i64 = 1_795_986_000_000;
 
-pub struct Log {
+pub struct SampleLog {
     pub events: Vec<Event>,
     setup: Setup,
     attempts: BTreeMap<String, u32>,
@@ -33,8 +33,8 @@ pub struct SampleAttempt {
     pub slot: Slot,
 }
 
-impl Log {
-    pub fn new(setup: Setup) -> Log {
+impl SampleLog {
+    pub fn new(setup: Setup) -> SampleLog {
         let catalog =
             [(SETTLE, "*/5"), ("dispatch-orders", "2/5"), ("send-digests", "4/5")].map(|(name, cron)| Schedule {
                 time_zone: "Europe/Berlin".to_owned(),
@@ -42,7 +42,7 @@ impl Log {
                 ..Schedule::new(name, &format!("{cron} * * * * *"))
             });
         let mut log =
-            Log { events: Vec::new(), setup: setup.clone(), attempts: BTreeMap::new(), commands: 0, steps: 0 };
+            SampleLog { events: Vec::new(), setup: setup.clone(), attempts: BTreeMap::new(), commands: 0, steps: 0 };
         log.record(
             0.0,
             Source::Runner,
@@ -312,8 +312,8 @@ impl Log {
 }
 
 /// Three replicas run several slots without a lock. The log ends with all three in their critical sections.
-pub fn collision() -> Log {
-    let mut log = Log::new(Setup::live());
+pub fn collision() -> SampleLog {
+    let mut log = SampleLog::new(Setup::live());
     let names = ["A", "B", "C"];
     log.none_slot(1000.0, SETTLE, &names);
     log.none_slot(3000.0, "dispatch-orders", &["B", "C", "A"]);
@@ -333,8 +333,8 @@ pub fn collision() -> Log {
 
 /// Builds a `pg-lease` log in which A holds epoch 8 and is paused until its lease expires. B takes over with epoch 9,
 /// and its effect is accepted. The log ends with both in their critical sections.
-pub fn paused_holder() -> Log {
-    let mut log = Log::new(Setup::live());
+pub fn paused_holder() -> SampleLog {
+    let mut log = SampleLog::new(Setup::live());
     log.none_slot(1000.0, SETTLE, &["A", "B", "C"]);
     log.set(2400.0, SetupChange { strategy: Some("pg-lease".into()), ..SetupChange::default() });
     log.lease_slot(6000.0, SETTLE, &["C", "A", "B"], 6);
@@ -361,7 +361,7 @@ pub fn paused_holder() -> Log {
 }
 
 /// Continues [`paused_holder`]: A's effect arrives late, and the guard rejects it.
-pub fn rejected_effect() -> Log {
+pub fn rejected_effect() -> SampleLog {
     let mut log = paused_holder();
     let a = SampleAttempt { id: "A.1.5".parse().unwrap(), slot: settle_slot(16) };
     let b = SampleAttempt { id: "B.1.5".parse().unwrap(), slot: settle_slot(16) };
@@ -378,8 +378,8 @@ pub fn rejected_effect() -> Log {
 }
 
 /// The holder is killed, but its lock is still in the store.
-pub fn dead_holder() -> Log {
-    let mut log = Log::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
+pub fn dead_holder() -> SampleLog {
+    let mut log = SampleLog::new(Setup { strategy: "pg-lease".into(), ..Setup::live() });
     log.lease_slot(1000.0, SETTLE, &["A", "B", "C"], 1);
     let c = log.due(6000.0, "C", SETTLE);
     let a = log.due(6000.0, "A", SETTLE);

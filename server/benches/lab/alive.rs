@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::Failure;
 use crate::figures::{Samples, seconds};
-use crate::table::Figure;
-use crate::visit::Visit;
+use crate::table::Measurement;
+use crate::visit::BrowserSession;
 
 /// The number of page loads to measure.
 const REPEATS: usize = 7;
@@ -25,7 +25,7 @@ const TIMING_SCRIPT: &str = "
 
 /// Measures page loads for a run that has already started. The time to start a run is measured by the `arena`
 /// benchmark.
-pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
+pub async fn measure(visit: &BrowserSession) -> Result<Measurement, Failure> {
     let (chrome, lab) = (&visit.chrome, format!("{}/lab", visit.serve.url));
     chrome.before_each_page(TIMING_SCRIPT).await;
     let mut took = Samples::default();
@@ -40,7 +40,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
         }
     }
     let median = took.median();
-    Ok(Figure {
+    Ok(Measurement {
         what: "page interactive, cold cache".to_owned(),
         measured: seconds(median),
         limit: Some("2 s"),

@@ -8,13 +8,13 @@ use engine::lab::Lab;
 
 use crate::Failure;
 use crate::figures::{Samples, seconds};
-use crate::table::Figure;
+use crate::table::Measurement;
 
 const ARENAS: usize = 10;
 const LIMIT: Duration = Duration::from_millis(500);
 
 /// Times the set-up of a run's stores repeatedly. Also returns the last [`Arena`], for other benchmarks to reuse.
-pub async fn measure(lab: &Lab) -> Result<(Figure, Arena), Failure> {
+pub async fn measure(lab: &Lab) -> Result<(Measurement, Arena), Failure> {
     let mut made = Samples::default();
     let arena = loop {
         let began = Instant::now();
@@ -26,7 +26,7 @@ pub async fn measure(lab: &Lab) -> Result<(Figure, Arena), Failure> {
         arena.close().await;
     };
     let median = made.median();
-    let figure = Figure {
+    let figure = Measurement {
         what: "new arena".to_owned(),
         measured: seconds(median),
         limit: Some("0.5 s"),

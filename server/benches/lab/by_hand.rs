@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::Failure;
 use crate::chrome::Chrome;
 use crate::figures::{Samples, milliseconds};
-use crate::serve::Serve;
-use crate::table::Figure;
+use crate::serve::BenchServer;
+use crate::table::Measurement;
 
 const ROUNDS: usize = 3;
 /// The replicas to step in each round, in order.
@@ -29,13 +29,13 @@ const CLICK: &str = "const [button, done] = arguments;
     document.querySelector(button).click();
     Promise.all([until(() => caption() !== before), until(() => document.querySelector('.lab[data-ready]'))]).then(done);";
 
-struct Click {
+struct ClickTimes {
     shown: Duration,
     ready: Duration,
 }
 
-pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
-    let serve = Serve::start(&data).await?;
+pub async fn measure(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
+    let serve = BenchServer::start(&data).await?;
     let chrome = Chrome::open(1440, 900).await;
     chrome.client.goto(&format!("{}/lab", serve.url)).await?;
     let mut steps = Samples::default();
@@ -62,7 +62,7 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     ])
 }
 
-async fn click(chrome: &Chrome, button: &str) -> Result<Click, Failure> {
+async fn click(chrome: &Chrome, button: &str) -> Result<ClickTimes, Failure> {
     chrome
         .until(
             button,
@@ -73,11 +73,11 @@ async fn click(chrome: &Chrome, button: &str) -> Result<Click, Failure> {
         .await;
     let ms: [f64; 2] = serde_json::from_value(chrome.client.execute_async(CLICK, vec![button.into()]).await?)?;
     let [shown, ready] = ms.map(|ms| Duration::from_secs_f64(ms / 1000.0));
-    Ok(Click { shown, ready })
+    Ok(ClickTimes { shown, ready })
 }
 
-fn figure(what: &str, took: &Samples, limit_text: &'static str, limit: Duration) -> Figure {
-    Figure {
+fn figure(what: &str, took: &Samples, limit_text: &'static str, limit: Duration) -> Measurement {
+    Measurement {
         what: what.to_owned(),
         measured: milliseconds(took.median()),
         limit: Some(limit_text),

@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::Failure;
 use crate::chrome::Chrome;
 use crate::figures::{Samples, seconds};
-use crate::serve::Serve;
-use crate::table::Figure;
+use crate::serve::BenchServer;
+use crate::table::Measurement;
 
 const LOCKS: [&str; 3] = ["pg-lease", "redlock", "none"];
 /// Every lock has this many moves in a tick.
@@ -31,8 +31,8 @@ const CLICK: &str = "const [button, done] = arguments, began = performance.now()
     document.querySelector(button).click();
     requestAnimationFrame(look);";
 
-pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
-    let serve = Serve::start(&data).await?;
+pub async fn measure(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
+    let serve = BenchServer::start(&data).await?;
     let chrome = Chrome::open(1440, 900).await;
     chrome.client.goto(&format!("{}/lab", serve.url)).await?;
     chrome.until("the lab", "return document.querySelector('.lab[data-ready]') !== null").await;
@@ -59,7 +59,7 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     if lowest_rate.is_infinite() {
         return Err("no marker has moved".into());
     }
-    let motion = Figure {
+    let motion = Measurement {
         what: "24 markers move".to_owned(),
         measured: format!("{:.1} ms a frame, or {lowest_rate:.0} frames a second", 1000.0 / lowest_rate),
         limit: Some("33.3 ms"),
@@ -84,8 +84,8 @@ async fn click(chrome: &Chrome, button: &str) -> Result<(Duration, Vec<f64>), Fa
     Ok((Duration::from_secs_f64(ms / 1000.0), frames_ms))
 }
 
-fn figure(what: &str, took: &Samples, limit_text: &'static str, limit_s: u64) -> Figure {
-    Figure {
+fn figure(what: &str, took: &Samples, limit_text: &'static str, limit_s: u64) -> Measurement {
+    Measurement {
         what: what.to_owned(),
         measured: seconds(took.longest()),
         limit: Some(limit_text),

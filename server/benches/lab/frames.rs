@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use crate::Failure;
 use crate::figures::{Samples, milliseconds};
-use crate::table::Figure;
-use crate::visit::Visit;
+use crate::table::Measurement;
+use crate::visit::BrowserSession;
 
 /// The Chromium trace categories to record. The list is minimal, because chromedriver's trace buffer is limited. Trace
 /// timestamps use the machine's monotonic clock.
@@ -19,7 +19,7 @@ pub const CATEGORIES: &str = "-*,disabled-by-default-devtools.timeline.frame";
 const MEASURE_TIME: Duration = Duration::from_secs(15);
 const LIMIT: Duration = Duration::from_millis(20);
 
-pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
+pub async fn measure(visit: &BrowserSession) -> Result<Measurement, Failure> {
     let (from_us, before) = (now_us(), visit.last_seq().await?);
     // Let the page run while Chromium records the trace.
     tokio::time::sleep(MEASURE_TIME).await;
@@ -33,7 +33,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
     }
     let (slowest, per_second) = (kept.percentile(95), (after - before) as f64 / MEASURE_TIME.as_secs_f64());
     let own = own(&events);
-    Ok(Figure {
+    Ok(Measurement {
         what: "from frame to frame, 95th percentile".to_owned(),
         measured: milliseconds(slowest),
         limit: Some("20 ms"),

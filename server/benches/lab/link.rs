@@ -6,14 +6,14 @@ use engine::link::cost;
 
 use crate::Failure;
 use crate::figures::microseconds;
-use crate::table::Figure;
+use crate::table::Measurement;
 
 const ROUNDS: usize = 2_000;
 
-pub async fn measure(arena: &Arena) -> Result<Figure, Failure> {
+pub async fn measure(arena: &Arena) -> Result<Measurement, Failure> {
     let postgres = arena.upstream(Endpoint::Postgres).ok_or("the arena has no Postgres")?;
     let cost = cost::measure(postgres, &arena.postgres_login(), ROUNDS).await?;
-    Ok(Figure {
+    Ok(Measurement {
         what: "what a link adds to a statement".to_owned(),
         measured: microseconds(cost.added()),
         limit: None,

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use crate::Failure;
 use crate::figures::{Samples, milliseconds, seconds};
-use crate::table::Figure;
-use crate::visit::Visit;
+use crate::table::Measurement;
+use crate::visit::BrowserSession;
 
 /// The start of any page may take two seconds (see `alive`), and loading the log may take two more.
 const OPEN_LIMIT: Duration = Duration::from_secs(4);
@@ -61,7 +61,7 @@ const SCRUB: &str = "const done = arguments[0], took = [];
     shown.port1.onmessage = () => { took.push(performance.now() - began); next(); };
     next();";
 
-pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
+pub async fn measure(visit: &BrowserSession) -> Result<Vec<Measurement>, Failure> {
     visit.act(r#"{"set":{"every_s":1}}"#).await?;
     let events = visit.until_stored(WRITE_LIMIT).await?;
     visit.chrome.before_each_page(TIMING_SCRIPT).await;
@@ -83,7 +83,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
     }
     let (open, stall) = (opened.median(), scrubbed.longest());
     Ok(vec![
-        Figure {
+        Measurement {
             what: "a log of 50,000 events opens".to_owned(),
             measured: seconds(open),
             limit: Some("4 s"),
@@ -94,7 +94,7 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
                 seconds(opened.longest())
             ),
         },
-        Figure {
+        Measurement {
             what: "the longest stall while it is scrubbed".to_owned(),
             measured: milliseconds(stall),
             limit: Some("500 ms, median < 100 ms"),

@@ -6,14 +6,14 @@ use std::process::Command;
 use domain::event::{Kind, ProcessName, ProcessState};
 
 use crate::Failure;
-use crate::table::Figure;
-use crate::visit::Visit;
+use crate::table::Measurement;
+use crate::visit::BrowserSession;
 
 const SERVER_LIMIT_MB: f64 = 120.0;
 /// This limits what each further replica costs. Most of its resident memory is the program's code, which all share.
 const REPLICA_LIMIT_MB: f64 = 10.0;
 
-pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
+pub async fn measure(visit: &BrowserSession) -> Result<Vec<Measurement>, Failure> {
     let started = visit.events(0, "event.kind === 'process'").await?.into_iter().filter_map(|event| match event.kind {
         Kind::Process { process: ProcessName::Replica(_), pid, state: ProcessState::Started, .. } => Some(pid),
         _ => None,
@@ -23,21 +23,21 @@ pub async fn measure(visit: &Visit) -> Result<Vec<Figure>, Failure> {
     let most = resident.into_iter().reduce(f64::max).ok_or("the session has no replicas")?;
     let own = replicas.iter().filter_map(|pid| status_mb(*pid, "RssAnon:")).reduce(f64::max);
     let server = resident_mb(visit.serve.pid)?;
-    let replica = Figure {
+    let replica = Measurement {
         what: "resident memory of a replica".to_owned(),
         measured: format!("{most:.0} MB"),
         limit: None,
         over: false,
         how: format!("the largest of {} in that session, pages shared with the others included", replicas.len()),
     };
-    let own = own.map(|own| Figure {
+    let own = own.map(|own| Measurement {
         what: "a replica's own memory".to_owned(),
         measured: format!("{own:.0} MB"),
         limit: Some("10 MB"),
         over: own >= REPLICA_LIMIT_MB,
         how: "the same without shared pages (`RssAnon`)".to_owned(),
     });
-    let server = Figure {
+    let server = Measurement {
         what: "resident memory of the server".to_owned(),
         measured: format!("{server:.0} MB"),
         limit: Some("120 MB"),

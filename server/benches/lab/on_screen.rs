@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use crate::Failure;
 use crate::figures::{Samples, milliseconds};
-use crate::table::Figure;
-use crate::visit::Visit;
+use crate::table::Measurement;
+use crate::visit::BrowserSession;
 
 /// How long the page is measured.
 const MEASURE_TIME: Duration = Duration::from_secs(25);
@@ -34,7 +34,7 @@ const WATCH: &str = "
     };
     look();";
 
-pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
+pub async fn measure(visit: &BrowserSession) -> Result<Measurement, Failure> {
     let clock = PageClock::compare(visit).await?;
     visit.chrome.script(WATCH).await;
     // Let the page run while the script collects samples.
@@ -54,7 +54,7 @@ pub async fn measure(visit: &Visit) -> Result<Figure, Failure> {
         return Err("no store event occurred during the measurement".into());
     }
     let slowest = took.percentile(99);
-    Ok(Figure {
+    Ok(Measurement {
         what: "a store event on screen, 99th percentile".to_owned(),
         measured: milliseconds(slowest),
         limit: Some("300 ms"),
@@ -83,7 +83,7 @@ struct PageClock {
 impl PageClock {
     /// Estimates the clock offset by reading the page's clock repeatedly. The page reads its clock at an unknown point
     /// of each round trip, so the shortest round trip gives the smallest error.
-    async fn compare(visit: &Visit) -> Result<PageClock, Failure> {
+    async fn compare(visit: &BrowserSession) -> Result<PageClock, Failure> {
         let mut best: Option<PageClock> = None;
         for _ in 0..CLOCK_SAMPLES {
             let asked_us = now_us();

@@ -1,4 +1,4 @@
-//! Starts `aegis serve` on a free port. Dropping [`Serve`] kills the server, and its warden then ends all
+//! Starts `aegis serve` on a free port. Dropping [`BenchServer`] kills the server, and its warden then ends all
 //! stores and replicas.
 
 use std::os::unix::fs::PermissionsExt;
@@ -23,7 +23,7 @@ use crate::{Failure, program};
 /// The timeout for the server's start-up, for each request, and for shutdown.
 const LIMIT: Duration = Duration::from_secs(20);
 
-pub struct Serve {
+pub struct BenchServer {
     /// `http://localhost:<port>`.
     pub url: String,
     pub pid: u32,
@@ -39,9 +39,9 @@ pub fn data_dir() -> std::io::Result<tempfile::TempDir> {
     Ok(folder)
 }
 
-impl Serve {
+impl BenchServer {
     /// Starts the server, and waits until it prints its address.
-    pub async fn start(data: &Path) -> Result<Serve, Failure> {
+    pub async fn start(data: &Path) -> Result<BenchServer, Failure> {
         let mut process = Command::new(program("AEGIS_BENCH_PROGRAM"))
             .args(["serve", "--port", "0", "--data-dir"])
             .arg(data)
@@ -60,7 +60,7 @@ impl Serve {
             Err("the server exited before it started listening".into())
         });
         let url = url.await??;
-        Ok(Serve { url, pid, process, _lines: lines })
+        Ok(BenchServer { url, pid, process, _lines: lines })
     }
 
     /// Fetches `path` and returns the whole response body, compressed as for a browser.

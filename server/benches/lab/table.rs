@@ -12,7 +12,7 @@ use crate::Failure;
 use crate::figures::milliseconds;
 
 /// One benchmark result, printed as a row of the results table.
-pub struct Figure {
+pub struct Measurement {
     pub what: String,
     /// The value with its unit.
     pub measured: String,
@@ -27,7 +27,7 @@ pub struct Figure {
 /// The benchmark's results, including an error for each part that could not be measured.
 #[derive(Default)]
 pub struct Table {
-    figures: Vec<Figure>,
+    figures: Vec<Measurement>,
     missing: Vec<String>,
     /// The benchmark parts to run. An empty list selects all parts.
     wanted: Vec<String>,
@@ -44,7 +44,7 @@ impl Table {
         &mut self,
         part: &str,
         limit: Duration,
-        measuring: impl Future<Output = Result<Vec<Figure>, Failure>> + 'static,
+        measuring: impl Future<Output = Result<Vec<Measurement>, Failure>> + 'static,
     ) {
         if !self.wanted.is_empty() && !self.wanted.iter().any(|wanted| wanted == part) {
             return;
@@ -64,7 +64,7 @@ impl Table {
     pub fn print(&self) {
         output::line(format_args!("Measured on {}.\n", machine()));
         output::line("| what | measured | limit | how |\n|---|---|---|---|");
-        for Figure { what, measured, limit, over, how } in &self.figures {
+        for Measurement { what, measured, limit, over, how } in &self.figures {
             let limit = limit.map_or_else(|| "–".to_owned(), |limit| format!("< {limit}"));
             let measured = if *over { format!("**{measured}** (over)") } else { measured.clone() };
             output::line(format_args!("| {what} | {measured} | {limit} | {how} |"));

@@ -9,28 +9,28 @@ use serde_json::Value;
 
 use crate::Failure;
 use crate::chrome::Chrome;
-use crate::serve::Serve;
+use crate::serve::BenchServer;
 
 /// How long a script in the page may take.
 const SCRIPT_LIMIT: Duration = Duration::from_secs(10);
 
-pub struct Visit {
-    pub serve: Serve,
+pub struct BrowserSession {
+    pub serve: BenchServer,
     pub chrome: Chrome,
     /// The id of the live run that the page shows.
     pub run: String,
 }
 
-impl Visit {
-    pub async fn open(data: &Path) -> Result<Visit, Failure> {
-        let visit = Visit::begin(data, Chrome::open(1440, 900).await).await?;
+impl BrowserSession {
+    pub async fn open(data: &Path) -> Result<BrowserSession, Failure> {
+        let visit = BrowserSession::begin(data, Chrome::open(1440, 900).await).await?;
         visit.act(r#"{"set":{"strategy":"pg-lease","every_s":1}}"#).await?;
         Ok(visit)
     }
 
     /// Opens a busy live run: nine replicas that use `redlock`. Chromium traces the given `categories`.
-    pub async fn busiest(data: &Path, categories: &str) -> Result<Visit, Failure> {
-        let visit = Visit::begin(data, Chrome::traced(1440, 900, categories).await).await?;
+    pub async fn busiest(data: &Path, categories: &str) -> Result<BrowserSession, Failure> {
+        let visit = BrowserSession::begin(data, Chrome::traced(1440, 900, categories).await).await?;
         visit.act(r#"{"set":{"strategy":"redlock","every_s":5}}"#).await?;
         visit.act(r#"{"add":["D","E","F","G","H","I"]}"#).await?;
         let nine = "return document.querySelectorAll('.fleet-marker').length === 9";
@@ -38,8 +38,8 @@ impl Visit {
         Ok(visit)
     }
 
-    async fn begin(data: &Path, chrome: Chrome) -> Result<Visit, Failure> {
-        let serve = Serve::start(data).await?;
+    async fn begin(data: &Path, chrome: Chrome) -> Result<BrowserSession, Failure> {
+        let serve = BenchServer::start(data).await?;
         // A request that does not ask for HTML starts the session with three replicas and three jobs on timers.
         chrome.client.goto(&format!("{}/runs", serve.url)).await?;
         chrome.client.execute_async("fetch('/lab').then(() => arguments[0](true))", Vec::new()).await?;
@@ -48,7 +48,7 @@ impl Visit {
             .value("the lab", "return hydrated() && document.querySelector('.run-id').href.split('/').pop()")
             .await;
         let run = run.as_str().ok_or("the page has no run id")?.to_owned();
-        Ok(Visit { serve, chrome, run })
+        Ok(BrowserSession { serve, chrome, run })
     }
 
     /// Sends an action to the run, like the page does.
@@ -116,7 +116,7 @@ impl Visit {
         self.asynchronous_within(SCRIPT_LIMIT, script).await
     }
 
-    /// Like [`Visit::asynchronous`], with another time limit.
+    /// Like [`BrowserSession::asynchronous`], with another time limit.
     pub async fn asynchronous_within(&self, limit: Duration, script: &str) -> Result<Value, Failure> {
         let timeouts = fantoccini::wd::TimeoutConfiguration::new(Some(limit), None, None);
         self.chrome.client.update_timeouts(timeouts).await?;

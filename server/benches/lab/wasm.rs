@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 
 use crate::Failure;
-use crate::serve::Serve;
-use crate::table::Figure;
+use crate::serve::BenchServer;
+use crate::table::Measurement;
 
 const LIMIT_BYTES: usize = 1_100_000;
 
-pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
-    let serve = Serve::start(&data).await?;
+pub async fn measure(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
+    let serve = BenchServer::start(&data).await?;
     let bytes = serve.get("/pkg/aegis.wasm").await?.len();
     serve.end().await?;
-    Ok(vec![Figure {
+    Ok(vec![Measurement {
         what: "wasm, as it is sent".to_owned(),
         measured: format!("{:.0} kB", bytes as f64 / 1000.0),
         limit: Some("1.1 MB"),

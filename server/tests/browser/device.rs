@@ -21,7 +21,7 @@ const MAX_TAB_BATCHES: usize = 12;
 /// The maximum number of elements on a page that the Tab key can focus.
 const MAX_TAB_STOPS: usize = 600;
 
-/// JavaScript helpers. `saying` finds an element by its text. `way` counts the Tab presses needed to focus an element,
+/// JavaScript helpers. `with_text` finds an element by its text. `way` counts the Tab presses needed to focus an element,
 /// and is negative for Shift+Tab.
 const NAVIGATION: &str = "
     const saying = text => [...document.querySelectorAll('a, button, summary')].find(element =>
@@ -51,7 +51,7 @@ pub fn by(css: &str) -> String {
 }
 
 /// A JavaScript expression for the first link, button or summary with this text.
-pub fn saying(text: &str) -> String {
+pub fn with_text(text: &str) -> String {
     format!("saying({})", Value::from(text))
 }
 
@@ -81,7 +81,7 @@ impl InputDevice {
     }
 
     /// Choose one answer of a question: a radio button.
-    pub async fn tick(self, chrome: &Chrome, question: &str, value: &str) {
+    pub async fn choose_radio(self, chrome: &Chrome, question: &str, value: &str) {
         let answer = by(&format!("{question} input[value='{value}']"));
         if self == InputDevice::Mouse {
             return chrome.element(&answer).await.click().await.unwrap();
@@ -125,7 +125,7 @@ impl InputDevice {
 
     /// Selects a file in a file input. The test cannot operate the system's file dialog, so in keyboard mode it only
     /// checks that Tab reaches the input, and then sets the path directly.
-    pub async fn give_file(self, chrome: &Chrome, input: &str, path: &str) {
+    pub async fn choose_file(self, chrome: &Chrome, input: &str, path: &str) {
         if self == InputDevice::Keyboard {
             chrome.tab_to(input).await;
         }
@@ -149,12 +149,12 @@ impl Chrome {
 
     /// Press several keys, one after the other.
     pub async fn keys(&self, keys: &str) {
-        self.act(keys.chars().flat_map(pressed)).await;
+        self.act(keys.chars().flat_map(key_down_and_up)).await;
     }
 
     /// Press keys while another key is held down.
     async fn held(&self, other: char, keys: &str) {
-        let keys = keys.chars().flat_map(pressed);
+        let keys = keys.chars().flat_map(key_down_and_up);
         let all = std::iter::once(KeyAction::Down { value: other }).chain(keys);
         self.act(all.chain([KeyAction::Up { value: other }])).await;
     }
@@ -192,6 +192,6 @@ impl Chrome {
     }
 }
 
-fn pressed(key: char) -> [KeyAction; 2] {
+fn key_down_and_up(key: char) -> [KeyAction; 2] {
     [KeyAction::Down { value: key }, KeyAction::Up { value: key }]
 }

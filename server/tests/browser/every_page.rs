@@ -2,7 +2,7 @@
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-use crate::places::places;
+use crate::test_pages::test_pages;
 
 /// A script that lists the table cells whose CSS `display` is neither `table-cell` nor `none`.
 const BROKEN_CELLS: &str = "return [...document.querySelectorAll('td, th')]
@@ -25,7 +25,7 @@ async fn every_page_fits_the_screen_and_is_accessible() {
     let lab = Served::start();
     let chrome = Chrome::open(1440, 900).await;
     let mut wrong = Vec::new();
-    for place in places(&chrome, &lab).await {
+    for place in test_pages(&chrome, &lab).await {
         chrome.resize(1440, 900).await;
         chrome.visit(&lab, &place).await;
         // If two stylesheets use the same class name, a table cell can get `display: grid` by mistake.

@@ -47,7 +47,7 @@ async fn every_fault_can_be_set_by_menu_and_is_shown() {
 
     one.choose_in("BankWire(A)", &["Delay"]).await;
     one.key(ESCAPE).await;
-    one.sees(".lab:not(:has(.pop)) [data-menu='Of(BankWire(A))']:focus").await;
+    one.wait_for(".lab:not(:has(.pop)) [data-menu='Of(BankWire(A))']:focus").await;
     for (target, path) in [("Replica(A)", &["All replicas", "Add one"][..]), ("Replica(C)", &["Drain"])] {
         let known = one.log().await.len();
         one.choose_in(target, path).await;
@@ -72,7 +72,7 @@ async fn cause(one: &mut Learner, cases: &[Case]) {
         let is_shown = format!("return document.querySelector('.lab').dataset.seq >= {seq} && {caption} !== {before}");
         one.until(&path.join(", "), &is_shown).await;
         finish(one, known).await;
-        one.sees(".notices:not(:has([role=alert]))").await;
+        one.wait_for(".notices:not(:has([role=alert]))").await;
     }
 }
 

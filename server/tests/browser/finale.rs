@@ -12,7 +12,7 @@ pub async fn scores(learner: &Learner, switch: &str, score: &str) {
          return !!document.querySelector('.fix[data-ready]:not(:has(.oc-unsure)) [value={switch}][aria-checked=true]')"
     );
     learner.until_within(LIMIT, switch, &script).await;
-    learner.reads(".fix-score", score).await;
+    learner.wait_for_text(".fix-score", score).await;
 }
 
 async fn turn_on(learner: &Learner, switch: &str, score: &str) {
@@ -22,66 +22,66 @@ async fn turn_on(learner: &Learner, switch: &str, score: &str) {
 }
 
 async fn next_goal(learner: &Learner, label: &str) {
-    learner.reads(".fix-goal", "You did it").await;
+    learner.wait_for_text(".fix-goal", "You did it").await;
     learner.press("Next goal").await;
-    learner.reads(".fix[data-ready] #fix-goal", label).await;
+    learner.wait_for_text(".fix[data-ready] #fix-goal", label).await;
     assert_eq!(learner.script("return document.activeElement.id").await, "fix-goal");
-    learner.sees("[value=lock]:disabled").await;
+    learner.wait_for("[value=lock]:disabled").await;
 }
 
 async fn fix_the_job(learner: Learner) {
     let lab = Served::start();
     learner.to_step(&lab, 8).await;
     learner.follow_step("/lesson/fix").await;
-    learner.sees("[value=key]:disabled").await;
+    learner.wait_for("[value=key]:disabled").await;
     turn_on(&learner, "lock", "4 of 6").await;
-    learner.reads(".fix-code .fix-new", "@SchedulerLock").await;
+    learner.wait_for_text(".fix-code .fix-new", "@SchedulerLock").await;
     learner.press("Hint").await;
-    learner.sees(".fix-hint").await;
+    learner.wait_for(".fix-hint").await;
     learner.press("Show me").await;
     scores(&learner, "at-least", "5 of 6").await;
     next_goal(&learner, "Goal 2 of 3").await;
     learner.press_by("[role=switch][value=retry]").await;
-    learner.reads("[value=retry] + #fix-asks:focus", "Guess first").await;
+    learner.wait_for_text("[value=retry] + #fix-asks:focus", "Guess first").await;
     learner.inspect("finale-guess", true).await;
     learner.key('1').await;
     scores(&learner, "retry", "3 of 6").await;
-    learner.reads("#fix-said:focus", "You guessed none").await;
-    learner.reads(".fix-review", "The retry saved one night, and broke three.").await;
-    learner.reads("[data-night=crash-after-paying]", "was once").await;
+    learner.wait_for_text("#fix-said:focus", "You guessed none").await;
+    learner.wait_for_text(".fix-review", "The retry saved one night, and broke three.").await;
+    learner.wait_for_text("[data-night=crash-after-paying]", "was once").await;
     learner.inspect("finale", true).await;
 
     learner.follow("[data-night=crash-after-paying]").await;
-    learner.reads(".run-finding", "died before it marked the tick as done").await;
+    learner.wait_for_text(".run-finding", "died before it marked the tick as done").await;
     let step_on =
         "document.querySelector('.st-next').click(); return document.querySelectorAll('.st-payment').length === 2";
     learner.until("the second payment", step_on).await;
     learner.inspect("night", true).await;
     learner.follow(".run-title a").await;
 
-    learner.sees("[value=key]:disabled").await;
+    learner.wait_for("[value=key]:disabled").await;
     learner.key('4').await;
     scores(&learner, "renew", "4 of 6").await;
     next_goal(&learner, "Goal 3 of 3").await;
     learner.press_by("[role=switch][value=key]").await;
     for (answer, reply) in [("uuid", "a UUID of its own"), ("current-time", "minutes after A")] {
         learner.press_by(&format!("[value={answer}]")).await;
-        learner.reads(".fix:has([value=key][aria-checked=false]) .fix-asks", reply).await;
+        learner.wait_for_text(".fix:has([value=key][aria-checked=false]) .fix-asks", reply).await;
     }
     learner.press_by("[value=planned-tick]").await;
     scores(&learner, "key", "6 of 6").await;
     learner.inspect("finale-won", false).await;
-    learner.sees(".steps [aria-current] .done").await;
-    learner.sees("[value=lock]:enabled").await;
-    learner.sees(".fix-tools [href='/matrix?guard=unique-slot']:not([hidden])").await;
+    learner.wait_for(".steps [aria-current] .done").await;
+    learner.wait_for("[value=lock]:enabled").await;
+    learner.wait_for(".fix-tools [href='/matrix?guard=unique-slot']:not([hidden])").await;
     learner.follow(".fix-tools [href$='on=key']").await;
     scores(&learner, "key", "6 of 6").await;
-    learner.reads(".fix-review", "The key alone pays every night once.").await;
+    learner.wait_for_text(".fix-review", "The key alone pays every night once.").await;
     learner.navigate_by(".fix-tools [href$=in-effect]").await;
-    learner.reads("details[open]", "@EnableSchedulerLock").await;
+    learner.wait_for_text("details[open]", "@EnableSchedulerLock").await;
     learner.follow("main a[href='/lesson/fix']").await;
     learner.client.goto(&format!("{}/lesson", lab.url)).await.unwrap();
-    learner.reads(".agenda-short", "You have fixed the job").await;
+    learner.wait_for_text(".agenda-short", "You have fixed the job").await;
     learner.close().await;
 }
 

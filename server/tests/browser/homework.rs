@@ -11,7 +11,7 @@ use crate::chrome::Chrome;
 use crate::common::served::Served;
 use crate::device::InputDevice;
 use crate::learner::Learner;
-use crate::slow_link::{Fate, SlowLink};
+use crate::slow_link::{Handling, SlowLink};
 use crate::walk::puzzles;
 
 /// Time limit for grading on real stores.
@@ -297,17 +297,17 @@ async fn break_is_played_on_the_stage() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.client.goto(&format!("{}/homework/break", lab.url)).await.unwrap();
     puzzles::play(&one, "break-redlock").await;
-    one.sees("#h-part-0 .done").await;
+    one.wait_for("#h-part-0 .done").await;
     one.press("Continue").await;
-    one.reads("#h-form", "Crash node 3.").await;
+    one.wait_for_text("#h-form", "Crash node 3.").await;
     one.press_by("[value*=written][type=radio]").await;
     grade_form(&one, "Failed").await;
-    one.sees("[role=radiogroup].fail").await;
+    one.wait_for("[role=radiogroup].fail").await;
     check_all_is_in_view(&one).await;
     one.reload().await;
     one.press_by("[value*=lock-row][type=radio]").await;
     grade_form(&one, "Passed").await;
-    one.reads("#h-after", "Let the clock of node 3 jump.").await;
+    one.wait_for_text("#h-after", "Let the clock of node 3 jump.").await;
     one.close().await;
 }
 
@@ -317,9 +317,9 @@ async fn choose_is_a_form() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.client.goto(&format!("{}/homework/choose", lab.url)).await.unwrap();
-    one.sees("[data-hydrated]").await;
+    one.wait_for("[data-hydrated]").await;
     grade_form(&one, "Failed").await;
-    one.reads(".hw-story.fail", "Redlock needs 5 independent nodes").await;
+    one.wait_for_text(".hw-story.fail", "Redlock needs 5 independent nodes").await;
     one.until("six failed stories", "return document.querySelectorAll('.hw-part.fail').length === 6").await;
     let drawn =
         "return [...document.querySelectorAll('.hw-story')].map(story => +!!story.querySelector('.tl')).join('')";
@@ -339,9 +339,9 @@ async fn choose_is_a_form() {
     }
     // The last choice survives even if it has not reached the server yet.
     one.reload().await;
-    one.reads("[name='story6.strategy'] :checked", "Redlock").await;
+    one.wait_for_text("[name='story6.strategy'] :checked", "Redlock").await;
     grade_form(&one, "Passed").await;
-    one.reads("#h-after table", "Optimistic claim").await;
+    one.wait_for_text("#h-after table", "Optimistic claim").await;
     one.close().await;
 }
 
@@ -355,24 +355,24 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.write_in("h-acquire", acquire::EXERCISE.model).await;
     one.write_in("h-renew", "\nreturn 1 != 2").await;
     grade(&one, "Error in your code").await;
-    one.reads(".editor:has(#h-renew) .mark", "!=").await;
+    one.wait_for_text(".editor:has(#h-renew) .mark", "!=").await;
     one.write_in("h-renew", renew::EXERCISE.model).await;
     grade(&one, "Failed").await;
-    one.reads(".lock-nights", "paid twice").await;
-    one.sees(".night.selected .tl").await;
+    one.wait_for_text(".lock-nights", "paid twice").await;
+    one.wait_for(".night.selected .tl").await;
     check_no_box_scrolls(&one).await;
     check_code_is_beside(&one, ".night.selected").await;
     one.press_by("[aria-label='Watch night 5']").await;
-    one.sees(".lab[data-ready]").await;
-    one.reads(".lab-said", "the tick fires on A").await;
+    one.wait_for(".lab[data-ready]").await;
+    one.wait_for_text(".lab-said", "the tick fires on A").await;
     let step_to_reply = "const card = document.querySelector('.st-script')?.textContent ?? '';
         if (card.includes('The reply of your release: 1') && card.includes('EXISTS')) return true;
         document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowRight', bubbles: true }))";
     one.until("the script and its reply", step_to_reply).await;
     one.press("On to night 6").await;
-    one.reads("[data-ready] h1", "Night 6").await;
+    one.wait_for_text("[data-ready] h1", "Night 6").await;
     one.press("Where it went wrong").await;
-    one.reads(".lab-said", "Redis tells B no").await;
+    one.wait_for_text(".lab-said", "Redis tells B no").await;
     one.press("To the result").await;
     one.until("the editors", LIVE).await;
 
@@ -390,7 +390,7 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.until("the seventh night", is_told).await;
     let is_in_view = "return document.querySelector('#h-told .night').getBoundingClientRect().bottom <= innerHeight";
     one.until("the seventh night in view", is_in_view).await;
-    one.reads("#h-told .night.selected .tl", "pays again").await;
+    one.wait_for_text("#h-told .night.selected .tl", "pays again").await;
     // `scripts/shots --readme` names a file for the README's picture.
     if let Some(file) = std::env::var_os("AEGIS_ENDING") {
         one.resize(1440, 2000).await;
@@ -399,7 +399,7 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
         std::fs::write(file, ending.screenshot().await.unwrap()).unwrap();
     }
     one.press_by("[aria-label='Watch night 5']").await;
-    one.sees(".lab[data-ready]").await;
+    one.wait_for(".lab[data-ready]").await;
     one.press("Back to the exercise").await;
     one.until("the earlier guess", "return document.querySelector('[name=guess]')?.checked").await;
     one.until("the seventh night again", is_told).await;
@@ -421,21 +421,21 @@ async fn a_grading_that_a_crash_interrupts_says_so_where_its_result_would_be() {
     // No request of the page fails, as in a background tab that sleeps through the restart.
     let polls = "GET /api/homework/your-lock/grading";
     let before = link.count(polls);
-    link.set(polls, Fate::Hold);
+    link.set(polls, Handling::Hold);
     one.press_by("#h-grade").await;
     link.has_seen(polls, before + 1).await;
     lab.process.kill().unwrap();
     lab.process.wait().unwrap();
     lab.start_again();
-    link.set(polls, Fate::Pass);
+    link.set(polls, Handling::Pass);
 
-    one.reads("#h-result:not(:has(#h-report)) [role=alert]", "The server stopped during grading").await;
+    one.wait_for_text("#h-result:not(:has(#h-report)) [role=alert]", "The server stopped during grading").await;
     let is_in_view = "const box = document.querySelector('#h-interrupted').getBoundingClientRect();
         return box.top >= 0 && box.bottom <= innerHeight";
     one.until("the message in view", is_in_view).await;
     one.write_in("h-acquire", "\nreturn 1 != 2").await;
     grade(&one, "Error in your code").await;
-    one.sees("#h-result:not(:has([role=alert]))").await;
+    one.wait_for("#h-result:not(:has([role=alert]))").await;
     one.client.clone().close().await.unwrap();
 }
 

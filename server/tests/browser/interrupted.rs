@@ -18,12 +18,12 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     crate::walk::puzzles::play(&one, "one-command").await;
     one.to_scene("both").await;
     one.make_moves("A", &["look"]).await;
-    let has_looked = async || one.reads("[data-ready] [data-step=A]", "acquire").await;
+    let has_looked = async || one.wait_for_text("[data-ready] [data-step=A]", "acquire").await;
     has_looked().await;
 
     // The other learner has no results, and gets a run of their own.
     other.reload().await;
-    other.sees("#scenes:not(:has(.scene-tab .ic use[href='#i-check']))").await;
+    other.wait_for("#scenes:not(:has(.scene-tab .ic use[href='#i-check']))").await;
     other.make_moves("A", &["look", "acquire"]).await;
 
     // The page shows the same run after a reload, and after returning from another lesson step or another run.
@@ -41,13 +41,13 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     lab.signal(nix::sys::signal::Signal::SIGTERM);
     lab.process.wait().unwrap();
     one.press_by(".scene-tab[value=both]").await;
-    one.reads(".puzzle [role=alert]", "not answer").await;
+    one.wait_for_text(".puzzle [role=alert]", "not answer").await;
     lab.start_again();
-    one.sees(".puzzle:not(:has([role=alert]))").await;
-    one.reads(".scene-tab[value=atomic]", "Solved").await;
+    one.wait_for(".puzzle:not(:has([role=alert]))").await;
+    one.wait_for_text(".scene-tab[value=atomic]", "Solved").await;
     one.make_moves("B", &["look", "acquire"]).await;
     one.make_moves("A", &["acquire"]).await;
-    one.sees(".pz-goal.won").await;
+    one.wait_for(".pz-goal.won").await;
 
     // While the server was down, the browser logged failed connections to the console. No other error is allowed.
     for chrome in [one, other] {

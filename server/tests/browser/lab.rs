@@ -29,14 +29,14 @@ async fn newcomer(device: InputDevice, width: u32, height: u32) {
     let one = Learner::open(device, width, height).await;
     one.to_lab(&lab).await;
     pause_past_the_lease(&one).await;
-    one.reads(".lab-said", "Paid twice").await;
-    one.reads(".lab-said", "by a former holder").await;
+    one.wait_for_text(".lab-said", "Paid twice").await;
+    one.wait_for_text(".lab-said", "by a former holder").await;
     one.inspect("lab-twice", true).await;
 
     one.choose_in("Checks", &["Idempotency key"]).await;
     pause_past_the_lease(&one).await;
-    one.reads(".lab-said", "Paid late").await;
-    one.reads(".lab-said", "repeat ignored").await;
+    one.wait_for_text(".lab-said", "Paid late").await;
+    one.wait_for_text(".lab-said", "repeat ignored").await;
 
     if device == InputDevice::Keyboard {
         one.press_by("#tab-timeline").await;
@@ -46,8 +46,8 @@ async fn newcomer(device: InputDevice, width: u32, height: u32) {
     }
     one.script("document.querySelector('.commands-list').scrollTop = 0").await;
     one.press_by(".commands tbody button").await;
-    one.reads(".commands pre", "insert into locks").await;
-    one.reads(".st-bank", "No payment yet").await;
+    one.wait_for_text(".commands pre", "insert into locks").await;
+    one.wait_for_text(".st-bank", "No payment yet").await;
     one.inspect("lab-commands", true).await;
 
     if width < height {
@@ -59,9 +59,9 @@ async fn newcomer(device: InputDevice, width: u32, height: u32) {
     one.inspect("lab-share", true).await;
     one.client.delete_all_cookies().await.unwrap();
     one.client.goto(&format!("{}?tab=commands", link.as_str().unwrap())).await.unwrap();
-    one.reads("[data-ready] .run-facts", "Idempotency key").await;
-    one.reads(".lab-said", "Paid late").await;
-    one.reads(".commands", "repeat ignored").await;
+    one.wait_for_text("[data-ready] .run-facts", "Idempotency key").await;
+    one.wait_for_text(".lab-said", "Paid late").await;
+    one.wait_for_text(".commands", "repeat ignored").await;
     one.close().await;
 }
 
@@ -73,29 +73,29 @@ async fn a_lease_pays_twice_behind_nginx() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_lab(&proxy).await;
     pause_past_the_lease(&one).await;
-    one.reads(".lab-said", "Paid twice").await;
+    one.wait_for_text(".lab-said", "Paid twice").await;
     one.close().await;
 }
 
 async fn pause_past_the_lease(one: &Learner) {
     one.make_moves("A", &["acquire", "run"]).await;
     one.make_moves("B", &["acquire"]).await;
-    one.reads("[data-step=B]", "retry").await;
-    one.reads("[data-replica=B] .st-line[data-anchor=skip]", "retryUntilDone(tick); return;will retry").await;
-    one.reads(".st-command > p", "0 rows").await;
+    one.wait_for_text("[data-step=B]", "retry").await;
+    one.wait_for_text("[data-replica=B] .st-line[data-anchor=skip]", "retryUntilDone(tick); return;will retry").await;
+    one.wait_for_text(".st-command > p", "0 rows").await;
     one.press("Whole statement").await;
-    one.reads(".st-statement:popover-open", "values ('settle-invoices'::text").await;
+    one.wait_for_text(".st-statement:popover-open", "values ('settle-invoices'::text").await;
     one.key(ESCAPE).await;
     one.press_by("[data-replica=A] .lab-pause").await;
-    one.reads("[data-replica=A] header", "Paused").await;
+    one.wait_for_text("[data-replica=A] header", "Paused").await;
     // On a phone, the button may lie behind the caption until the learner scrolls.
     one.script("document.querySelector('.lab-lease').scrollIntoView({ block: 'nearest' })").await;
     one.press("Let the lease run out").await;
     one.make_moves("B", &["retry", "run", "pay", "release"]).await;
     one.press("Resume").await;
-    one.reads("[data-replica=A] .st-note.old", "true, 10 min ago").await;
+    one.wait_for_text("[data-replica=A] .st-note.old", "true, 10 min ago").await;
     one.make_moves("A", &["pay", "release"]).await;
-    one.reads(".st-marks", "tick, set by").await;
+    one.wait_for_text(".st-marks", "tick, set by").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -105,16 +105,16 @@ async fn incident_uses_the_lock_that_was_just_clicked_and_can_be_undone() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_lab(&lab).await;
     one.script("for (const name of ['redlock', 'pg-claim', 'crash-before-paying']) document.querySelector(`[value=${name}]`).click()").await;
-    one.reads(".lab-said", "Never paid").await;
+    one.wait_for_text(".lab-said", "Never paid").await;
     assert_eq!(one.log().await[0]["setup"]["strategy"], "pg-claim");
     while one.script("return card('A').querySelector('.lab-crash').textContent").await == "Start" {
         one.press_by(".lab-undo:not([aria-disabled])").await;
         one.until_ready().await;
     }
     one.choose_in("Replica(A)", &["Run to the end"]).await;
-    one.reads(".lab-said", "Paid once").await;
+    one.wait_for_text(".lab-said", "Paid once").await;
     one.press("Next tick").await;
-    one.reads(".lab-tick + .lab-tick", "Not paid yet").await;
+    one.wait_for_text(".lab-tick + .lab-tick", "Not paid yet").await;
     one.close().await;
 }
 
@@ -126,23 +126,23 @@ async fn timers_fill_the_strip_and_a_tick_can_be_replayed() {
     one.to_lab(&lab).await;
     one.press("Set-up").await;
     one.write(".pop label:nth-of-type(3) input", "0\n").await;
-    one.reads(".notices", "from 0.1 to 600 seconds").await;
+    one.wait_for_text(".notices", "from 0.1 to 600 seconds").await;
     one.write(".pop label:nth-of-type(2) input", "2\n").await;
     one.press("More replicas").await;
     one.key(ESCAPE).await;
     one.press("No lock").await;
     one.press("On timers").await;
-    one.reads(".lab-tick + .lab-tick", "Paid 3 times").await;
-    one.sees(".lab:not(:has([data-step], .lab-undo, #tab-panel))").await;
+    one.wait_for_text(".lab-tick + .lab-tick", "Paid 3 times").await;
+    one.wait_for(".lab:not(:has([data-step], .lab-undo, #tab-panel))").await;
     one.press("Hold the picture").await;
     one.press_by(".lab-tick").await;
-    one.reads(".lab:has(.lab-tick:first-child[aria-pressed=true]) .lab-said", "Paid 3 times").await;
+    one.wait_for_text(".lab:has(.lab-tick:first-child[aria-pressed=true]) .lab-said", "Paid 3 times").await;
     one.inspect("lab-timers", true).await;
     one.press("Back to live").await;
-    one.sees(".lab-tick:last-child[aria-pressed=true]").await;
+    one.wait_for(".lab-tick:last-child[aria-pressed=true]").await;
     one.press("Timeline").await;
     one.press("As a list").await;
-    one.reads(".tl-list:not(.sr)", "3 jobs at once").await;
+    one.wait_for_text(".tl-list:not(.sr)", "3 jobs at once").await;
     one.close().await;
 }
 
@@ -153,7 +153,7 @@ async fn small_windows_keep_the_state_machines_and_the_label_of_step() {
     let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
     one.to_lab(&lab).await;
     one.make_moves("A", &["acquire", "run"]).await;
-    one.reads("[data-step=A]", "pay").await;
+    one.wait_for_text("[data-step=A]", "pay").await;
     let count = async |css: &str, condition: &str| {
         one.script(&format!("return [...document.querySelectorAll('{css}')].filter(it => {condition}).length")).await
     };
@@ -187,7 +187,7 @@ async fn the_stage_keeps_its_height_through_a_tick() {
         let first = one.script(HEIGHT).await;
         for next in ["acquire", "run", "pay", "release"] {
             one.make_moves("A", &[next]).await;
-            one.sees(".lab[data-ready][data-at-end]").await;
+            one.wait_for(".lab[data-ready][data-at-end]").await;
             assert_eq!(one.script(HEIGHT).await, first, "after {next} at {width}");
         }
     }
@@ -208,18 +208,18 @@ async fn undo_shows_the_earlier_picture_before_the_server_answers() {
     one.to_lab(&lab).await;
     one.script(HOLD).await;
     one.press_by(".lab-crash").await;
-    one.reads(".lab-crash", "Start").await;
+    one.wait_for_text(".lab-crash", "Start").await;
     for (answer, crash, pause) in [("refuse()", "Start", "Pause"), ("pass()", "Crash", "Resume")] {
         one.press_by(".lab-undo:not([aria-disabled])").await;
-        one.reads(".lab-crash", "Crash").await;
+        one.wait_for_text(".lab-crash", "Crash").await;
         one.press_by(".lab-pause").await;
-        one.reads(".lab-said", "Your move waits").await;
+        one.wait_for_text(".lab-said", "Your move waits").await;
         one.script(answer).await;
         one.until_ready().await;
-        one.reads(".lab-crash", crash).await;
-        one.reads(".lab-pause", pause).await;
+        one.wait_for_text(".lab-crash", crash).await;
+        one.wait_for_text(".lab-pause", pause).await;
         if answer == "refuse()" {
-            one.reads(".notices", "The stores are gone.").await;
+            one.wait_for_text(".notices", "The stores are gone.").await;
         }
     }
     one.close().await;

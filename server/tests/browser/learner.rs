@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-use crate::device::{InputDevice, by, saying};
+use crate::device::{InputDevice, by, with_text};
 
 /// The timeout for the scripted run of a lesson scene.
 const SCRIPT: Duration = Duration::from_secs(120);
@@ -73,17 +73,17 @@ impl Learner {
     }
 
     /// Wait until an element matches this selector.
-    pub async fn sees(&self, css: &str) {
+    pub async fn wait_for(&self, css: &str) {
         self.until(css, &format!("return {} !== null", by(css))).await;
     }
 
     /// Wait until the element with this selector contains a text.
-    pub async fn reads(&self, css: &str, text: &str) {
+    pub async fn wait_for_text(&self, css: &str, text: &str) {
         self.until(text, &format!("return {}.textContent.includes({})", by(css), Value::from(text))).await;
     }
 
     pub async fn at_moment(&self, moment: &str) {
-        self.sees(&format!("[data-moment={moment}]")).await;
+        self.wait_for(&format!("[data-moment={moment}]")).await;
     }
 
     /// Clicks "Skip ahead" until playback stops. Then asserts that the lesson scene is in the phase named by `moment`.
@@ -95,7 +95,7 @@ impl Learner {
         let mut reached = self.value_within(SCRIPT, moment, skip).await;
         if reached[0] == "retry" && moment != "retry" {
             self.press("Run again").await;
-            self.sees("[data-moment]:not([data-moment=retry])").await;
+            self.wait_for("[data-moment]:not([data-moment=retry])").await;
             reached = self.value_within(SCRIPT, moment, skip).await;
         }
         assert_eq!(reached[0], moment, "{}", reached[1]);
@@ -108,7 +108,7 @@ impl Learner {
 
     /// Press the element with this text.
     pub async fn press(&self, text: &str) {
-        self.device.press(self, &saying(text)).await;
+        self.device.press(self, &with_text(text)).await;
     }
 
     /// Press the button that sends `name=value`, and wait for the server's answer. The page must not reload.
@@ -123,7 +123,7 @@ impl Learner {
 
     pub async fn to_step(&self, lab: &Served, step: u8) {
         self.client.goto(&format!("{}/lesson/{step}", lab.url)).await.unwrap();
-        self.sees(&format!("[data-step='{step}'] [data-hydrated]")).await;
+        self.wait_for(&format!("[data-step='{step}'] [data-hydrated]")).await;
     }
 
     /// Goes to another page of the lesson through the menu of steps.
@@ -135,7 +135,7 @@ impl Learner {
     /// Press a link, and wait until the new page is interactive.
     pub async fn follow(&self, css: &str) {
         self.navigate_by(css).await;
-        self.sees("[data-hydrated]").await;
+        self.wait_for("[data-hydrated]").await;
     }
 
     /// Press an element that loads a page, and wait for that page. Also works if scripts are disabled.
@@ -172,7 +172,7 @@ impl Learner {
 
     pub async fn reload(&self) {
         self.refresh().await;
-        self.sees("[data-hydrated]").await;
+        self.wait_for("[data-hydrated]").await;
     }
 
     /// Opens a scene by its tab, from the menu of extras, or by the switch of a shared tab.
@@ -187,7 +187,7 @@ impl Learner {
 
     /// Selects a radio button of the group `name`.
     pub async fn pick(&self, name: &str, value: &str) {
-        self.device.tick(self, &format!(":is(fieldset, [role=radiogroup]):has([name={name}])"), value).await;
+        self.device.choose_radio(self, &format!(":is(fieldset, [role=radiogroup]):has([name={name}])"), value).await;
     }
 
     /// Answers a multiple-choice question, correctly if `right` is set. In keyboard mode, presses the choice's number.
@@ -197,7 +197,7 @@ impl Learner {
             InputDevice::Mouse => self.submit("choice", &choice.value).await,
             InputDevice::Keyboard => self.key(number).await,
         }
-        self.reads(".dock .reply", if right { "Right" } else { "Not quite." }).await;
+        self.wait_for_text(".dock .reply", if right { "Right" } else { "Not quite." }).await;
     }
 
     /// Chooses an option of a `<select>` element.
@@ -210,8 +210,8 @@ impl Learner {
         self.device.write(self, &by(css), text).await;
     }
 
-    pub async fn give_file(&self, css: &str, path: &str) {
-        self.device.give_file(self, &by(css), path).await;
+    pub async fn choose_file(&self, css: &str, path: &str) {
+        self.device.choose_file(self, &by(css), path).await;
     }
 
     pub async fn page_height(&self) -> Value {

@@ -25,23 +25,23 @@ async fn terms_and_explanation_open_in_place() {
     let bytes = one.script(TRANSFERRED).await.as_u64().unwrap();
 
     one.press_by("[popovertarget=term-tick]").await;
-    one.reads("#term-tick:popover-open", "One planned firing").await;
+    one.wait_for_text("#term-tick:popover-open", "One planned firing").await;
     one.inspect("term", true).await;
     one.key(ESCAPE).await;
-    one.sees("body:not(:has(:popover-open)) [popovertarget=term-tick]:focus").await;
+    one.wait_for("body:not(:has(:popover-open)) [popovertarget=term-tick]:focus").await;
 
     one.press_by("[popovertarget=term-tick]").await;
     one.tab_to(&crate::device::by(".dock .opt")).await;
-    one.sees("body:not(:has(:popover-open))").await;
+    one.wait_for("body:not(:has(:popover-open))").await;
     one.press_by(".scene-tab.more").await;
     one.press("Read the explanation").await;
-    one.reads("#explanation:popover-open details:not([open]) summary", "gives away").await;
+    one.wait_for_text("#explanation:popover-open details:not([open]) summary", "gives away").await;
     one.key(ESCAPE).await;
     one.key(ESCAPE).await;
 
     // The animation plays to its end without further input, and the run's result is saved.
     one.press("Just run it").await;
-    one.sees("[data-moment=keep] .dock:focus").await;
+    one.wait_for("[data-moment=keep] .dock:focus").await;
     assert!((1000..MAX_BYTES).contains(&bytes), "{bytes} bytes transferred");
     one.close().await;
 }
@@ -88,7 +88,7 @@ async fn click_while_a_result_is_saved_is_not_lost() {
     one.press_by(&format!("button[name=scene][value={next}]")).await;
     one.script("window.letGo()").await;
     one.at_moment("activity").await;
-    one.reads(".scene-tab[value=two]", "Paid twice").await;
+    one.wait_for_text(".scene-tab[value=two]", "Paid twice").await;
     one.close().await;
 }
 
@@ -142,29 +142,29 @@ async fn answers_give_a_recommendation_that_opens_runs_and_prints_whole() {
     let progress = json!({ "version": 1, "answers": [], "proofs": [], "decision": decision });
     assert_eq!(one.fetched("/api/lesson/progress", "POST", &progress.to_string()).await, Value::Null);
     one.follow_step("/lesson/guide").await;
-    one.reads(".decision", "</dd><b>mail").await;
+    one.wait_for_text(".decision", "</dd><b>mail").await;
     one.pick("store", "redis").await;
     one.pick("key", "no").await;
-    one.reads(".advice h2", "Claim each tick in Redis").await;
+    one.wait_for_text(".advice h2", "Claim each tick in Redis").await;
     one.write("[name=cron]", "30 25 * * *").await;
-    one.reads("#own-ticks", "not a valid hour").await;
+    one.wait_for_text("#own-ticks", "not a valid hour").await;
     one.write("[name=cron]", "30 6 * * *").await;
-    one.reads("#own-ticks", "06:30:00").await;
-    one.sees("[name=cron]:focus").await;
+    one.wait_for_text("#own-ticks", "06:30:00").await;
+    one.wait_for("[name=cron]:focus").await;
     one.pick("language", "go").await;
-    one.reads(".recipe", "redis-claim-go").await;
+    one.wait_for_text(".recipe", "redis-claim-go").await;
     one.reload().await;
-    one.reads(".recipe-step:has(.btn-main) pre", "0 30 6 * * *").await;
+    one.wait_for_text(".recipe-step:has(.btn-main) pre", "0 30 6 * * *").await;
     let is_whole = "const job = document.querySelector('.recipe-step:has(.btn-main) pre');
         return job.scrollHeight <= job.clientHeight && job.scrollWidth <= job.clientWidth";
     one.until("the job has no inner scroll", is_whole).await;
     one.press("Make Redis keep its data").await;
-    one.reads(".recipe-notes details[open]", "appendonly yes").await;
+    one.wait_for_text(".recipe-notes details[open]", "appendonly yes").await;
     assert_eq!(one.accessibility_problems(None).await, Vec::<String>::new());
     one.navigate_by(".own-nights a[href$='kill-in-job']").await;
-    one.reads("main", "Never paid").await;
+    one.wait_for_text("main", "Never paid").await;
     one.client.back().await.unwrap();
-    one.sees("[name=key][value=no]:checked").await;
+    one.wait_for("[name=key][value=no]:checked").await;
 
     let sheets = async || {
         let pdf = one.client.print(fantoccini::wd::PrintConfiguration::default()).await.unwrap();
@@ -190,9 +190,9 @@ async fn a_run_by_itself_has_its_name_and_a_way_back_while_it_plays() {
     one.at_moment("watch").await;
     one.skip_to("keep").await;
     one.submit("watch", "order-abba").await;
-    one.reads("[data-moment=watch] .dock h2", "A B B A").await;
+    one.wait_for_text("[data-moment=watch] .dock h2", "A B B A").await;
     one.press("Back to all runs").await;
-    one.sees("[data-moment=keep] .orders > :nth-child(6) .enlarge").await;
+    one.wait_for("[data-moment=keep] .orders > :nth-child(6) .enlarge").await;
     one.close().await;
 }
 
@@ -205,7 +205,7 @@ async fn back_and_forward_go_from_scene_to_scene() {
     let first = one.script("return document.querySelector('.scene-tab[aria-current=true]').value").await;
     one.to_scene("orders").await;
     one.client.back().await.unwrap();
-    one.sees(&format!(".scene-tab[aria-current=true][value={}]", first.as_str().unwrap())).await;
+    one.wait_for(&format!(".scene-tab[aria-current=true][value={}]", first.as_str().unwrap())).await;
     one.client.forward().await.unwrap();
     one.at_moment("predict").await;
     assert_eq!(one.script("return location.search").await, "?scene=orders");
@@ -218,7 +218,7 @@ async fn the_address_of_a_repeat_leads_a_browser_to_its_main_scene() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.client.goto(&format!("{}/lesson/6?scene=earlier", lab.url)).await.unwrap();
-    one.sees(".scene-tabs:not(:has([value=earlier])) [value=race][aria-current=true]").await;
+    one.wait_for(".scene-tabs:not(:has([value=earlier])) [value=race][aria-current=true]").await;
     let program = crate::common::learner::Learner::new(&lab);
     program.page("/lesson/6?scene=earlier");
     assert_eq!(program.json::<Value>("/api/lesson/steps/6")["scene"], "earlier");

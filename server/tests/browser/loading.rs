@@ -3,7 +3,7 @@
 use crate::common::served::Served;
 use crate::device::InputDevice;
 use crate::learner::Learner;
-use crate::slow_link::{Fate, SlowLink};
+use crate::slow_link::{Handling, SlowLink};
 
 const DIMMED: &str =
     "return [...document.querySelectorAll('.lab-step, .opt')].map(it => getComputedStyle(it).opacity < 1)";
@@ -19,22 +19,22 @@ async fn by_mouse_through_a_slow_load_a_failed_load_and_a_panic() {
     let link = SlowLink::to(&lab).await;
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     let open = async |path: &str| one.client.goto(&format!("{}{path}", link.url)).await.unwrap();
-    link.set(".wasm", Fate::Hold);
+    link.set(".wasm", Handling::Hold);
     for (path, is_dimmed) in [("/lesson/1?scene=two", false), ("/lab", true)] {
         open(path).await;
         says(&one, "still loading").await;
         assert_eq!(one.script(DIMMED).await[0], is_dimmed, "{path}");
     }
-    link.set(".wasm", Fate::Pass);
+    link.set(".wasm", Handling::Pass);
     one.until_ready().await;
     assert_eq!(one.script(DIMMED).await[0], false);
     assert_eq!(one.script("return document.body.innerText.includes('still loading')").await, false);
 
     for file in [".wasm", "/aegis.js", "/load.js", "/hydrate.js"] {
-        link.set(file, Fate::Drop);
+        link.set(file, Handling::Drop);
         open("/lab").await;
         says(&one, "could not be loaded").await;
-        link.set(file, Fate::Pass);
+        link.set(file, Handling::Pass);
         one.navigate_by(".page-failed button").await;
         one.until_ready().await;
     }

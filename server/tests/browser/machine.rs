@@ -11,7 +11,7 @@ async fn keys_make_moves_and_a_command_leads_to_its_state() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_lab(&lab).await;
     one.press("Row lock").await;
-    one.reads("[data-step=A]", "acquire").await;
+    one.wait_for_text("[data-step=A]", "acquire").await;
     for (key, button, text) in [
         ('1', "step", "run"),
         ('p', "pause", "Resume"),
@@ -20,18 +20,18 @@ async fn keys_make_moves_and_a_command_leads_to_its_state() {
         ('z', "step", "run"),
     ] {
         one.key(key).await;
-        one.reads(&format!("[data-ready] [data-replica=A] .lab-{button}"), text).await;
+        one.wait_for_text(&format!("[data-ready] [data-replica=A] .lab-{button}"), text).await;
     }
 
     one.press("State machine").await;
-    one.sees(".fleet-marker[aria-label='A: Running']").await;
+    one.wait_for(".fleet-marker[aria-label='A: Running']").await;
     one.key('2').await;
-    one.sees(".fleet-marker[aria-label='B: Skipped'] .c-b[style*=offset-path]").await;
+    one.wait_for(".fleet-marker[aria-label='B: Skipped'] .c-b[style*=offset-path]").await;
     one.press_by("#tab-commands").await;
     let state =
         one.value("the command's state", "return document.querySelector('.commands-text .link').textContent").await;
     one.press_by(".commands-text .link").await;
-    one.reads(".mach-svg[aria-label*=pg-row-lock] .sm-s.lit > text", state.as_str().unwrap()).await;
-    one.sees(".mach-a .sm-e.took").await;
+    one.wait_for_text(".mach-svg[aria-label*=pg-row-lock] .sm-s.lit > text", state.as_str().unwrap()).await;
+    one.wait_for(".mach-a .sm-e.took").await;
     one.close().await;
 }

@@ -29,7 +29,7 @@ mod matrix;
 mod order;
 mod page;
 mod pictures;
-mod places;
+mod test_pages;
 mod recording;
 mod returning;
 mod runs;

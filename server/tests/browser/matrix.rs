@@ -8,7 +8,7 @@ use fantoccini::key::Key;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-use crate::places::measure;
+use crate::test_pages::measure;
 
 /// The timeout for measuring a matrix cell or running a strategy comparison.
 const RUN_LIMIT: Duration = Duration::from_secs(90);

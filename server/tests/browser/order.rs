@@ -3,7 +3,7 @@
 use crate::common::served::Served;
 use crate::device::InputDevice;
 use crate::learner::Learner;
-use crate::slow_link::{Fate, SlowLink};
+use crate::slow_link::{Handling, SlowLink};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --full runs it"]
@@ -14,12 +14,12 @@ async fn by_mouse_and_keys_in_the_lab() {
     one.client.goto(&format!("{}/lab", link.url)).await.unwrap();
     one.until_ready().await;
     one.make_moves("A", &["acquire"]).await;
-    one.reads("[data-ready] [data-step=A]", "run").await;
+    one.wait_for_text("[data-ready] [data-step=A]", "run").await;
 
-    link.set("/actions", Fate::Hold);
+    link.set("/actions", Handling::Hold);
     one.keys("2z").await;
     link.has_seen("/actions", 2).await;
-    one.reads(".lab-queued", "Your click waits").await;
+    one.wait_for_text(".lab-queued", "Your click waits").await;
     // Events arrive meanwhile.
     let run = one.script("return document.querySelector('.run-id').pathname").await;
     let cookie = one.client.get_named_cookie("aegis_learner").await.unwrap().stripped().to_string();
@@ -28,35 +28,35 @@ async fn by_mouse_and_keys_in_the_lab() {
         &format!("/api{}/actions", run.as_str().unwrap()),
         &serde_json::json!({ "clock": { "replica": "A", "shift_ms": 1000 } }),
     );
-    one.reads(".lab-said", "clock").await;
+    one.wait_for_text(".lab-said", "clock").await;
     assert_eq!(link.count("/back"), 0);
-    link.set("/actions", Fate::Pass);
-    one.reads("[data-ready] [data-step=B]", "acquire").await;
-    one.reads("[data-step=A]", "run").await;
+    link.set("/actions", Handling::Pass);
+    one.wait_for_text("[data-ready] [data-step=B]", "acquire").await;
+    one.wait_for_text("[data-step=A]", "run").await;
     one.until("no click waits", "return !document.querySelector('.lab-queued.on')").await;
 
     one.keys("112").await;
-    one.reads("[data-ready] [data-step=B]", "retry").await;
-    link.set("/back", Fate::Hold);
+    one.wait_for_text("[data-ready] [data-step=B]", "retry").await;
+    link.set("/back", Handling::Hold);
     one.keys("zzzzzzz").await;
-    one.reads("[data-step=A]", "acquire").await;
-    link.set("/back", Fate::Pass);
-    one.sees("[data-ready] .lab-undo[aria-disabled]").await;
+    one.wait_for_text("[data-step=A]", "acquire").await;
+    link.set("/back", Handling::Pass);
+    one.wait_for("[data-ready] .lab-undo[aria-disabled]").await;
     assert_eq!([link.count("/back"), link.count("/back?count=4")], [3, 1]);
 
-    link.set("/actions", Fate::Hold);
+    link.set("/actions", Handling::Hold);
     one.keys("12").await;
     one.press_by("[value=redlock]").await;
-    one.sees("[data-ready] .st-nodes").await;
-    one.sees(".lab-undo[aria-disabled]").await;
+    one.wait_for("[data-ready] .st-nodes").await;
+    one.wait_for(".lab-undo[aria-disabled]").await;
     assert_eq!(link.count("/actions"), 6);
 
     // The lease's button is still disabled, and A is not yet paused, when they are used.
     one.keys("11p").await;
     one.press_by(".lab-lease[aria-disabled]").await;
     one.keys("c2221").await;
-    link.set("/actions", Fate::Pass);
-    one.reads(".st-bank", "Paid twice").await;
+    link.set("/actions", Handling::Pass);
+    one.wait_for_text(".st-bank", "Paid twice").await;
     // The held move was meant for the previous run, which refuses it.
     assert!(one.console().await.iter().all(|line| !line.contains("SEVERE") || line.contains("404")));
     one.close().await;
@@ -72,15 +72,15 @@ async fn undo_passes_over_a_waiting_click_that_is_no_move() {
     one.until_ready().await;
     // The second time, there is one Undo more than there are moves.
     for (round, undos) in [(1, "z"), (2, "zz")] {
-        link.set("/actions", Fate::Hold);
+        link.set("/actions", Handling::Hold);
         one.press_by(".lab-crash").await;
         link.has_seen("/actions", round).await;
         one.keys(&format!("1{undos}")).await;
-        link.set("/actions", Fate::Pass);
+        link.set("/actions", Handling::Pass);
         link.has_seen("/back?count=1", round).await;
-        one.sees("[data-ready] .lab-undo[aria-disabled]").await;
-        one.reads("[data-ready] [data-step=A]", "acquire").await;
-        one.sees(".notices:not(:has(.msg-b))").await;
+        one.wait_for("[data-ready] .lab-undo[aria-disabled]").await;
+        one.wait_for_text("[data-ready] [data-step=A]", "acquire").await;
+        one.wait_for(".notices:not(:has(.msg-b))").await;
     }
     one.close().await;
 }
@@ -94,14 +94,14 @@ async fn a_puzzle_keeps_the_order_and_joins_undos() {
     one.client.goto(&format!("{}/lesson/5?scene=p", link.url)).await.unwrap();
     one.until_ready().await;
     for (keys, moves) in [("1112z", 3), ("2zzz", 1)] {
-        link.set("/api/puzzles", Fate::Hold);
+        link.set("/api/puzzles", Handling::Hold);
         one.keys(keys).await;
-        link.set("/api/puzzles", Fate::Pass);
+        link.set("/api/puzzles", Handling::Pass);
         one.until_ready().await;
         assert_eq!(one.script("return document.querySelectorAll('.tl-label.is-move').length").await, moves, "{keys}");
     }
     assert_eq!(link.count("count=3"), 1);
-    one.reads("[data-step=A]", "run").await;
+    one.wait_for_text("[data-step=A]", "run").await;
     one.close().await;
 }
 
@@ -117,8 +117,8 @@ async fn a_puzzle_draws_its_idle_stage_while_it_starts() {
     let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
     one.before_each_page(HOLD).await;
     one.client.goto(&format!("{}/lesson/6?scene=p", lab.url)).await.unwrap();
-    one.reads(".pz:not([data-ready]) .st.of-code .st-nodes", "Node 5").await;
+    one.wait_for_text(".pz:not([data-ready]) .st.of-code .st-nodes", "Node 5").await;
     one.script("window.pass()").await;
-    one.reads("[data-ready] [data-step=B]", "acquire").await;
+    one.wait_for_text("[data-ready] [data-step=B]", "acquire").await;
     one.close().await;
 }

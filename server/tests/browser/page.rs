@@ -68,7 +68,7 @@ impl Learner {
     pub async fn make_moves(&self, replica: &str, moves: &[&str]) {
         let button = format!("[data-ready] [data-step={replica}]:not([aria-disabled])");
         for name in moves {
-            self.reads(&button, name).await;
+            self.wait_for_text(&button, name).await;
             self.press_by(&button).await;
         }
     }

@@ -42,7 +42,7 @@ async fn the_ticks_of_a_replayed_night_are_paid_when_the_bank_says_so() {
     let learner = graded(&lab, "your-lock", exercise("your-lock").unwrap().model, ".seventh").await;
     let night_5 = learner.script(&format!("return {}.pathname", by("[aria-label='Watch night 5']"))).await;
     learner.client.goto(&format!("{}{}", lab.url, night_5.as_str().unwrap())).await.unwrap();
-    learner.sees(".lab[data-ready]").await;
+    learner.wait_for(".lab[data-ready]").await;
     let in_each_frame = "const drawn = () => new Promise(requestAnimationFrame);
         const press = key => document.querySelector('[role=slider]').dispatchEvent(new KeyboardEvent('keydown', { key }));
         const seen = new Set();

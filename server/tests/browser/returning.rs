@@ -14,7 +14,7 @@ async fn back_shows_the_present_lab() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_lab(&lab).await;
     one.press_by("[value=redis-set-nx]").await;
-    one.reads("[data-ready] .st-store", "Redis").await;
+    one.wait_for_text("[data-ready] .st-store", "Redis").await;
     one.make_moves("A", &["acquire"]).await;
     // A page that holds a web lock is not kept in memory, so Back has to load it.
     one.script("navigator.locks.request('test', () => new Promise(() => window.isOld = true))").await;
@@ -22,7 +22,7 @@ async fn back_shows_the_present_lab() {
     one.client.goto(&format!("{}/matrix", lab.url)).await.unwrap();
     one.client.back().await.unwrap();
     one.until("the page is loaded anew", "return !window.isOld").await;
-    one.reads("[data-ready] .st-store", "Redis").await;
+    one.wait_for_text("[data-ready] .st-store", "Redis").await;
     one.make_moves("A", &["run"]).await;
     one.close().await;
 }
@@ -37,9 +37,9 @@ async fn a_watcher_follows_a_change_of_lock() {
     watcher.client.goto(&format!("{}/runs/{}", lab.url, owner.live_run())).await.unwrap();
     watcher.until_ready().await;
     owner.post("/api/lab/start", &json!({ "set": { "strategy": "redlock" } }));
-    watcher.reads(".notices", "Go on").await;
+    watcher.wait_for_text(".notices", "Go on").await;
     watcher.navigate_by(".notices a").await;
     watcher.client.wait().for_element(Locator::Css(".lab[data-ready]")).await.unwrap();
-    watcher.reads(".run-facts", "Redlock").await;
+    watcher.wait_for_text(".run-facts", "Redlock").await;
     watcher.close().await;
 }

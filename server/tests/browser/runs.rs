@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-use crate::places::import;
+use crate::test_pages::import;
 
 const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../app/src/home/collision.json");
 

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-use crate::places::{measure, places};
+use crate::test_pages::{measure, places};
 
 /// A desktop screen and a phone.
 const SIZES: [(&str, u32, u32); 2] = [("d", 1440, 900), ("m", 390, 844)];
@@ -27,7 +27,7 @@ async fn every_page_in_both_themes_and_sizes() {
 
     shoot_lab(&chrome, &lab).await;
     for place in
-        places(&chrome, &lab).await.into_iter().filter(|place| !matches!(place.name, "lab" | "matrix" | "cell"))
+        test_pages(&chrome, &lab).await.into_iter().filter(|place| !matches!(place.name, "lab" | "matrix" | "cell"))
     {
         chrome.resize(1440, 900).await;
         chrome.visit(&lab, &place).await;

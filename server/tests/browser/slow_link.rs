@@ -13,7 +13,7 @@ use crate::common::served::Served;
 use crate::common::until;
 
 #[derive(Clone, Copy, PartialEq)]
-pub enum Fate {
+pub enum Handling {
     Pass,
     Hold,
     Drop,
@@ -23,7 +23,7 @@ pub enum Fate {
 pub struct SlowLink {
     pub url: String,
     /// What happens to the requests whose first line contains each text.
-    rules: watch::Sender<BTreeMap<&'static str, Fate>>,
+    rules: watch::Sender<BTreeMap<&'static str, Handling>>,
     first_lines: Arc<Mutex<Vec<String>>>,
 }
 
@@ -36,14 +36,14 @@ impl SlowLink {
         let port = lab.port;
         tokio::spawn(async move {
             while let Ok((browser, _)) = listener.accept().await {
-                tokio::spawn(accepting.clone().carry(browser, port));
+                tokio::spawn(accepting.clone().forward(browser, port));
             }
         });
         link
     }
 
-    pub fn set(&self, text: &'static str, fate: Fate) {
-        self.rules.send_modify(|rules| _ = rules.insert(text, fate));
+    pub fn set(&self, text: &'static str, handling: Handling) {
+        self.rules.send_modify(|rules| _ = rules.insert(text, handling));
     }
 
     /// How many requests with this text have reached the link.
@@ -55,7 +55,7 @@ impl SlowLink {
         until(text, || self.count(text) >= count).await;
     }
 
-    async fn carry(self, mut browser: TcpStream, port: u16) -> io::Result<()> {
+    async fn forward(self, mut browser: TcpStream, port: u16) -> io::Result<()> {
         let mut lab = TcpStream::connect(("127.0.0.1", port)).await?;
         let mut request = vec![0; 1 << 16];
         let mut answer = vec![0; 1 << 16];
@@ -85,7 +85,7 @@ impl SlowLink {
         let line = request.lines().next().unwrap_or_default();
         self.first_lines.lock().push(line.to_owned());
         let has =
-            |rules: &BTreeMap<&str, Fate>, fate| rules.iter().any(|(text, its)| *its == fate && line.contains(text));
-        !has(&self.rules.subscribe().wait_for(|rules| !has(rules, Fate::Hold)).await.unwrap(), Fate::Drop)
+            |rules: &BTreeMap<&str, Handling>, handling| rules.iter().any(|(text, its)| *its == handling && line.contains(text));
+        !has(&self.rules.subscribe().wait_for(|rules| !has(rules, Handling::Hold)).await.unwrap(), Handling::Drop)
     }
 }

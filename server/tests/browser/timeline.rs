@@ -30,26 +30,26 @@ async fn by_mouse_and_keys_through_the_race() {
     let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
     one.to_step(&lab, 6).await;
     one.to_scene("race").await;
-    one.sees(".tl:not(:has(.tl-label))").await;
+    one.wait_for(".tl:not(:has(.tl-label))").await;
     one.script("document.querySelector('.dock .opt').click()").await;
-    one.sees("[data-moment]:not([data-moment=predict])").await;
+    one.wait_for("[data-moment]:not([data-moment=predict])").await;
     one.skip_to("keep").await;
     let places = "return [...new Set([...document.querySelectorAll('.tl-label.is-crash')].map(label => label.getAttribute('x')))].length";
     assert_eq!(one.script(places).await, 1, "the four crashes stand above each other");
 
     click_label(&one, ".stage", "crash").await;
-    one.reads(".st-caption", "A crashes before the done mark and the release.").await;
-    one.sees(".tl:has(.tl-ahead):not(:has(.is-expiry, .is-paid-again))").await;
+    one.wait_for_text(".st-caption", "A crashes before the done mark and the release.").await;
+    one.wait_for(".tl:has(.tl-ahead):not(:has(.is-expiry, .is-paid-again))").await;
     one.key(Key::Right.into()).await;
-    one.sees(".tl:has(.is-expiry) [role=slider][aria-valuetext='Its ten minutes run out.']:focus").await;
-    one.reads(".tl-list", "Postgres: expires.").await;
+    one.wait_for(".tl:has(.is-expiry) [role=slider][aria-valuetext='Its ten minutes run out.']:focus").await;
+    one.wait_for_text(".tl-list", "Postgres: expires.").await;
 
     one.press("Redis SET NX").await;
-    one.reads(".st-store", "expired").await;
-    one.reads(".st-caption", "Its ten minutes run out.").await;
+    one.wait_for_text(".st-store", "expired").await;
+    one.wait_for_text(".st-caption", "Its ten minutes run out.").await;
     one.inspect("race-stage", true).await;
     one.press("All runs").await;
-    one.reads(".tl-head button:focus", "Redis SET NX").await;
+    one.wait_for_text(".tl-head button:focus", "Redis SET NX").await;
     one.close().await;
 }
 
@@ -62,7 +62,7 @@ async fn a_timeline_does_not_hide_its_cell() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1366, 657).await;
     one.client.goto(&format!("{}/matrix", lab.url)).await.unwrap();
-    one.sees("[data-hydrated]").await;
+    one.wait_for("[data-hydrated]").await;
     one.script("document.querySelector('[value=\"pg-lease/crash-after-paying/once\"]').click()").await;
     one.until("the guessed cell", IN_SIGHT).await;
     for (width, height) in [(1366, 657), (1440, 900)] {
@@ -82,30 +82,30 @@ async fn by_mouse_through_the_tab() {
     one.fetched("/api/lab/start", "POST", &json!({ "incident": "long-pause" }).to_string()).await;
     one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();
     for within in [".stage", "#tab-panel"] {
-        one.reads(&format!("{within} .tl-lanes"), "pays again").await;
-        one.reads(&format!("{within} .tl-label.is-pause"), "paused for 10 min").await;
+        one.wait_for_text(&format!("{within} .tl-lanes"), "pays again").await;
+        one.wait_for_text(&format!("{within} .tl-label.is-pause"), "paused for 10 min").await;
     }
     for (within, sign, caption) in [(".stage", "paid-again", "A’s payment"), ("#tab-panel", "paid", "B’s payment")]
     {
         click_label(&one, within, sign).await;
-        one.reads(".lab-said", caption).await;
-        one.sees(&format!("{within} .tl:has(.tl-now):has(.is-paid-again):has([role=slider]:focus)")).await;
+        one.wait_for_text(".lab-said", caption).await;
+        one.wait_for(&format!("{within} .tl:has(.tl-now):has(.is-paid-again):has([role=slider]:focus)")).await;
     }
     point_at_label(&one, ".stage", "paid-again", "mousemove").await;
-    one.reads(".lab-said", "A’s payment").await;
+    one.wait_for_text(".lab-said", "A’s payment").await;
     one.inspect("lab-timeline", true).await;
 
     one.press_by(".lab-undo:not([aria-disabled])").await;
     one.until_ready().await;
     for (event, notice) in [(20, "older than the run’s last Undo"), (99_999, "no such event")] {
         one.client.goto(&format!("{}/lab?at={event}", lab.url)).await.unwrap();
-        one.reads(".notices", notice).await;
+        one.wait_for_text(".notices", notice).await;
     }
 
     let timers = json!({ "ticks": "on_timers", "set": { "every_s": 1 } });
     one.fetched("/api/lab/start", "POST", &timers.to_string()).await;
     one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();
     one.press_by(".tl-pages button:first-child:not([aria-disabled])").await;
-    one.sees(".tl-pages button:last-child:not([aria-disabled])").await;
+    one.wait_for(".tl-pages button:last-child:not([aria-disabled])").await;
     one.close().await;
 }

@@ -25,11 +25,11 @@ async fn try_times(device: InputDevice) {
     shows(&learner, "slowest", "Two runs overlap").await;
 
     learner.write("[name=at_least]", "1h\n").await;
-    learner.reads("#times-at_least-note", "ShedLock throws").await;
-    learner.sees("[name=at_least][aria-invalid=true]:focus").await;
+    learner.wait_for_text("#times-at_least-note", "ShedLock throws").await;
+    learner.wait_for("[name=at_least][aria-invalid=true]:focus").await;
     learner.write("[name=at_least]", "PT10S\n").await;
     shows(&learner, "late-timer", "Paid twice").await;
-    learner.reads(".times-code pre", "lockAtLeastFor = \"10s\"").await;
+    learner.wait_for_text(".times-code pre", "lockAtLeastFor = \"10s\"").await;
 
     let slide = "const requests = () => performance.getEntriesByType('resource').length, before = requests();
         const slider = document.querySelector('[name=at_most] + [type=range]');
@@ -44,7 +44,7 @@ async fn try_times(device: InputDevice) {
 
     learner.press("Suggest times").await;
     shows(&learner, "slowest", "1 later tick skipped").await;
-    learner.reads(".times-said", "No fixed lease suits both").await;
+    learner.wait_for_text(".times-said", "No fixed lease suits both").await;
     let values = "return [...new FormData(document.querySelector('#times-form')).values()].slice(-3)";
     assert_eq!(learner.script(values).await, json!(["1 min", "2 min", "on"]));
     assert_eq!(learner.accessibility_problems(None).await, Vec::<String>::new());

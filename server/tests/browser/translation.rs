@@ -3,7 +3,7 @@
 use crate::common::served::Served;
 use crate::device::InputDevice;
 use crate::learner::Learner;
-use crate::slow_link::{Fate, SlowLink};
+use crate::slow_link::{Handling, SlowLink};
 
 /// Ways to replace a text node: Chrome's `font` elements, a plain node, and a sentence that is put together anew.
 const TRANSLATORS: [&str; 3] = [
@@ -15,7 +15,7 @@ const TRANSLATORS: [&str; 3] = [
 
 /// Opens a page, and has it translated before its program runs, and from then on.
 async fn open_translated(one: &Learner, link: &SlowLink, path: &str, replace: &str) {
-    link.set(".wasm", Fate::Hold);
+    link.set(".wasm", Handling::Hold);
     one.client.goto(&format!("{}{path}", link.url)).await.unwrap();
     one.script(&format!(
         "const translate = () => {{
@@ -30,8 +30,8 @@ async fn open_translated(one: &Learner, link: &SlowLink, path: &str, replace: &s
         setInterval(translate, 50)"
     ))
     .await;
-    link.set(".wasm", Fate::Pass);
-    one.sees("[data-page=ready]").await;
+    link.set(".wasm", Handling::Pass);
+    one.wait_for("[data-page=ready]").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -42,10 +42,10 @@ async fn by_mouse_in_the_finale() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     const RESULTS: &str = "[...document.querySelectorAll('[data-night] .oc')].map(it => it.textContent.trim()).join()";
     open_translated(&one, &link, "/lesson/fix", TRANSLATORS[0]).await;
-    one.reads(".fix-score", "1 OF 6").await;
+    one.wait_for_text(".fix-score", "1 OF 6").await;
     one.press_by("[role=switch][value=lock]").await;
     crate::finale::scores(&one, "lock", "4 OF 6").await;
-    one.reads(".fix-code", "@SchedulerLock").await;
+    one.wait_for_text(".fix-code", "@SchedulerLock").await;
     let translated =
         one.value("the results", &format!("const all = {RESULTS}; return !/[a-z]/.test(all) && all")).await;
     one.reload().await;
@@ -64,7 +64,7 @@ async fn captions_follow_and_code_and_values_stay() {
         open_translated(&one, &link, "/lab", translator).await;
         one.press("START AGAIN").await;
         one.make_moves("A", &["ACQUIRE", "RUN", "PAY"]).await;
-        one.reads(".st-row", "expires_at").await;
+        one.wait_for_text(".st-row", "expires_at").await;
         one.press_by(".lab-lease").await;
         one.make_moves("B", &["ACQUIRE", "RUN", "PAY", "RELEASE"]).await;
         one.make_moves("A", &["RELEASE"]).await;
@@ -83,8 +83,8 @@ async fn captions_follow_and_code_and_values_stay() {
         open_translated(&one, &link, "/homework/release", translator).await;
         one.write("#h-text", "return nothing").await;
         one.press_by("#h-grade").await;
-        one.reads(".res", "THE").await;
-        one.reads(".paint", "return nothing").await;
+        one.wait_for_text(".res", "THE").await;
+        one.wait_for_text(".paint", "return nothing").await;
     }
     one.close().await;
 }

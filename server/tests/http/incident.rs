@@ -12,17 +12,17 @@ use crate::common::{aegis, until};
 const SCHEDULE: &str = "settle-invoices";
 const REGRESSION_TEST: &str = "regression-test?schedule=settle-invoices";
 
-struct Lab<'a> {
+struct LiveLab<'a> {
     learner: Learner<'a>,
     api: String,
 }
 
-impl Lab<'_> {
+impl LiveLab<'_> {
     /// Opens a live session without cron timers. The job duration, lease and store timeout are long enough for a busy
     /// machine.
-    async fn open<'a>(served: &'a Served, handler: &str) -> Lab<'a> {
+    async fn open<'a>(served: &'a Served, handler: &str) -> LiveLab<'a> {
         let learner = Learner::new(served);
-        let lab = Lab { api: format!("/api/runs/{}", learner.live_run()), learner };
+        let lab = LiveLab { api: format!("/api/runs/{}", learner.live_run()), learner };
         lab.act(json!({ "set": { "cron": false } }));
         lab.until_running(0).await;
         lab.act(json!({ "set": { "strategy": "pg-lease", "handler": handler } }));
@@ -66,7 +66,7 @@ impl Lab<'_> {
 #[ignore = "scripts/test --all"]
 async fn a_double_payment_becomes_a_test_for_the_command_line() {
     let served = Served::start();
-    let lab = Lab::open(&served, "stubborn").await;
+    let lab = LiveLab::open(&served, "stubborn").await;
     // Add noise that the regression test must omit: a fault that ends before the incident, and another schedule.
     lab.act(json!({ "pause": "B" }));
     lab.act(json!({ "resume": "B" }));
@@ -103,7 +103,7 @@ async fn a_double_payment_becomes_a_test_for_the_command_line() {
 #[tokio::test]
 async fn a_paused_holder_resumes_by_itself_and_a_lock_that_held_becomes_a_test() {
     let served = Served::start();
-    let lab = Lab::open(&served, "cooperative").await;
+    let lab = LiveLab::open(&served, "cooperative").await;
     lab.post(REGRESSION_TEST, json!({}), 409);
     lab.post("pause-holder", json!({ "schedule": SCHEDULE, "seconds": 0 }), 422);
     lab.post("pause-holder", json!({ "schedule": "unknown", "seconds": 1 }), 422);
@@ -122,7 +122,7 @@ async fn a_paused_holder_resumes_by_itself_and_a_lock_that_held_becomes_a_test()
 #[ignore = "scripts/test --all"]
 async fn a_deposed_kubernetes_leader_becomes_a_test() {
     let served = Served::start();
-    let lab = Lab::open(&served, "stubborn").await;
+    let lab = LiveLab::open(&served, "stubborn").await;
     lab.act(json!({ "set": { "strategy": "k8s-lease", "lease_ms": 6000 } }));
     let holder = lab.pause_holder(600);
     let other = if holder == "A" { "B" } else { "A" };

@@ -8,21 +8,21 @@ use serde_json::Value;
 use crate::common::served::{Answer, Served};
 
 /// A learner with a live session.
-struct Learner<'a> {
+struct LiveLearner<'a> {
     lab: &'a Served,
     host: String,
     cookie: String,
     run: String,
 }
 
-impl<'a> Learner<'a> {
+impl<'a> LiveLearner<'a> {
     fn new(lab: &'a Served) -> Self {
         let host = format!("localhost:{}", lab.port);
         let page = lab.get("/lab");
         let cookie = page.header("set-cookie").unwrap().split(';').next().unwrap().to_owned();
         let link = page.body.split("href=\"/runs/").nth(1).expect("the page should link to the run");
         let run = link.split('"').next().unwrap().to_owned();
-        Learner { lab, host, cookie, run }
+        LiveLearner { lab, host, cookie, run }
     }
 
     fn ask(&self, method: &str, what: &str, body: &str) -> Answer {
@@ -63,7 +63,7 @@ fn seqs(events: &[Value]) -> Vec<u64> {
 #[test]
 fn stream_has_no_gaps_and_continues_after_the_last_event() {
     let lab = Served::start();
-    let learner = Learner::new(&lab);
+    let learner = LiveLearner::new(&lab);
     let first = learner.stream_until("?after=0", "", "effect_settled");
     assert_eq!(seqs(&first), (1..=first.len() as u64).collect::<Vec<_>>());
 
@@ -82,7 +82,7 @@ fn stream_has_no_gaps_and_continues_after_the_last_event() {
 #[test]
 fn actions_become_steps_of_the_scenario_and_refusals_name_the_reason() {
     let lab = Served::start();
-    let learner = Learner::new(&lab);
+    let learner = LiveLearner::new(&lab);
     let done = learner.act("{\"set\":{\"strategy\":\"pg-lease\"}}");
     assert_eq!((done.status, done.body.as_str()), (202, "{\"step\":1}"));
     assert_eq!(learner.act("{\"pause\":\"A\"}").status, 202);
@@ -124,10 +124,10 @@ fn actions_become_steps_of_the_scenario_and_refusals_name_the_reason() {
 #[test]
 fn other_learners_can_watch_a_live_session_but_not_change_it() {
     let lab = Served::start();
-    let learner = Learner::new(&lab);
+    let learner = LiveLearner::new(&lab);
     let stranger =
-        Learner { cookie: "aegis_learner=0123456789abcdef0123456789abcdef".to_owned(), ..Learner::new(&lab) };
-    let stranger = Learner { run: learner.run.clone(), ..stranger };
+        LiveLearner { cookie: "aegis_learner=0123456789abcdef0123456789abcdef".to_owned(), ..LiveLearner::new(&lab) };
+    let stranger = LiveLearner { run: learner.run.clone(), ..stranger };
     let refused = stranger.act("{\"pause\":\"A\"}");
     assert!(refused.status == 404 && refused.body.contains("belongs to another learner"), "{}", refused.body);
     for (method, what) in [("POST", "pause-holder"), ("POST", "fire-again"), ("POST", "back"), ("PUT", "name")] {
@@ -150,7 +150,7 @@ fn other_learners_can_watch_a_live_session_but_not_change_it() {
 #[test]
 fn imported_run_gets_a_new_id() {
     let lab = Served::start();
-    let learner = Learner::new(&lab);
+    let learner = LiveLearner::new(&lab);
     learner.stream_until("?after=0", "", "effect_settled");
     for invalid in [" ", "a\nb", "a\0", &"x".repeat(101)] {
         assert_eq!(learner.ask("PUT", "name", invalid).status, 422, "{invalid:?}");
@@ -185,7 +185,7 @@ fn imported_run_gets_a_new_id() {
         assert_eq!(refused.status, 422, "{path}: {}", refused.body);
     }
 
-    let other = Learner::new(&lab);
+    let other = LiveLearner::new(&lab);
     let theirs = [("Host", &*other.host), ("Cookie", &other.cookie)];
     let delete = |id: &str, headers: &[(&str, &str)]| lab.ask("DELETE", &format!("/api/runs/{id}"), headers, "").status;
     assert_eq!(delete(&id, &theirs), 404, "the run of another learner");
@@ -199,8 +199,8 @@ fn imported_run_gets_a_new_id() {
 #[test]
 fn streams_of_one_browser_leave_connections_free() {
     let lab = Served::start();
-    let (learner, other) = (Learner::new(&lab), Learner::new(&lab));
-    let stream = |learner: &Learner, header: &str| {
+    let (learner, other) = (LiveLearner::new(&lab), LiveLearner::new(&lab));
+    let stream = |learner: &LiveLearner, header: &str| {
         let mut connection = lab.connect();
         let (run, host, cookie) = (&learner.run, &learner.host, &learner.cookie);
         let head = format!("GET /api/runs/{run}/events HTTP/1.1\r\nHost: {host}\r\nCookie: {cookie}\r\n{header}");

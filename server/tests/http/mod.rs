@@ -1,10 +1,10 @@
 //! Tests of the HTTP server with real stores.
 
-pub mod back;
+pub mod undo;
 mod by_hand;
 mod catalog;
 mod class;
-mod controls;
+mod control_runs;
 mod diagnose;
 mod end;
 mod finale;
@@ -27,7 +27,7 @@ mod race;
 mod scenes;
 mod search;
 mod slow;
-mod thinking;
+mod time_between_moves;
 mod timelines;
 mod times;
-mod turns;
+mod waiters;

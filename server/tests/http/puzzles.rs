@@ -16,9 +16,9 @@ use crate::common::learner::Learner;
 use crate::common::served::{Answer, Served, serve};
 use crate::common::{data_dir, until_some};
 
-struct Board<'a>(&'a Learner<'a>, &'a str);
+struct PuzzleClient<'a>(&'a Learner<'a>, &'a str);
 
-impl Board<'_> {
+impl PuzzleClient<'_> {
     fn post(&self, command: &Command) -> Answer {
         self.0.post(&format!("/api/puzzles/{}", self.1), &json!(command))
     }
@@ -81,7 +81,7 @@ fn command(word: &str) -> Command {
 
 /// Makes the moves of a puzzle's first solution. Each must leave one new sentence, and only the last may win.
 pub fn solve_move_by_move(learner: &Learner, id: &str) {
-    let board = Board(learner, id);
+    let board = PuzzleClient(learner, id);
     let moves = puzzle::find(id).unwrap().ways[0].solution.unwrap()();
     let mut state = board.send(Command::Open);
     let mut sentences = Vec::new();
@@ -121,7 +121,7 @@ fn a_useless_move_says_what_came_of_it() {
         ("lost-message", "A", "it never got the lock"),
         ("lost-message", "B B B request:B", "sends it again"),
     ] {
-        let sentence = Board(&learner, id).play(moves).last_move.unwrap();
+        let sentence = PuzzleClient(&learner, id).play(moves).last_move.unwrap();
         assert!(sentence.contains(says), "{id}, {moves}: {sentence}");
     }
 }
@@ -137,7 +137,7 @@ fn a_wrong_order_is_a_dead_end_that_undo_leaves() {
         ("one-command", "B B B B", "B has released", "undo A B"),
         ("same-version", "B B A", "won’t even try", "undo undo A A B A A A A"),
     ] {
-        let board = Board(&learner, id);
+        let board = PuzzleClient(&learner, id);
         board.ends(wrong, Stand::DeadEnd, says);
         assert!(!board.counts(), "{id}");
         board.ends(right, Stand::Solved, "");
@@ -149,7 +149,7 @@ fn a_wrong_order_is_a_dead_end_that_undo_leaves() {
 fn a_step_stops_on_the_check_and_the_check_looks_at_that_moment() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let board = Board(&learner, "pay-twice");
+    let board = PuzzleClient(&learner, "pay-twice");
     assert!(board.play("A B A").last_move.unwrap().contains("about to check its lease"));
     let checked = board.play("lease A");
     assert_eq!(checked.moves.last().unwrap().1, "check the lease");
@@ -163,7 +163,7 @@ fn a_won_race_leads_on_only_at_the_end_of_its_tick() {
     for (id, race, says, rest) in
         [("one-command", "B A", "let B run", "B B B"), ("same-version", "A B B A", "Only B’s update", "B B B B")]
     {
-        let board = Board(&learner, id);
+        let board = PuzzleClient(&learner, id);
         assert!(!board.ends(race, Stand::Open, says).is_done && !board.counts(), "{id}");
         assert!(board.ends(rest, Stand::Solved, "").is_done, "{id}");
     }
@@ -171,7 +171,7 @@ fn a_won_race_leads_on_only_at_the_end_of_its_tick() {
 
 /// Finishes a puzzle with "Show me".
 fn solve(learner: &Learner, id: &str) {
-    let state = Board(learner, id).send(Command::ShowMe);
+    let state = PuzzleClient(learner, id).send(Command::ShowMe);
     assert_eq!(state.stand, Stand::Solved, "{state:#?}");
 }
 
@@ -181,7 +181,7 @@ fn show_me_plays_each_way_in_turn_and_counts() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     for puzzle in puzzle::ALL.iter().filter(|puzzle| puzzle.task().is_some()) {
-        let board = Board(&learner, puzzle.id);
+        let board = PuzzleClient(&learner, puzzle.id);
         assert!(!board.counts());
         for (index, way) in puzzle.ways.iter().enumerate() {
             solve(&learner, puzzle.id);
@@ -196,7 +196,7 @@ fn show_me_plays_each_way_in_turn_and_counts() {
 fn a_lost_reply_blocks_the_tick_and_a_lost_request_does_not() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let board = Board(&learner, "lost-message");
+    let board = PuzzleClient(&learner, "lost-message");
     board.ends("request:A B A B B", Stand::DeadEnd, "A’s request never arrived");
     board.ends("again request:A request:B A B", Stand::OtherHarm, "2 lost messages");
     assert!(!board.counts());
@@ -210,7 +210,7 @@ fn a_lost_reply_blocks_the_tick_and_a_lost_request_does_not() {
 fn the_lease_pays_twice_in_three_ways() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let board = Board(&learner, "pay-twice");
+    let board = PuzzleClient(&learner, "pay-twice");
     board.ends("kill:A start:A kill:B", Stand::OtherHarm, "Nobody has paid");
     board.ends("again A B A A A A", Stand::DeadEnd, "A paid");
     assert!(!board.counts());
@@ -232,7 +232,7 @@ fn the_lease_pays_twice_in_three_ways() {
 fn only_a_node_that_has_voted_can_forget() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let board = Board(&learner, "forgetful-node");
+    let board = PuzzleClient(&learner, "forgetful-node");
     board.ends("restart:5 B", Stand::DeadEnd, "only two votes");
     board.ends("undo undo restart:1 B A B B B", Stand::Solved, "Node 1 forgot");
     board.ends("again A A restart:2 B B B B", Stand::OtherHarm, "timer fires late");
@@ -242,7 +242,7 @@ fn only_a_node_that_has_voted_can_forget() {
 fn the_late_payment_must_come_first_and_the_key_stops_the_same_moves() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let board = Board(&learner, "late-payment");
+    let board = PuzzleClient(&learner, "late-payment");
     board.ends("resume:A B B B", Stand::DeadEnd, "will refuse");
     board.ends("A", Stand::DeadEnd, "refused A’s 1");
     let won = board.ends("undo undo A B", Stand::Solved, "fencing token 1 and then 2");
@@ -255,7 +255,7 @@ fn the_late_payment_must_come_first_and_the_key_stops_the_same_moves() {
 fn a_board_takes_only_its_own_moves() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let board = Board(&learner, "break-redlock");
+    let board = PuzzleClient(&learner, "break-redlock");
     let run = board.send(Command::Open).run.unwrap();
     for refused in
         ["lease", "restart:1", "reply:A", "Z", "sql:vacuum", "sequel"].map(command).iter().chain([&Command::ShowMe])
@@ -264,9 +264,9 @@ fn a_board_takes_only_its_own_moves() {
     }
     assert_eq!(board.post(&Command::Undo).status, 409);
     assert_eq!(learner.post(&format!("/api/runs/{run}/actions"), &json!({ "pass_lease": true })).status, 409);
-    assert_eq!(Board(&learner, "other").post(&Command::Open).status, 404);
+    assert_eq!(PuzzleClient(&learner, "other").post(&Command::Open).status, 404);
     board.ends("A A jump:1 jump:2 jump:3 B B B A", Stand::Solved, "A paid after B");
-    Board(&learner, "break-set-nx").ends("A A A lease B B B", Stand::OtherHarm, "neither was a former holder");
+    PuzzleClient(&learner, "break-set-nx").ends("A A A lease B B B", Stand::OtherHarm, "neither was a former holder");
 }
 
 #[test]
@@ -275,7 +275,7 @@ fn moves_outlast_their_session_and_others_wait_for_its_place() {
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
     let _others = super::class::leave_one_puzzle_place(&lab);
     let learners = [(); 2].map(|()| Learner::new(&lab));
-    let [first, second] = learners.each_ref().map(|learner| Board(learner, "pay-twice"));
+    let [first, second] = learners.each_ref().map(|learner| PuzzleClient(learner, "pay-twice"));
     let before = first.play("A A A lease B");
     assert_eq!(second.ask(&command("A")).wait, Some(RunStatus::InLine(1)));
     first.0.press("/lesson/1", "open=alone");
@@ -291,12 +291,12 @@ fn a_scene_starts_after_the_last_request_of_the_puzzle_that_was_left() {
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
     let _others = super::class::leave_one_puzzle_place(&lab);
     let [learner, next] = [(); 2].map(|()| Learner::new(&lab));
-    Board(&learner, "whole-tick").send(Command::Open);
-    let next = Board(&next, "whole-tick");
+    PuzzleClient(&learner, "whole-tick").send(Command::Open);
+    let next = PuzzleClient(&next, "whole-tick");
     assert_eq!(next.ask(&Command::Open).wait, Some(RunStatus::InLine(1)));
     std::thread::scope(|scope| {
         // This request gives the learner's place to the next one, and then waits for a place in vain.
-        let opening = scope.spawn(|| Board(&learner, "same-version").ask(&Command::Open));
+        let opening = scope.spawn(|| PuzzleClient(&learner, "same-version").ask(&Command::Open));
         until_some("the free place", || (next.ask(&Command::Look).wait != Some(RunStatus::InLine(1))).then_some(()));
         assert_eq!(learner.press("/lesson/1", "open=alone").status, 303);
         assert_eq!(opening.join().unwrap().wait, Some(RunStatus::InLine(1)));
@@ -313,7 +313,7 @@ fn a_solution_counts_without_scripts() {
     assert!(learner.page("/lesson/5?scene=p").contains("/puzzles/pay-twice/solution"));
     let answer = learner.press("/puzzles/pay-twice/solution", "");
     assert!(learner.page(answer.header("location").unwrap()).contains("Paid twice"));
-    assert!(Board(&learner, "pay-twice").counts());
+    assert!(PuzzleClient(&learner, "pay-twice").counts());
 }
 
 #[test]
@@ -323,7 +323,7 @@ fn thirty_learners_start_a_puzzle_at_once() {
     let class = [(); 30].map(|()| Learner::new(&lab));
     let bell = Barrier::new(class.len());
     let take_part = |learner| {
-        let board = Board(learner, "pay-twice");
+        let board = PuzzleClient(learner, "pay-twice");
         bell.wait();
         let began = Instant::now();
         board.send(Command::Open);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::back::Session;
+use super::undo::Session;
 use crate::common::learner::Learner;
 use crate::common::served::Served;
 use crate::common::until;

@@ -19,14 +19,14 @@ use tokio::time::timeout;
 
 use crate::Failure;
 use crate::figures::milliseconds;
-use crate::table::Figure;
+use crate::table::Measurement;
 
 /// The libraries to measure. `postgres-advisory` is left out: it only sends plain commands, so it has no overhead.
 const LIBRARIES: [&str; 6] =
     ["redis-py", "redis-semaphore", "redlock-py", "node-redlock", "node-redlock-timeout", "kazoo"];
 const HANG_LIMIT: Duration = Duration::from_secs(15);
 
-pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
+pub async fn measure(data: PathBuf) -> Result<Vec<Measurement>, Failure> {
     let lab = Lab::open(crate::lab_config(data)).await?;
     let figures = async {
         let arena = lab.arena(&Default::default()).await?;
@@ -39,7 +39,7 @@ pub async fn measure(data: PathBuf) -> Result<Vec<Figure>, Failure> {
     figures
 }
 
-async fn measure_all(arena: &Arena) -> Result<Vec<Figure>, Failure> {
+async fn measure_all(arena: &Arena) -> Result<Vec<Measurement>, Failure> {
     let mut figures = Vec::new();
     for name in LIBRARIES {
         // The `kazoo` library needs ZooKeeper, which is optional. Skip it if ZooKeeper cannot start.
@@ -50,7 +50,7 @@ async fn measure_all(arena: &Arena) -> Result<Vec<Figure>, Failure> {
     Ok(figures)
 }
 
-async fn measure_one(arena: &Arena, name: &str) -> Result<Vec<Figure>, Failure> {
+async fn measure_one(arena: &Arena, name: &str) -> Result<Vec<Measurement>, Failure> {
     let entry = gallery::find(name)?;
     entry.install()?;
     let program = entry.program()?;
@@ -93,6 +93,6 @@ async fn measure_one(arena: &Arena, name: &str) -> Result<Vec<Figure>, Failure> 
     Ok(figures)
 }
 
-fn figure(what: String, measured: String, how: String) -> Figure {
-    Figure { what, measured, limit: None, over: false, how }
+fn figure(what: String, measured: String, how: String) -> Measurement {
+    Measurement { what, measured, limit: None, over: false, how }
 }

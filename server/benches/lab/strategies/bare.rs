@@ -19,7 +19,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 
-use super::{Recorded, Sample};
+use super::{RecordedAttempt, Sample};
 use crate::Failure;
 
 enum Session {
@@ -28,14 +28,14 @@ enum Session {
 }
 
 /// A baseline client that competes for the lock by replaying recorded commands.
-pub(crate) struct Bare {
+pub(crate) struct BaselineClient {
     name: String,
-    recorded: Recorded,
+    recorded: RecordedAttempt,
     sessions: BTreeMap<(Endpoint, String), Session>,
 }
 
-impl Bare {
-    pub async fn connect(arena: &Arena, links: &Links, name: &str, recorded: &Recorded) -> Result<Bare, Failure> {
+impl BaselineClient {
+    pub async fn connect(arena: &Arena, links: &Links, name: &str, recorded: &RecordedAttempt) -> Result<BaselineClient, Failure> {
         let ports = links.add(name)?;
         let mut sessions = BTreeMap::new();
         for command in recorded.commands() {
@@ -46,11 +46,11 @@ impl Bare {
                 });
             }
         }
-        Ok(Bare { name: name.to_owned(), recorded: recorded.clone(), sessions })
+        Ok(BaselineClient { name: name.to_owned(), recorded: recorded.clone(), sessions })
     }
 
     /// Replaces the commands that later attempts replay.
-    pub fn use_commands(&mut self, recorded: &Recorded) {
+    pub fn use_commands(&mut self, recorded: &RecordedAttempt) {
         self.recorded = recorded.clone();
     }
 
@@ -85,7 +85,7 @@ impl Bare {
 
     /// Sends a batch of commands concurrently. Returns whether a majority of them took effect.
     async fn step(&mut self, step: &[StoreCommand], fire_ms: i64) -> Result<bool, Failure> {
-        let Bare { name, recorded, sessions } = self;
+        let BaselineClient { name, recorded, sessions } = self;
         let commands: Vec<(&StoreCommand, Vec<Param>)> = step
             .iter()
             .map(|command| {
@@ -199,7 +199,7 @@ async fn postgres(arena: &Arena, port: u16) -> Result<PgConnection, Failure> {
     Ok(options.connect().await?)
 }
 
-async fn node(arena: &Arena, node: Endpoint, port: u16, recorded: &Recorded) -> Result<MultiplexedConnection, Failure> {
+async fn node(arena: &Arena, node: Endpoint, port: u16, recorded: &RecordedAttempt) -> Result<MultiplexedConnection, Failure> {
     let user = arena.redis_login().nodes.get(&node).cloned().unwrap_or_default();
     let mut login = RedisConnectionInfo::default().set_skip_set_lib_name().set_db(user.database);
     if let Some(name) = user.user {

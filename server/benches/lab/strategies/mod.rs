@@ -17,9 +17,9 @@ use tokio::sync::mpsc;
 
 use crate::Failure;
 use crate::figures::{Samples, microseconds, milliseconds};
-use crate::table::{Contention, Figure};
-use bare::Bare;
-use recorded::Recorded;
+use crate::table::{Contention, Measurement};
+use bare::BaselineClient;
+use recorded::RecordedAttempt;
 use replica::Replica;
 
 const SCHEDULE: &str = "settle-invoices";
@@ -52,12 +52,12 @@ impl Sample {
 }
 
 /// Measures the strategies that keep their lock in a Postgres row or in Redis keys, with and without contention.
-pub async fn measure(arena: &Arena) -> Result<(Vec<Figure>, Vec<Contention>), Failure> {
+pub async fn measure(arena: &Arena) -> Result<(Vec<Measurement>, Vec<Contention>), Failure> {
     let (mut figures, mut contentions) = (Vec::new(), Vec::new());
     // A baseline client only replays recorded commands, so skip strategies whose next command depends on a reply.
     let is_replayable = |at| matches!(at, LockAt::LocksRow | LockAt::SlotRow | LockAt::RowLock | LockAt::Keys { .. });
     for info in strategy::ALL.iter().filter(|info| is_replayable(info.lock_at)) {
-        let mut race = Race::start(arena, info.name).await?;
+        let mut race = Contenders::start(arena, info.name).await?;
         for (contenders, rounds) in CONTENDERS {
             let (ours, bare) = race.run(contenders, rounds).await?;
             if contenders == 1 {
@@ -84,9 +84,9 @@ pub async fn measure(arena: &Arena) -> Result<(Vec<Figure>, Vec<Contention>), Fa
     Ok((figures, contentions))
 }
 
-fn figure(name: &str, ours: &Rounds, bare: &Rounds, rounds: usize) -> Figure {
+fn figure(name: &str, ours: &Rounds, bare: &Rounds, rounds: usize) -> Measurement {
     let ratio = ratio(&ours.whole, &bare.whole);
-    Figure {
+    Measurement {
         what: format!("acquire + release of `{name}`, replica to bare"),
         measured: format!("{ratio:.2} times"),
         limit: Some(LIMIT_TEXT),
@@ -100,9 +100,9 @@ fn figure(name: &str, ours: &Rounds, bare: &Rounds, rounds: usize) -> Figure {
     }
 }
 
-fn quorum_figure(what: &str, ours: &Rounds, bare: &Rounds) -> Figure {
+fn quorum_figure(what: &str, ours: &Rounds, bare: &Rounds) -> Measurement {
     let ratio = ratio(&ours.acquired, &bare.acquired);
-    Figure {
+    Measurement {
         what: what.to_owned(),
         measured: format!("{ratio:.2} times"),
         limit: Some(LIMIT_TEXT),
@@ -157,21 +157,21 @@ impl Rounds {
 }
 
 /// The replicas and baseline clients that compete for a lock under one strategy.
-struct Race<'a> {
+struct Contenders<'a> {
     arena: &'a Arena,
     links: Links,
     strategy: &'static str,
     replicas: Vec<Replica>,
-    bare: Vec<Bare>,
+    bare: Vec<BaselineClient>,
     /// The commands of the first attempt, including those that create the rows that later attempts reuse.
-    first: Recorded,
+    first: RecordedAttempt,
     /// The commands of the second attempt. Baseline clients replay them once the lock's rows exist.
-    recorded: Recorded,
+    recorded: RecordedAttempt,
     fire_ms: i64,
 }
 
-impl<'a> Race<'a> {
-    async fn start(arena: &'a Arena, strategy: &'static str) -> Result<Race<'a>, Failure> {
+impl<'a> Contenders<'a> {
+    async fn start(arena: &'a Arena, strategy: &'static str) -> Result<Contenders<'a>, Failure> {
         // Drop the receiver: the benchmark ignores the links' traffic reports.
         let (passed, _) = mpsc::unbounded_channel();
         let upstream = |endpoint| arena.upstream(endpoint).or_else(|| arena.upstream(Endpoint::Postgres));
@@ -182,7 +182,7 @@ impl<'a> Race<'a> {
         let made = first.record(slot).await?;
         let slot = Slot { schedule: SCHEDULE.to_owned(), fire_ms: 2000 };
         let recorded = first.record(slot).await?;
-        Ok(Race {
+        Ok(Contenders {
             arena,
             links,
             strategy,
@@ -202,7 +202,7 @@ impl<'a> Race<'a> {
         }
         while self.bare.len() < contenders {
             let name = format!("bare{}", self.bare.len() + 1);
-            let mut bare = Bare::connect(self.arena, &self.links, &name, &self.first).await?;
+            let mut bare = BaselineClient::connect(self.arena, &self.links, &name, &self.first).await?;
             self.fire_ms += 1000;
             bare.attempt(self.fire_ms).await?;
             bare.use_commands(&self.recorded);

@@ -10,7 +10,7 @@ pub(crate) type Step = Vec<StoreCommand>;
 
 /// The commands of an attempt that got the lock.
 #[derive(Clone, Default)]
-pub(crate) struct Recorded {
+pub(crate) struct RecordedAttempt {
     /// The commands sent before the lock was granted.
     pub acquiring: Vec<Step>,
     /// The commands sent after the lock was granted.
@@ -20,10 +20,10 @@ pub(crate) struct Recorded {
     owner: String,
 }
 
-impl Recorded {
+impl RecordedAttempt {
     /// Extracts the store commands from the events of one attempt. `None` if the attempt did not get the lock.
-    pub fn of(lines: &[Line], fire_ms: i64) -> Option<Recorded> {
-        let mut recorded = Recorded { fire_ms, ..Recorded::default() };
+    pub fn of(lines: &[Line], fire_ms: i64) -> Option<RecordedAttempt> {
+        let mut recorded = RecordedAttempt { fire_ms, ..RecordedAttempt::default() };
         let (mut granted, mut answered) = (false, true);
         for Line { kind, .. } in lines {
             match kind {

@@ -15,7 +15,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::time::{sleep, timeout};
 
-use super::{LEASE_MS, Recorded, SCHEDULE, Sample};
+use super::{LEASE_MS, RecordedAttempt, SCHEDULE, Sample};
 use crate::Failure;
 
 /// How long the replica may take to write its next event.
@@ -60,11 +60,11 @@ impl Replica {
     }
 
     /// Makes one lock attempt and records the store commands that it sends.
-    pub async fn record(&mut self, slot: Slot) -> Result<Recorded, Failure> {
+    pub async fn record(&mut self, slot: Slot) -> Result<RecordedAttempt, Failure> {
         let fire_ms = slot.fire_ms;
         self.fire(&slot).await?;
         let lines = self.attempt().await?;
-        Recorded::of(&lines, fire_ms).ok_or_else(|| format!("{} was not granted its lock", self.strategy).into())
+        RecordedAttempt::of(&lines, fire_ms).ok_or_else(|| format!("{} was not granted its lock", self.strategy).into())
     }
 
     /// Triggers the same job on all replicas at once, and returns the measurements of their lock attempts.

@@ -107,7 +107,7 @@ impl Browser {
     }
 
     /// Waits for a visible element with this selector and text.
-    pub async fn sees(&self, css: &str, text: &str) -> Element {
+    pub async fn wait_for(&self, css: &str, text: &str) -> Element {
         let all = format!("[...document.querySelectorAll({css:?})]");
         let found = self
             .until(&format!("{all}.find(it => it.getClientRects().length && it.textContent.includes({text:?}))"))
@@ -116,7 +116,7 @@ impl Browser {
     }
 
     pub async fn press(&self, css: &str, text: &str) {
-        self.sees(&format!("[data-page=ready] {css}:not([aria-disabled=true])"), text).await.click().await.expect(css);
+        self.wait_for(&format!("[data-page=ready] {css}:not([aria-disabled=true])"), text).await.click().await.expect(css);
     }
 
     pub async fn close(self) {

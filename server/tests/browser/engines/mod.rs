@@ -4,7 +4,7 @@ mod driver;
 
 use self::driver::{Browser, Engine};
 use crate::common::served::Served;
-use crate::slow_link::{Fate, SlowLink};
+use crate::slow_link::{Handling, SlowLink};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and Firefox: scripts/test --all runs it"]
@@ -25,14 +25,14 @@ async fn webkit_loads_twenty_pages_with_a_late_script() {
     let link = SlowLink::to(&lab).await;
     let browser = Browser::open(Engine::WebKit).await;
     for (number, path) in (1..).zip(["/", "/lesson/1", "/lab", "/homework/release", "/matrix"].repeat(4)) {
-        link.set("/hydrate.js", Fate::Hold);
-        link.set(".wasm", Fate::Hold);
+        link.set("/hydrate.js", Handling::Hold);
+        link.set(".wasm", Handling::Hold);
         browser.go(&format!("{}{path}", link.url)).await;
-        browser.sees(".page-slow", "loading").await;
-        link.set("/hydrate.js", Fate::Pass);
+        browser.wait_for(".page-slow", "loading").await;
+        link.set("/hydrate.js", Handling::Pass);
         browser.until("performance.getEntriesByType('navigation')[0].domContentLoadedEventEnd").await;
         link.has_seen(".wasm", number).await;
-        link.set(".wasm", Fate::Pass);
+        link.set(".wasm", Handling::Pass);
         browser.until("document.querySelector('[data-hydrated], .lab[data-ready]') !== null").await;
     }
     assert_eq!(link.count(".wasm"), 20);
@@ -51,10 +51,10 @@ async fn walk(engine: Engine) {
 
 async fn scene(browser: &Browser, lab: &Served) {
     browser.go(&format!("{}/lesson/1?scene=two", lab.url)).await;
-    assert_eq!(browser.sees(".term", "").await.css_value("text-decoration-style").await.unwrap(), "dotted");
+    assert_eq!(browser.wait_for(".term", "").await.css_value("text-decoration-style").await.unwrap(), "dotted");
     browser.until("!('oldBrowser' in document.documentElement.dataset)").await;
     browser.press(".dock button[name=choice]", "").await;
-    browser.sees("[data-moment=keep] .st-bank", "Paid twice").await;
+    browser.wait_for("[data-moment=keep] .st-bank", "Paid twice").await;
 }
 
 async fn make_moves(browser: &Browser, replica: &str, moves: &[&str]) {
@@ -76,26 +76,26 @@ async fn pause_past_the_lease(browser: &Browser, to_payment: &[&str]) {
 async fn puzzle(browser: &Browser, lab: &Served) {
     browser.go(&format!("{}/lesson/5?scene=p", lab.url)).await;
     pause_past_the_lease(browser, &["acquire", "run", "check the lease"]).await;
-    browser.sees(".pz-goal.won", "").await;
+    browser.wait_for(".pz-goal.won", "").await;
 }
 
 async fn redlock(browser: &Browser, lab: &Served) {
     browser.go(&format!("{}/lab", lab.url)).await;
     browser.press("[value=redlock]", "").await;
-    browser.sees("[data-ready] .st-nodes", "").await;
+    browser.wait_for("[data-ready] .st-nodes", "").await;
     pause_past_the_lease(browser, &["acquire", "run"]).await;
-    browser.sees(".st-bank", "Paid twice").await;
+    browser.wait_for(".st-bank", "Paid twice").await;
     browser.press(".lab-undo", "").await;
-    browser.sees("[data-ready] [data-step=A]", "pay").await;
+    browser.wait_for("[data-ready] [data-step=A]", "pay").await;
 }
 
 async fn exercise(browser: &Browser, lab: &Served) {
     const ANSWER: &str = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
     browser.go(&format!("{}/homework/release", lab.url)).await;
-    let editor = browser.sees(".editor.live textarea", "").await;
+    let editor = browser.wait_for(".editor.live textarea", "").await;
     editor.clear().await.unwrap();
     editor.send_keys(ANSWER).await.unwrap();
-    browser.sees(".paint", ANSWER).await;
+    browser.wait_for(".paint", ANSWER).await;
     browser.press("#h-grade", "").await;
-    browser.sees(".res", "Passed").await;
+    browser.wait_for(".res", "Passed").await;
 }

@@ -21,7 +21,7 @@ const LOOK: &str = "const [width, done] = arguments;
 
 const INCIDENT_LIMIT: Duration = Duration::from_secs(120);
 
-struct Walk {
+struct LayoutCheck {
     lab: Served,
     learner: Learner,
     problems: Vec<String>,
@@ -32,7 +32,7 @@ macro_rules! steps {
         #[tokio::test(flavor = "multi_thread")]
         #[ignore = "needs the page and a browser: scripts/test --all runs it"]
         async fn $name() {
-            let mut walk = Walk::begin().await;
+            let mut walk = LayoutCheck::begin().await;
             for step in $steps {
                 walk.step(step).await;
             }
@@ -46,7 +46,7 @@ steps! { steps_1_to_3: 1..=3, steps_4_and_5: 4..=5, step_6: [6], steps_7_and_8: 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn the_short_route() {
-    let mut walk = Walk::begin().await;
+    let mut walk = LayoutCheck::begin().await;
     for (step, id) in course::lesson::SHORT_ROUTE {
         let name = format!("short-{step}-{id}");
         walk.learner.client.goto(&format!("{}/lesson/{step}?scene={id}&route=short", walk.lab.url)).await.unwrap();
@@ -67,7 +67,7 @@ async fn the_short_route() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn main_locks_of_the_lab() {
-    let mut walk = Walk::begin().await;
+    let mut walk = LayoutCheck::begin().await;
     walk.learner.to_lab(&walk.lab).await;
     for strategy in domain::strategy::FIRST_VIEW {
         let start = json!({ "set": { "strategy": strategy } }).to_string();
@@ -81,7 +81,7 @@ async fn main_locks_of_the_lab() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn each_bar_of_the_lab_is_one_row_on_a_small_laptop() {
-    let walk = Walk::begin().await;
+    let walk = LayoutCheck::begin().await;
     walk.learner.resize(1280, 650).await;
     walk.learner.to_lab(&walk.lab).await;
     let rows = "return ['.lab-setup', '.lab-below'].map(bar => {
@@ -96,7 +96,7 @@ async fn each_bar_of_the_lab_is_one_row_on_a_small_laptop() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn incidents_of_the_lab() {
-    let mut walk = Walk::begin().await;
+    let mut walk = LayoutCheck::begin().await;
     walk.learner.to_lab(&walk.lab).await;
     for (strategy, replicas) in [("pg-lease", 2), ("pg-claim", 2), ("redlock", 2), ("redlock", 3)] {
         for incident in ["long-pause", "lost-reply", "network-partition", "store-fails-over"] {
@@ -115,7 +115,7 @@ async fn incidents_of_the_lab() {
                 walk.problems.push(format!("{name}: the stage, its timeline and its caption are not in view together"));
             }
             walk.click("#tab-timeline").await;
-            walk.learner.sees("#tab-panel .tl-label").await;
+            walk.learner.wait_for("#tab-panel .tl-label").await;
             walk.look(&format!("{name}-timeline")).await;
         }
     }
@@ -130,7 +130,7 @@ async fn incidents_of_the_lab() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn nights_of_your_lock() {
-    let mut walk = Walk::begin().await;
+    let mut walk = LayoutCheck::begin().await;
     let exercise = format!("{}/homework/your-lock", walk.lab.url);
     walk.learner.client.goto(&exercise).await.unwrap();
     walk.learner.fetched("/api/homework/your-lock/grading", "POST", your_lock::EXERCISE.model).await;
@@ -138,14 +138,14 @@ async fn nights_of_your_lock() {
     walk.learner.until_within(INCIDENT_LIMIT, "the pass", &format!("return {}", by(".seventh"))).await;
     for night in [1, 4] {
         walk.click(&format!("[aria-label='Timeline of night {night}']")).await;
-        walk.learner.sees(".night.selected .tl-label").await;
+        walk.learner.wait_for(".night.selected .tl-label").await;
         walk.look(&format!("night-{night}-timeline")).await;
     }
     let runs =
         walk.learner.script("return [...document.querySelectorAll('.night a.btn')].map(link => link.pathname)").await;
     for (number, run) in (1..).zip(serde_json::from_value::<[String; 9]>(runs).unwrap()) {
         walk.learner.client.goto(&format!("{}{run}", walk.lab.url)).await.unwrap();
-        walk.learner.sees(".lab[data-ready]").await;
+        walk.learner.wait_for(".lab[data-ready]").await;
         walk.look(&format!("night-{number}")).await;
     }
     walk.end().await;
@@ -154,7 +154,7 @@ async fn nights_of_your_lock() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the page and a browser: scripts/test --all runs it"]
 async fn timelines_of_results() {
-    let mut walk = Walk::begin().await;
+    let mut walk = LayoutCheck::begin().await;
     let url = walk.lab.url.clone();
     walk.learner.client.goto(&format!("{url}/matrix")).await.unwrap();
     walk.learner.fetched("/api/matrix/runs", "POST", r#"{"row":"long-pause"}"#).await;
@@ -183,11 +183,11 @@ async fn timelines_of_results() {
     walk.end().await;
 }
 
-impl Walk {
-    async fn begin() -> Walk {
+impl LayoutCheck {
+    async fn begin() -> LayoutCheck {
         let learner = Learner::open(InputDevice::Mouse, 1366, 657).await;
         learner.before_each_page(&format!("{{ {} }}", include_str!("problems.js"))).await;
-        Walk { lab: Served::start(), learner, problems: Vec::new() }
+        LayoutCheck { lab: Served::start(), learner, problems: Vec::new() }
     }
 
     async fn end(self) {
@@ -223,7 +223,7 @@ impl Walk {
     /// Presses a button even if something covers it, so that the walk gets to report that.
     async fn click(&self, css: &str) {
         self.learner.until(css, &format!("{}.click(); return true", by(css))).await;
-        self.learner.sees("body:not(:has(.playhouse[data-busy]))").await;
+        self.learner.wait_for("body:not(:has(.playhouse[data-busy]))").await;
     }
 
     async fn step(&mut self, step: u8) {
@@ -332,9 +332,9 @@ impl Walk {
         self.click(&format!("[data-puzzle={id}][data-ready] .pz-next-hint")).await;
         self.look(name).await;
         self.click(".pz-show").await;
-        self.learner.sees(".pz-goal:not(.won) + .stage .lab-replay").await;
+        self.learner.wait_for(".pz-goal:not(.won) + .stage .lab-replay").await;
         self.click(".pz .lab-replay").await;
-        self.learner.sees(".pz[data-ready] .pz-goal.won .pz-moral p").await;
+        self.learner.wait_for(".pz[data-ready] .pz-goal.won .pz-moral p").await;
         self.look_at_views(&format!("{name}-end")).await;
     }
 
@@ -346,10 +346,10 @@ impl Walk {
             let button = format!("[data-step={replica}]:not([aria-disabled])");
             if self.has(&button).await {
                 self.click(&button).await;
-                self.learner.sees(".lab[data-ready][data-at-end]").await;
+                self.learner.wait_for(".lab[data-ready][data-at-end]").await;
                 self.look(&format!("lab-{strategy}-{number}")).await;
             }
         }
-        self.learner.sees(".lab-said .oc").await;
+        self.learner.wait_for(".lab-said .oc").await;
     }
 }

@@ -12,7 +12,7 @@ const MEASURE_LIMIT: Duration = Duration::from_secs(120);
 
 pub async fn holds_and_fails(one: &Learner) {
     run_own_test(one, "pg-lease", "an expectation failed").await;
-    one.reads(".dock .reply", "Now see it pass").await;
+    one.wait_for_text(".dock .reply", "Now see it pass").await;
     run_own_test(one, "pg-row-lock", "all expectations held").await;
 }
 
@@ -28,13 +28,13 @@ pub async fn command_line(one: &Learner) {
     let ended = tokio::task::spawn_blocking(move || run.output()).await.unwrap().unwrap();
     assert_eq!(ended.status.code(), Some(1), "{}", String::from_utf8_lossy(&ended.stderr));
     let recorded = std::fs::read_dir(&out).unwrap().next().unwrap().unwrap().path();
-    one.give_file("input[type=file]", file.to_str().unwrap()).await;
-    one.reads(".dock [role=alert]", "own.toml was not imported").await;
+    one.choose_file("input[type=file]", file.to_str().unwrap()).await;
+    one.wait_for_text(".dock [role=alert]", "own.toml was not imported").await;
     let console = one.console().await;
     assert!(console.iter().all(|line| line.contains("status of 422")), "{console:?}");
-    one.give_file("input[type=file]", recorded.to_str().unwrap()).await;
+    one.choose_file("input[type=file]", recorded.to_str().unwrap()).await;
     // Wait for the upload to finish before returning, because returning deletes the temporary folder.
-    one.sees(".dock [name=finish]").await;
+    one.wait_for(".dock [name=finish]").await;
 }
 
 pub async fn same_seed_twice(one: &Learner) {
@@ -42,9 +42,9 @@ pub async fn same_seed_twice(one: &Learner) {
     let example = example.as_str().unwrap();
     one.write("#own-t", &example.replace("[expect]", &format!("[[step]]\n{CHAOS}\n[expect]"))).await;
     run_own_test(one, "pg-lease", "an expectation failed").await;
-    one.reads(".dock .reply", "tested nothing").await;
+    one.wait_for_text(".dock .reply", "tested nothing").await;
 
-    one.reads(".lede", CHAOS).await;
+    one.wait_for_text(".lede", CHAOS).await;
     let (steps, _) = example.split_once("[[step]]\nresume").unwrap();
     one.write("#own-t", &format!("{}[expect]\noverlaps = 0\n", steps.replace("pause = \"A\"", CHAOS))).await;
     one.reload().await;

@@ -13,7 +13,7 @@ const RACE_IS_SHOWN: &str = "return document.querySelector('#race').getBoundingC
 /// Runs a strategy comparison for each of three faults. Before each one, predicts the results of four strategies.
 pub async fn races(one: &Learner) {
     for race in ["two-at-once", "crash-while-holding", "pause-past-lease"] {
-        one.sees(".dock:not(:has([name=finish]))").await;
+        one.wait_for(".dock:not(:has([name=finish]))").await;
         one.in_new_tab(&format!(".lede a[href$='race={race}']"), async || {
             one.until("the race is on the screen", RACE_IS_SHOWN).await;
             for strategy in ["pg-lease", "pg-claim", "redis-set-nx", "redlock"] {
@@ -45,7 +45,7 @@ pub async fn lock_and_guard(one: &Learner) {
 async fn measure_with_guard(one: &Learner) {
     one.press_by(".mx-check summary").await;
     one.press_by("#main a[href*='guard=current-epoch']").await;
-    one.sees("#main form[action*='guard=current-epoch']").await;
+    one.wait_for("#main form[action*='guard=current-epoch']").await;
     let faults = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
     for fault in faults {
         predict(one, "pg-lease", fault).await;

@@ -64,7 +64,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
                 None => scenes::play(&learner, step, scene).await,
                 Some(Activity::Puzzle(id)) => {
                     puzzles::play(&learner, id).await;
-                    learner.reads(&format!(".scene-tab[value={}]", scene.id), "Solved").await;
+                    learner.wait_for_text(&format!(".scene-tab[value={}]", scene.id), "Solved").await;
                 }
                 Some(Activity::Tradeoffs(_)) => {
                     tradeoffs(&learner).await;
@@ -74,15 +74,15 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
             }
         }
         let is_done = "#l-steps [aria-current] .sn.done";
-        learner.sees(is_done).await;
+        learner.wait_for(is_done).await;
         if let Some(exercise) = Lesson::step(step).unwrap().page.exercises.first() {
             if step == 8 {
                 learner.to_scene("t").await;
             }
-            learner.sees(&format!(":is(.dock, .puzzle) a[href='{}']", exercise.path)).await;
+            learner.wait_for(&format!(":is(.dock, .puzzle) a[href='{}']", exercise.path)).await;
         }
         learner.reload().await;
-        learner.sees(is_done).await;
+        learner.wait_for(is_done).await;
     }
     learner.close().await;
 }
@@ -103,7 +103,7 @@ async fn tradeoffs(learner: &Learner) {
 }
 
 async fn first_answer_is_near(learner: &Learner) {
-    learner.sees(".dock:focus, .pz[data-ready] .pz-goal:focus").await;
+    learner.wait_for(".dock:focus, .pz[data-ready] .pz-goal:focus").await;
     for _ in 0..6 {
         learner.key('\u{e004}').await;
         if learner.script("return document.activeElement.matches('.dock :is(.opt, .btn-main), .lab-step')").await
@@ -127,7 +127,7 @@ async fn activity(learner: &Learner, step: u8, task: &str) {
         (8, "d" | "q") => quiz(learner, step, task).await,
         _ => panic!("the walk lacks activity {step}{task}"),
     }
-    learner.sees(".dock [name=finish]").await;
+    learner.wait_for(".dock [name=finish]").await;
     learner.inspect(&format!("{step}-{task}"), true).await;
     learner.submit("finish", task).await;
     learner.at_moment("keep").await;
@@ -140,12 +140,12 @@ async fn quiz(learner: &Learner, step: u8, task: &str) {
         learner.press("Skip this question").await;
     }
     for question in scene.quiz().iter().skip(usize::from(!scene.is_extra)) {
-        learner.sees(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
+        learner.wait_for(&format!(".dock:not(:has([name=finish])) [value={}]", question.id)).await;
         learner.answer(question, false).await;
-        learner.sees(".quiz-again a").await;
+        learner.wait_for(".quiz-again a").await;
         learner.answer(question, true).await;
-        learner.reads(".dock-k", "0 right at the first try").await;
-        learner.sees(".quiz:not(:has(.quiz-again))").await;
+        learner.wait_for_text(".dock-k", "0 right at the first try").await;
+        learner.wait_for(".quiz:not(:has(.quiz-again))").await;
         if !learner.script("return document.querySelector('.dock [name=finish]') !== null").await.as_bool().unwrap() {
             learner.press("Next question").await;
         }

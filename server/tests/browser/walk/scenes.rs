@@ -43,7 +43,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let with_axe =
         scene.key.is_some() || scene.picture != Picture::Stages || ["partition", "race"].contains(&&*scene.id);
     learner.at_moment("predict").await;
-    learner.sees(".dock .lede").await;
+    learner.wait_for(".dock .lede").await;
     learner.inspect(&name("predict"), with_axe).await;
     if scene.picture == Picture::Switches {
         return partition(learner).await;
@@ -54,12 +54,12 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         None if scene.picture == Picture::Lease => learner.press("Run both nights").await,
         None => learner.submit("open", &scene.runs[0].script).await,
     }
-    learner.sees("[data-moment]:not([data-moment=keep], [data-moment=predict])").await;
+    learner.wait_for("[data-moment]:not([data-moment=keep], [data-moment=predict])").await;
     if let Some(strike) = &scene.strike {
         learner.skip_to("stop").await;
         learner.inspect(&name("stop"), true).await;
         learner.press(strike).await;
-        learner.sees(".playhouse:not([data-moment=stop])").await;
+        learner.wait_for(".playhouse:not([data-moment=stop])").await;
     } else if let Some(key) = &scene.key {
         learner.until("the picture is paused", PAUSE).await;
         learner.press_by(".st-next").await;
@@ -74,7 +74,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         _ => {}
     }
     for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == format!("{step}-{}", scene.id)) {
-        learner.reads(css, text).await;
+        learner.wait_for_text(css, text).await;
     }
     let is_visible = "return document.querySelector('.dock .btn-main').getBoundingClientRect().bottom <= innerHeight";
     learner.until("the next button is on the screen", is_visible).await;
@@ -84,34 +84,34 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
 /// Answers the scene's main question wrongly, reloads the page, and then answers it correctly.
 async fn key_question(learner: &Learner, key: &Question, name: &str) {
     learner.skip_to("stop").await;
-    learner.sees(".stage .look").await;
+    learner.wait_for(".stage .look").await;
     learner.answer(key, false).await;
     learner.reload().await;
-    learner.sees(".dock:not(:has([name=go_on])) .reply").await;
+    learner.wait_for(".dock:not(:has([name=go_on])) .reply").await;
     learner.answer(key, true).await;
     learner.inspect(name, true).await;
     learner.press("See what happens").await;
-    learner.sees(".playhouse:not([data-moment=stop])").await;
+    learner.wait_for(".playhouse:not([data-moment=stop])").await;
 }
 
 /// Runs a test whose fault comes too early, and then starts one that catches the bug.
 async fn own_test(learner: &Learner, name: &impl Fn(&str) -> String) {
     learner.submit("test", "run").await;
     learner.skip_to("keep").await;
-    learner.reads(".dock .reply", "nobody held the lock").await;
+    learner.wait_for_text(".dock .reply", "nobody held the lock").await;
     learner.inspect(&name("miss"), true).await;
     learner.submit("test", "show").await;
     learner.pick("gap", "work").await;
-    learner.reads(".test-code:has(details:not([open]))", "runUntilJob(A);").await;
+    learner.wait_for_text(".test-code:has(details:not([open]))", "runUntilJob(A);").await;
     learner.submit("test", "run").await;
     // The marker has left the first statement.
-    learner.sees(".test-code .here:nth-child(n + 3)").await;
+    learner.wait_for(".test-code .here:nth-child(n + 3)").await;
 }
 
 /// The guess has started the run with the lock alone.
 async fn fleet(learner: &Learner) {
-    learner.reads(".nights .lede", "The answer was “Three times”").await;
-    learner.reads(".nights td[aria-current]", "Paid 3 times").await;
+    learner.wait_for_text(".nights .lede", "The answer was “Three times”").await;
+    learner.wait_for_text(".nights td[aria-current]", "Paid 3 times").await;
     for (switch, script, jobs) in [
         ("Idempotency key", "late@pg-lease+unique-slot", "3"),
         ("Lock", "late@none+unique-slot", "12"),
@@ -119,8 +119,8 @@ async fn fleet(learner: &Learner) {
     ] {
         learner.press(switch).await;
         run_to_the_end(learner, script).await;
-        learner.reads(".nights tr:has([aria-current]) .nights-jobs", jobs).await;
-        learner.reads(".fleet-title", &format!("{jobs} calls to the bank")).await;
+        learner.wait_for_text(".nights tr:has([aria-current]) .nights-jobs", jobs).await;
+        learner.wait_for_text(".fleet-title", &format!("{jobs} calls to the bank")).await;
     }
 }
 
@@ -132,10 +132,10 @@ async fn run_to_the_end(learner: &Learner, script: &str) {
 
 /// The first run has ended.
 async fn with_switch(learner: &Learner, scene: &SceneData) {
-    learner.sees(".stage:not(:has(.added)) + .dock:not(:has([name=scene]))").await;
+    learner.wait_for(".stage:not(:has(.added)) + .dock:not(:has([name=scene]))").await;
     learner.press(&scene.switch.as_ref().unwrap().label).await;
     if scene.picture == Picture::Crash {
-        learner.reads(".of-code .st-line.added", "retryUntilDone").await;
+        learner.wait_for_text(".of-code .st-line.added", "retryUntilDone").await;
     }
     run_to_the_end(learner, &scene.runs[1].script).await;
 }
@@ -153,12 +153,12 @@ async fn lease(learner: &Learner) {
             learner.key(key).await;
         }
     };
-    learner.reads(".lease:not(:has([role=switch])) .lede", "too short").await;
+    learner.wait_for_text(".lease:not(:has([role=switch])) .lede", "too short").await;
     slide(RIGHT).await;
     run_to_the_end(learner, "lease-slow-16").await;
-    learner.reads(".lease tbody", "B waited 16 min").await;
+    learner.wait_for_text(".lease tbody", "B waited 16 min").await;
     learner.press("Renew the lease").await;
-    learner.reads(".st-line.added", "renewInBackground").await;
+    learner.wait_for_text(".st-line.added", "renewInBackground").await;
     slide(LEFT).await;
     run_to_the_end(learner, "lease-slow-8-renewed").await;
 }
@@ -168,18 +168,18 @@ async fn partition(learner: &Learner) {
         (&["Cut A off"][..], "night-cut", "Paid twice"),
         (&["Row lock", "Crash A"], "night-cut-dead@pg-row-lock/no-bound", "Never paid"),
     ] {
-        learner.sees(".nights:not(:has(a.btn-main))").await;
+        learner.wait_for(".nights:not(:has(a.btn-main))").await;
         for switch in switches {
             learner.press(switch).await;
         }
-        learner.reads(".st-store", if script.contains("row-lock") { "Postgres" } else { "Redis" }).await;
-        learner.reads(".nights .lede", "FOR UPDATE NOWAIT").await;
-        learner.sees(".nights:not(:has([aria-current]))").await;
+        learner.wait_for_text(".st-store", if script.contains("row-lock") { "Postgres" } else { "Redis" }).await;
+        learner.wait_for_text(".nights .lede", "FOR UPDATE NOWAIT").await;
+        learner.wait_for(".nights:not(:has([aria-current]))").await;
         run_to_the_end(learner, script).await;
-        learner.reads(".nights td[aria-current]", outcome).await;
-        learner.sees(".to-store.from-0.cut .st-break").await;
-        learner.reads(".tl-lanes", "cut off").await;
-        learner.reads(".st-replica .st-listing", "retryUntilDone").await;
+        learner.wait_for_text(".nights td[aria-current]", outcome).await;
+        learner.wait_for(".to-store.from-0.cut .st-break").await;
+        learner.wait_for_text(".tl-lanes", "cut off").await;
+        learner.wait_for_text(".st-replica .st-listing", "retryUntilDone").await;
         learner.inspect(&format!("8-switches-{outcome}"), true).await;
     }
 }

@@ -18,7 +18,7 @@ use scenario::{Scenario, Step};
 use crate::common::{self, TRIES};
 
 #[derive(Clone, Copy, Debug)]
-enum Cause {
+enum Factor {
     SecondReplica,
     Lock,
     LongJob,
@@ -39,65 +39,65 @@ enum Cause {
 }
 
 /// Each run of a main scene, with what its text holds responsible for its ending.
-const SCENES: &[(&str, Cause)] = &[
-    ("both", Cause::SecondReplica),
-    ("m3@pg-lease", Cause::Lock),
-    ("restart", Cause::Restart),
-    ("restart@pg-lease", Cause::Lock),
-    ("crash-alone", Cause::Crash),
-    ("crash-alone", Cause::NoRetry),
-    ("crash-retry", Cause::Retry),
-    ("lease-slow-2", Cause::LongJob),
-    ("lease-slow-5", Cause::LongJob),
-    ("lease-slow-8", Cause::LongJob),
-    ("lease-slow-12", Cause::LongJob),
-    ("lease-slow-14", Cause::LongJob),
-    ("lease-slow-5-renewed", Cause::Renewal),
-    ("pause-at-enter", Cause::Check),
-    ("late-release@pg-lease/no-owner-check", Cause::Variant),
-    ("late-release@pg-lease/no-owner-check", Cause::Pause),
-    ("race-after@pg-lease", Cause::Crash),
-    ("race-after@pg-claim", Cause::Lock),
-    ("race-after@redis-set-nx", Cause::Crash),
-    ("race-after@redlock", Cause::Crash),
-    ("race-both@none", Cause::SecondReplica),
-    ("race-both@pg-lease", Cause::Lock),
-    ("race-both@redis-set-nx", Cause::Lock),
-    ("race-both@pg-claim", Cause::Lock),
-    ("race-both@redlock", Cause::Lock),
-    ("two-down", Cause::Lock),
-    ("row", Cause::Lock),
-    ("cut-alive", Cause::Cut),
-    ("cut-dead@pg-row-lock/no-bound", Cause::Cut),
-    ("cut-dead@pg-row-lock/no-bound", Cause::Crash),
-    ("pause-at-effect@pg-lease+max-seen", Cause::BankCheck),
+const SCENES: &[(&str, Factor)] = &[
+    ("both", Factor::SecondReplica),
+    ("m3@pg-lease", Factor::Lock),
+    ("restart", Factor::Restart),
+    ("restart@pg-lease", Factor::Lock),
+    ("crash-alone", Factor::Crash),
+    ("crash-alone", Factor::NoRetry),
+    ("crash-retry", Factor::Retry),
+    ("lease-slow-2", Factor::LongJob),
+    ("lease-slow-5", Factor::LongJob),
+    ("lease-slow-8", Factor::LongJob),
+    ("lease-slow-12", Factor::LongJob),
+    ("lease-slow-14", Factor::LongJob),
+    ("lease-slow-5-renewed", Factor::Renewal),
+    ("pause-at-enter", Factor::Check),
+    ("late-release@pg-lease/no-owner-check", Factor::Variant),
+    ("late-release@pg-lease/no-owner-check", Factor::Pause),
+    ("race-after@pg-lease", Factor::Crash),
+    ("race-after@pg-claim", Factor::Lock),
+    ("race-after@redis-set-nx", Factor::Crash),
+    ("race-after@redlock", Factor::Crash),
+    ("race-both@none", Factor::SecondReplica),
+    ("race-both@pg-lease", Factor::Lock),
+    ("race-both@redis-set-nx", Factor::Lock),
+    ("race-both@pg-claim", Factor::Lock),
+    ("race-both@redlock", Factor::Lock),
+    ("two-down", Factor::Lock),
+    ("row", Factor::Lock),
+    ("cut-alive", Factor::Cut),
+    ("cut-dead@pg-row-lock/no-bound", Factor::Cut),
+    ("cut-dead@pg-row-lock/no-bound", Factor::Crash),
+    ("pause-at-effect@pg-lease+max-seen", Factor::BankCheck),
 ];
 
 fn step(action: Action) -> Step {
     Step { span: 0..0, action }
 }
 
-fn without(cause: Cause, mut scenario: Scenario) -> Scenario {
+fn without(cause: Factor, mut scenario: Scenario) -> Scenario {
     let Scenario { setup, steps, .. } = &mut scenario;
     // Skipped time in which a healthy replica stands still is a pause. Only a long job works through it.
     let stands_still = setup.work_ms < setup.lease_ms;
     let mut remove = |is_meant: fn(&Action) -> bool| steps.retain(|step| !is_meant(&step.action));
     match cause {
-        Cause::SecondReplica => {
+        Factor::SecondReplica => {
             remove(|action| !matches!(action, Action::Fire(_)));
             setup.replicas.truncate(1);
         }
-        Cause::Lock => {
+        Factor::Lock => {
             remove(|action| action.name() == "wait" || matches!(action, Action::Node(_)));
             setup.strategy = "none".into();
         }
         // As much time passes as before, but the job fits into its lease.
-        Cause::LongJob => setup.lease_ms = 2 * setup.work_ms,
-        Cause::Renewal => setup.renew = false,
-        Cause::Retry => setup.retry = false,
-        Cause::NoRetry => setup.retry = true,
+        Factor::LongJob => setup.lease_ms = 2 * setup.work_ms,
+        Factor::Renewal => setup.renew = false,
+        Factor::Retry => setup.retry = false,
+        Factor::NoRetry => setup.retry = true,
         // A job without a check has no gate before it, so A pauses before its payment.
-        Cause::Check => {
+        Factor::Check => {
             setup.handler = Handler::Stubborn;
             for step in steps.iter_mut() {
                 if let Action::Advance(Advance { until: until @ Some(Gate::Check), .. }) = &mut step.action {
@@ -105,15 +105,15 @@ fn without(cause: Cause, mut scenario: Scenario) -> Scenario {
                 }
             }
         }
-        Cause::BankCheck => setup.guard.clear(),
-        Cause::Variant => setup.strategy.variant = None,
-        Cause::Pause => remove(|action| matches!(action, Action::Pause(_) | Action::Resume(_) | Action::PassLease)),
-        Cause::Crash if stands_still => remove(|action| matches!(action, Action::Kill(_) | Action::PassLease)),
-        Cause::Crash => remove(|action| matches!(action, Action::Kill(_))),
+        Factor::BankCheck => setup.guard.clear(),
+        Factor::Variant => setup.strategy.variant = None,
+        Factor::Pause => remove(|action| matches!(action, Action::Pause(_) | Action::Resume(_) | Action::PassLease)),
+        Factor::Crash if stands_still => remove(|action| matches!(action, Action::Kill(_) | Action::PassLease)),
+        Factor::Crash => remove(|action| matches!(action, Action::Kill(_))),
         // The skipped time stays, so that a pause cannot pass for one of these.
-        Cause::Cut => remove(|action| matches!(action, Action::Cut(_) | Action::Heal { .. })),
-        Cause::LostReply => remove(|action| matches!(action, Action::LoseReply(_))),
-        Cause::Restart => remove(|action| matches!(action, Action::Node(_) | Action::Postgres(_))),
+        Factor::Cut => remove(|action| matches!(action, Action::Cut(_) | Action::Heal { .. })),
+        Factor::LostReply => remove(|action| matches!(action, Action::LoseReply(_))),
+        Factor::Restart => remove(|action| matches!(action, Action::Node(_) | Action::Postgres(_))),
     }
     if steps.iter().all(|step| !matches!(step.action, Action::Kill(_))) {
         steps.push(step(Action::Step { replica: "A".to_owned(), until: Some(Milestone::Done) }));
@@ -151,7 +151,7 @@ async fn a_scene_ends_differently_without_its_cause() {
             for (_, cause) in causes {
                 let (film, record) = played(&lab, &without(*cause, scripts::find(script).unwrap())).await;
                 let opposite = match ending {
-                    Ending::Once if matches!(cause, Cause::Retry) => Ending::Missed,
+                    Ending::Once if matches!(cause, Factor::Retry) => Ending::Missed,
                     Ending::Once => Ending::Twice,
                     Ending::Together => Ending::Apart,
                     _ => Ending::Once,
@@ -170,13 +170,13 @@ async fn a_solution_fails_without_its_cause() {
     let data = common::data_dir();
     let lab = common::lab(data.path()).await;
     for (id, way, cause) in [
-        ("ignored-payment", 0, Cause::BankCheck),
-        ("both-inside", 0, Cause::Variant),
-        ("lost-message", 0, Cause::LostReply),
-        ("lost-message", 1, Cause::Cut),
-        ("pay-twice", 0, Cause::Pause),
-        ("pay-twice", 1, Cause::Crash),
-        ("forgetful-node", 0, Cause::Restart),
+        ("ignored-payment", 0, Factor::BankCheck),
+        ("both-inside", 0, Factor::Variant),
+        ("lost-message", 0, Factor::LostReply),
+        ("lost-message", 1, Factor::Cut),
+        ("pay-twice", 0, Factor::Pause),
+        ("pay-twice", 1, Factor::Crash),
+        ("forgetful-node", 0, Factor::Restart),
     ] {
         let puzzle = puzzle::find(id).unwrap();
         let moves = puzzle.ways[way].solution.unwrap()().into_iter().flat_map(|one| one.actions);
@@ -197,7 +197,7 @@ async fn the_partition_does_no_harm_without_its_cut() {
     for strategy in &domain::strategy::FIRST_VIEW[1..] {
         let setup = Setup { strategy: (*strategy).into(), retry: true, ..Setup::by_hand() };
         let script = scenario::incident::script(Incident::NetworkPartition, &setup).unwrap();
-        assert_eq!(outcome(&lab, &without(Cause::Cut, script)).await, TickOutcome::Once, "{strategy}");
+        assert_eq!(outcome(&lab, &without(Factor::Cut, script)).await, TickOutcome::Once, "{strategy}");
     }
     lab.close().await;
 }

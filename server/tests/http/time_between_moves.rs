@@ -9,7 +9,7 @@ use domain::machine::LockState;
 use film::{Change, Film};
 use serde_json::{Value, json};
 
-use super::back::Session;
+use super::undo::Session;
 use crate::common::learner::{Learner, form};
 use crate::common::served::Served;
 use crate::common::until_some;

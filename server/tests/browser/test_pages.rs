@@ -36,7 +36,7 @@ const TIMELINES: &str = "return document.querySelector('[data-hydrated] [aria-bu
 const STAGE: &str = "return hydrated()";
 
 /// Creates sample data (stored runs, a measured matrix cell and submissions), and returns the list of all pages.
-pub async fn places(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
+pub async fn test_pages(chrome: &Chrome, lab: &Served) -> Vec<TestPage> {
     chrome.client.goto(&format!("{}/runs", lab.url)).await.unwrap();
     let (a, b) = (import(chrome).await, import(chrome).await);
     measure(chrome, "none/two-at-once").await;
