@@ -3,7 +3,7 @@
 use app::run::machine::{Positions, Trace, html};
 use domain::event::{Event, Kind};
 use domain::setup::{Setup, SetupChange};
-use sample::{SampleLog, SETTLE, SampleAttempt};
+use sample::{SETTLE, SampleAttempt, SampleLog};
 
 use crate::sample;
 

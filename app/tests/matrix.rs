@@ -1,7 +1,9 @@
 //! Tests the server-rendered matrix page: its cells, and the bar that explains the selected one.
 #![cfg(feature = "ssr")]
 
-use app::matrix::{CellName, Guess, RowHeading, MatrixPage, MatrixQuery, CellResult, WhyImpossible, PendingRun, Row, ShownCell};
+use app::matrix::{
+    CellName, CellResult, Guess, MatrixPage, MatrixQuery, PendingRun, Row, RowHeading, ShownCell, WhyImpossible,
+};
 use app::{Page, document};
 use domain::matrix::{Coverage, Figures, Limit};
 use domain::outcome::TickOutcome::{self, Late, Once, Twice};
@@ -23,7 +25,8 @@ fn guessed(guess: Guess, result: CellResult) -> ShownCell {
 
 /// The `<main>` of a page with one row, whose last cell is selected.
 fn render(cells: &[ShownCell]) -> String {
-    let heading = RowHeading { fault: "long-pause".to_owned(), title: "Long pause".to_owned(), ..RowHeading::default() };
+    let heading =
+        RowHeading { fault: "long-pause".to_owned(), title: "Long pause".to_owned(), ..RowHeading::default() };
     let page = MatrixPage {
         query: MatrixQuery::default().with_cell(cells.last().unwrap().name.clone()),
         strategies: cells.iter().map(|cell| cell.name.strategy.clone()).collect(),

@@ -8,7 +8,7 @@ use domain::event::{Fault, Kind, ProcessName, ProcessState, Source};
 use domain::ids::Endpoint;
 use domain::setup::Setup;
 
-use crate::sample::{SampleLog, SETTLE, dead_holder};
+use crate::sample::{SETTLE, SampleLog, dead_holder};
 
 fn find(log: &SampleLog, target: Target, path: &[&str]) -> Option<EntryKind> {
     let root = EntryKind::Submenu(target.entries(&RunState::of(&log.events), SETTLE));

@@ -13,7 +13,7 @@ use domain::ids::Endpoint;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::packed::{pack_text, unpack_text};
 use domain::setup::{Setup, SetupChange};
-use sample::{SampleLog, SETTLE, collision, paused_holder, rejected_effect};
+use sample::{SETTLE, SampleLog, collision, paused_holder, rejected_effect};
 
 use crate::sample;
 

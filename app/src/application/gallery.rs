@@ -227,10 +227,14 @@ fn all_details(cell: &GalleryCell) -> Option<AnyView> {
 
 fn outcome(cell: &GalleryCell) -> AnyView {
     match cell.finding.clone() {
-        GalleryResult::Current(result) if cell.skips_only_later => Chip::NextSkipped.with_notes("oc-line", &result.details),
+        GalleryResult::Current(result) if cell.skips_only_later => {
+            Chip::NextSkipped.with_notes("oc-line", &result.details)
+        }
         GalleryResult::NotApplicable => view! { <span class="og-none">"not applicable"</span> }.into_any(),
         GalleryResult::NotMeasured => view! { <span class="og-none">"not measured"</span> }.into_any(),
-        GalleryResult::Outdated(result) => view! { <AppSummary result /><i class="oc-notes">" outdated"</i> }.into_any(),
+        GalleryResult::Outdated(result) => {
+            view! { <AppSummary result /><i class="oc-notes">" outdated"</i> }.into_any()
+        }
         GalleryResult::Current(result) => view! { <AppSummary result /> }.into_any(),
     }
 }

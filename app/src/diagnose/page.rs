@@ -4,9 +4,9 @@ use domain::application::Trial;
 use film::timeline::Timeline;
 use leptos::prelude::*;
 
-use super::answers::{ParsedQuery, Answers};
+use super::answers::{Answers, ParsedQuery};
 use super::causes::Cause;
-use super::evidence::{Pattern, Fit};
+use super::evidence::{Fit, Pattern};
 use super::questions::{Answer, Question};
 use super::{PATH, Symptom, lock_commands, next, ranking};
 use crate::ui::icons::Icon;
@@ -39,7 +39,9 @@ impl Diagnosis {
     /// Takes the query of an address, which may hold anything.
     pub fn of(query: &str) -> Diagnosis {
         let ParsedQuery { answers, asked, has_ignored_parameters } = ParsedQuery::read(query);
-        let Some(answers) = answers else { return Diagnosis { screen: Screen::Symptom, has_ignored_parameters, runs: Vec::new() } };
+        let Some(answers) = answers else {
+            return Diagnosis { screen: Screen::Symptom, has_ignored_parameters, runs: Vec::new() };
+        };
         if let Some(question) = asked.or_else(|| next::question(&answers)) {
             return Diagnosis { screen: Screen::Question(answers, question), has_ignored_parameters, runs: Vec::new() };
         }
@@ -224,7 +226,8 @@ fn reasons(answers: &Answers, pattern: &Pattern) -> AnyView {
         }
         (!items.is_empty()).then(|| view! { <div><dt>{heading}</dt>{items}</div> })
     };
-    let rows = [row("Typical of it", Fit::Typical), row("Also fits", Fit::Plausible), row("Speaks against it", Fit::Unlikely)];
+    let rows =
+        [row("Typical of it", Fit::Typical), row("Also fits", Fit::Plausible), row("Speaks against it", Fit::Unlikely)];
     if rows.iter().all(Option::is_none) {
         return view! { <p class="ink2">"Your answers say nothing about this cause, but it is a common one."</p> }
             .into_any();

@@ -353,7 +353,12 @@ static BEFORE: QuestionText = QuestionText {
             "Trouble with store or network",
             "A restart, a failover, or slow or lost requests",
         ),
-        choice(StoreEditedByHand, "hand", "Somebody changed the store by hand", "A lock, row or key was edited or cleared"),
+        choice(
+            StoreEditedByHand,
+            "hand",
+            "Somebody changed the store by hand",
+            "A lock, row or key was edited or cleared",
+        ),
         choice(ConfigChanged, "edit", "A new schedule, setting or version", ""),
         choice(ReplicasAdded, "added", "More replicas or applications", ""),
         choice(MoreLoad, "load", "The load or the data grew", ""),
@@ -397,7 +402,12 @@ static LOCK_DURING_RUN: QuestionText = QuestionText {
         choice(EndsEarly, "gone", "Held, and then free", "It ends or vanishes while the job still runs"),
         choice(HolderChanges, "changes", "The holder changes", "While the first run is still going on"),
         choice(SeveralLocks, "several", "There are several locks", "The replicas use different names, rows or stores"),
-        choice(ExpiredWhenTaken, "ended", "Ended before it was taken", "Its end is earlier than the time when it was taken"),
+        choice(
+            ExpiredWhenTaken,
+            "ended",
+            "Ended before it was taken",
+            "Its end is earlier than the time when it was taken",
+        ),
         choice(
             Uncommitted,
             "uncommitted",

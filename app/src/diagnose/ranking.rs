@@ -7,7 +7,7 @@
 //! not measured, so scores only order the causes and are never shown.
 
 use super::answers::Answers;
-use super::evidence::{self, Pattern, Fit, UNRELATED};
+use super::evidence::{self, Fit, Pattern, UNRELATED};
 use super::questions::{Answer, Question};
 
 const TYPICAL: f64 = 8.0;
@@ -34,7 +34,8 @@ const MIN_SHARE_IF_UNLIKELY: f64 = 0.2;
 pub(super) fn likeliest(answers: &Answers) -> Vec<&'static Pattern> {
     let mut scored = Vec::new();
     for (rank, patterns) in evidence::causes(answers.symptom).enumerate() {
-        let scores = patterns.iter().map(|pattern| (pattern, score(pattern, answers) / (HALF_SCORE_RANK + rank as f64)));
+        let scores =
+            patterns.iter().map(|pattern| (pattern, score(pattern, answers) / (HALF_SCORE_RANK + rank as f64)));
         scored.extend(scores.max_by(|(_, one), (_, other)| one.total_cmp(other)));
     }
     scored.sort_by(|(_, one), (_, other)| other.total_cmp(one));
@@ -44,7 +45,9 @@ pub(super) fn likeliest(answers: &Answers) -> Vec<&'static Pattern> {
 }
 
 fn min_share(pattern: &Pattern, answers: &Answers) -> f64 {
-    let is_unlikely = |question| answers.answer_to(question).is_some_and(|answer| pattern.fit(question, answer) == Some(Fit::Unlikely));
+    let is_unlikely = |question| {
+        answers.answer_to(question).is_some_and(|answer| pattern.fit(question, answer) == Some(Fit::Unlikely))
+    };
     if Question::ALL.into_iter().any(is_unlikely) { MIN_SHARE_IF_UNLIKELY } else { MIN_SHARE }
 }
 

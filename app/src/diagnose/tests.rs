@@ -1,7 +1,7 @@
 //! Walks through the questions as users would.
 
 use super::Symptom;
-use super::answers::{ParsedQuery, Answers};
+use super::answers::{Answers, ParsedQuery};
 use super::causes::Cause;
 use super::evidence::{self, Pattern};
 use super::questions::Answer::{self, *};
@@ -327,12 +327,18 @@ fn unknown_and_contradictory_parameters_are_dropped() {
         ("symptom=never&lock=advisory&look=moves", "symptom=never&lock=advisory"),
         ("symptom=late&%ff=%00&=&ask=", "symptom=late"),
     ] {
-        assert_eq!(ParsedQuery::read(query), ParsedQuery { answers: Some(read(kept)), asked: None, has_ignored_parameters: true });
+        assert_eq!(
+            ParsedQuery::read(query),
+            ParsedQuery { answers: Some(read(kept)), asked: None, has_ignored_parameters: true }
+        );
     }
     for query in ["runner=spring", "symptom=often", "symptom=twice&symptom=never"] {
         assert_eq!(ParsedQuery::read(query), ParsedQuery { answers: None, asked: None, has_ignored_parameters: true });
     }
-    assert!(!ParsedQuery::read("").has_ignored_parameters && !ParsedQuery::read("symptom=late&symptom=late").has_ignored_parameters);
+    assert!(
+        !ParsedQuery::read("").has_ignored_parameters
+            && !ParsedQuery::read("symptom=late&symptom=late").has_ignored_parameters
+    );
 }
 
 #[test]

@@ -13,7 +13,7 @@ use scenario::read::problems::Problems;
 use serde_json::json;
 
 use super::content::ExerciseText;
-use super::data::{SelectField, AnswerKind, StagePart, StoryForm};
+use super::data::{AnswerKind, SelectField, StagePart, StoryForm};
 use super::form_answer::FormAnswer;
 
 fn parts(answer: &str) -> &'static [Part] {
@@ -58,7 +58,8 @@ const WAIT: &str = "settings.wait_ms";
 const DONE_MARK: &str = "settings.done_mark";
 
 fn settings(answer: &str) -> Vec<SelectField> {
-    let field = |name: &str, label: &str, options| SelectField { name: name.to_owned(), label: label.to_owned(), options };
+    let field =
+        |name: &str, label: &str, options| SelectField { name: name.to_owned(), label: label.to_owned(), options };
     let durations = |all: &[u64]| all.iter().map(|ms| option(ms, &duration_label(*ms))).collect();
     // The longest wait is shown only in an answer that already has it.
     let [offered @ .., longest] = &answer::WAITS_MS;
@@ -124,7 +125,9 @@ pub fn parse_answer(exercise: &Exercise, text: &str) -> Option<FormAnswer> {
         let read = find(&root, part.name).and_then(|node| part.read(node, &mut problems));
         if let Some((scenario, _)) = read.filter(|_| problems.is_empty()) {
             form_answer.moves.insert(part.name.to_owned(), played::in_words(&scenario));
-            form_answer.fields.extend(["moves", "played"].iter().filter_map(|key| entry(format!("{}.{key}", part.name))));
+            form_answer
+                .fields
+                .extend(["moves", "played"].iter().filter_map(|key| entry(format!("{}.{key}", part.name))));
         }
     }
     Some(form_answer)

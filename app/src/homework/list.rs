@@ -4,7 +4,7 @@ use course::homework::{EXERCISES, Exercise, Language, counted};
 use leptos::prelude::*;
 
 use super::content::ExerciseText;
-use super::state::{ExerciseProgress, HomeworkProgress, BestPass};
+use super::state::{BestPass, ExerciseProgress, HomeworkProgress};
 use super::view::number_mark;
 use crate::ui::frame::IslandRoot;
 use crate::ui::import::ProgressFile;

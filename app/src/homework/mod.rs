@@ -17,23 +17,23 @@
 #[cfg(feature = "ssr")]
 pub mod content;
 pub mod data;
-#[cfg(feature = "ssr")]
-pub mod summary;
+pub mod form_answer;
 #[cfg(feature = "ssr")]
 pub mod forms;
 mod indent;
 #[cfg(feature = "ssr")]
 pub(crate) mod list;
 #[cfg(feature = "ssr")]
-pub mod page;
-#[cfg(feature = "ssr")]
 mod lock_coverage;
+#[cfg(feature = "ssr")]
+pub mod page;
 #[cfg(feature = "ssr")]
 mod result;
 mod session;
-pub mod form_answer;
 #[cfg(feature = "ssr")]
 pub mod state;
+#[cfg(feature = "ssr")]
+pub mod summary;
 #[cfg(all(test, feature = "ssr"))]
 mod tests;
 #[cfg(feature = "ssr")]
@@ -43,7 +43,7 @@ pub(crate) mod view;
 #[cfg(feature = "ssr")]
 pub use page::ExercisePage;
 #[cfg(feature = "ssr")]
-pub use state::{ExerciseProgress, HomeworkProgress, BestPass, PassedAnswers, SubmissionView};
+pub use state::{BestPass, ExerciseProgress, HomeworkProgress, PassedAnswers, SubmissionView};
 
 #[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@ use course::homework::{EXERCISES, Exercise, Language};
 use leptos::prelude::*;
 
 use super::content::ExerciseText;
-use super::data::{AttemptLine, ExerciseData, ExerciseLink, Grading, ExerciseResults, Solution, ExerciseSpec};
+use super::data::{AttemptLine, ExerciseData, ExerciseLink, ExerciseResults, ExerciseSpec, Grading, Solution};
 use super::list::step_link;
 use super::state::{HomeworkProgress, SubmissionView};
 use super::view::{ExerciseView, changed_parts};
@@ -81,7 +81,11 @@ impl ExercisePage {
             self.exercise.language == Language::Moves && self.text == self.exercise.starter && self.shown.is_none();
         let form_answer = forms::parse_answer(self.exercise, if is_unplayed { "" } else { &self.text });
         ExerciseData {
-            task: task(self.exercise, ExerciseText::of(self.exercise.slug).unwrap_or(&ExerciseText::default()), &self.text),
+            task: task(
+                self.exercise,
+                ExerciseText::of(self.exercise.slug).unwrap_or(&ExerciseText::default()),
+                &self.text,
+            ),
             text: form_answer.as_ref().map_or_else(|| self.text.clone(), |form_answer| form_answer.text()),
             form_answer: form_answer.unwrap_or_default(),
             saved_ms: self.saved_ms,

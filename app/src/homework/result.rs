@@ -5,11 +5,12 @@ use domain::strategy::your_lock::Script;
 use leptos::prelude::IntoAny;
 
 use super::data::{
-    FailedCase, FailureDetails, AnswerKind, NightResult, SubmissionReport, ResultKind, StoryFailure, StoryResult, belongs_to,
+    AnswerKind, FailedCase, FailureDetails, NightResult, ResultKind, StoryFailure, StoryResult, SubmissionReport,
+    belongs_to,
 };
 use super::page::ExercisePage;
 use super::state::SubmissionView;
-use super::{summary, forms, lock_coverage, trace};
+use super::{forms, lock_coverage, summary, trace};
 use crate::ui::{static_html, words};
 
 pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> SubmissionReport {
@@ -53,12 +54,14 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
             SubmissionReport { kind: ResultKind::Passed, headline, notes, cases, links: vec![next_link(page)], ..base }
         }
         // The nights say what went wrong. The failure's own words name the setting, for the command line.
-        Graded::Failed(failure) if !failure.nights.is_empty() && belongs_to(&failure.schedule, "night") => SubmissionReport {
-            kind: ResultKind::Failed,
-            headline: failure.why.clone(),
-            context: "Read its timeline below, and work out what to change.".to_owned(),
-            ..base
-        },
+        Graded::Failed(failure) if !failure.nights.is_empty() && belongs_to(&failure.schedule, "night") => {
+            SubmissionReport {
+                kind: ResultKind::Failed,
+                headline: failure.why.clone(),
+                context: "Read its timeline below, and work out what to change.".to_owned(),
+                ..base
+            }
+        }
         Graded::Failed(failure) if page.exercise.language == Language::Choice => {
             let failed = failure.with_later().map(|failure| failure.schedule.as_str()).collect::<Vec<_>>();
             let headline = match failed.split_last() {

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use leptos::task::{spawn_local, tick};
 use wasm_bindgen::{JsCast, JsValue};
 
-use super::data::{ExerciseData, Grading, ExerciseResults, ExerciseSpec};
+use super::data::{ExerciseData, ExerciseResults, ExerciseSpec, Grading};
 use super::form_answer::FormAnswer;
 use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;

@@ -131,7 +131,7 @@ mod tests {
     use course::homework::counted;
 
     use super::*;
-    use crate::homework::{ExerciseProgress, BestPass};
+    use crate::homework::{BestPass, ExerciseProgress};
     use crate::ui::static_html;
 
     fn page(passed: impl Iterator<Item = &'static Exercise>) -> String {

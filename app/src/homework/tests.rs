@@ -5,7 +5,7 @@ use course::homework::{EXERCISES, Exercise, Failure, Graded, Mistake, exercise};
 use super::content::{self, ExerciseText};
 use super::data::{Grading, RunningSchedule};
 use super::page::{self, ExercisePage};
-use super::state::{ExerciseProgress, HomeworkProgress, BestPass, SubmissionView};
+use super::state::{BestPass, ExerciseProgress, HomeworkProgress, SubmissionView};
 use crate::ui::static_html;
 
 fn shown(slug: &str, text: &str, graded: Option<Graded>) -> ExercisePage {
@@ -120,7 +120,9 @@ fn the_list_shows_the_progress() {
     let mut progress = HomeworkProgress::default();
     let html = static_html(|| super::list::main(&progress));
     assert!(html.contains(">Begin<") && html.contains("0 of 10 passed"), "{html}");
-    progress.exercises.insert("acquire".to_owned(), ExerciseProgress { attempts: 2, passed: Some(BestPass::default()) });
+    progress
+        .exercises
+        .insert("acquire".to_owned(), ExerciseProgress { attempts: 2, passed: Some(BestPass::default()) });
     let passed = Some(BestPass { score: Some(9), ..BestPass::default() });
     progress.exercises.insert("break".to_owned(), ExerciseProgress { attempts: 1, passed });
     let html = static_html(|| super::list::main(&progress));

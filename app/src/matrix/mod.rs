@@ -27,8 +27,8 @@ mod state;
 pub mod tradeoffs;
 pub(crate) mod view;
 
-pub use cell::{CellState, Guess, CellResult, WhyImpossible, PendingRun, Score, ShownCell};
-pub use query::{CellName, Subset, MatrixQuery, Retry};
+pub use cell::{CellResult, CellState, Guess, PendingRun, Score, ShownCell, WhyImpossible};
+pub use query::{CellName, MatrixQuery, Retry, Subset};
 
 /// The data of the matrix page. All of it is sent to the browser, so it must not reveal results that the learner has
 /// yet to guess.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use app::lesson::scenes::data::{Choice, RadioGroup};
-use app::matrix::{MatrixPage, CellResult, RowKind, ShownCell};
+use app::matrix::{CellResult, MatrixPage, RowKind, ShownCell};
 use course::lesson::advice::plan::Plan;
 use course::lesson::advice::recipe::{Key, Recipe};
 use course::lesson::advice::{Job, QUESTIONS, Store};

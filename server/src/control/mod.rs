@@ -78,8 +78,11 @@ impl Control {
             let control = Arc::new(match Place::choose(lab.config()).await? {
                 Place::Database { variable, url } => Control::in_database(variable, url).await?,
                 place @ Place::Private { .. } => {
-                    let config =
-                        PrivatePostgresConfig { warden: lab.warden(), user: lab.store_user(), data_dir: lab.data_dir() };
+                    let config = PrivatePostgresConfig {
+                        warden: lab.warden(),
+                        user: lab.store_user(),
+                        data_dir: lab.data_dir(),
+                    };
                     Control::private(config, place).await?
                 }
             });

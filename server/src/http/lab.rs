@@ -52,12 +52,7 @@ struct LabQuery {
 }
 
 /// Show the learner's live session, and start one if there is none.
-async fn page(
-    State(app): State<App>,
-    Query(query): Query<LabQuery>,
-    learner: Learner,
-    headers: HeaderMap,
-) -> Response {
+async fn page(State(app): State<App>, Query(query): Query<LabQuery>, learner: Learner, headers: HeaderMap) -> Response {
     let open = async {
         if is_browser(&headers) && query.view.as_deref() != Some("full") {
             app.sessions.open_by_hand(&learner.0).await

@@ -294,7 +294,9 @@ async fn run_form(
     for (name, value) in fields {
         let (name, value) = compat::forms::of_first_release(step, name, value).unwrap_or((name, value));
         // Today's page sends `open` for a puzzle if it cannot replay the result of an earlier release.
-        if (compat::is_needed(headers) || name == "open") && tutor.handle_stepped_scene_form(learner, step, name, value).await? {
+        if (compat::is_needed(headers) || name == "open")
+            && tutor.handle_stepped_scene_form(learner, step, name, value).await?
+        {
             return Ok(());
         }
         return match (name, field("script").zip(field("strategy"))) {

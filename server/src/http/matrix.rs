@@ -16,7 +16,7 @@
 //! | `GET /api/matrix/events` | an event stream that notifies of changes |
 
 use app::Page;
-use app::matrix::{CellName, Subset, Guess, MatrixQuery, Retry};
+use app::matrix::{CellName, Guess, MatrixQuery, Retry, Subset};
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -358,7 +358,8 @@ async fn run(
             return Err(ApiError::Bad(text.to_owned()));
         }
     };
-    let started = execute(&app, &learner, &full_matrix(body.guard.as_deref(), body.retry)?, MatrixCommand::Run(target)).await?;
+    let started =
+        execute(&app, &learner, &full_matrix(body.guard.as_deref(), body.retry)?, MatrixCommand::Run(target)).await?;
     Ok((StatusCode::ACCEPTED, Json(json!({ "started": started }))))
 }
 

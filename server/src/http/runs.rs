@@ -25,8 +25,8 @@ use tower_http::compression::{CompressionLayer, CompressionLevel, Predicate};
 use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
-use crate::live;
 use crate::fair_queue::FairQueue;
+use crate::live;
 
 /// The maximum number of events in one response.
 const PAGE: usize = 5_000;
@@ -131,7 +131,11 @@ struct LogQuery {
     packed: bool,
 }
 
-async fn log(State(app): State<App>, Path(id): Path<String>, Query(page): Query<LogQuery>) -> Result<Response, ApiError> {
+async fn log(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(page): Query<LogQuery>,
+) -> Result<Response, ApiError> {
     let log = find_log(&app, &id).await?;
     let events = log.page(page.after, page.limit.unwrap_or(PAGE).min(PAGE));
     let events: Vec<&Event> = events.iter().map(Arc::as_ref).collect();

@@ -4,13 +4,13 @@
 
 mod idle;
 mod limits;
+mod one_click_faults;
 mod queue;
 mod restart;
 mod session;
-mod one_click_faults;
+mod shared_links;
 mod start;
 mod watchdog;
-mod shared_links;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -11,7 +11,7 @@ use engine::run::actions::check_change;
 use serde::Deserialize;
 
 use super::session::Purpose;
-use super::{LiveSession, OpenError, LabReservation, Sessions, run_detached};
+use super::{LabReservation, LiveSession, OpenError, Sessions, run_detached};
 
 /// An own lock's lease passes in real time, so an incident shortens it to this.
 const OWN_LEASE_MS: u64 = 5000;

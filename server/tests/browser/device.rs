@@ -21,7 +21,7 @@ const MAX_TAB_BATCHES: usize = 12;
 /// The maximum number of elements on a page that the Tab key can focus.
 const MAX_TAB_STOPS: usize = 600;
 
-/// JavaScript helpers. `with_text` finds an element by its text. `way` counts the Tab presses needed to focus an element,
+/// JavaScript helpers. `saying` finds an element by its text. `way` counts the Tab presses needed to focus an element,
 /// and is negative for Shift+Tab.
 const NAVIGATION: &str = "
     const saying = text => [...document.querySelectorAll('a, button, summary')].find(element =>

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Barrier;
 
 use app::lesson::finale::PATH;
-use app::lesson::finale::data::{BenchPage, NightLine, NightPage, NightStatus, FixStatus};
+use app::lesson::finale::data::{BenchPage, FixStatus, NightLine, NightPage, NightStatus};
 use course::lesson::finale::{Goal, Switches};
 use domain::outcome::TickNote;
 

@@ -1,8 +1,8 @@
 //! Tests of the homework's pages: grading, stored results, drafts, and refused submissions.
 
-use app::homework::data::{FailureDetails, Grading, SubmissionReport, ResultKind, ExerciseResults};
-use app::homework::forms;
+use app::homework::data::{ExerciseResults, FailureDetails, Grading, ResultKind, SubmissionReport};
 use app::homework::form_answer::FormAnswer;
+use app::homework::forms;
 use app::run::puzzle::{Click, Command, PuzzleState};
 use course::homework::{EXERCISES, Exercise, acquire, break_it, choose, fence, keep, pay, redlock, release, your_lock};
 use nix::sys::signal::Signal;

@@ -1,6 +1,5 @@
 //! Tests of the HTTP server with real stores.
 
-pub mod undo;
 mod by_hand;
 mod catalog;
 mod class;
@@ -30,4 +29,5 @@ mod slow;
 mod time_between_moves;
 mod timelines;
 mod times;
+pub mod undo;
 mod waiters;

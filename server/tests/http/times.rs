@@ -1,7 +1,9 @@
 //! "Try your own lock times" on real stores.
 
-use app::lesson::times::data::TimesFinding::{self, EveryTickOnce, OutlastsLock, Overlap, PaidTwice, Skipped, TickLost};
-use app::lesson::times::data::{TimesRunResult, TimesRunStatus, TimesPage};
+use app::lesson::times::data::TimesFinding::{
+    self, EveryTickOnce, OutlastsLock, Overlap, PaidTwice, Skipped, TickLost,
+};
+use app::lesson::times::data::{TimesPage, TimesRunResult, TimesRunStatus};
 use film::timeline::Sign;
 use rand::prelude::*;
 

@@ -6,7 +6,9 @@ use crate::diagnose::questions::Answer::*;
 
 pub(super) const PATTERNS: &[Pattern] = &[
     // The clock is wrong.
-    pattern("the-clock-is-wrong-or-the-process-was-stalled").typical(&[SameDelay, Always, Idle]).plausible(&[SecondsLate]),
+    pattern("the-clock-is-wrong-or-the-process-was-stalled")
+        .typical(&[SameDelay, Always, Idle])
+        .plausible(&[SecondsLate]),
     // The process was stalled.
     pattern("the-clock-is-wrong-or-the-process-was-stalled")
         .typical(&[SecondsLate, MinutesLate, Sometimes, Once, Frozen])

@@ -44,7 +44,15 @@ pub(super) const UNRELATED: Pattern = pattern("")
     .plausible(&[Deployed, MoreLoad, NotTaken, ExpiryMoves, DeadHolder]);
 
 const fn pattern(cause: &'static str) -> Pattern {
-    Pattern { cause, typical: &[], plausible: &[], unlikely_with: &[], impossible_with: &[], requires: &[], is_rare: false }
+    Pattern {
+        cause,
+        typical: &[],
+        plausible: &[],
+        unlikely_with: &[],
+        impossible_with: &[],
+        requires: &[],
+        is_rare: false,
+    }
 }
 
 impl Pattern {

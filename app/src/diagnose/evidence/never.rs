@@ -14,13 +14,9 @@ pub(super) const PATTERNS: &[Pattern] = &[
         .plausible(&[AllTicks, NoChange, NothingLogged])
         .unlikely_with(&[Spring, CronJob, Cron, Queue, Laravel]),
     // The error ended one run.
-    pattern("an-exception-ended-the-run-or-the-timer").typical(&[OneTick, SomeTicks, Error, PodFailed, Crashed]).plausible(&[
-        SeveralInARow,
-        Unfinished,
-        StoreTrouble,
-        NoChange,
-        MoreLoad,
-    ]),
+    pattern("an-exception-ended-the-run-or-the-timer")
+        .typical(&[OneTick, SomeTicks, Error, PodFailed, Crashed])
+        .plausible(&[SeveralInARow, Unfinished, StoreTrouble, NoChange, MoreLoad]),
     // The error ended the scheduler's loop.
     pattern("an-exception-ended-the-run-or-the-timer")
         .typical(&[Library, OwnCode, AllTicks, Error, RestartHelps, Crashed])
@@ -50,18 +46,20 @@ pub(super) const PATTERNS: &[Pattern] = &[
     pattern("the-schedule-does-not-mean-what-you-think")
         .typical(&[NeverRan, SomeTicks, NothingLogged, RestartFails, OnlyThisJob, ConfigChanged])
         .plausible(&[OneTick, SeveralInARow, AllTicks, Deployed, NoChange]),
-    pattern("the-replica-died-in-the-job").typical(&[OneTick, Unfinished, PodFailed, Crashed, DeadHolder]).plausible(&[
-        SomeTicks,
-        SeveralInARow,
-        LoggedLocked,
-        Deployed,
-        ExpiryFixed,
-        Free,
-        NotFound,
-        ErrorThenLocked,
-        Asleep,
-        MoreLoad,
-    ]),
+    pattern("the-replica-died-in-the-job").typical(&[OneTick, Unfinished, PodFailed, Crashed, DeadHolder]).plausible(
+        &[
+            SomeTicks,
+            SeveralInARow,
+            LoggedLocked,
+            Deployed,
+            ExpiryFixed,
+            Free,
+            NotFound,
+            ErrorThenLocked,
+            Asleep,
+            MoreLoad,
+        ],
+    ),
     pattern("the-schedule-was-cleared-with-the-cache")
         .typical(&[Queue, AllTicks, NothingLogged, RestartHelps, AllJobs, StoreTrouble, StoreEditedByHand])
         .plausible(&[Error, RestartFails, OnlyThisJob, MoreLoad])
@@ -134,7 +132,11 @@ pub(super) const PATTERNS: &[Pattern] = &[
         .plausible(&[OneTick, SomeTicks, SeveralInARow, AllTicks, NoChange])
         .unlikely_with(&[Cron, Laravel])
         .impossible_with(&[CronJob]),
-    pattern("the-clocks-went-forward").typical(&[OneTick, NothingLogged, ClocksChanged]).plausible(&[SomeTicks, SeveralInARow, LoggedMissed]),
+    pattern("the-clocks-went-forward").typical(&[OneTick, NothingLogged, ClocksChanged]).plausible(&[
+        SomeTicks,
+        SeveralInARow,
+        LoggedMissed,
+    ]),
     pattern("the-scheduler-cannot-start-the-command")
         .typical(&[Cron, CronJob, NeverRan, Error, NothingLogged, PodFailed, RestartFails])
         .plausible(&[AllTicks, Deployed, ConfigChanged, NoChange, Asleep])
@@ -203,17 +205,58 @@ pub(super) const PATTERNS: &[Pattern] = &[
         .impossible_with(&[Advisory, NoLock]),
     // The lock elects the scheduler's leader, so its users may not know of it.
     pattern("another-application-or-environment-holds-the-lock")
-        .typical(&[Queue, AllTicks, NeverRan, NothingLogged, RestartFails, AllJobs, ReplicasAdded, InRedis, ExpiryMoves, UnknownHolder])
+        .typical(&[
+            Queue,
+            AllTicks,
+            NeverRan,
+            NothingLogged,
+            RestartFails,
+            AllJobs,
+            ReplicasAdded,
+            InRedis,
+            ExpiryMoves,
+            UnknownHolder,
+        ])
         .plausible(&[SomeTicks, SeveralInARow, LoggedLocked, RestartHelps, Deployed, NoChange])
         .unlikely_with(&[CronJob, Cron]),
     // The lock guards one job.
     pattern("another-application-or-environment-holds-the-lock")
-        .typical(&[SomeTicks, AllTicks, NeverRan, LoggedLocked, RestartFails, ReplicasAdded, ExpiryMoves, UnknownHolder])
-        .plausible(&[SeveralInARow, NothingLogged, RestartHelps, Deployed, NoChange, ExpiryFixed, NoExpiry, Free, NotFound])
+        .typical(&[
+            SomeTicks,
+            AllTicks,
+            NeverRan,
+            LoggedLocked,
+            RestartFails,
+            ReplicasAdded,
+            ExpiryMoves,
+            UnknownHolder,
+        ])
+        .plausible(&[
+            SeveralInARow,
+            NothingLogged,
+            RestartHelps,
+            Deployed,
+            NoChange,
+            ExpiryFixed,
+            NoExpiry,
+            Free,
+            NotFound,
+        ])
         .impossible_with(&[NoLock]),
     pattern("the-leader-stepped-down-and-nobody-stands-again")
         .typical(&[AllTicks, LostLeadership, RestartHelps, AllJobs, StoreTrouble, InKubernetesLease, Free])
-        .plausible(&[Error, LoggedLocked, NothingLogged, OnlyThisJob, Deployed, Outage, NoChange, NotFound, ErrorThenLocked, Asleep])
+        .plausible(&[
+            Error,
+            LoggedLocked,
+            NothingLogged,
+            OnlyThisJob,
+            Deployed,
+            Outage,
+            NoChange,
+            NotFound,
+            ErrorThenLocked,
+            Asleep,
+        ])
         .impossible_with(&[NoLock]),
     pattern("each-start-overwrites-the-stored-trigger")
         .typical(&[Quartz, OneTick, NothingLogged, Deployed, Outage])
@@ -223,5 +266,15 @@ pub(super) const PATTERNS: &[Pattern] = &[
     pattern("a-sidecar-keeps-the-job-active")
         .requires(&[CronJob])
         .typical(&[CronJob, AllTicks, NothingLogged, OnlySidecar])
-        .plausible(&[Unfinished, LoggedLocked, LoggedMissed, JobRuns, Deployed, ConfigChanged, ReplicasAdded, NoChange, Asleep]),
+        .plausible(&[
+            Unfinished,
+            LoggedLocked,
+            LoggedMissed,
+            JobRuns,
+            Deployed,
+            ConfigChanged,
+            ReplicasAdded,
+            NoChange,
+            Asleep,
+        ]),
 ];

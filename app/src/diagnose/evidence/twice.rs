@@ -17,7 +17,16 @@ pub(super) const PATTERNS: &[Pattern] = &[
         .unlikely_with(&[CronJob, InRedis, InShedLockTable, Advisory, InKubernetesLease]),
     pattern("the-lock-is-not-in-effect")
         .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, NotTaken, SeveralLocks])
-        .plausible(&[SecondsApart, Sometimes, Finished, ConfigChanged, Deployed, NoChange, HeldThroughout, StoreEditedByHand])
+        .plausible(&[
+            SecondsApart,
+            Sometimes,
+            Finished,
+            ConfigChanged,
+            Deployed,
+            NoChange,
+            HeldThroughout,
+            StoreEditedByHand,
+        ])
         .impossible_with(&[NoLock]),
     pattern("a-timer-is-late-or-the-clocks-disagree")
         .typical(&[OtherProcess, Together, SecondsApart, Sometimes, Finished])
@@ -25,24 +34,45 @@ pub(super) const PATTERNS: &[Pattern] = &[
         .unlikely_with(&[CronJob, NoLock]),
     pattern("the-schedule-does-not-mean-what-you-think")
         .typical(&[SameProcess, SecondsApart, MinutesApart, Always, Finished])
-        .plausible(&[OtherProcess, Together, HoursApart, PeriodApart, Sometimes, StillRunning, ConfigChanged, NoChange]),
-    pattern("a-deployment-or-a-new-leader-repeats-the-tick").typical(&[OtherProcess, Sometimes, Once, Deployed]).plausible(&[
-        SameProcess,
-        Together,
-        SecondsApart,
-        MinutesApart,
-        StillRunning,
-        Finished,
-        Failed,
-        Crashed,
-        Outage,
-        HeldThroughout,
-        HolderChanges,
-        NotTaken,
-    ]),
+        .plausible(&[
+            OtherProcess,
+            Together,
+            HoursApart,
+            PeriodApart,
+            Sometimes,
+            StillRunning,
+            ConfigChanged,
+            NoChange,
+        ]),
+    pattern("a-deployment-or-a-new-leader-repeats-the-tick")
+        .typical(&[OtherProcess, Sometimes, Once, Deployed])
+        .plausible(&[
+            SameProcess,
+            Together,
+            SecondsApart,
+            MinutesApart,
+            StillRunning,
+            Finished,
+            Failed,
+            Crashed,
+            Outage,
+            HeldThroughout,
+            HolderChanges,
+            NotTaken,
+        ]),
     pattern("taking-the-lock-has-a-race")
         .typical(&[OtherProcess, Together, Sometimes, StillRunning])
-        .plausible(&[SameProcess, SecondsApart, Always, Once, Finished, ReplicasAdded, NoChange, HeldThroughout, MoreLoad])
+        .plausible(&[
+            SameProcess,
+            SecondsApart,
+            Always,
+            Once,
+            Finished,
+            ReplicasAdded,
+            NoChange,
+            HeldThroughout,
+            MoreLoad,
+        ])
         .unlikely_with(&[CronJob, Advisory, InKubernetesLease])
         .impossible_with(&[NoLock]),
     // The job checks a mark that it writes only after its work, so the race lasts the whole run.
@@ -53,7 +83,17 @@ pub(super) const PATTERNS: &[Pattern] = &[
         .impossible_with(&[NoLock]),
     pattern("the-job-outlasts-its-lease")
         .typical(&[OtherProcess, MinutesApart, Sometimes, Slow, EndsEarly, HolderChanges, MoreLoad, NoChange])
-        .plausible(&[SameProcess, SecondsApart, HoursApart, PeriodApart, Always, Once, StillRunning, StoreTrouble, NotTaken])
+        .plausible(&[
+            SameProcess,
+            SecondsApart,
+            HoursApart,
+            PeriodApart,
+            Always,
+            Once,
+            StillRunning,
+            StoreTrouble,
+            NotTaken,
+        ])
         .unlikely_with(&[Advisory, NoLock]),
     // The lease is a queue's visibility timeout, which few users think of as a lock.
     pattern("the-job-outlasts-its-lease")
@@ -150,7 +190,16 @@ pub(super) const PATTERNS: &[Pattern] = &[
         ]),
     pattern("an-old-schedule-is-still-stored")
         .typical(&[Quartz, Queue, Hangfire, Together, Always, ConfigChanged])
-        .plausible(&[SecondsApart, MinutesApart, HoursApart, StillRunning, Finished, Deployed, NoChange, StoreEditedByHand])
+        .plausible(&[
+            SecondsApart,
+            MinutesApart,
+            HoursApart,
+            StillRunning,
+            Finished,
+            Deployed,
+            NoChange,
+            StoreEditedByHand,
+        ])
         .unlikely_with(&[Spring, Laravel, OwnCode]),
     pattern("a-cronjob-started-a-second-pod")
         .requires(&[CronJob])

@@ -27,7 +27,8 @@ pub(super) fn viewer(session: ExerciseSession, answer: String, cases: Vec<(Strin
         let answer = answer.clone();
         let name = chosen.get_untracked();
         spawn_local(async move {
-            _ = shown.try_set(session.play_case(&name, &answer).await.map_or_else(ViewerState::Problem, ViewerState::Steps))
+            _ = shown
+                .try_set(session.play_case(&name, &answer).await.map_or_else(ViewerState::Problem, ViewerState::Steps))
         });
     };
     let status = move || match shown.get() {

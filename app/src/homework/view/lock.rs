@@ -7,8 +7,8 @@ use super::answer::answer_form;
 use super::editor::CodeArea;
 use super::{beside_editor, code_block, stories};
 use crate::homework::data::SelectField;
-use crate::homework::session::ExerciseSession;
 use crate::homework::form_answer::FormAnswer;
+use crate::homework::session::ExerciseSession;
 
 pub(super) fn page(session: ExerciseSession, settings: Vec<SelectField>) -> AnyView {
     let editors = view! { <div class="ed-b hw-lock">{Script::ALL.map(|script| editor(session, script))}</div> };
@@ -33,7 +33,8 @@ fn editor(session: ExerciseSession, script: Script) -> AnyView {
 
 /// An answer that cannot be changed.
 pub(super) fn summary(settings: &[SelectField], form_answer: &FormAnswer) -> AnyView {
-    let settings = settings.iter().map(|field| format!("{}: {}.", field.label, form_answer.label(field).unwrap_or_default()));
+    let settings =
+        settings.iter().map(|field| format!("{}: {}.", field.label, form_answer.label(field).unwrap_or_default()));
     let scripts = Script::ALL.map(Script::name).map(|name| {
         let code = form_answer.scripts.get(name).map_or("", |script| script.trim_end());
         view! { <p class="hw-part"><code>{name}</code></p>{code_block(name, "lua", code)} }

@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use super::data::{AttemptLine, ExerciseData, ExerciseLink, AnswerKind, Solution};
+use super::data::{AnswerKind, AttemptLine, ExerciseData, ExerciseLink, Solution};
 use super::session::ExerciseSession;
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, reactive};

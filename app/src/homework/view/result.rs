@@ -3,7 +3,7 @@
 use leptos::prelude::*;
 
 use super::code_block;
-use crate::homework::data::{FailedCase, FailureDetails, Grading, AnswerKind, SubmissionReport, ResultKind};
+use crate::homework::data::{AnswerKind, FailedCase, FailureDetails, Grading, ResultKind, SubmissionReport};
 use crate::homework::session::ExerciseSession;
 use crate::run::components::sequence::Sequence;
 use crate::ui::icons::Icon;
@@ -21,7 +21,8 @@ fn label(kind: ResultKind) -> (&'static str, &'static str, &'static str) {
 
 #[component]
 pub(super) fn ResultPanel(session: ExerciseSession) -> impl IntoView {
-    let nights = matches!(session.task.read_value().answer_kind, AnswerKind::Lock(_)).then(|| super::nights::graded(session));
+    let nights =
+        matches!(session.task.read_value().answer_kind, AnswerKind::Lock(_)).then(|| super::nights::graded(session));
     let progress = move || session.grading.get().map(progress);
     let shown = move || session.results.read().shown.clone().filter(|_| !session.is_grading.get());
     let announcement = move || match session.is_grading.get() {

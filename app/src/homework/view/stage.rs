@@ -8,8 +8,8 @@ use wasm_bindgen::JsCast;
 use super::answer::answer_form;
 use super::{columns, heading, number_mark};
 use crate::homework::data::{SelectField, StagePart};
-use crate::homework::session::ExerciseSession;
 use crate::homework::form_answer::FormAnswer;
+use crate::homework::session::ExerciseSession;
 use crate::run::components::board::{Hooks, board};
 use crate::run::puzzle::PuzzleState;
 use crate::ui::{reactive, rebuilt};
@@ -140,7 +140,8 @@ fn moves(form_answer: &FormAnswer, part: &str) -> AnyView {
 /// An answer that cannot be changed.
 pub(super) fn summary(parts: &[StagePart], question: &SelectField, form_answer: &FormAnswer) -> AnyView {
     let part = |part: &StagePart| {
-        view! { <div class="hw-part"><b class="b">{part.title.clone()}</b>{moves(form_answer, &part.name)}</div> }.into_any()
+        view! { <div class="hw-part"><b class="b">{part.title.clone()}</b>{moves(form_answer, &part.name)}</div> }
+            .into_any()
     };
     let parts = parts.iter().filter(|part| form_answer.moves.contains_key(&part.name)).map(part).collect_view();
     view! { <div class="hw-played">{parts}</div><p class="hw-part">{form_answer.label(question)}</p> }.into_any()

@@ -6,8 +6,8 @@ use leptos::prelude::*;
 
 use super::answer::answer_form;
 use crate::homework::data::{SelectField, StoryFailure, StoryForm};
-use crate::homework::session::ExerciseSession;
 use crate::homework::form_answer::FormAnswer;
+use crate::homework::session::ExerciseSession;
 use crate::timeline;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;

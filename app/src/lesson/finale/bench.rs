@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use super::data::{BenchPage, CodeLine, GoalLine, NightLine, QuestionLine, FixStatus, SwitchLine};
+use super::data::{BenchPage, CodeLine, FixStatus, GoalLine, NightLine, QuestionLine, SwitchLine};
 use super::{IN_EFFECT_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::press_by_digit;

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::PATH;
 use super::data::{
-    BenchPage, CodeLine, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, FixStatus, SwitchLine,
+    BenchPage, CodeLine, FixStatus, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, SwitchLine,
 };
 use crate::lesson::scenes::data::StepProgress;
 
@@ -162,7 +162,13 @@ fn code(progress: FinaleProgress) -> Vec<CodeLine> {
     lines.collect()
 }
 
-pub fn night(progress: FinaleProgress, night: Incident, runs: &NightRuns, mut film: Film, steps: Vec<StepProgress>) -> NightPage {
+pub fn night(
+    progress: FinaleProgress,
+    night: Incident,
+    runs: &NightRuns,
+    mut film: Film,
+    steps: Vec<StepProgress>,
+) -> NightPage {
     film.scenery.lines = listing::on_stage(runs.switches);
     let is_midway = progress.goal != Goal::Free && progress.switches != Switches::default();
     NightPage {

@@ -46,7 +46,8 @@ fn status(cell: &str) -> NightStatus {
 }
 
 fn page(goal: Goal, now: &NightRuns, before: &NightRuns) -> BenchPage {
-    let progress = FinaleProgress { goal, switches: now.switches, before: before.switches, ..FinaleProgress::default() };
+    let progress =
+        FinaleProgress { goal, switches: now.switches, before: before.switches, ..FinaleProgress::default() };
     compose::main_page(progress, now, &before.review(), Vec::new())
 }
 

@@ -57,7 +57,11 @@ pub(super) fn panel(code: Memo<RecipeCode>) -> AnyView {
     .into_any()
 }
 
-fn step(RecipeStep { title, help_html, text, html, .. }: RecipeStep, class: &'static str, label: &'static str) -> AnyView {
+fn step(
+    RecipeStep { title, help_html, text, html, .. }: RecipeStep,
+    class: &'static str,
+    label: &'static str,
+) -> AnyView {
     let button = copy::copy_button(class, label, &title, text);
     let heading = title.clone();
     view! {

@@ -8,7 +8,7 @@ use leptos::prelude::*;
 
 use super::content::Lesson;
 use super::state::{LessonProgress, ProofEvent};
-use crate::homework::{HomeworkProgress, BestPass, summary};
+use crate::homework::{BestPass, HomeworkProgress, summary};
 use crate::ui::icons::Icon;
 use crate::ui::words;
 

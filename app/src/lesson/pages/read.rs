@@ -9,8 +9,10 @@ use course::lesson::{Check, LessonStep, earlier, scripts};
 use film::{Beat, Film, Moment, Picture, Show};
 use pulldown_cmark::{Event, Options, Parser};
 
-use super::content::{TaskText, Term, StepText};
-use crate::lesson::scenes::data::{Activity, Choice, ExerciseLink, StrategyIntro, Question, SceneRun, SceneData, SceneSwitch};
+use super::content::{StepText, TaskText, Term};
+use crate::lesson::scenes::data::{
+    Activity, Choice, ExerciseLink, Question, SceneData, SceneRun, SceneSwitch, StrategyIntro,
+};
 use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
 
@@ -187,7 +189,11 @@ impl<'a> StepParser<'a> {
                 before = opening;
             }
         }
-        self.text.page.scenes.push(SceneData { look: rules.stop.map(|stop| stop.look), picture: rules.picture, ..data });
+        self.text.page.scenes.push(SceneData {
+            look: rules.stop.map(|stop| stop.look),
+            picture: rules.picture,
+            ..data
+        });
     }
 
     /// Parses the introduction of a scene's strategy. The header names the scene. The body has a code block with the
@@ -211,7 +217,8 @@ impl<'a> StepParser<'a> {
         let activity = match step.task_of_tab(&data.id).map(|task| task.check) {
             Some(Check::Puzzle(id)) => {
                 let earlier = step.task_of_tab(&data.id).and_then(|task| task.stepped_scene());
-                data.runs.extend(earlier.map(|scene| SceneRun { script: scene.script.to_owned(), ..SceneRun::default() }));
+                data.runs
+                    .extend(earlier.map(|scene| SceneRun { script: scene.script.to_owned(), ..SceneRun::default() }));
                 Activity::Puzzle(id.to_owned())
             }
             Some(Check::Matrix(_)) => Activity::Matrix,

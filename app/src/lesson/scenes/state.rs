@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use super::data::{Activity, LearnerState, SceneRun, SceneData, ScenePage, ShortRouteLink};
+use super::data::{Activity, LearnerState, SceneData, ScenePage, SceneRun, ShortRouteLink};
 use crate::stage::player::{Pace, Player};
 use crate::stage::remote::{Poll, Remote};
 use crate::stage::screening::RunStatus;

@@ -4,6 +4,7 @@
 //! Every change is a form submission, so the page also works without JavaScript.
 
 mod activity;
+mod command_orders;
 pub(crate) mod controls;
 mod costs;
 mod dock;
@@ -12,12 +13,11 @@ mod explanation;
 mod fleet;
 mod lease;
 mod one_switch;
-mod command_orders;
 mod picture;
-mod scheduler_map;
 mod puzzle;
 mod questions;
 mod result;
+mod scheduler_map;
 pub(crate) mod step_bar;
 mod switches;
 mod tabs;

@@ -4,7 +4,7 @@ use course::lesson::times::duration::{self, words};
 use course::lesson::times::{Case, Field, Findings, Form, Plan, Problem, Suggestion, Times, code, interval_late_ms};
 use film::timeline::{Sign, Timeline};
 
-use super::data::{LockCode, FieldData, TimesFinding, TimesRunResult, TimesRun, TimesRunStatus, TimesPage};
+use super::data::{FieldData, LockCode, TimesFinding, TimesPage, TimesRun, TimesRunResult, TimesRunStatus};
 use super::{PATH, labels};
 use crate::ui::highlight;
 

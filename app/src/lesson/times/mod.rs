@@ -20,7 +20,7 @@ mod runs;
 
 use leptos::prelude::*;
 
-use self::data::{TimesRunStatus, TimesPage};
+use self::data::{TimesPage, TimesRunStatus};
 use crate::ui::client::http::{self, Body, Notice};
 use crate::ui::{client, reactive};
 

@@ -3,7 +3,7 @@
 use domain::outcome::TickOutcome;
 use leptos::prelude::*;
 
-use super::data::{LockCode, TimesFinding, TimesRunResult, TimesRun, TimesRunStatus, TimesPage};
+use super::data::{LockCode, TimesFinding, TimesPage, TimesRun, TimesRunResult, TimesRunStatus};
 use crate::timeline;
 use crate::ui::copy::copy_button;
 use crate::ui::outcome::Chip;

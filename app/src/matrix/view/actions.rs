@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::menu::LinkMenu;
 use crate::matrix::state::MatrixState;
-use crate::matrix::{Subset, MatrixQuery, Score};
+use crate::matrix::{MatrixQuery, Score, Subset};
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
@@ -74,7 +74,8 @@ pub(super) fn run_or_cancel(state: MatrixState) -> AnyView {
 
 fn export(state: MatrixState) -> AnyView {
     let link = move |form: &'static str, text: &'static str| {
-        let href = move || format!("/api/matrix/export?form={form}{}", state.query.read().query_string().replace('?', "&"));
+        let href =
+            move || format!("/api/matrix/export?form={form}{}", state.query.read().query_string().replace('?', "&"));
         view! { <a href=href download="">{text}</a> }.into_any()
     };
     view! {

@@ -7,7 +7,7 @@ use leptos::prelude::*;
 
 use super::{detail, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellName, CellState, CellResult, WhyImpossible, PendingRun, Position, ShownCell, focus};
+use crate::matrix::{CellName, CellResult, CellState, PendingRun, Position, ShownCell, WhyImpossible, focus};
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use super::{actions, cell, detail, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellName, RowHeading, MatrixQuery, RowKind};
+use crate::matrix::{CellName, MatrixQuery, RowHeading, RowKind};
 use crate::ui::icons::Icon;
 use crate::ui::{client, reactive, rebuilt};
 

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use super::menu::LinkMenu;
 use super::{actions, cell, lock_title};
 use crate::matrix::state::MatrixState;
-use crate::matrix::{CellState, RowHeading, MatrixQuery, RowKind};
+use crate::matrix::{CellState, MatrixQuery, RowHeading, RowKind};
 use crate::stage::ViewChoice;
 use crate::stage::controls::Controls;
 use crate::stage::player::{Pace, Player};

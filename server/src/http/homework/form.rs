@@ -27,7 +27,8 @@ pub fn read(body: &[u8], exercise: &Exercise) -> Result<HomeworkForm, String> {
         }
     }
     if !choices.is_empty()
-        && let Some(mut form_answer) = forms::parse_answer(exercise, check(text.as_deref().unwrap_or_default(), exercise)?)
+        && let Some(mut form_answer) =
+            forms::parse_answer(exercise, check(text.as_deref().unwrap_or_default(), exercise)?)
     {
         for (name, value) in choices {
             form_answer.set(name, value);

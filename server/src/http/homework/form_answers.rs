@@ -1,7 +1,7 @@
 //! Fills in the forms of `choose` and `break` for the browser, which can read neither TOML nor a run's moves.
 
-use app::homework::forms;
 use app::homework::form_answer::FormAnswer;
+use app::homework::forms;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -30,5 +30,7 @@ pub(super) async fn of_run(
     let actions: Vec<_> = actions.iter().map(scenario::action::to_toml_inline).collect();
     let text = format!("[{}]\nplayed = {}", part.name, serde_json::json!(actions));
     let form_answer = forms::parse_answer(exercise, &text).filter(|form_answer| !form_answer.moves.is_empty());
-    form_answer.map(Json).ok_or_else(|| ApiError::Bad("The grader cannot repeat this run's moves. Start again.".to_owned()))
+    form_answer
+        .map(Json)
+        .ok_or_else(|| ApiError::Bad("The grader cannot repeat this run's moves. Start again.".to_owned()))
 }

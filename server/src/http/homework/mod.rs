@@ -19,19 +19,19 @@
 
 mod downloads;
 mod form;
+mod form_answers;
 mod nights;
 mod scripts;
-mod form_answers;
 mod submissions;
 
 pub use submissions::Submissions;
 
 use app::Page;
 use app::homework::content::ExerciseText;
-use app::homework::data::{Grading, ExerciseResults};
+use app::homework::data::{ExerciseResults, Grading};
 use app::homework::summary::{self, HomeworkSummary};
 use app::homework::{
-    ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, BestPass, PassedAnswers, SubmissionView,
+    BestPass, ExercisePage, ExerciseProgress, HomeworkPage, HomeworkProgress, PassedAnswers, SubmissionView,
 };
 use app::run::test_case;
 use axum::body::Bytes;

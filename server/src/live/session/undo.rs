@@ -37,8 +37,11 @@ impl LiveSession {
             _ => ActError::NotUndone(error.to_string()),
         };
         let (connections, room) = self.reserve_successor(&self.setup()).await.map_err(not_undone)?;
-        let present =
-            if room == Room::Instead { Some(self.close_stores(&mut history.player, Closing::StoresLost).await) } else { None };
+        let present = if room == Room::Instead {
+            Some(self.close_stores(&mut history.player, Closing::StoresLost).await)
+        } else {
+            None
+        };
         if let Err(error) = self.rebuild(&mut history.player, connections, earlier, &undone.cue).await {
             if let Some(present) = present
                 && self.restore(&mut history.player, &present).await.is_err()

@@ -50,7 +50,13 @@ fn step(number: usize, plan: Plan, times: Option<Times>, file: &File, marks: &[&
         (Role::Properties, Some(Recipe::Finale)) | (Role::Job, None | Some(Recipe::Lease(..)))
     );
     let help = || view! { {with_code(help(plan, file.role, name))}{has_times.then(|| times_link(times))} }.into_any();
-    RecipeStep { number, title, help_html: static_html(help), html: listings::html(file, marks), text: file.text.clone() }
+    RecipeStep {
+        number,
+        title,
+        help_html: static_html(help),
+        html: listings::html(file, marks),
+        text: file.text.clone(),
+    }
 }
 
 fn help(plan: Plan, role: Role, name: &str) -> &'static str {

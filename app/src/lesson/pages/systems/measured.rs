@@ -7,7 +7,7 @@ use domain::outcome::{TickNote, TickOutcome};
 use scheduler_rules::gallery::Results;
 use scheduler_rules::verdict::{Verdict, Word};
 
-use crate::application::gallery::{Column, GalleryResult, GalleryCell, GalleryGrid};
+use crate::application::gallery::{Column, GalleryCell, GalleryGrid, GalleryResult};
 use crate::run::data::AppResult;
 
 const REPLICAS: usize = 2;
@@ -202,8 +202,14 @@ mod tests {
             results: from_value(json!({ "faults": faults })).unwrap(),
             runs: [Trial::Healthy].into(),
         };
-        assert!(matches!(tested.cell(Trial::Healthy), GalleryCell { finding: GalleryResult::Current(_), has_run: true, .. }));
-        assert!(matches!(tested.cell(Trial::Pause), GalleryCell { finding: GalleryResult::Outdated(_), has_run: false, .. }));
+        assert!(matches!(
+            tested.cell(Trial::Healthy),
+            GalleryCell { finding: GalleryResult::Current(_), has_run: true, .. }
+        ));
+        assert!(matches!(
+            tested.cell(Trial::Pause),
+            GalleryCell { finding: GalleryResult::Outdated(_), has_run: false, .. }
+        ));
         assert_eq!(tested.cell(Trial::Race).finding, GalleryResult::NotMeasured);
         assert_eq!(tested.cell(Trial::StoreEmptied).finding, GalleryResult::NotApplicable);
         let grid = grid(&[tested], Some("quartz/cut"));

@@ -44,7 +44,8 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
         let class = if next_open(0).is_some() { "btn" } else { MAIN };
         let is_passed = state.learner.read().hints.is_none();
         let finish = is_passed.then(|| submit(class, "finish", &task.get_value(), "Finish the quiz"));
-        let again = questions.with_value(|all| links_to_missed_scenes(&state.learner.read(), &all[current.get()..][..1]));
+        let again =
+            questions.with_value(|all| links_to_missed_scenes(&state.learner.read(), &all[current.get()..][..1]));
         actions(state, again.filter(|_| !is_right).into_iter().chain(next).chain(finish).collect())
     };
     let question = move |index: usize| {

@@ -67,7 +67,9 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     } else {
         // Only the renewal changes the code. A new picture would move the slider away from under the finger.
         let renewal = memo(move || is_renewed.get());
-        follow_switches(state, move || Some(LeaseSetting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW).script));
+        follow_switches(state, move || {
+            Some(LeaseSetting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW).script)
+        });
         view! {
             {is_complete.then(|| actions(state, result::continue_buttons(state)))}
             <form class="acts with-scripts" method="post" action=state.address()>

@@ -34,14 +34,21 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     );
     let buttons = match phase {
         ScenePhase::Watch => dock::playing(state, None),
-        _ if is_complete => (actions(state, result::continue_buttons(state)), form(state, &offer, is_on, true)).into_any(),
+        _ if is_complete => {
+            (actions(state, result::continue_buttons(state)), form(state, &offer, is_on, true)).into_any()
+        }
         _ => form(state, &offer, is_on, false),
     };
     view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, &runs, index)}</div> }
         .into_any()
 }
 
-fn form(state: SceneState, SceneSwitch { label, .. }: &SceneSwitch, is_on: RwSignal<bool>, is_complete: bool) -> AnyView {
+fn form(
+    state: SceneState,
+    SceneSwitch { label, .. }: &SceneSwitch,
+    is_on: RwSignal<bool>,
+    is_complete: bool,
+) -> AnyView {
     let script = move || state.scene(|scene| Some(scene.runs.get(usize::from(is_on.get()))?.script.clone()));
     follow_switches(state, script);
     let is_offered = state.scene(|scene| state.learner.read().has_result(scene));

@@ -3,7 +3,7 @@
 use film::{Part, Picture, RunResult};
 use leptos::prelude::*;
 
-use super::{costs, editor, command_orders, scheduler_map, test_code, test_form};
+use super::{command_orders, costs, editor, scheduler_map, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, SceneRun};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::controls::Controls;

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
 use super::{activity, explanation, questions};
-use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, StrategyIntro, SceneData};
+use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, SceneData, StrategyIntro};
 use crate::lesson::scenes::state::SceneState;
 use crate::stage::player::Pace;
 use crate::stage::screening::RunStatus;

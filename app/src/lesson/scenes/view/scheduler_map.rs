@@ -67,11 +67,16 @@ pub(super) fn lock_positions(state: SceneState, view: ViewChoice, look: Signal<O
 /// Without a `frame`, each part only says what it is for.
 fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyView {
     let scenery = state.player.show.read().reels.first().map(|reel| reel.scenery.clone()).unwrap_or_default();
-    let part = move |scheduler_part: SchedulerPart, owner: Option<String>, icon: &'static str, name: &'static str, text: AnyView| {
+    let part = move |scheduler_part: SchedulerPart,
+                     owner: Option<String>,
+                     icon: &'static str,
+                     name: &'static str,
+                     text: AnyView| {
         let ticks = memo(move || {
             let Some(frame) = frame.get() else { return Vec::new() };
             let own = frame.replicas.iter().filter(|replica| owner.as_ref().is_none_or(|name| *name == replica.name));
-            let here = own.filter(|replica| SchedulerPart::of(replica, &frame, state.player.at.get()) == scheduler_part);
+            let here =
+                own.filter(|replica| SchedulerPart::of(replica, &frame, state.player.at.get()) == scheduler_part);
             here.map(|replica| replica.name.clone()).collect()
         });
         let tick =
@@ -92,7 +97,9 @@ fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyVi
         part(scheduler_part, None, icon, name, view! { <p>{purpose}</p>{reactive(rows)} }.into_any())
     };
     let replicas = scenery.replicas.iter().enumerate().map(|(index, name)| {
-        let own = |scheduler_part, title, text: &'static str| part(scheduler_part, Some(name.clone()), "", title, text.into_any());
+        let own = |scheduler_part, title, text: &'static str| {
+            part(scheduler_part, Some(name.clone()), "", title, text.into_any())
+        };
         view! {
             <div class=format!("way-replica at-{index} {}", colour(name))>
                 {badge(name)}
