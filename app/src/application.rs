@@ -69,8 +69,8 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
     let status = move || match page.read().running() {
         _ if is_unreachable.get() => "The server does not answer. Trying again …".to_owned(),
         0 => String::new(),
-        1 => "One run is under way. It follows the real clock, so it can take some minutes.".to_owned(),
-        count => format!("{count} runs are under way. They follow the real clock, so they can take some minutes."),
+        1 => "One run is under way. It follows the real clock, so it can take a few minutes.".to_owned(),
+        count => format!("{count} runs are under way. They follow the real clock, so they can take a few minutes."),
     };
     let row = move |first: FaultRow| {
         let row = memo(move || page.read().rows.iter().find(|row| row.trial == first.trial).unwrap_or(&first).clone());

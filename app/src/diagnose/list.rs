@@ -21,8 +21,8 @@ pub(crate) fn page(symptom: Symptom) -> AnyView {
             <p><a class="btn btn-main btn-l" href=Answers::new(symptom).address()>"Find the cause with a few questions"</a></p>
             <details class="diagnose-contents"><summary>"All causes by name"</summary><ol>{contents.collect_view()}</ol></details>
             <p class="ink2">
-                "The commonest causes come first, as far as we have counted public reports (model-labelled, and no \
-                 random sample). For the commands, first "<a href="/app">"connect your application"</a>"."
+                "The most common causes come first, going by the public reports that we counted (model-labelled, and \
+                 not a random sample). Before you run the Aegis commands below, "<a href="/app">"connect your application"</a>"."
             </p>
             <ol>{Cause::all(symptom).map(|cause| panel(cause, false)).collect_view()}</ol>
             <p><a class="btn btn-main" href="/lesson/guide">"Get code for your own job"</a></p>
@@ -38,7 +38,7 @@ pub(crate) fn before_shipping() -> AnyView {
         <main id="main" class="plain diagnose">
             <p><a href=crate::lesson::finale::PATH>"Back to the finale"</a></p>
             <h1>"Before you ship it"</h1>
-            <p class="ink2">"A lock that is set up wrongly does nothing, and reports no error. Here’s how you check yours."</p>
+            <p class="ink2">"A misconfigured lock does nothing, and reports no error. Here’s how to check yours."</p>
             <ol>{cause.map(|cause| panel(cause, true))}</ol>
             <p><a class="btn btn-main" href="/lesson/guide">"Get code for your own job"</a></p>
         </main>

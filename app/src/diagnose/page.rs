@@ -102,8 +102,8 @@ fn symptoms() -> AnyView {
             <summary>{DONT_KNOW}</summary>
             <p>
                 "Pick one planned time at which something went wrong, and search the logs of all replicas for the \
-                 job’s start. Two starts mean twice, and one at another time means late. If there is none, or the run \
-                 did not finish, choose never."
+                 job’s start. If you find two starts, it ran twice. If you find one at the wrong time, it ran late. If you \
+                 find none, or the run did not finish, choose “My job never ran”."
             </p>
         </details>
         <p class="ink2">
@@ -142,7 +142,7 @@ fn question(answers: &Answers, question: Question) -> AnyView {
     };
     let choices = answers.choices(question).map(|choice| link(Some(choice.answer), choice.label, choice.detail));
     let unknown = match question {
-        Question::Scheduler => "Or it is nothing like these",
+        Question::Scheduler => "Or it is none of these",
         Question::LockDuringRun | Question::LockWhileOverdue => "Or I can’t look now",
         _ => "Go on without this answer",
     };
@@ -167,7 +167,7 @@ fn commands(answers: &Answers, question: Question) -> Option<AnyView> {
                     <a href=answers.with(question, None).address()>"go on without it"</a>"."
                 </p>
                 <section class="panel" aria-label="How to look">
-                    <b>"Looking only reads, and blocks nobody."</b>" A click selects a whole command."{guide}
+                    <b>"These commands only read, and block nothing."</b>" Click a command to select all of it."{guide}
                 </section>
                 <h2>"What do you see?"</h2>
             }
@@ -209,7 +209,7 @@ fn result(answers: &Answers, causes: &[(Cause, &Pattern)], runs: &[RecordedRun])
         {overview}
         <p class="ink2">"Check a cause’s sign before you apply its fix. To change an answer, select it above."</p>
         <ol>{panels.collect_view()}</ol>
-        <p class="ink2">"For the commands of Aegis, first "<a href="/app">"connect your application"</a>"."</p>
+        <p class="ink2">"Before you run the Aegis commands, "<a href="/app">"connect your application"</a>"."</p>
         <p><a class="btn btn-l" href=answers.symptom.path()>"No match? Read all causes"</a></p>
     }
     .into_any()
@@ -227,7 +227,7 @@ fn reasons(answers: &Answers, pattern: &Pattern) -> AnyView {
         (!items.is_empty()).then(|| view! { <div><dt>{heading}</dt>{items}</div> })
     };
     let rows =
-        [row("Typical of it", Fit::Typical), row("Also fits", Fit::Plausible), row("Speaks against it", Fit::Unlikely)];
+        [row("Typical of it", Fit::Typical), row("Also fits", Fit::Plausible), row("Counts against it", Fit::Unlikely)];
     if rows.iter().all(Option::is_none) {
         return view! { <p class="ink2">"Your answers say nothing about this cause, but it is a common one."</p> }
             .into_any();

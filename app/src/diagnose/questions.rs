@@ -116,7 +116,7 @@ impl Question {
                  or you can’t tell, answer for the workers that ran it.",
             ),
             (Question::LockDuringRun, Queue | Hangfire) => Some(
-                "If the lock belongs to the scheduler, look while that is sending jobs. If the job takes the lock, \
+                "If the lock belongs to the scheduler, look while the scheduler is sending jobs. If the job takes the lock, \
                  look while a worker runs it.",
             ),
             (Question::Lock, CronJob) => Some("`concurrencyPolicy: Forbid` does not count as a lock here."),
@@ -192,7 +192,7 @@ static GAP: QuestionText = QuestionText {
     hint: "If there were more than two, take the first two.",
     choices: &[
         choice(Together, "together", "A second or less", "They began practically together"),
-        choice(SecondsApart, "seconds", "Some seconds", "Up to about a minute"),
+        choice(SecondsApart, "seconds", "A few seconds", "Up to about a minute"),
         choice(MinutesApart, "minutes", "Minutes or more", "But not exactly whole hours, or one period"),
         choice(HoursApart, "hours", "Exactly whole hours", "One hour or several, to the minute"),
         choice(PeriodApart, "period", "One period", "The second run began with the next tick"),
@@ -208,7 +208,7 @@ static MISSING: QuestionText = QuestionText {
         choice(OneTick, "one", "One tick", "Just once, or one with each restart or downtime"),
         choice(SomeTicks, "some", "Some, now and then", "Even without a restart, or always on the same days"),
         choice(SeveralInARow, "stretch", "Several in a row", "Then the job came back by itself"),
-        choice(AllTicks, "all", "All since some moment", "It used to run, and has not come back by itself so far"),
+        choice(AllTicks, "all", "All since a certain time", "It used to run, and has not recovered by itself so far"),
         choice(NeverRan, "ever", "It has never run here", "Not once on its schedule, in this environment"),
     ],
 };
@@ -216,14 +216,14 @@ static MISSING: QuestionText = QuestionText {
 static DELAY: QuestionText = QuestionText {
     name: "delay",
     topic: "Late by",
-    title: "By how much is it late?",
-    hint: "Compare the planned and the real start of several runs. The answers also fit a job that is early.",
+    title: "How late is it?",
+    hint: "Compare the planned and actual start times of several runs. The answers also apply to a job that is early.",
     choices: &[
         choice(WholeHours, "hours", "Exactly whole hours", "Or half hours, to the minute, even if only once"),
         choice(WholePeriod, "period", "A whole day or period", "It is punctual, but on the wrong day or tick"),
-        choice(SameDelay, "same", "Another fixed time", "The same seconds or minutes each time"),
-        choice(SecondsLate, "seconds", "Some seconds", "It varies, up to about a minute"),
-        choice(MinutesLate, "minutes", "Minutes or hours", "It varies, or it was one delay that fits none of these"),
+        choice(SameDelay, "same", "Another constant delay", "The same seconds or minutes each time"),
+        choice(SecondsLate, "seconds", "A few seconds", "It varies, up to about a minute"),
+        choice(MinutesLate, "minutes", "Minutes or hours", "It varies, or it was a one-off that fits none of these"),
         choice(Growing, "growing", "More with each run", "The start slides further and further"),
     ],
 };
@@ -249,7 +249,7 @@ static FIRST_RUN: QuestionText = QuestionText {
         choice(StillRunning, "running", "Still running", "At its usual pace"),
         choice(Slow, "slow", "Running for a long time", "It is a long job, or this run was slow or frozen"),
         choice(Finished, "finished", "Finished", "It had ended without an error"),
-        choice(Failed, "failed", "Failed or killed", "An exception, a timeout, or a log that breaks off"),
+        choice(Failed, "failed", "Failed or killed", "An exception, a timeout, or a log that just stops"),
     ],
 };
 
@@ -268,19 +268,19 @@ static LOGS: QuestionText = QuestionText {
             "A run failed, and later ticks are skipped",
         ),
         choice(Error, "error", "An error", "In the last run, or when the job was due"),
-        choice(LoggedLocked, "locked", "Skipped, as it is locked", "Or “already running”, or “not the leader”"),
+        choice(LoggedLocked, "locked", "Skipped because it is locked", "Or “already running”, or “not the leader”"),
         choice(LoggedMissed, "missed", "A missed tick", "The scheduler says “missed” or “misfire”"),
-        choice(Enqueued, "queued", "Sent, but never begun", "It went into a queue, and no worker took it"),
+        choice(Enqueued, "queued", "Sent, but never started", "It went into a queue, and no worker took it"),
         choice(OtherJob, "busy", "Another job was running", "It was still busy when this one was due"),
         choice(Asleep, "asleep", "The whole application was silent", "It logged nothing at all, or was down or asleep"),
-        choice(NothingLogged, "nothing", "Nothing about this job", "No error, and no word about the missing tick"),
+        choice(NothingLogged, "nothing", "Nothing about this job", "No error, and no mention of the missing tick"),
     ],
 };
 
 static PODS: QuestionText = QuestionText {
     name: "pods",
     topic: "Pods",
-    title: "What has become of the last Job?",
+    title: "What happened to the last Job?",
     hint: "Run `kubectl get jobs,pods -n NAMESPACE`. Then `kubectl describe pod` shows the state of each container.",
     choices: &[
         choice(
@@ -299,16 +299,21 @@ static MEANWHILE: QuestionText = QuestionText {
     name: "meanwhile",
     topic: "Meanwhile",
     title: "What was going on when the job was due?",
-    hint: "Read the logs from the planned time up to the real start.",
+    hint: "Read the logs from the planned time up to the actual start.",
     choices: &[
         choice(OtherRun, "busy", "Another run was busy", "Ours began just as that one ended"),
         choice(LongQueue, "backlog", "Many jobs were waiting", "The queue was long, and all workers were busy"),
         choice(NotUp, "down", "No scheduler was up", "Ours began just after a start, or a change of leader"),
-        choice(EarlierRunAborted, "locked", "A run had broken off", "Or the job was refused, as it was still locked"),
+        choice(
+            EarlierRunAborted,
+            "locked",
+            "A run had been aborted",
+            "Or the job was skipped because it was still locked",
+        ),
         choice(
             Frozen,
             "frozen",
-            "The process stood still",
+            "The process was frozen",
             "Its whole log has a gap, or the machine was asleep or overloaded",
         ),
         choice(Idle, "idle", "Nothing special", "The scheduler was up, and had little to do"),
@@ -323,7 +328,7 @@ static RESTART: QuestionText = QuestionText {
            tell you.",
     choices: &[
         choice(RestartHelps, "helps", "It helps", "At least for a while"),
-        choice(RestartFails, "no", "It does not help", "The job stays away after all replicas have restarted"),
+        choice(RestartFails, "no", "It does not help", "The job still doesn’t run after all replicas have restarted"),
     ],
 };
 
@@ -334,7 +339,7 @@ static OTHER_JOBS: QuestionText = QuestionText {
     hint: "If it has no other jobs, answer “I don’t know”.",
     choices: &[
         choice(OnlyThisJob, "run", "They still run", "Only this job is missing, or a few"),
-        choice(AllJobs, "stopped", "They are missing too", "All jobs are missing over the same time"),
+        choice(AllJobs, "stopped", "They are missing too", "All jobs are missing for the same period"),
     ],
 };
 
@@ -342,17 +347,12 @@ static BEFORE: QuestionText = QuestionText {
     name: "before",
     topic: "Just before",
     title: "What happened just before?",
-    hint: "If it recurs, pick what is true most times.",
+    hint: "If it recurs, pick what is usually true.",
     choices: &[
         choice(Deployed, "deployment", "A deployment or quick restart", "Down for a minute or two at most"),
         choice(Outage, "outage", "Longer downtime or sleep", "For whatever reason, even a deployment"),
         choice(Crashed, "crash", "A crash or an exception", "A run failed, or a process died or was evicted"),
-        choice(
-            StoreTrouble,
-            "store",
-            "Trouble with store or network",
-            "A restart, a failover, or slow or lost requests",
-        ),
+        choice(StoreTrouble, "store", "Store or network trouble", "A restart, a failover, or slow or lost requests"),
         choice(
             StoreEditedByHand,
             "hand",
@@ -362,7 +362,7 @@ static BEFORE: QuestionText = QuestionText {
         choice(ConfigChanged, "edit", "A new schedule, setting or version", ""),
         choice(ReplicasAdded, "added", "More replicas or applications", ""),
         choice(MoreLoad, "load", "The load or the data grew", ""),
-        choice(ClocksChanged, "clocks", "Summer time began or ended", ""),
+        choice(ClocksChanged, "clocks", "Daylight saving time began or ended", ""),
         choice(NoChange, "nothing", "Nothing special", "Or it has always been like this"),
     ],
 };
@@ -399,14 +399,14 @@ static LOCK_DURING_RUN: QuestionText = QuestionText {
     hint: "Look just after a run has begun, and again shortly before it ends.",
     choices: &[
         choice(HeldThroughout, "held", "Held both times", "One lock, with the same holder"),
-        choice(EndsEarly, "gone", "Held, and then free", "It ends or vanishes while the job still runs"),
+        choice(EndsEarly, "gone", "Held, and then free", "It expires or vanishes while the job is still running"),
         choice(HolderChanges, "changes", "The holder changes", "While the first run is still going on"),
         choice(SeveralLocks, "several", "There are several locks", "The replicas use different names, rows or stores"),
         choice(
             ExpiredWhenTaken,
             "ended",
             "Ended before it was taken",
-            "Its end is earlier than the time when it was taken",
+            "Its end time is earlier than the time when it was taken",
         ),
         choice(
             Uncommitted,
@@ -425,9 +425,14 @@ static LOCK_WHILE_OVERDUE: QuestionText = QuestionText {
     hint: "Look while the job is overdue, and again half a minute later. A long lease may be renewed less often.",
     choices: &[
         choice(ExpiryMoves, "moves", "Held, and its end moves", "Somebody keeps renewing it"),
-        choice(ExpiryFixed, "stays", "Held, and its end stays", "The end lies ahead, and the time left only falls"),
+        choice(
+            ExpiryFixed,
+            "stays",
+            "Held, and its end stays",
+            "It has not expired yet, and the time left keeps falling",
+        ),
         choice(NoExpiry, "endless", "Held, without an end", "It has no expiry at all"),
-        choice(Free, "free", "There, but free", "Its end has passed, or its holder was cleared"),
+        choice(Free, "free", "There, but free", "It has expired, or its holder was cleared"),
         choice(NotFound, "none", "Not found", "There is no key, row or entry for the job"),
     ],
 };
@@ -436,7 +441,7 @@ static HOLDER: QuestionText = QuestionText {
     name: "holder",
     topic: "Holder",
     title: "Whose name is in the lock?",
-    hint: "Take it from the lock or your logs, and compare it with the hosts, pods and processes that run now. \
+    hint: "Take it from the lock or your logs, and compare it with the hosts, pods and processes that are running now. \
            The last holder of a free lock counts too.",
     choices: &[
         choice(OneReplica, "ours", "One of our running replicas", "The name fits exactly one of them"),

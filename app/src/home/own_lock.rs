@@ -14,21 +14,21 @@ const STEPS: [(&str, &str, &str); 3] = [
     ),
     (
         "2. Look for bugs",
-        "The lab strikes at the requests that your lock sends to its store, and tells you if it ever breaks a promise, \
-         for example by releasing somebody else’s lock.",
+        "The lab injects faults into the requests that your lock sends to its store, and tells you if the lock ever \
+         breaks a promise, for example by releasing somebody else’s lock.",
         "aegis lock test -- python3 my_lock.py",
     ),
     (
         "3. Watch it on the stage",
-        "Even a correct lock leaves some failures open. Stop this server and start it again with your lock. The lab and \
-         the matrix then offer it beside the built-in ones.",
+        "Even a correct lock doesn’t cover every failure. Restart this server with your lock, and the lab and the \
+         matrix will offer it next to the built-in ones.",
         "aegis serve --lock mine='python3 my_lock.py'",
     ),
 ];
 
-const INTRO: &str = "Any lock on Redis, Postgres, etcd or ZooKeeper can go through the lab’s faults. You start from a \
-    terminal, because a web page must not choose which program runs on your machine. In a checkout, write \
-    `scripts/aegis` for `aegis`.";
+const INTRO: &str = "You can test any lock on Redis, Postgres, etcd or ZooKeeper against the lab’s faults. This happens \
+    in a terminal, because a web page must not choose which program runs on your machine. In a checkout, type \
+    `scripts/aegis` instead of `aegis`.";
 
 pub(crate) fn page() -> AnyView {
     let steps = STEPS.map(|(title, text, commands)| {
@@ -45,7 +45,7 @@ pub(crate) fn page() -> AnyView {
             <h1>"Test your own lock"</h1>
             <p>{with_code(INTRO)}</p>
             {steps.collect_view()}
-            <p>{with_code("`docs/own-lock.md` has the protocol, and `docs/gallery.md` has ready adapters for ShedLock, Redisson and others.")}</p>
+            <p>{with_code("`docs/own-lock.md` describes the protocol, and `docs/gallery.md` has ready-made adapters for ShedLock, Redisson and others.")}</p>
             <p>
                 "If your scheduler takes the lock for you, you need no adapter: "
                 <a href="/app">"test the whole application"</a>" instead."

@@ -42,8 +42,8 @@ struct EntryCard<'a> {
 const LESSON: EntryCard = EntryCard {
     icon: "book",
     title: "Take the lesson",
-    text: "You begin without a lock, build one, and then break four real ones. At the end you fix the job, and get a \
-           recommendation for your own.",
+    text: "You start without a lock, build one, and then break four real ones. At the end you fix the job and get a \
+           recommendation for your own job.",
     href: "/lesson/1",
     button: "Begin the lesson",
 };
@@ -51,7 +51,7 @@ const LESSON: EntryCard = EntryCard {
 const LAB: EntryCard = EntryCard {
     icon: "flask",
     title: "Open the lab",
-    text: "Choose a lock, fire a tick, and pause or crash whoever holds it. You can wind every run back, and read each \
+    text: "Choose a lock, fire a tick, and pause or crash whoever holds it. You can rewind any run and read every \
            command that was sent.",
     href: "/lab",
     button: "Open the lab",
@@ -60,8 +60,8 @@ const LAB: EntryCard = EntryCard {
 const OWN_JOB: EntryCard = EntryCard {
     icon: "term",
     title: "Test your own job",
-    text: "The job that you run in production can go through the same faults, with any scheduler. You’ll see when it \
-           pays a tick once, twice or never.",
+    text: "Put the job that you run in production through the same faults, whatever its scheduler. You’ll see whether \
+           each tick is paid once, twice or never.",
     href: "/app",
     button: "See how",
 };
@@ -87,7 +87,7 @@ pub(crate) fn page() -> AnyView {
                     <a class="hero-symptom" href=crate::lesson::times::PATH>"What should lockAtMostFor be?"</a>
                     <p class="hide-s">
                         "Aegis starts real replicas, Postgres and Redis on your machine, and breaks them in front of \
-                         you. That way you know what each failure does to your job before production shows you."
+                         you. That way you learn what each failure does to your job before it happens in production."
                     </p>
                 </div>
                 {SHOW.clone().map(|show| view! { <IslandRoot id="replay"><Replay show /></IslandRoot> })}

@@ -21,8 +21,8 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
         <main class="plain agenda" id="main">
             <h1>"Homework"</h1>
             <p class="ink2">
-                "Build a lock, run it in real replicas, and find out which failures it covers. Real Postgres and Redis \
-                 test your code under forced races. The first three parts need only the lesson and your browser."
+                "Build a lock, run it in real replicas, and find out which failures it covers. Your code is tested \
+                 on real Postgres and Redis, under forced races. The first three parts need only the lesson and your browser."
             </p>
             <p class="row">
                 {next}
@@ -41,7 +41,7 @@ fn rows(exercises: &[&Exercise], progress: &HomeworkProgress) -> AnyView {
     let rows = exercises.iter().map(|exercise| row(exercise, &progress.of(exercise))).collect_view();
     let note = exercises[0]
         .is_extra()
-        .then(|| view! { <p class="ink2">"These go further, and the count above leaves them out."</p> });
+        .then(|| view! { <p class="ink2">"These go deeper, and don’t count towards the total above."</p> });
     view! { <h2 class="hw-level">{exercises[0].part().title()}</h2>{note}<ol class="agenda-l">{rows}</ol> }.into_any()
 }
 

@@ -31,7 +31,7 @@ pub(super) fn download(number: u32) -> AnyView {
     view! {
         <p>
             <a class="btn" href=format!("/api/homework/your-lock/attempts/{number}") download>"Download your lock"</a>
-            " It runs again with "<code>"aegis grade your-lock your-lock.toml"</code>"."
+            " You can grade it again with "<code>"aegis grade your-lock your-lock.toml"</code>"."
         </p>
     }
     .into_any()
@@ -43,8 +43,9 @@ pub(super) fn read(lock: &str) -> Option<Lock> {
 
 /// For a lock that has passed in an earlier release, and would fail now.
 pub(super) fn warning(lock: &str) -> Option<String> {
-    let text =
-        format!("Your pass stays, but it is from earlier rules. {WARNING} Turn the done mark on, and grade again.");
+    let text = format!(
+        "Your pass still counts, but it was graded under earlier rules. {WARNING} Turn the done mark on, and grade again."
+    );
     read(lock)?.waits_without_mark().then_some(text)
 }
 

@@ -38,7 +38,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
                 Language::Moves => "Your moves reached the goal in every part of the exercise.".to_owned(),
                 Language::Choice => "Your choices passed all six stories.".to_owned(),
                 Language::Toml => format!(
-                    "Your machine broke no rule in any of its {} states.",
+                    "Your state machine broke no rule in any of its {} states.",
                     words::grouped(u64::from(*schedules))
                 ),
                 _ => format!("Your answer passed {}.", test_cases(*schedules)),
@@ -71,9 +71,10 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
             SubmissionReport {
                 kind: ResultKind::Failed,
                 headline,
-                context: "Each story says what went wrong. Only the stories that you change run again, or the failed \
-                          ones if you change none."
-                    .to_owned(),
+                context:
+                    "Each story says what went wrong. Next time, only the stories that you change are run. If you \
+                          change none, the failed ones run again."
+                        .to_owned(),
                 counterexample: Some(counterexample(page, attempt, failure)),
                 ..base
             }

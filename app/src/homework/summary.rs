@@ -24,8 +24,8 @@ pub(crate) fn main(HomeworkSummary { progress, answers }: &HomeworkSummary) -> A
             <section>
                 <h2>"Know which failure your lock covers"</h2>{lock_coverage::lists(lock)}
                 <p>
-                    "In Spring you would not write the lock yourself. "<a class="hw-step" href="/lesson/guide">"Your own job"</a>
-                    " has a tested job with ShedLock, a retry and the key."
+                    "In Spring you would not write the lock yourself. The page "<a class="hw-step" href="/lesson/guide">"Your own job"</a>
+                    " has a tested job with ShedLock, a retry and an idempotency key."
                 </p>
             </section>
         }
@@ -115,13 +115,15 @@ fn takeaway(slug: &str) -> Option<&'static str> {
         "renew" => "A renewal extends only the holder’s own lease, and tells the holder when it has lost the lock.",
         "your-lock" => "The lock keeps replicas apart, and the done mark remembers that a tick was paid.",
         "lease" => {
-            "One clock, the database’s, decides when a lease ends, and each new holder gets a higher fencing token."
+            "Only the database’s clock decides when a lease ends, and each new holder gets a higher fencing token."
         }
         "optimistic" => "A claim needs no waiting: of all replicas that try the same update, only one changes the row.",
-        "pay" => "A repeat carries the same idempotency key as the first try, so the bank can tell that it is one.",
-        "fence" => "The check of the fencing token and the write are one step, so no takeover fits between them.",
+        "pay" => "A repeat carries the same idempotency key as the first try, so the bank can recognise it.",
+        "fence" => "Checking the fencing token and writing are one atomic step, so no takeover can come in between.",
         "break" => "Five Redis nodes do not stop a former holder. Only a check at the bank does.",
-        "choose" => "There is no best lock. You choose by which faults can happen, and by what a second payment costs.",
+        "choose" => {
+            "There is no best lock. The choice depends on which faults can happen and what a second payment costs."
+        }
         _ => return None,
     })
 }

@@ -36,7 +36,7 @@ impl LiveSession {
         let setup = self.setup();
         if setup.gated != Gated::No {
             return Err(ActError::BadValue(
-                "this works only on timers; by hand, pause the holder on its card".to_owned(),
+                "this works only on timers; when you step by hand, pause the holder from its card".to_owned(),
             ));
         }
         let own_work_ms = setup.schedules.iter().find(|one| one.name == schedule).and_then(|one| one.work_ms);

@@ -87,7 +87,7 @@ fn a_question_says_what_it_means_for_the_scheduler_that_was_named() {
     let learner = Learner::new(&lab);
     for (question, runner, words) in [
         ("symptom=twice&ask=process", "queue", "the schedulers that sent it"),
-        ("symptom=twice&lock=redis&ask=during", "queue", "while that is sending jobs"),
+        ("symptom=twice&lock=redis&ask=during", "queue", "while the scheduler is sending jobs"),
         ("symptom=never&ask=lock", "cronjob", "concurrencyPolicy: Forbid"),
     ] {
         assert!(main_part(&learner, &format!("/diagnose?{question}&runner={runner}")).contains(words), "{question}");

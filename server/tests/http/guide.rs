@@ -69,7 +69,7 @@ fn the_chips_are_the_recorded_results_and_open_their_runs() {
     }
     let page = answer(&learner, &[("length", "hour")]);
     assert!(row(&page, "Deployment").contains("Not measured"));
-    assert!(page.nights_html.contains("haven’t measured a job of an hour"));
+    assert!(page.nights_html.contains("haven’t measured a job that takes an hour"));
     assert!(page.nights_html.contains("href=\"/lesson/times\""));
 }
 
@@ -86,7 +86,7 @@ fn shedlock_ends_the_six_nights_as_in_the_finale() {
     assert!(page.nights_html.contains("of them went wrong.</small></summary>"), "{}", page.nights_html);
     let [holder, waiter] = ["Long pause", "Pause before the tick"].map(|title| run_of(&lab, row(&page, title)));
     assert!(holder.contains("?at=") && !waiter.contains("?at="), "{holder}");
-    assert!(page.advice_html.contains("clocks do change in Europe/Berlin"));
+    assert!(page.advice_html.contains("clocks change for daylight saving time in Europe/Berlin"));
 }
 
 #[test]

@@ -162,7 +162,7 @@ fn activity_counts_only_when_the_learner_keeps_its_result() {
     let other = Learner::new(&lab);
     assert_eq!(other.post("/api/lesson/progress", &learner.json("/api/lesson/progress")).status, 204);
     let page = other.page("/lesson/8?scene=d");
-    assert!(page.contains("3 of 4 right at the first try"), "{page}");
+    assert!(page.contains("3 of 4 right on the first try"), "{page}");
     assert!(page.contains("another look at <a target=\"_blank\" href=\"/lesson/8?scene=partition\""), "{page}");
 }
 

@@ -12,7 +12,7 @@ use crate::ui::{client, memo, outcome, reactive, with_code};
 
 /// Each guess with the reply to it.
 const GUESSES: [(&str, &str); 4] = [
-    ("Once, because A renews its lease", "No, a paused process renews nothing."),
+    ("Once, because A renews its lease", "No, a paused process can’t renew anything."),
     (
         "Once, because A’s token is no longer valid",
         "No, only Redis checks that token, and A pays without asking Redis.",
@@ -48,7 +48,7 @@ pub(super) fn graded(session: ExerciseSession) -> AnyView {
     let note = move || (session.is_outdated.get() && !session.is_grading.get()).then_some(" (before your changes)");
     view! {
         <section class="panel lock-nights">
-            <header class="panel-h"><h2>"Six bad nights, with each tick to be paid exactly once"{reactive(note)}</h2></header>
+            <header class="panel-h"><h2>"Six bad nights: each tick must be paid exactly once"{reactive(note)}</h2></header>
             {rows}
         </section>
     }

@@ -62,7 +62,7 @@ fn progress(Grading { running, done, total, is_reducing, place, .. }: Grading) -
         }
         Some(schedule) => format!("Running: {}", schedule.title),
         None if done == 0 => match place {
-            Some(place) => format!("Others are being graded. You are number {place} in the queue."),
+            Some(place) => format!("Other answers are being graded. You are number {place} in the queue."),
             None => "Waiting for the stores …".to_owned(),
         },
         None => "Finishing …".to_owned(),

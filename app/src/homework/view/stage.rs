@@ -31,8 +31,8 @@ pub(super) fn page(session: ExerciseSession, parts: Vec<StagePart>, question: Se
         <div class="hw-top">
             {heading(session)}
             <p class="ink2 grow">
-                "Redlock needs three of its five nodes. A former holder is a replica whose lock has gone to the other. \
-                 Fewer moves give a better score, and steps of one replica in a row count as one."
+                "Redlock needs three of its five nodes. A former holder is a replica that has lost the lock to the \
+                 other. Fewer moves score better, and consecutive steps of one replica count as one move."
             </p>
             <details class="rules" hidden=move || open.get() == last>
                 <summary>"The whole task"</summary>

@@ -76,7 +76,7 @@ pub fn main_page(progress: FinaleProgress, runs: &NightRuns, before: &Review, st
     let (headline, comment) = match fix_status {
         FixStatus::Running => (
             "The nights are running.".to_owned(),
-            "Each one gets two replicas, a Postgres and a bank of its own. We skip the minutes in which they only wait.",
+            "Each one gets its own two replicas, Postgres and bank. We skip the minutes in which they are only waiting.",
         ),
         FixStatus::Inconclusive => (
             "Some nights have no result.".to_owned(),

@@ -13,9 +13,9 @@ use crate::ui::import;
 const INTRO: &str = "A nightly job has paid your suppliers twice, and you’re on call. We’ll reproduce that, add a lock, \
     and let you break it, on real replicas and stores. At the end you fix the job, and work out what you should run \
     in production.";
-const JOB_FIXED: &str = "You have fixed the job, which is where both the short route and the whole lesson end.";
+const JOB_FIXED: &str = "You have fixed the job. That’s the last stop of both the short route and the full lesson.";
 const ABOUT_FILE: &str = "Your progress is stored on this server and belongs to this browser. To continue in another \
-    browser, export the progress here and import the file there. An import deletes nothing.";
+    browser, export the progress here and import the file there. Importing never deletes anything.";
 
 pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView {
     let has_begun = steps.iter().any(|step| step.done > 0);
@@ -59,7 +59,7 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
 fn short_offer() -> AnyView {
     view! {
         "If you’re short of time, "
-        <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the route of {} minutes", short_route::MINUTES)}</a>
+        <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the {}-minute route", short_route::MINUTES)}</a>
         ": you see the collision, add a retry, break the lease, and fix the job."
     }
     .into_any()

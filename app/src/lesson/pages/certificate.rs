@@ -16,7 +16,7 @@ use crate::ui::words;
 const TAKEAWAYS: [&str; STEPS.len()] = [
     "Every replica has its own timer, so a second replica runs each tick a second time.",
     "A lock keeps replicas apart while it is held. It doesn’t remember that a tick was paid.",
-    "Mutual exclusion needs one atomic step. If you look first and write afterwards, both replicas can get into the \
+    "Mutual exclusion needs one atomic step. If you check first and write afterwards, both replicas can get into the \
      critical section.",
     "A timeout is neither a yes nor a no. The lock may be yours, and the payment may have arrived.",
     "A lease frees the lock of a dead holder, but a holder that was only paused can wake up and still pay.",
@@ -64,7 +64,7 @@ pub(super) fn main(data: &CertificateData) -> AnyView {
             {homework}
             <p class="muted">
                 "The verdict “No violation” applies only to the runs named here. Proofs that were imported from a file \
-                 are not checked."
+                 have not been checked."
             </p>
         </main>
     }

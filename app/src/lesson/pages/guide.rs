@@ -67,8 +67,8 @@ fn missing_schedule(job: &Job, schedule: Option<&Schedule>) -> Option<String> {
     };
     let what = library::write(schedule, job.language).err()?;
     Some(format!(
-        "{} can’t express {what}, so the code has no schedule yet. Let the job tick every day, and return at once on \
-         the days that you don’t want.",
+        "{} can’t express {what}, so the code has no schedule yet. Schedule the job for every day, and have it return \
+         early on the days when it shouldn’t run.",
         library::name(job.language)
     ))
 }
@@ -76,8 +76,8 @@ fn missing_schedule(job: &Job, schedule: Option<&Schedule>) -> Option<String> {
 fn clock_changes(schedule: &Schedule, now_ms: i64) -> Option<String> {
     schedule.has_clock_changes(now_ms).then(|| {
         format!(
-            "The clocks do change in {}. Spring then skips a tick in the missing hour, and fires twice in the repeated \
-             one. Neither a lock nor a key prevents that, so keep a daily job out of that hour, or use UTC.",
+            "The clocks change for daylight saving time in {}. Spring skips a tick that falls into the missing hour, \
+             and fires twice in the repeated one. Neither a lock nor a key prevents that, so keep a daily job out of that hour, or use UTC.",
             schedule.zone
         )
     })

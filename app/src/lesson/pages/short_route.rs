@@ -11,7 +11,7 @@ pub(crate) const MINUTES: u8 = 15;
 pub const FINALE: RouteStop = RouteStop { number: SHORT_ROUTE.len() + 1, count: SHORT_ROUTE.len() + 1 };
 
 /// Stands before the story of the first scene after the steps that the route leaves out.
-const BRIDGE: &str = "<p class=\"bridge\">We skip ahead: the job now takes a lock, as ShedLock, the usual library in Spring, would do it.</p>";
+const BRIDGE: &str = "<p class=\"bridge\">We skip ahead. The job now takes a lock, just as it would with ShedLock, the usual choice in Spring.</p>";
 
 pub fn path((step, scene): (u8, &str)) -> String {
     format!("/lesson/{step}?scene={scene}&route=short")

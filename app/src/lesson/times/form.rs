@@ -8,9 +8,9 @@ use super::{PATH, State};
 use crate::ui::client::http;
 use crate::ui::{memo, reactive, with_code};
 
-const ABOUT: &str = "These are real runs of a plain job on a cron schedule, with no retry, no check of the lease and no \
-    idempotency key. Aegis’s database lease stands in for ShedLock on SQL.";
-/// So many fields describe the job, and the others its lock.
+const ABOUT: &str = "These are real runs of a plain cron job that doesn’t retry, check its lease or send an \
+                     idempotency key. Aegis’s database lease stands in for ShedLock on SQL.";
+/// How many of the fields describe the job. The others describe its lock.
 const JOB_FIELDS: usize = 4;
 
 pub(super) fn view(state: State) -> AnyView {
@@ -98,7 +98,7 @@ fn interval_hint(state: State) -> AnyView {
     let late = memo(move || state.page.read().interval_late.clone());
     view! {
         <p class="times-note">
-            {with_code("With cron that’s seconds, but with `fixedRate` or `fixedDelay` almost a whole period. ")}
+            {with_code("With cron it’s seconds. With `fixedRate` or `fixedDelay`, it can be almost a whole period. ")}
             <button class="link" name="fill" value="late" hidden=move || late.read().is_none()>
                 {reactive(move || format!("Use {}", late.get().unwrap_or_default()))}
             </button>

@@ -1,4 +1,4 @@
-//! What the page answers: the reasons for suggested times, the four runs, and the code to copy.
+//! The page's results: the reasons for suggested times, the four runs, and the code to copy.
 
 use domain::outcome::TickOutcome;
 use leptos::prelude::*;
@@ -82,7 +82,7 @@ fn chip(finding: TimesFinding) -> AnyView {
         TimesFinding::OutlastsLock => Chip::Tick(TickOutcome::Overlap).titled("The run outlasts its lock".to_owned()),
         TimesFinding::PaidTwice => Chip::Tick(TickOutcome::Twice).view(),
         TimesFinding::Overlap => Chip::Tick(TickOutcome::Overlap).titled("Two runs overlap".to_owned()),
-        TimesFinding::TickLost => Chip::Tick(TickOutcome::Never).titled("Its own tick is lost".to_owned()),
+        TimesFinding::TickLost => Chip::Tick(TickOutcome::Never).titled("The crashed tick is lost".to_owned()),
         TimesFinding::Skipped(count) => {
             Chip::NextSkipped.titled(format!("{} skipped", timeline::ticks(count as usize, "later")))
         }
@@ -91,14 +91,15 @@ fn chip(finding: TimesFinding) -> AnyView {
 
 fn listing(code: Option<LockCode>) -> AnyView {
     let Some(LockCode { annotation, annotation_html, redis_key }) = code else {
-        return view! { <p>"The code appears when all values can be read."</p> }.into_any();
+        return view! { <p>"The code appears once all values are valid."</p> }.into_any();
     };
     view! {
         <header><h2>"These times in your code"</h2>{copy_button("btn", "Copy", "the annotation", annotation)}</header>
         <pre><code inner_html=annotation_html></code></pre>
         <p>{with_code(&redis_key)}</p>
         <p>
-            "No lock times can rescue a crashed tick or stop every repeat. That takes a retry and an idempotency key, and "
+            "Lock times alone can’t recover a tick after a crash, or prevent every double payment. For that you need a \
+             retry and an idempotency key, and "
             <a href="/lesson/guide">"the guide has the code for your job"</a>"."
         </p>
     }

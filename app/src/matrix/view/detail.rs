@@ -51,8 +51,8 @@ pub(super) fn bar(state: MatrixState) -> AnyView {
             view! { {head}{text_and_buttons(state, detail)} }.into_any()
         }
         None => {
-            let text = "A tick is paid late if it takes a retry, or a whole lease longer than usual. Select a result \
-                        to see why it came out that way, and to watch its run.";
+            let text = "A tick is paid late if it needs a retry, or takes a whole lease longer than usual. Select a \
+                        result to see why it came out that way, and to watch its run.";
             view! { <p>{text}</p> }.into_any()
         }
     };

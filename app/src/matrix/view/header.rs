@@ -56,7 +56,7 @@ fn check(state: MatrixState) -> AnyView {
 
 fn guard_text(guard: Option<Guard>) -> &'static str {
     match guard {
-        None => "The bank takes every payment.",
+        None => "The bank accepts every payment.",
         Some(Guard::MaxSeen) => "It refuses a fencing token below the highest that it has seen.",
         Some(Guard::CurrentEpoch) => "It asks for the current fencing token, and refuses all others.",
         Some(Guard::UniqueSlot) => "It remembers which ticks it has paid, and ignores a repeat.",

@@ -144,7 +144,7 @@ async fn quiz(learner: &Learner, step: u8, task: &str) {
         learner.answer(question, false).await;
         learner.wait_for(".quiz-again a").await;
         learner.answer(question, true).await;
-        learner.wait_for_text(".dock-k", "0 right at the first try").await;
+        learner.wait_for_text(".dock-k", "0 right on the first try").await;
         learner.wait_for(".quiz:not(:has(.quiz-again))").await;
         if !learner.script("return document.querySelector('.dock [name=finish]') !== null").await.as_bool().unwrap() {
             learner.press("Next question").await;

@@ -20,8 +20,8 @@ use crate::ui::outcome;
 const NIGHTS: [(Incident, Trial, &str); 6] = [
     (Incident::WakeTogether, Trial::Race, "A and B get the tick at once"),
     (Incident::LateTimer, Trial::LateTimer, "B wakes just after A has finished"),
-    (Incident::LongJob, Trial::LongJob, "It still runs when the next tick is due"),
-    (Incident::CrashBeforePaying, Trial::KillInJob, "A replica dies with the total in hand"),
+    (Incident::LongJob, Trial::LongJob, "It is still running when the next tick is due"),
+    (Incident::CrashBeforePaying, Trial::KillInJob, "A replica dies just before it pays"),
     (Incident::CrashAfterPaying, Trial::KillAfterEffect, "A replica dies before it can finish"),
     (Incident::LongPause, Trial::Pause, "A replica freezes in the middle of its job"),
 ];
@@ -144,7 +144,7 @@ fn outage_detail(job: &Job) -> &'static str {
 fn why_not_measured(job: &Job, trial: Trial) -> Option<&'static str> {
     match trial {
         Trial::RollingRestart if job.length != Length::Seconds => {
-            Some("A job as long as yours may outlast the grace period, and then it’s a crash")
+            Some("A job as long as yours may outlast the grace period, and is then killed as in a crash")
         }
         Trial::Cut | Trial::StoreRestart | Trial::StoreEmptied | Trial::Failover | Trial::ConnectionReset
             if job.plan() == Plan::ShedLock(Store::Redis) =>
@@ -158,13 +158,13 @@ fn why_not_measured(job: &Job, trial: Trial) -> Option<&'static str> {
 fn method_note(job: &Job, tested: &RecordedApp) -> String {
     let limit = match job.length {
         Length::Seconds => "",
-        Length::Minutes => " We haven’t measured a job of minutes.",
-        Length::Hour => " We haven’t measured a job of an hour.",
+        Length::Minutes => " We haven’t measured a job that takes minutes.",
+        Length::Hour => " We haven’t measured a job that takes an hour.",
     };
     let age =
         if tested.is_outdated() { " These results are outdated, because the test has changed since then." } else { "" };
     let code = job.plan().measured_code();
-    format!("We ran {code}. The job was short, and ticked every {} seconds.{limit}{age}", tested.profile.period_s)
+    format!("We ran {code}. The job was short, and ran every {} seconds.{limit}{age}", tested.profile.period_s)
 }
 
 /// Sums up the folded rows, so that the fold hides no bad result.

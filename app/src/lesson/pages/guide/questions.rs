@@ -63,10 +63,10 @@ pub(super) fn ticks(job: &Job, read: &Result<Schedule, Unreadable>, now_ms: i64)
         }
     };
     let clock = job.plan().clock();
-    let reader = if schedule.dialect == Dialect::Spring { "Spring" } else { "a crontab" };
+    let reader = if schedule.dialect == Dialect::Spring { "Spring" } else { "cron" };
     let ticks = schedule.next_ticks(clock, now_ms, 3).into_iter().map(|tick| view! { <li>{tick}</li> });
     let changes = (clock == Clock::Helper && schedule.has_clock_changes(now_ms))
-        .then(|| view! { <p>"A daily tick also comes exactly once on the days when the clocks change."</p> });
-    view! { <p>{format!("Read as in {reader}, its next three ticks are:")}</p><ol>{ticks.collect_view()}</ol>{changes} }
+        .then(|| view! { <p>"A daily tick fires exactly once, even on the days when the clocks change."</p> });
+    view! { <p>{format!("Read the way {reader} reads it, the next three ticks are:")}</p><ol>{ticks.collect_view()}</ol>{changes} }
         .into_any()
 }

@@ -43,7 +43,7 @@ fn step(number: usize, plan: Plan, times: Option<Times>, file: &File, marks: &[&
         Role::Helper => format!("Copy {name} once, for all your jobs"),
         Role::Properties => "Add the settings to your application.properties".to_owned(),
         Role::Job | Role::Frame => format!("Copy {name}, and put your work into it"),
-        Role::Part => format!("Copy {name}, and let it call your bank"),
+        Role::Part => format!("Copy {name}, and make it call your bank"),
     };
     let has_times = matches!(
         (file.role, plan.recipe()),
@@ -61,14 +61,14 @@ fn step(number: usize, plan: Plan, times: Option<Times>, file: &File, marks: &[&
 
 fn help(plan: Plan, role: Role, name: &str) -> &'static str {
     match (role, plan.recipe()) {
-        (Role::Libraries, _) => "Leave out those that you already have.",
+        (Role::Libraries, _) => "Skip any that you already have.",
         (Role::Tables, None) => "ShedLock keeps one row for each lock in this table.",
         (Role::Tables, Some(Recipe::Finale)) => "One table holds the lock, and the other the done mark.",
         (Role::Tables, Some(_)) => "The helper keeps one row for each job in this table.",
         (Role::Helper, None) if plan == Plan::ShedLock(Store::Redis) => {
-            "It turns ShedLock on, and brings a scheduler that lets a running job finish in a deployment."
+            "It turns ShedLock on, and adds a scheduler that lets a running job finish during a deployment."
         }
-        (Role::Helper, None) => "It turns ShedLock on, and lets it use the database’s clock.",
+        (Role::Helper, None) => "It turns ShedLock on, and makes it use the database’s clock.",
         (Role::Helper, Some(Recipe::Finale)) if name == "DoneMark.java" => {
             "It reads the done mark, and tells the job which ticks are still to be paid."
         }
@@ -76,9 +76,13 @@ fn help(plan: Plan, role: Role, name: &str) -> &'static str {
             "It turns ShedLock on and renews the lease. It replaces your own `LockProvider`, so all your jobs need a \
              `lockAtMostFor` of 30 seconds or more."
         }
-        (Role::Helper, Some(_)) => "This helper is both timer and lock, so remove your old ones.",
-        (Role::Properties, None) => "They give each job a thread, and say how long a deployment waits for it.",
-        (Role::Properties, Some(_)) => "They hold your schedule, the lock’s times, and how long a deployment waits.",
+        (Role::Helper, Some(_)) => "This helper is both the timer and the lock, so remove your existing ones.",
+        (Role::Properties, None) => {
+            "These settings give each job a thread, and say how long a deployment waits for it."
+        }
+        (Role::Properties, Some(_)) => {
+            "These settings hold your schedule, the lock times, and how long a deployment waits."
+        }
         (Role::Job | Role::Frame, None) => {
             "If you already have the job, add just `@SchedulerLock` and the first line of the method."
         }
@@ -87,10 +91,12 @@ fn help(plan: Plan, role: Role, name: &str) -> &'static str {
              checks the done mark, which also stops a late timer."
         }
         (Role::Job | Role::Frame, Some(_)) => {
-            "For now it pays at the lab’s bank. Replace that call with your own, and take the time from the tick, \
+            "For now it sends its payments to the lab’s bank. Replace that call with your own, and take the time from the tick, \
              never from the clock."
         }
-        (Role::Part, _) => "For now it pays at the lab’s bank. Keep the key and the timeout when you change that.",
+        (Role::Part, _) => {
+            "For now it sends its payments to the lab’s bank. Keep the key and the timeout when you change that."
+        }
     }
 }
 

@@ -65,7 +65,7 @@ impl RecordedApp {
                 let happened = std::mem::take(&mut result.sentences);
                 caveat = difference_from_lesson(&recorded.verdict);
                 if recorded.is_outdated(trial, &self.profile) {
-                    let age = "with earlier faults and rules, so today’s test may find something else";
+                    let age = "with an earlier version of the test, so today’s result may differ";
                     caveat =
                         Some(format!("This was measured on {} {age}. {}", recorded.date, caveat.unwrap_or_default()));
                     (GalleryResult::Outdated(result), happened)
@@ -113,8 +113,8 @@ fn difference_from_lesson(verdict: &Verdict) -> Option<String> {
     let worst = nightly.outcome.as_ref()?.outcome;
     if paid_before_skips(verdict).is_some() {
         return Some(format!(
-            "The struck tick was {worst}, but ticks behind it were skipped, which the run counts as “never paid”. A \
-             nightly job has none so close. "
+            "The tick that the fault hit was {worst}, but the following ticks were skipped, which the run counts as \
+             “never paid”. A nightly job’s ticks are too far apart for that. "
         ));
     }
     let outcomes = |strike: Strike| {
@@ -126,7 +126,10 @@ fn difference_from_lesson(verdict: &Verdict) -> Option<String> {
     };
     let in_job = outcomes(Strike::InJob).next().filter(|outcome| *outcome != worst)?;
     outcomes(Strike::AcrossTick).any(|outcome| outcome == worst).then(|| {
-        format!("A strike at the running job, as in the lesson, ended as “{in_job}”, but one at a waiting replica ended worse. ")
+        format!(
+            "When the fault hit the running job, as in the lesson, the outcome was “{in_job}”. When it hit a waiting \
+             replica, the outcome was worse. "
+        )
     })
 }
 

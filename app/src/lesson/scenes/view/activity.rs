@@ -52,7 +52,7 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
         let question = questions.with_value(|all| all.get(index).cloned()).unwrap_or_default();
         let label = Signal::derive(move || {
             let score = questions.with_value(|all| right_on_first_try(&state.learner.read(), all));
-            format!("Question {} of {count} · {score} right at the first try", index + 1)
+            format!("Question {} of {count} · {score} right on the first try", index + 1)
         });
         questions::with_replies(state, label, question, Box::new(below))
     };
@@ -63,7 +63,7 @@ fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
 /// How the finished quiz went.
 pub(super) fn score(learner: &LearnerState, questions: &[Question]) -> AnyView {
     let answered = questions.iter().filter(|question| learner.answers.contains_key(&question.id)).count();
-    let text = format!("You got {} of {answered} right at the first try. ", right_on_first_try(learner, questions));
+    let text = format!("You got {} of {answered} right on the first try. ", right_on_first_try(learner, questions));
     view! { <p class="dock-text">{text}{links_to_missed_scenes(learner, questions)}</p> }.into_any()
 }
 

@@ -88,7 +88,7 @@ fn watch(state: SceneState) -> AnyView {
     let back = single.is_some().then(|| submit(QUIET, "scene", &state.learner.read().scene, "Back to all runs"));
     let picture = state.scene(|scene| scene.picture);
     let title = single.or(question).unwrap_or_else(|| match state.player.show.read_untracked().reels.len() {
-        _ if picture == Picture::Way => "Follow the tick of each replica through the map.".to_owned(),
+        _ if picture == Picture::Way => "Follow each replica’s tick through the diagram.".to_owned(),
         _ if picture == Picture::Turns => "The runs take turns, each in its own state machine.".to_owned(),
         ..=1 => "Follow the markers on the stage, and the timeline below it.".to_owned(),
         _ => "The runs move together, so you can compare them at each change.".to_owned(),

@@ -87,7 +87,7 @@ fn outcome(own: Option<EditorRun>) -> AnyView {
             view! { <p class="b">"The scenario was not run."</p> <pre>{why}</pre> }.into_any()
         }
         Some((strategy, EditorRunState::Finished { exit, outcome, checks, run })) => view! {
-            <p class="b">{format!("Under {strategy}: {outcome}.")}</p>
+            <p class="b">{format!("With {strategy}: {outcome}.")}</p>
             <ul>{checks.into_iter().map(expectation).collect_view()}</ul>
             <p class="muted">{format!("In a terminal, “aegis run” would exit with status {exit}.")}</p>
             {run.map(|run| view! { <a href=format!("/runs/{run}") target="_blank">"Watch the run in a new tab"</a> })}

@@ -103,7 +103,7 @@ fn story(state: SceneState, ended: Option<LeaseSetting>, offer: Option<SceneSwit
             view! { <div>{heading("", &headline)}{lede(after)}</div> }.into_any()
         }
         (_, Some(true), _) if is_on_stage && ended.is_some_and(|setting| setting.is_renewed) => advice(
-            "The renewal saves the slow night, but a crash still costs a whole lease. It doesn’t need to be that long any more.",
+            "Renewal saves the slow job, but after a crash B still waits a whole lease. The lease can be shorter now.",
         ),
         (.., Some(offer)) => lede(offer.html.clone()),
         (Some(true), ..) => {

@@ -56,7 +56,7 @@ pub(super) fn dock() -> AnyView {
             <button class="btn without-scripts" form=ID>"Update the code"</button>
         </p>
     };
-    (heading("Your turn", "Change the choices, so that the test fails only with the bug."), body(content)).into_any()
+    (heading("Your turn", "Change the choices so that the test fails only with the bug."), body(content)).into_any()
 }
 
 fn listing(test: &TestForm) -> AnyView {
