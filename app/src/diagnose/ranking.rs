@@ -3,8 +3,8 @@
 //! A pattern starts with a score that is lower the further down the list its cause is. Each answer multiplies that
 //! score by the share of the affected users who would give this answer.
 //!
-//! The shares come from the weights below, which are estimates and were
-//! not measured, so scores only order the causes and are never shown.
+//! The shares come from the weights below, which are estimates and were not measured, so scores only order the
+//! causes and are never shown.
 
 use super::answers::Answers;
 use super::evidence::{self, Fit, Pattern, UNRELATED};

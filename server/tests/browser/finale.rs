@@ -16,7 +16,7 @@ pub async fn scores(learner: &Learner, switch: &str, score: &str) {
 }
 
 async fn turn_on(learner: &Learner, switch: &str, score: &str) {
-    learner.press_by(&format!("[role=switch][value={switch}]")).await;
+    learner.press_selector(&format!("[role=switch][value={switch}]")).await;
     scores(learner, switch, score).await;
     assert_eq!(learner.script("return document.activeElement.value").await, switch, "the switch has lost the focus");
 }
@@ -41,7 +41,7 @@ async fn fix_the_job(learner: Learner) {
     learner.press("Show me").await;
     scores(&learner, "at-least", "5 of 6").await;
     next_goal(&learner, "Goal 2 of 3").await;
-    learner.press_by("[role=switch][value=retry]").await;
+    learner.press_selector("[role=switch][value=retry]").await;
     learner.wait_for_text("[value=retry] + #fix-asks:focus", "Guess first").await;
     learner.inspect("finale-guess", true).await;
     learner.key('1').await;
@@ -63,12 +63,12 @@ async fn fix_the_job(learner: Learner) {
     learner.key('4').await;
     scores(&learner, "renew", "4 of 6").await;
     next_goal(&learner, "Goal 3 of 3").await;
-    learner.press_by("[role=switch][value=key]").await;
+    learner.press_selector("[role=switch][value=key]").await;
     for (answer, reply) in [("uuid", "a UUID of its own"), ("current-time", "minutes after A")] {
-        learner.press_by(&format!("[value={answer}]")).await;
+        learner.press_selector(&format!("[value={answer}]")).await;
         learner.wait_for_text(".fix:has([value=key][aria-checked=false]) .fix-asks", reply).await;
     }
-    learner.press_by("[value=planned-tick]").await;
+    learner.press_selector("[value=planned-tick]").await;
     scores(&learner, "key", "6 of 6").await;
     learner.inspect("finale-won", false).await;
     learner.wait_for(".steps [aria-current] .done").await;

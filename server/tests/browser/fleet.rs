@@ -30,7 +30,7 @@ async fn by_mouse_three_clicks_pay_twelve_times_and_two_more_once() {
     one.wait_for_text("[aria-label=States]", "Skipped: B, C, D, E, F, G, H, I, J, K, L").await;
     one.wait_for_text(".fleet-title", "1 job run").await;
 
-    one.press_by(".fleet-marker[data-replica=K]").await;
+    one.press_selector(".fleet-marker[data-replica=K]").await;
     one.press("Its code").await;
     one.wait_for(".st-replica[data-replica=K] :focus").await;
     one.press("This run").await;
@@ -51,11 +51,11 @@ async fn keys_reach_a_replica_within_a_count_on_a_phone() {
     one.to_lab(&lab).await;
     one.choose_in("Sizes", &["12 replicas"]).await;
     one.wait_for("[data-ready] .counted[data-replica=L]").await;
-    one.press_by(".fleet-marker[data-replica=A]").await;
+    one.press_selector(".fleet-marker[data-replica=A]").await;
     one.key(Key::Left.into()).await;
     one.wait_for(".fleet-marker[data-replica=L][aria-pressed=true]:focus:not(.counted)").await;
     one.make_moves("L", &["acquire", "run"]).await;
-    one.press_by(".lab-pause").await;
+    one.press_selector(".lab-pause").await;
     one.wait_for(".paused[aria-label='L (paused): Running']").await;
     one.press("Let the lease run out").await;
     one.press("Step all").await;

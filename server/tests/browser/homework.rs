@@ -300,12 +300,12 @@ async fn break_is_played_on_the_stage() {
     one.wait_for("#h-part-0 .done").await;
     one.press("Continue").await;
     one.wait_for_text("#h-form", "Crash node 3.").await;
-    one.press_by("[value*=written][type=radio]").await;
+    one.press_selector("[value*=written][type=radio]").await;
     grade_form(&one, "Failed").await;
     one.wait_for("[role=radiogroup].fail").await;
     check_all_is_in_view(&one).await;
     one.reload().await;
-    one.press_by("[value*=lock-row][type=radio]").await;
+    one.press_selector("[value*=lock-row][type=radio]").await;
     grade_form(&one, "Passed").await;
     one.wait_for_text("#h-after", "Let the clock of node 3 jump.").await;
     one.close().await;
@@ -362,7 +362,7 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
     one.wait_for(".night.selected .tl").await;
     check_no_box_scrolls(&one).await;
     check_code_is_beside(&one, ".night.selected").await;
-    one.press_by("[aria-label='Watch night 5']").await;
+    one.press_selector("[aria-label='Watch night 5']").await;
     one.wait_for(".lab[data-ready]").await;
     one.wait_for_text(".lab-said", "the tick fires on A").await;
     let step_to_reply = "const card = document.querySelector('.st-script')?.textContent ?? '';
@@ -398,7 +398,7 @@ async fn own_scripts_pay_twice_on_the_stage_and_then_pass() {
         let ending = one.client.find(Locator::Css("#h-result [aria-label=Result]")).await.unwrap();
         std::fs::write(file, ending.screenshot().await.unwrap()).unwrap();
     }
-    one.press_by("[aria-label='Watch night 5']").await;
+    one.press_selector("[aria-label='Watch night 5']").await;
     one.wait_for(".lab[data-ready]").await;
     one.press("Back to the exercise").await;
     one.until("the earlier guess", "return document.querySelector('[name=guess]')?.checked").await;
@@ -422,7 +422,7 @@ async fn a_grading_that_a_crash_interrupts_says_so_where_its_result_would_be() {
     let polls = "GET /api/homework/your-lock/grading";
     let before = link.count(polls);
     link.set(polls, Handling::Hold);
-    one.press_by("#h-grade").await;
+    one.press_selector("#h-grade").await;
     link.has_seen(polls, before + 1).await;
     lab.process.kill().unwrap();
     lab.process.wait().unwrap();
@@ -441,7 +441,7 @@ async fn a_grading_that_a_crash_interrupts_says_so_where_its_result_would_be() {
 
 async fn grade(one: &Learner, expected: &str) {
     let before = one.script("return document.querySelectorAll('#h-attempts li').length").await;
-    one.press_by("#h-grade").await;
+    one.press_selector("#h-grade").await;
     let result = format!(
         "return document.querySelectorAll('#h-attempts li').length > {before}
             && document.querySelector('#h-result [aria-label=Result]')?.textContent"

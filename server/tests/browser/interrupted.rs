@@ -33,14 +33,14 @@ async fn learner_continues_after_interruptions_and_is_isolated() {
     one.client.back().await.unwrap();
     has_looked().await;
     one.to_scene("orders").await;
-    one.at_moment("predict").await;
-    one.press_by(".scene-tab[value=both]").await;
+    one.wait_for_phase("predict").await;
+    one.press_selector(".scene-tab[value=both]").await;
     has_looked().await;
 
     // Restart the server. The learner's progress must survive.
     lab.signal(nix::sys::signal::Signal::SIGTERM);
     lab.process.wait().unwrap();
-    one.press_by(".scene-tab[value=both]").await;
+    one.press_selector(".scene-tab[value=both]").await;
     one.wait_for_text(".puzzle [role=alert]", "not answer").await;
     lab.start_again();
     one.wait_for(".puzzle:not(:has([role=alert]))").await;

@@ -39,13 +39,13 @@ async fn newcomer(device: InputDevice, width: u32, height: u32) {
     one.wait_for_text(".lab-said", "repeat ignored").await;
 
     if device == InputDevice::Keyboard {
-        one.press_by("#tab-timeline").await;
+        one.press_selector("#tab-timeline").await;
         one.key(fantoccini::key::Key::Right.into()).await;
     } else {
-        one.press_by("#tab-commands").await;
+        one.press_selector("#tab-commands").await;
     }
     one.script("document.querySelector('.commands-list').scrollTop = 0").await;
-    one.press_by(".commands tbody button").await;
+    one.press_selector(".commands tbody button").await;
     one.wait_for_text(".commands pre", "insert into locks").await;
     one.wait_for_text(".st-bank", "No payment yet").await;
     one.inspect("lab-commands", true).await;
@@ -86,7 +86,7 @@ async fn pause_past_the_lease(one: &Learner) {
     one.press("Whole statement").await;
     one.wait_for_text(".st-statement:popover-open", "values ('settle-invoices'::text").await;
     one.key(ESCAPE).await;
-    one.press_by("[data-replica=A] .lab-pause").await;
+    one.press_selector("[data-replica=A] .lab-pause").await;
     one.wait_for_text("[data-replica=A] header", "Paused").await;
     // On a phone, the button may lie behind the caption until the learner scrolls.
     one.script("document.querySelector('.lab-lease').scrollIntoView({ block: 'nearest' })").await;
@@ -108,7 +108,7 @@ async fn incident_uses_the_lock_that_was_just_clicked_and_can_be_undone() {
     one.wait_for_text(".lab-said", "Never paid").await;
     assert_eq!(one.log().await[0]["setup"]["strategy"], "pg-claim");
     while one.script("return card('A').querySelector('.lab-crash').textContent").await == "Start" {
-        one.press_by(".lab-undo:not([aria-disabled])").await;
+        one.press_selector(".lab-undo:not([aria-disabled])").await;
         one.until_ready().await;
     }
     one.choose_in("Replica(A)", &["Run to the end"]).await;
@@ -135,7 +135,7 @@ async fn timers_fill_the_strip_and_a_tick_can_be_replayed() {
     one.wait_for_text(".lab-tick + .lab-tick", "Paid 3 times").await;
     one.wait_for(".lab:not(:has([data-step], .lab-undo, #tab-panel))").await;
     one.press("Hold the picture").await;
-    one.press_by(".lab-tick").await;
+    one.press_selector(".lab-tick").await;
     one.wait_for_text(".lab:has(.lab-tick:first-child[aria-pressed=true]) .lab-said", "Paid 3 times").await;
     one.inspect("lab-timers", true).await;
     one.press("Back to live").await;
@@ -207,12 +207,12 @@ async fn undo_shows_the_earlier_picture_before_the_server_answers() {
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_lab(&lab).await;
     one.script(HOLD).await;
-    one.press_by(".lab-crash").await;
+    one.press_selector(".lab-crash").await;
     one.wait_for_text(".lab-crash", "Start").await;
     for (answer, crash, pause) in [("refuse()", "Start", "Pause"), ("pass()", "Crash", "Resume")] {
-        one.press_by(".lab-undo:not([aria-disabled])").await;
+        one.press_selector(".lab-undo:not([aria-disabled])").await;
         one.wait_for_text(".lab-crash", "Crash").await;
-        one.press_by(".lab-pause").await;
+        one.press_selector(".lab-pause").await;
         one.wait_for_text(".lab-said", "Your move waits").await;
         one.script(answer).await;
         one.until_ready().await;

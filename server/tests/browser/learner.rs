@@ -82,7 +82,7 @@ impl Learner {
         self.until(text, &format!("return {}.textContent.includes({})", by(css), Value::from(text))).await;
     }
 
-    pub async fn at_moment(&self, moment: &str) {
+    pub async fn wait_for_phase(&self, moment: &str) {
         self.wait_for(&format!("[data-moment={moment}]")).await;
     }
 
@@ -102,7 +102,7 @@ impl Learner {
     }
 
     /// Press the element with this selector.
-    pub async fn press_by(&self, css: &str) {
+    pub async fn press_selector(&self, css: &str) {
         self.device.press(self, &by(css)).await;
     }
 
@@ -114,7 +114,7 @@ impl Learner {
     /// Press the button that sends `name=value`, and wait for the server's answer. The page must not reload.
     pub async fn submit(&self, name: &str, value: &str) {
         self.script("window.isSamePage = true").await;
-        self.press_by(&format!(
+        self.press_selector(&format!(
             ".playhouse :is(.dock, .stage, .own) button[name={name}][value='{value}']:not([aria-disabled=true])"
         ))
         .await;
@@ -128,7 +128,7 @@ impl Learner {
 
     /// Goes to another page of the lesson through the menu of steps.
     pub async fn follow_step(&self, path: &str) {
-        self.press_by(".step-now").await;
+        self.press_selector(".step-now").await;
         self.follow(&format!("#l-steps a[href='{path}']")).await;
     }
 
@@ -145,7 +145,7 @@ impl Learner {
             InputDevice::Mouse => {
                 self.client.find(fantoccini::Locator::Css(css)).await.expect(css).click().await.expect(css)
             }
-            InputDevice::Keyboard => self.press_by(css).await,
+            InputDevice::Keyboard => self.press_selector(css).await,
         }
         self.client.wait().for_element(fantoccini::Locator::Css("body:not(#old) #help")).await.expect(css);
     }
@@ -153,7 +153,7 @@ impl Learner {
     /// Opens a link in a new tab, runs `work` there, and closes the tab.
     pub async fn in_new_tab(&self, css: &str, work: impl AsyncFnOnce()) {
         let (first, before) = (self.client.window().await.unwrap(), self.client.windows().await.unwrap());
-        self.press_by(css).await;
+        self.press_selector(css).await;
         let opened = async {
             loop {
                 if let Some(tab) = self.client.windows().await.unwrap().into_iter().find(|tab| !before.contains(tab)) {
@@ -179,9 +179,9 @@ impl Learner {
     pub async fn to_scene(&self, id: &str) {
         let button = format!("button[name=scene][value='{id}']");
         if self.script(&format!("return {} !== null", by(&format!(".scene-menu {button}")))).await == true {
-            self.press_by(".scene-tab.more").await;
+            self.press_selector(".scene-tab.more").await;
         }
-        self.press_by(&button).await;
+        self.press_selector(&button).await;
         self.until(id, &format!("return location.search === '?scene={id}' && !{}", by("[data-busy]"))).await;
     }
 

@@ -24,16 +24,16 @@ async fn terms_and_explanation_open_in_place() {
     one.to_step(&lab, 1).await;
     let bytes = one.script(TRANSFERRED).await.as_u64().unwrap();
 
-    one.press_by("[popovertarget=term-tick]").await;
+    one.press_selector("[popovertarget=term-tick]").await;
     one.wait_for_text("#term-tick:popover-open", "One planned firing").await;
     one.inspect("term", true).await;
     one.key(ESCAPE).await;
     one.wait_for("body:not(:has(:popover-open)) [popovertarget=term-tick]:focus").await;
 
-    one.press_by("[popovertarget=term-tick]").await;
+    one.press_selector("[popovertarget=term-tick]").await;
     one.tab_to(&crate::device::by(".dock .opt")).await;
     one.wait_for("body:not(:has(:popover-open))").await;
-    one.press_by(".scene-tab.more").await;
+    one.press_selector(".scene-tab.more").await;
     one.press("Read the explanation").await;
     one.wait_for_text("#explanation:popover-open details:not([open]) summary", "gives away").await;
     one.key(ESCAPE).await;
@@ -56,12 +56,12 @@ async fn the_question_is_in_view_on_a_phone_and_all_fits_a_low_window() {
     let has_text = async || one.script("return document.querySelector('.scene-tabs').checkVisibility()").await;
     assert_eq!(has_text().await, true, "the tabs come before the prediction");
     one.press("Just run it").await;
-    one.at_moment("watch").await;
+    one.wait_for_phase("watch").await;
     one.skip_to("stop").await;
     assert_eq!(has_text().await, false);
     let is_in_view = "return document.querySelector('.dock').getBoundingClientRect().bottom <= innerHeight";
     one.until("the question is in view", is_in_view).await;
-    one.press_by(".text-switch").await;
+    one.press_selector(".text-switch").await;
     assert_eq!(has_text().await, true);
 
     one.resize(1280, 720).await;
@@ -85,9 +85,9 @@ async fn click_while_a_result_is_saved_is_not_lost() {
     one.press("Just run it").await;
     one.until("the result is being saved", "return window.letGo").await;
     let next = &Lesson::step(1).unwrap().page.scenes[1].id;
-    one.press_by(&format!("button[name=scene][value={next}]")).await;
+    one.press_selector(&format!("button[name=scene][value={next}]")).await;
     one.script("window.letGo()").await;
-    one.at_moment("activity").await;
+    one.wait_for_phase("activity").await;
     one.wait_for_text(".scene-tab[value=two]", "Paid twice").await;
     one.close().await;
 }
@@ -124,7 +124,7 @@ async fn messages_travel_and_states_change_smoothly_unless_motion_is_reduced() {
         one.to_scene("owner").await;
         one.script(WATCH).await;
         one.press("Just run it").await;
-        one.at_moment("keep").await;
+        one.wait_for_phase("keep").await;
         let moved = one.script("return ['st-arrive', 'st-leave', 'state'].map(name => moved.has(name))").await;
         assert_eq!(moved, json!([moves, moves, moves]));
         one.close().await;
@@ -187,7 +187,7 @@ async fn a_run_by_itself_has_its_name_and_a_way_back_while_it_plays() {
     one.to_step(&lab, 3).await;
     one.to_scene("orders").await;
     one.submit("choice", "4").await;
-    one.at_moment("watch").await;
+    one.wait_for_phase("watch").await;
     one.skip_to("keep").await;
     one.submit("watch", "order-abba").await;
     one.wait_for_text("[data-moment=watch] .dock h2", "A B B A").await;
@@ -207,7 +207,7 @@ async fn back_and_forward_go_from_scene_to_scene() {
     one.client.back().await.unwrap();
     one.wait_for(&format!(".scene-tab[aria-current=true][value={}]", first.as_str().unwrap())).await;
     one.client.forward().await.unwrap();
-    one.at_moment("predict").await;
+    one.wait_for_phase("predict").await;
     assert_eq!(one.script("return location.search").await, "?scene=orders");
     one.close().await;
 }

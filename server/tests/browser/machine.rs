@@ -27,10 +27,10 @@ async fn keys_make_moves_and_a_command_leads_to_its_state() {
     one.wait_for(".fleet-marker[aria-label='A: Running']").await;
     one.key('2').await;
     one.wait_for(".fleet-marker[aria-label='B: Skipped'] .c-b[style*=offset-path]").await;
-    one.press_by("#tab-commands").await;
+    one.press_selector("#tab-commands").await;
     let state =
         one.value("the command's state", "return document.querySelector('.commands-text .link').textContent").await;
-    one.press_by(".commands-text .link").await;
+    one.press_selector(".commands-text .link").await;
     one.wait_for_text(".mach-svg[aria-label*=pg-row-lock] .sm-s.lit > text", state.as_str().unwrap()).await;
     one.wait_for(".mach-a .sm-e.took").await;
     one.close().await;

@@ -69,13 +69,13 @@ impl Learner {
         let button = format!("[data-ready] [data-step={replica}]:not([aria-disabled])");
         for name in moves {
             self.wait_for_text(&button, name).await;
-            self.press_by(&button).await;
+            self.press_selector(&button).await;
         }
     }
 
     /// Opens the menu of a target, such as `Replica(A)`, and follows the entries with these labels.
     pub async fn choose_in(&self, target: &str, path: &[&str]) {
-        self.press_by(&format!("[data-menu='Of({target})']")).await;
+        self.press_selector(&format!("[data-menu='Of({target})']")).await;
         for label in path {
             self.device.choose_entry(self, label).await;
         }

@@ -13,7 +13,7 @@ async fn back_shows_the_present_lab() {
     let lab = Served::start();
     let one = Learner::open(InputDevice::Mouse, 1440, 900).await;
     one.to_lab(&lab).await;
-    one.press_by("[value=redis-set-nx]").await;
+    one.press_selector("[value=redis-set-nx]").await;
     one.wait_for_text("[data-ready] .st-store", "Redis").await;
     one.make_moves("A", &["acquire"]).await;
     // A page that holds a web lock is not kept in memory, so Back has to load it.

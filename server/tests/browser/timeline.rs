@@ -95,7 +95,7 @@ async fn by_mouse_through_the_tab() {
     one.wait_for_text(".lab-said", "A’s payment").await;
     one.inspect("lab-timeline", true).await;
 
-    one.press_by(".lab-undo:not([aria-disabled])").await;
+    one.press_selector(".lab-undo:not([aria-disabled])").await;
     one.until_ready().await;
     for (event, notice) in [(20, "older than the run’s last Undo"), (99_999, "no such event")] {
         one.client.goto(&format!("{}/lab?at={event}", lab.url)).await.unwrap();
@@ -105,7 +105,7 @@ async fn by_mouse_through_the_tab() {
     let timers = json!({ "ticks": "on_timers", "set": { "every_s": 1 } });
     one.fetched("/api/lab/start", "POST", &timers.to_string()).await;
     one.client.goto(&format!("{}/lab?tab=timeline", lab.url)).await.unwrap();
-    one.press_by(".tl-pages button:first-child:not([aria-disabled])").await;
+    one.press_selector(".tl-pages button:first-child:not([aria-disabled])").await;
     one.wait_for(".tl-pages button:last-child:not([aria-disabled])").await;
     one.close().await;
 }

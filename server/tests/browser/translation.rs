@@ -43,7 +43,7 @@ async fn by_mouse_in_the_finale() {
     const RESULTS: &str = "[...document.querySelectorAll('[data-night] .oc')].map(it => it.textContent.trim()).join()";
     open_translated(&one, &link, "/lesson/fix", TRANSLATORS[0]).await;
     one.wait_for_text(".fix-score", "1 OF 6").await;
-    one.press_by("[role=switch][value=lock]").await;
+    one.press_selector("[role=switch][value=lock]").await;
     crate::finale::scores(&one, "lock", "4 OF 6").await;
     one.wait_for_text(".fix-code", "@SchedulerLock").await;
     let translated =
@@ -65,7 +65,7 @@ async fn captions_follow_and_code_and_values_stay() {
         one.press("START AGAIN").await;
         one.make_moves("A", &["ACQUIRE", "RUN", "PAY"]).await;
         one.wait_for_text(".st-row", "expires_at").await;
-        one.press_by(".lab-lease").await;
+        one.press_selector(".lab-lease").await;
         one.make_moves("B", &["ACQUIRE", "RUN", "PAY", "RELEASE"]).await;
         one.make_moves("A", &["RELEASE"]).await;
         one.until_ready().await;
@@ -82,7 +82,7 @@ async fn captions_follow_and_code_and_values_stay() {
 
         open_translated(&one, &link, "/homework/release", translator).await;
         one.write("#h-text", "return nothing").await;
-        one.press_by("#h-grade").await;
+        one.press_selector("#h-grade").await;
         one.wait_for_text(".res", "THE").await;
         one.wait_for_text(".paint", "return nothing").await;
     }

@@ -1,4 +1,5 @@
-//! Controls for what the lesson blames or credits: the same run without that one thing must end differently.
+//! Control experiments for the lesson. If a text attributes a run's outcome to one factor, such as a crash or the lock,
+//! then the same run without that factor must end differently.
 
 use app::lesson::pages::Lesson;
 use course::lesson::finale::{self, Switch, Switches};

@@ -1,5 +1,5 @@
-//! Looks at every offered scene, at the lab after each step, at the homework's nights and at the timelines of results, in
-//! four sizes. `problems.js` says what is wrong with a layout. Each test reports all that it finds.
+//! Checks the layout in four window sizes: of every scene, of the lab after each step, of the homework's nights and of
+//! the timelines of results. `problems.js` finds the layout problems, and each test reports all of them.
 
 use std::time::Duration;
 
@@ -122,7 +122,7 @@ async fn incidents_of_the_lab() {
     let shows_note =
         "document.querySelector('.lab-step[aria-disabled] small').checkVisibility({ visibilityProperty: true })";
     walk.learner.until("a note on Step at the end", &format!("return {shows_note}")).await;
-    walk.learner.press_by(".lab-replay").await;
+    walk.learner.press_selector(".lab-replay").await;
     walk.learner.until("no such note during the replay", &format!("return !{shows_note}")).await;
     walk.end().await;
 }

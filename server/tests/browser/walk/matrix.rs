@@ -20,7 +20,7 @@ pub async fn races(one: &Learner) {
                 predict(one, strategy, race).await;
             }
             one.until_within(MEASURE_LIMIT, "the guessed runs", "return document.querySelector('[name=race]')").await;
-            one.press_by("button[name=race]").await;
+            one.press_selector("button[name=race]").await;
             let over = "return document.querySelector('[data-busy=false]:not(:has(.mx-guess))') !== null";
             one.until_within(MEASURE_LIMIT, &format!("the race {race}"), over).await;
         })
@@ -43,8 +43,8 @@ pub async fn lock_and_guard(one: &Learner) {
 }
 
 async fn measure_with_guard(one: &Learner) {
-    one.press_by(".mx-check summary").await;
-    one.press_by("#main a[href*='guard=current-epoch']").await;
+    one.press_selector(".mx-check summary").await;
+    one.press_selector("#main a[href*='guard=current-epoch']").await;
     one.wait_for("#main form[action*='guard=current-epoch']").await;
     let faults = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
     for fault in faults {
@@ -57,7 +57,7 @@ async fn measure_with_guard(one: &Learner) {
 
 /// Guesses that the tick is paid once, which also runs the cell.
 async fn predict(one: &Learner, strategy: &str, fault: &str) {
-    one.press_by(&format!("button[name=predict][value='{strategy}/{fault}/once']")).await;
+    one.press_selector(&format!("button[name=predict][value='{strategy}/{fault}/once']")).await;
     let kept = format!("return document.querySelector('#c-{strategy}-{fault} .mx-said') !== null");
     one.until("the prediction is kept", &kept).await;
 }

@@ -57,7 +57,7 @@ async fn walk(device: InputDevice, steps: &[u8], (width, height): (u32, u32)) {
             if scene.is_extra {
                 learner.to_scene(&scene.id).await;
             } else if index > 0 {
-                learner.press_by(&format!(":is(.dock, .puzzle) .btn-main[name=scene][value={}]", scene.id)).await;
+                learner.press_selector(&format!(":is(.dock, .puzzle) .btn-main[name=scene][value={}]", scene.id)).await;
                 learner.until(&scene.id, &format!("return location.search === '?scene={}'", scene.id)).await;
             }
             match &scene.activity {
@@ -93,7 +93,7 @@ async fn tradeoffs(learner: &Learner) {
     for outcome in ["Never paid", "Paid late"] {
         assert_eq!(learner.script(shown).await, outcome);
         match learner.device {
-            InputDevice::Mouse => learner.press_by(".to-switch label").await,
+            InputDevice::Mouse => learner.press_selector(".to-switch label").await,
             InputDevice::Keyboard => {
                 learner.tab_to(&crate::device::by(".to-switch input")).await;
                 learner.key(' ').await;
@@ -116,7 +116,7 @@ async fn first_answer_is_near(learner: &Learner) {
 }
 
 async fn activity(learner: &Learner, step: u8, task: &str) {
-    learner.at_moment("activity").await;
+    learner.wait_for_phase("activity").await;
     match (step, task) {
         (6, "a") => matrix::races(learner).await,
         (7, "a") => editor::holds_and_fails(learner).await,
@@ -130,7 +130,7 @@ async fn activity(learner: &Learner, step: u8, task: &str) {
     learner.wait_for(".dock [name=finish]").await;
     learner.inspect(&format!("{step}-{task}"), true).await;
     learner.submit("finish", task).await;
-    learner.at_moment("keep").await;
+    learner.wait_for_phase("keep").await;
 }
 
 /// Skips the first question of the main quiz. Answers each of the others first wrongly, then correctly.

@@ -48,14 +48,14 @@ async fn press(one: &Learner, css: &str) {
     one.wait_for(&button).await;
     // On a phone, the goal and the caption cover the edges of the window.
     one.script(&format!("document.querySelector({button:?}).scrollIntoView({{ block: 'nearest' }})")).await;
-    one.press_by(&button).await;
+    one.press_selector(&button).await;
 }
 
 /// Presses a button that plays moves, and skips to their end.
 async fn watch(one: &Learner, css: &str) {
     press(one, css).await;
     one.wait_for(".pz-goal:not(.won) + .stage .lab-replay").await;
-    one.press_by(".pz .lab-replay").await;
+    one.press_selector(".pz .lab-replay").await;
 }
 
 async fn neck_and_neck(one: &Learner, moves: &[&str]) {

@@ -42,7 +42,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
     let with_axe =
         scene.key.is_some() || scene.picture != Picture::Stages || ["partition", "race"].contains(&&*scene.id);
-    learner.at_moment("predict").await;
+    learner.wait_for_phase("predict").await;
     learner.wait_for(".dock .lede").await;
     learner.inspect(&name("predict"), with_axe).await;
     if scene.picture == Picture::Switches {
@@ -62,7 +62,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         learner.wait_for(".playhouse:not([data-moment=stop])").await;
     } else if let Some(key) = &scene.key {
         learner.until("the picture is paused", PAUSE).await;
-        learner.press_by(".st-next").await;
+        learner.press_selector(".st-next").await;
         learner.inspect(&name("watch"), with_axe).await;
         key_question(learner, key, &name("stop")).await;
     }
@@ -126,7 +126,7 @@ async fn fleet(learner: &Learner) {
 
 async fn run_to_the_end(learner: &Learner, script: &str) {
     learner.submit("open", script).await;
-    learner.at_moment("watch").await;
+    learner.wait_for_phase("watch").await;
     learner.skip_to("keep").await;
 }
 

@@ -46,14 +46,14 @@ async fn by_mouse_and_keys_in_the_lab() {
 
     link.set("/actions", Handling::Hold);
     one.keys("12").await;
-    one.press_by("[value=redlock]").await;
+    one.press_selector("[value=redlock]").await;
     one.wait_for("[data-ready] .st-nodes").await;
     one.wait_for(".lab-undo[aria-disabled]").await;
     assert_eq!(link.count("/actions"), 6);
 
     // The lease's button is still disabled, and A is not yet paused, when they are used.
     one.keys("11p").await;
-    one.press_by(".lab-lease[aria-disabled]").await;
+    one.press_selector(".lab-lease[aria-disabled]").await;
     one.keys("c2221").await;
     link.set("/actions", Handling::Pass);
     one.wait_for_text(".st-bank", "Paid twice").await;
@@ -73,7 +73,7 @@ async fn undo_passes_over_a_waiting_click_that_is_no_move() {
     // The second time, there is one Undo more than there are moves.
     for (round, undos) in [(1, "z"), (2, "zz")] {
         link.set("/actions", Handling::Hold);
-        one.press_by(".lab-crash").await;
+        one.press_selector(".lab-crash").await;
         link.has_seen("/actions", round).await;
         one.keys(&format!("1{undos}")).await;
         link.set("/actions", Handling::Pass);
