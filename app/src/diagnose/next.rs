@@ -1,7 +1,7 @@
 //! Chooses the next question.
 
 use super::answers::Answers;
-use super::evidence::Pattern;
+use super::evidence::AnswerPattern;
 use super::questions::Question;
 use super::ranking::likeliest;
 
@@ -20,7 +20,7 @@ pub(super) fn question(answers: &Answers) -> Option<Question> {
 }
 
 /// Whether some answer, or one to a question that it opens, would put another cause first or bring in a new one.
-fn matters(answers: &Answers, question: Question, offered: &[&Pattern]) -> bool {
+fn matters(answers: &Answers, question: Question, offered: &[&AnswerPattern]) -> bool {
     answers.choices(question).any(|choice| {
         let after = answers.with(question, Some(choice.answer));
         let is_opened = |later: &Question| after.applies(*later) && !answers.applies(*later);
@@ -29,7 +29,7 @@ fn matters(answers: &Answers, question: Question, offered: &[&Pattern]) -> bool 
     })
 }
 
-fn changes_result(after: &[&Pattern], now: &[&Pattern]) -> bool {
-    let is_new = |pattern: &&Pattern| now.iter().all(|known| known.cause != pattern.cause);
+fn changes_result(after: &[&AnswerPattern], now: &[&AnswerPattern]) -> bool {
+    let is_new = |pattern: &&AnswerPattern| now.iter().all(|known| known.cause != pattern.cause);
     after.first().map(|pattern| pattern.cause) != now.first().map(|pattern| pattern.cause) || after.iter().any(is_new)
 }

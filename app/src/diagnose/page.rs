@@ -6,7 +6,7 @@ use leptos::prelude::*;
 
 use super::answers::{Answers, ParsedQuery};
 use super::causes::Cause;
-use super::evidence::{Fit, Pattern};
+use super::evidence::{AnswerPattern, Fit};
 use super::questions::{Answer, Question};
 use super::{PATH, Symptom, lock_commands, next, ranking};
 use crate::ui::icons::Icon;
@@ -25,7 +25,7 @@ pub struct Diagnosis {
 enum Screen {
     Symptom,
     Question(Answers, Question),
-    Result(Answers, Vec<(Cause, &'static Pattern)>),
+    Result(Answers, Vec<(Cause, &'static AnswerPattern)>),
 }
 
 /// A run of the gallery.
@@ -45,7 +45,7 @@ impl Diagnosis {
         if let Some(question) = asked.or_else(|| next::question(&answers)) {
             return Diagnosis { screen: Screen::Question(answers, question), has_ignored_parameters, runs: Vec::new() };
         }
-        let with_text = |pattern: &'static Pattern| Some((Cause::find(answers.symptom, pattern.cause)?, pattern));
+        let with_text = |pattern: &'static AnswerPattern| Some((Cause::find(answers.symptom, pattern.cause)?, pattern));
         let causes: Vec<_> = ranking::likeliest(&answers).into_iter().filter_map(with_text).collect();
         let runs = causes.iter().filter_map(|(cause, _)| cause.recorded_run());
         let runs = runs.map(|(application, fault)| RecordedRun { application, fault, timeline: None }).collect();
@@ -102,8 +102,8 @@ fn symptoms() -> AnyView {
             <summary>{DONT_KNOW}</summary>
             <p>
                 "Pick one planned time at which something went wrong, and search the logs of all replicas for the \
-                 job’s start. If you find two starts, it ran twice. If you find one at the wrong time, it ran late. If you \
-                 find none, or the run did not finish, choose “My job never ran”."
+                 job’s start. If you find two starts, it ran twice. If you find one at the wrong time, it ran late. \
+                 If you find none, or the run did not finish, choose “My job never ran”."
             </p>
         </details>
         <p class="ink2">
@@ -189,7 +189,7 @@ fn choice(address: String, label: &'static str, detail: &'static str, is_given: 
     .into_any()
 }
 
-fn result(answers: &Answers, causes: &[(Cause, &Pattern)], runs: &[RecordedRun]) -> AnyView {
+fn result(answers: &Answers, causes: &[(Cause, &AnswerPattern)], runs: &[RecordedRun]) -> AnyView {
     let uses_spring = answers.has_any(&[Answer::Spring, Answer::InShedLockTable]);
     let panels = causes.iter().map(|&(cause, pattern)| {
         let run = runs.iter().find(|run| cause.recorded_run() == Some((run.application, run.fault)));
@@ -216,7 +216,7 @@ fn result(answers: &Answers, causes: &[(Cause, &Pattern)], runs: &[RecordedRun])
 }
 
 /// Lists the answers that support a pattern, and those that count against it.
-fn reasons(answers: &Answers, pattern: &Pattern) -> AnyView {
+fn reasons(answers: &Answers, pattern: &AnswerPattern) -> AnyView {
     let row = |heading: &'static str, fit: Fit| {
         let mut items = Vec::new();
         for (question, choice) in answers.all() {

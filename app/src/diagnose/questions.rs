@@ -116,8 +116,8 @@ impl Question {
                  or you can’t tell, answer for the workers that ran it.",
             ),
             (Question::LockDuringRun, Queue | Hangfire) => Some(
-                "If the lock belongs to the scheduler, look while the scheduler is sending jobs. If the job takes the lock, \
-                 look while a worker runs it.",
+                "If the lock belongs to the scheduler, look while the scheduler is sending jobs. If the job takes the \
+                 lock, look while a worker runs it.",
             ),
             (Question::Lock, CronJob) => Some("`concurrencyPolicy: Forbid` does not count as a lock here."),
             _ => None,

@@ -7,7 +7,7 @@
 //! causes and are never shown.
 
 use super::answers::Answers;
-use super::evidence::{self, Fit, Pattern, UNRELATED};
+use super::evidence::{self, AnswerPattern, Fit, UNRELATED};
 use super::questions::{Answer, Question};
 
 const TYPICAL: f64 = 8.0;
@@ -31,7 +31,7 @@ const MIN_SHARE: f64 = 0.005;
 const MIN_SHARE_IF_UNLIKELY: f64 = 0.2;
 
 /// One to three causes, the likeliest first. Each comes as the pattern that explains the answers best.
-pub(super) fn likeliest(answers: &Answers) -> Vec<&'static Pattern> {
+pub(super) fn likeliest(answers: &Answers) -> Vec<&'static AnswerPattern> {
     let mut scored = Vec::new();
     for (rank, patterns) in evidence::causes(answers.symptom).enumerate() {
         let scores =
@@ -44,14 +44,14 @@ pub(super) fn likeliest(answers: &Answers) -> Vec<&'static Pattern> {
     scored.into_iter().take(MAX_CAUSES).map(|(pattern, _)| pattern).collect()
 }
 
-fn min_share(pattern: &Pattern, answers: &Answers) -> f64 {
+fn min_share(pattern: &AnswerPattern, answers: &Answers) -> f64 {
     let is_unlikely = |question| {
         answers.answer_to(question).is_some_and(|answer| pattern.fit(question, answer) == Some(Fit::Unlikely))
     };
     if Question::ALL.into_iter().any(is_unlikely) { MIN_SHARE_IF_UNLIKELY } else { MIN_SHARE }
 }
 
-fn score(pattern: &Pattern, answers: &Answers) -> f64 {
+fn score(pattern: &AnswerPattern, answers: &Answers) -> f64 {
     let mut score = if pattern.is_rare { RARE } else { 1.0 };
     for question in Question::ALL {
         if let Some(answer) = answers.answer_to(question) {
@@ -63,7 +63,7 @@ fn score(pattern: &Pattern, answers: &Answers) -> f64 {
     score
 }
 
-fn share(pattern: &Pattern, answers: &Answers, question: Question, answer: Answer) -> f64 {
+fn share(pattern: &AnswerPattern, answers: &Answers, question: Question, answer: Answer) -> f64 {
     // Whether a lock holds a name depends on its library, so it favours no cause.
     if answer == Answer::NoName && pattern.fit(question, answer).is_none() {
         return 1.0;
@@ -72,7 +72,7 @@ fn share(pattern: &Pattern, answers: &Answers, question: Question, answer: Answe
     weight(pattern, question, answer) / total
 }
 
-fn weight(pattern: &Pattern, question: Question, answer: Answer) -> f64 {
+fn weight(pattern: &AnswerPattern, question: Question, answer: Answer) -> f64 {
     match pattern.fit(question, answer).or_else(|| UNRELATED.fit(question, answer)) {
         Some(Fit::Typical) if question.is_about_lock_state() => SEEN_IN_STORE,
         Some(Fit::Typical) => TYPICAL,

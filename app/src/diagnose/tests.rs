@@ -3,7 +3,7 @@
 use super::Symptom;
 use super::answers::{Answers, ParsedQuery};
 use super::causes::Cause;
-use super::evidence::{self, Pattern};
+use super::evidence::{self, AnswerPattern};
 use super::questions::Answer::{self, *};
 use super::questions::Question;
 use super::{next, ranking};
@@ -95,8 +95,9 @@ fn published_anchors_stay() {
     }
 }
 
-/// The results of some users who give the pattern's typical answers, name any scheduler and lock if it has none, and know no more.
-fn typical_results(symptom: Symptom, pattern: &Pattern) -> Vec<Vec<&'static str>> {
+/// The results of some users who give the pattern's typical answers, name any scheduler and lock if it has none,
+/// and know no more.
+fn typical_results(symptom: Symptom, pattern: &AnswerPattern) -> Vec<Vec<&'static str>> {
     let mut random = SeededRandom(1);
     let mut typical = |offered: &[Answer]| {
         let typical: Vec<Answer> = offered.iter().copied().filter(|answer| pattern.typical.contains(answer)).collect();

@@ -26,8 +26,8 @@ const STEPS: [(&str, &str, &str); 3] = [
     ),
 ];
 
-const INTRO: &str = "You can test any lock on Redis, Postgres, etcd or ZooKeeper against the lab’s faults. This happens \
-    in a terminal, because a web page must not choose which program runs on your machine. In a checkout, type \
+const INTRO: &str = "You can test any lock on Redis, Postgres, etcd or ZooKeeper against the lab’s faults. You do \
+    that in a terminal, because a web page must not choose which program runs on your machine. In a checkout, type \
     `scripts/aegis` instead of `aegis`.";
 
 pub(crate) fn page() -> AnyView {

@@ -1,4 +1,5 @@
-//! An answer that the learner gives in a form, not as code. It is stored and graded as the same TOML that `aegis grade` reads.
+//! An answer that the learner gives in a form, not as code. It is stored and graded as the same TOML that
+//! `aegis grade` reads.
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::chrome::Chrome;
 use crate::common::served::Served;
-use crate::test_pages::{measure, places};
+use crate::test_pages::{measure, test_pages};
 
 /// A desktop screen and a phone.
 const SIZES: [(&str, u32, u32); 2] = [("d", 1440, 900), ("m", 390, 844)];

@@ -84,8 +84,9 @@ impl SlowLink {
     async fn lets_pass(&self, request: &str) -> bool {
         let line = request.lines().next().unwrap_or_default();
         self.first_lines.lock().push(line.to_owned());
-        let has =
-            |rules: &BTreeMap<&str, Handling>, handling| rules.iter().any(|(text, its)| *its == handling && line.contains(text));
+        let has = |rules: &BTreeMap<&str, Handling>, handling| {
+            rules.iter().any(|(text, its)| *its == handling && line.contains(text))
+        };
         !has(&self.rules.subscribe().wait_for(|rules| !has(rules, Handling::Hold)).await.unwrap(), Handling::Drop)
     }
 }

@@ -13,7 +13,7 @@ use super::questions::Question;
 /// If a pattern lists a typical or plausible answer to a question about what happened, all other answers to that
 /// question count against it. For the questions about the scheduler and the lock's store, only `unlikely_with` does.
 #[derive(Debug)]
-pub(super) struct Pattern {
+pub(super) struct AnswerPattern {
     /// The cause's anchor in the full list.
     pub cause: &'static str,
     /// The typical answers.
@@ -39,12 +39,12 @@ pub(super) enum Fit {
 }
 
 /// What users answer to a question that has nothing to do with their cause.
-pub(super) const UNRELATED: Pattern = pattern("")
+pub(super) const UNRELATED: AnswerPattern = pattern("")
     .typical(&[NoChange, NoJob, HeldThroughout, Free, NotFound, OneReplica])
     .plausible(&[Deployed, MoreLoad, NotTaken, ExpiryMoves, DeadHolder]);
 
-const fn pattern(cause: &'static str) -> Pattern {
-    Pattern {
+const fn pattern(cause: &'static str) -> AnswerPattern {
+    AnswerPattern {
         cause,
         typical: &[],
         plausible: &[],
@@ -55,29 +55,29 @@ const fn pattern(cause: &'static str) -> Pattern {
     }
 }
 
-impl Pattern {
-    const fn typical(self, typical: &'static [Answer]) -> Pattern {
-        Pattern { typical, ..self }
+impl AnswerPattern {
+    const fn typical(self, typical: &'static [Answer]) -> AnswerPattern {
+        AnswerPattern { typical, ..self }
     }
 
-    const fn plausible(self, plausible: &'static [Answer]) -> Pattern {
-        Pattern { plausible, ..self }
+    const fn plausible(self, plausible: &'static [Answer]) -> AnswerPattern {
+        AnswerPattern { plausible, ..self }
     }
 
-    const fn unlikely_with(self, unlikely_with: &'static [Answer]) -> Pattern {
-        Pattern { unlikely_with, ..self }
+    const fn unlikely_with(self, unlikely_with: &'static [Answer]) -> AnswerPattern {
+        AnswerPattern { unlikely_with, ..self }
     }
 
-    const fn impossible_with(self, impossible_with: &'static [Answer]) -> Pattern {
-        Pattern { impossible_with, ..self }
+    const fn impossible_with(self, impossible_with: &'static [Answer]) -> AnswerPattern {
+        AnswerPattern { impossible_with, ..self }
     }
 
-    const fn requires(self, requires: &'static [Answer]) -> Pattern {
-        Pattern { requires, ..self }
+    const fn requires(self, requires: &'static [Answer]) -> AnswerPattern {
+        AnswerPattern { requires, ..self }
     }
 
-    const fn rare(self) -> Pattern {
-        Pattern { is_rare: true, ..self }
+    const fn rare(self) -> AnswerPattern {
+        AnswerPattern { is_rare: true, ..self }
     }
 
     /// `None` if the pattern has nothing to say about this answer.
@@ -105,7 +105,7 @@ impl Pattern {
 }
 
 /// The patterns of each cause, the commonest cause first.
-pub(super) fn causes(symptom: Symptom) -> impl Iterator<Item = &'static [Pattern]> {
+pub(super) fn causes(symptom: Symptom) -> impl Iterator<Item = &'static [AnswerPattern]> {
     let patterns = match symptom {
         Symptom::Twice => twice::PATTERNS,
         Symptom::Never => never::PATTERNS,

@@ -1,10 +1,10 @@
 //! The causes of a job that never ran, each with the answers that point to it. A pattern names its cause by the anchor in
 //! `causes.md`. The answers are defined in `questions`, and `ranking` turns the patterns into scores.
 
-use super::{Pattern, pattern};
+use super::{AnswerPattern, pattern};
 use crate::diagnose::questions::Answer::*;
 
-pub(super) const PATTERNS: &[Pattern] = &[
+pub(super) const PATTERNS: &[AnswerPattern] = &[
     pattern("the-tick-fell-into-a-deployment-or-a-change-of-leader")
         .typical(&[OneTick, SomeTicks, NothingLogged, Deployed, Outage, Asleep])
         .plausible(&[SeveralInARow, Unfinished, LostLeadership, LoggedMissed, Crashed]),

@@ -1,10 +1,10 @@
 //! The causes of a job that ran twice, each with the answers that point to it. A pattern names its cause by the anchor in
 //! `causes.md`. The answers are defined in `questions`, and `ranking` turns the patterns into scores.
 
-use super::{Pattern, pattern};
+use super::{AnswerPattern, pattern};
 use crate::diagnose::questions::Answer::*;
 
-pub(super) const PATTERNS: &[Pattern] = &[
+pub(super) const PATTERNS: &[AnswerPattern] = &[
     // Each replica or web worker has its own timer.
     pattern("nothing-keeps-the-schedulers-apart")
         .typical(&[OtherProcess, Together, Always, StillRunning, ReplicasAdded, NoLock])

@@ -67,7 +67,7 @@ fn missing_schedule(job: &Job, schedule: Option<&Schedule>) -> Option<String> {
     };
     let what = library::write(schedule, job.language).err()?;
     Some(format!(
-        "{} can’t express {what}, so the code has no schedule yet. Schedule the job for every day, and have it return \
+        "{} can’t express {what}, so the code has no schedule yet. Run the job every day, and have it return \
          early on the days when it shouldn’t run.",
         library::name(job.language)
     ))

@@ -11,7 +11,7 @@ use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{StepText, TaskText, Term};
 use crate::lesson::scenes::data::{
-    Activity, Choice, ExerciseLink, Question, SceneData, SceneRun, SceneSwitch, StrategyIntro,
+    Activity, Choice, ExerciseLink, Question, SceneData, SceneRunData, SceneSwitch, StrategyIntro,
 };
 use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
@@ -217,8 +217,9 @@ impl<'a> StepParser<'a> {
         let activity = match step.task_of_tab(&data.id).map(|task| task.check) {
             Some(Check::Puzzle(id)) => {
                 let earlier = step.task_of_tab(&data.id).and_then(|task| task.stepped_scene());
-                data.runs
-                    .extend(earlier.map(|scene| SceneRun { script: scene.script.to_owned(), ..SceneRun::default() }));
+                data.runs.extend(
+                    earlier.map(|scene| SceneRunData { script: scene.script.to_owned(), ..SceneRunData::default() }),
+                );
                 Activity::Puzzle(id.to_owned())
             }
             Some(Check::Matrix(_)) => Activity::Matrix,
@@ -313,7 +314,7 @@ impl<'a> StepParser<'a> {
         data
     }
 
-    fn run(&mut self, line: &str) -> SceneRun {
+    fn run(&mut self, line: &str) -> SceneRunData {
         let [script, label, ending, after] = columns(line);
         match Ending::named(ending) {
             Some(ending) => drop(self.text.endings.insert(script.to_owned(), ending)),
@@ -322,12 +323,12 @@ impl<'a> StepParser<'a> {
                  or counts such as `3 ran, 1 paid`"
             )),
         }
-        SceneRun { script: script.to_owned(), label: label.to_owned(), after: self.line(after), opening: None }
+        SceneRunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after), opening: None }
     }
 
-    fn lease_run(&mut self, run: LeaseRun) -> SceneRun {
+    fn lease_run(&mut self, run: LeaseRun) -> SceneRunData {
         self.text.endings.insert(run.script(), run.ending());
-        SceneRun { script: run.script(), label: run.title().to_owned(), after: run.explanation(), opening: None }
+        SceneRunData { script: run.script(), label: run.title().to_owned(), after: run.explanation(), opening: None }
     }
 
     fn beat(&mut self, scene: &str, line: &str) {

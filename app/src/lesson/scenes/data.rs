@@ -77,7 +77,7 @@ pub struct SceneData {
     pub key: Option<Question>,
     /// The part of the stage that `key` is about.
     pub look: Option<Part>,
-    pub runs: Vec<SceneRun>,
+    pub runs: Vec<SceneRunData>,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
     pub headline: String,
     /// The conclusion in full, as HTML.
@@ -122,7 +122,7 @@ pub enum Activity {
 
 /// One run of a scene.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct SceneRun {
+pub struct SceneRunData {
     /// The name of the scenario to run. It may override strategy and guard: `name@strategy+guard`.
     #[serde(rename = "stage")]
     pub script: String,
@@ -165,7 +165,7 @@ pub struct LearnerState {
     pub scene: String,
     /// The learner's answers by the question's id. An answer with several choices is a comma-separated list.
     pub answers: BTreeMap<String, String>,
-    /// The results of finished runs, by scenario name (`SceneRun::script`).
+    /// The results of finished runs, by scenario name (`SceneRunData::script`).
     pub results: BTreeMap<String, StoredResult>,
     /// The ids of the step's tasks that are done.
     pub done: BTreeSet<String>,
@@ -312,7 +312,7 @@ impl SceneData {
     }
 
     /// The runs that start together with this one, in a scene with switches.
-    pub fn setting_of(&self, script: &str) -> &[SceneRun] {
+    pub fn setting_of(&self, script: &str) -> &[SceneRunData] {
         let mut settings = self.runs.chunks(self.picture.runs_per_setting().unwrap_or(usize::MAX));
         settings.find(|runs| runs.iter().any(|run| run.script == script)).unwrap_or_default()
     }

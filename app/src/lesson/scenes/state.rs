@@ -3,7 +3,7 @@
 
 use leptos::prelude::*;
 
-use super::data::{Activity, LearnerState, SceneData, ScenePage, SceneRun, ShortRouteLink};
+use super::data::{Activity, LearnerState, SceneData, ScenePage, SceneRunData, ShortRouteLink};
 use crate::stage::player::{Pace, Player};
 use crate::stage::remote::{Poll, Remote};
 use crate::stage::screening::RunStatus;
@@ -99,7 +99,7 @@ impl SceneState {
     }
 
     /// The run that the learner watches by itself, if the scene has several.
-    pub(crate) fn single_run(self) -> Option<SceneRun> {
+    pub(crate) fn single_run(self) -> Option<SceneRunData> {
         let open = self.learner.read().run.clone()?;
         self.scene(|scene| {
             scene.runs.iter().find(|run| run.script == open.script && open.runs.len() < scene.runs.len()).cloned()

@@ -35,7 +35,12 @@ pub(crate) struct BaselineClient {
 }
 
 impl BaselineClient {
-    pub async fn connect(arena: &Arena, links: &Links, name: &str, recorded: &RecordedAttempt) -> Result<BaselineClient, Failure> {
+    pub async fn connect(
+        arena: &Arena,
+        links: &Links,
+        name: &str,
+        recorded: &RecordedAttempt,
+    ) -> Result<BaselineClient, Failure> {
         let ports = links.add(name)?;
         let mut sessions = BTreeMap::new();
         for command in recorded.commands() {
@@ -199,7 +204,12 @@ async fn postgres(arena: &Arena, port: u16) -> Result<PgConnection, Failure> {
     Ok(options.connect().await?)
 }
 
-async fn node(arena: &Arena, node: Endpoint, port: u16, recorded: &RecordedAttempt) -> Result<MultiplexedConnection, Failure> {
+async fn node(
+    arena: &Arena,
+    node: Endpoint,
+    port: u16,
+    recorded: &RecordedAttempt,
+) -> Result<MultiplexedConnection, Failure> {
     let user = arena.redis_login().nodes.get(&node).cloned().unwrap_or_default();
     let mut login = RedisConnectionInfo::default().set_skip_set_lib_name().set_db(user.database);
     if let Some(name) = user.user {

@@ -116,7 +116,11 @@ impl Browser {
     }
 
     pub async fn press(&self, css: &str, text: &str) {
-        self.wait_for(&format!("[data-page=ready] {css}:not([aria-disabled=true])"), text).await.click().await.expect(css);
+        self.wait_for(&format!("[data-page=ready] {css}:not([aria-disabled=true])"), text)
+            .await
+            .click()
+            .await
+            .expect(css);
     }
 
     pub async fn close(self) {

@@ -91,8 +91,8 @@ fn help(plan: Plan, role: Role, name: &str) -> &'static str {
              checks the done mark, which also stops a late timer."
         }
         (Role::Job | Role::Frame, Some(_)) => {
-            "For now it sends its payments to the lab’s bank. Replace that call with your own, and take the time from the tick, \
-             never from the clock."
+            "For now it sends its payments to the lab’s bank. Replace that call with your own, and take the time \
+             from the tick, never from the clock."
         }
         (Role::Part, _) => {
             "For now it sends its payments to the lab’s bank. Keep the key and the timeout when you change that."

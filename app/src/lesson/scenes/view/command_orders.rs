@@ -4,7 +4,7 @@ use film::{Change, Frame, Message, Show};
 use leptos::prelude::*;
 
 use super::picture::{enlarge, result, runs};
-use crate::lesson::scenes::data::SceneRun;
+use crate::lesson::scenes::data::SceneRunData;
 use crate::lesson::scenes::state::SceneState;
 use crate::stage::marks::{badge, colour, verdict};
 use crate::ui::keyed::Keyed;
@@ -25,7 +25,7 @@ fn answered(show: &Show, reel: usize, cut: usize) -> Vec<Message> {
     frames.iter().filter(|frame| matches!(frame.change, Change::Replied(..))).filter_map(reply).collect()
 }
 
-fn order(state: SceneState, reel: usize, run: SceneRun) -> AnyView {
+fn order(state: SceneState, reel: usize, run: SceneRunData) -> AnyView {
     let player = state.player;
     let (result, label) = (result(state, reel), run.label.clone());
     let commands = move || answered(&player.show.read(), reel, player.at.get()).into_iter().enumerate();

@@ -9,7 +9,7 @@ use leptos::prelude::*;
 use super::controls::{MAIN, QUIET, actions, submit};
 use super::switches::{cell, current, follow_switches, goal, story, switch};
 use super::{dock, result};
-use crate::lesson::scenes::data::SceneRun;
+use crate::lesson::scenes::data::SceneRunData;
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::ui::icons::Icon;
 
@@ -53,7 +53,7 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, index)}</div> }.into_any()
 }
 
-fn run(state: SceneState, index: usize) -> SceneRun {
+fn run(state: SceneState, index: usize) -> SceneRunData {
     state.scene(|scene| scene.runs.get(index).cloned()).unwrap_or_default()
 }
 

@@ -9,7 +9,7 @@ use leptos::prelude::*;
 use super::controls::{MAIN, actions, heading, intro};
 use super::switches::{follow_switches, goal, switch};
 use super::{dock, result};
-use crate::lesson::scenes::data::{LearnerState, SceneRun, SceneSwitch};
+use crate::lesson::scenes::data::{LearnerState, SceneRunData, SceneSwitch};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::marks::capitalized;
 use crate::ui::icons::Icon;
@@ -34,7 +34,7 @@ impl LeaseSetting {
         LeaseSetting { lease: setting % LEASE_MINUTES.len(), is_renewed: setting >= LEASE_MINUTES.len() }
     }
 
-    fn run(self, state: SceneState, night: usize) -> SceneRun {
+    fn run(self, state: SceneState, night: usize) -> SceneRunData {
         let index = (usize::from(self.is_renewed) * LEASE_MINUTES.len() + self.lease) * NIGHTS.len() + night;
         state.scene(|scene| scene.runs.get(index).cloned()).unwrap_or_default()
     }

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::controls::{MAIN, actions, intro};
 use super::switches::{cell, current, ending, follow_switches, goal, switch};
 use super::{dock, result};
-use crate::lesson::scenes::data::{SceneRun, SceneSwitch};
+use crate::lesson::scenes::data::{SceneRunData, SceneSwitch};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::ui::icons::Icon;
 use crate::ui::rebuilt;
@@ -65,8 +65,8 @@ fn form(
     .into_any()
 }
 
-fn table(state: SceneState, runs: &[SceneRun], shown: Option<usize>) -> AnyView {
-    let row = |(index, run): (usize, &SceneRun)| {
+fn table(state: SceneState, runs: &[SceneRunData], shown: Option<usize>) -> AnyView {
+    let row = |(index, run): (usize, &SceneRunData)| {
         let is_current = current(state, shown == Some(index));
         view! { <tr><th scope="row">{run.label.clone()}</th><td aria-current=is_current>{cell(state, run)}</td></tr> }
             .into_any()

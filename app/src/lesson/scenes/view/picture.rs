@@ -4,7 +4,7 @@ use film::{Part, Picture, RunResult};
 use leptos::prelude::*;
 
 use super::{command_orders, costs, editor, scheduler_map, test_code, test_form};
-use crate::lesson::scenes::data::{Activity, SceneRun};
+use crate::lesson::scenes::data::{Activity, SceneRunData};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::controls::Controls;
 use crate::stage::marks::verdict;
@@ -90,7 +90,7 @@ pub(super) fn timelines(
     let turn = memo(move || player.show.read().cuts.get(player.at.get())?.turn.filter(|_| picture != Picture::Lease));
     let opened = RwSignal::new(turn.get_untracked());
     Effect::watch(move || turn.get(), move |turn, _, _| opened.set(*turn), false);
-    let run = |(reel, run): (usize, SceneRun)| {
+    let run = |(reel, run): (usize, SceneRunData)| {
         let result = result(state, reel);
         // A strike hits all runs.
         let look = Signal::derive(move || look.get().filter(|_| reel == asked || is_strike));
@@ -120,7 +120,7 @@ pub(super) fn timelines(
 }
 
 /// The runs of the selected scene, or of its open setting, each with the index of its reel.
-pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, SceneRun)> {
+pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, SceneRunData)> {
     let open = state.learner.read().run.as_ref().map(|run| run.script.clone());
     let runs = state.scene(|scene| match open.filter(|_| scene.picture.has_switches()) {
         Some(script) => scene.setting_of(&script).to_vec(),
@@ -139,7 +139,7 @@ pub(super) fn result(state: SceneState, reel: usize) -> Memo<Option<RunResult>> 
 }
 
 /// A button that plays one of several runs by itself, on the large stage.
-pub(super) fn enlarge(state: SceneState, run: &SceneRun) -> AnyView {
+pub(super) fn enlarge(state: SceneState, run: &SceneRunData) -> AnyView {
     view! {
         <form class="enlarge" method="post" action=state.address()>
             <button class="link" name="watch" value=run.script.clone()>"Watch alone"<span class="sr">{format!(": {}", run.label)}</span></button>

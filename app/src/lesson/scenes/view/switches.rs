@@ -8,7 +8,7 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, actions, heading, intro};
 use super::{dock, result};
-use crate::lesson::scenes::data::SceneRun;
+use crate::lesson::scenes::data::SceneRunData;
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
@@ -52,7 +52,7 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
 }
 
 /// The ending of the run on the stage, and the introduction before a run or once the switches have chosen another.
-pub(super) fn story(state: SceneState, ended: Option<SceneRun>, is_complete: bool) -> AnyView {
+pub(super) fn story(state: SceneState, ended: Option<SceneRunData>, is_complete: bool) -> AnyView {
     let has_ended = ended.is_some();
     rebuilt(
         move || has_ended && state.player.last() > 0,
@@ -78,7 +78,7 @@ pub(super) fn follow_switches(state: SceneState, script: impl Fn() -> Option<Str
 }
 
 /// Says why the run ended as it did, and adds the scene's conclusion once it is complete.
-pub(super) fn ending(state: SceneState, run: SceneRun, is_complete: bool) -> AnyView {
+pub(super) fn ending(state: SceneState, run: SceneRunData, is_complete: bool) -> AnyView {
     let (head, conclusion) = match is_complete {
         true => state.scene(|scene| (heading("", &scene.headline), scene.after.clone())),
         false => (heading("What happened", &run.label), String::new()),
@@ -87,7 +87,7 @@ pub(super) fn ending(state: SceneState, run: SceneRun, is_complete: bool) -> Any
         .into_any()
 }
 
-fn outcome(state: SceneState, run: &SceneRun) -> Option<Summary> {
+fn outcome(state: SceneState, run: &SceneRunData) -> Option<Summary> {
     state.learner.read().results.get(&run.script)?.result.outcome.clone()
 }
 
@@ -174,7 +174,7 @@ pub(super) fn current(state: SceneState, is_open: bool) -> impl Fn() -> Option<&
 }
 
 /// Without scripts the switches cannot work, so an empty cell starts its run.
-pub(super) fn cell(state: SceneState, run: &SceneRun) -> AnyView {
+pub(super) fn cell(state: SceneState, run: &SceneRunData) -> AnyView {
     let script = run.script.clone();
     match outcome(state, run) {
         Some(summary) => {
