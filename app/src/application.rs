@@ -3,13 +3,13 @@
 
 pub mod gallery;
 
-use domain::application::{Section, Trial};
+use domain::application::{ReportSection, Trial};
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use crate::run::components::app_result::{AppSentences, AppSummary};
 use crate::run::data::AppResult;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::sleep;
 use crate::ui::icons::Icon;
 use crate::ui::{advice_text, memo, reactive};
@@ -33,7 +33,7 @@ pub struct ApplicationPage {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FaultRow {
     pub trial: Trial,
-    pub section: Section,
+    pub section: ReportSection,
     pub applies: bool,
     pub is_running: bool,
     /// The latest result.
@@ -67,7 +67,7 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
     Effect::new(move |_| leptos::task::spawn_local(poll(page, is_unreachable)));
     let is_busy = memo(move || page.read().running() > 0);
     let status = move || match page.read().running() {
-        _ if is_unreachable.get() => "The server does not answer. Trying again …".to_owned(),
+        _ if is_unreachable.get() => "The server is not responding. Trying again …".to_owned(),
         0 => String::new(),
         1 => "One run is under way. It follows the real clock, so it can take a few minutes.".to_owned(),
         count => format!("{count} runs are under way. They follow the real clock, so they can take a few minutes."),
@@ -76,7 +76,7 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
         let row = memo(move || page.read().rows.iter().find(|row| row.trial == first.trial).unwrap_or(&first).clone());
         view! { <FaultRowView row is_busy /> }
     };
-    let group = move |section: Section| {
+    let group = move |section: ReportSection| {
         let rows = move || Vec::from_iter(page.read().rows.iter().filter(|row| row.section == section).cloned());
         let has_rows = memo(move || !rows().is_empty());
         view! {
@@ -105,7 +105,7 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
                 <section class="panel og-box" aria-label="Outcomes by fault">
                     <table class="og">
                         <thead><tr>{heads}</tr></thead>
-                        {Section::ALL.map(group).collect_view()}
+                        {ReportSection::ALL.map(group).collect_view()}
                     </table>
                 </section>
                 {reactive(move || advice("What this means", notes.get()))}
@@ -116,7 +116,7 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
 }
 
 /// The row that heads a section of the results.
-fn divider(section: Section, columns: usize) -> AnyView {
+fn divider(section: ReportSection, columns: usize) -> AnyView {
     view! { <tr class="og-divider"><td colspan=columns><span><b>{section.title()}</b>" "{section.detail()}</span></td></tr> }
         .into_any()
 }
@@ -124,7 +124,7 @@ fn divider(section: Section, columns: usize) -> AnyView {
 async fn poll(page: RwSignal<ApplicationPage>, is_unreachable: RwSignal<bool>) {
     while page.read_untracked().running() > 0 {
         sleep(POLL_MS).await;
-        let newest = http::json("GET", "/api/app", Body::Empty).await;
+        let newest = http::json("GET", "/api/app", RequestBody::Empty).await;
         is_unreachable.set(newest.map(|newest| page.set(newest)).is_err());
     }
 }

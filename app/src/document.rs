@@ -90,7 +90,7 @@ impl Page {
             Page::Homework(HomeworkPage::List(progress)) => ("/homework", "Homework", homework::list::main(&progress)),
             Page::Homework(HomeworkPage::Exercise(of)) => ("/homework", of.exercise.title, homework::page::main(&of)),
             Page::Homework(HomeworkPage::Ending(ending)) => {
-                ("/homework", "What you built", homework::ending::main(&ending))
+                ("/homework", "What you built", homework::summary::main(&ending))
             }
             Page::Runs(runs) => {
                 let main = view! { <IslandRoot id="runs-page"><RunsView runs /></IslandRoot> };

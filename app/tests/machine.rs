@@ -1,6 +1,6 @@
 //! Tests of the strategy's state diagram: each replica's current state, and the selected replica's path.
 
-use app::run::machine::{Positions, Trace, html};
+use app::run::machine::{MachineTrace, Positions, html};
 use domain::event::{Event, Kind};
 use domain::setup::{Setup, SetupChange};
 use sample::{SETTLE, SampleAttempt, SampleLog};
@@ -33,7 +33,7 @@ fn log() -> SampleLog {
 }
 
 fn positions(events: &[Event], chosen: &str) -> Positions {
-    Positions::new(Trace::of(events, SETTLE), chosen)
+    Positions::new(MachineTrace::of(events, SETTLE), chosen)
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn dead_replica_is_shown_as_crashed() {
     let mut log = log();
     log.kill(1500.0, "A");
     assert!(html(&log.events, SETTLE, "A").contains(">crashed<"));
-    let trace = Trace::of(&log.events, SETTLE);
+    let trace = MachineTrace::of(&log.events, SETTLE);
     assert_eq!(trace.by_replica["A"].process, Some(domain::event::ProcessState::Gone));
 }
 

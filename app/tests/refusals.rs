@@ -1,6 +1,6 @@
 //! Tests of how the page shows an action that the server refused.
 
-use app::run::state::RunState;
+use app::run::state::RunProjection;
 use domain::action::Action;
 use domain::event::{Blame, Kind, Problem, Source};
 use domain::setup::Setup;
@@ -18,17 +18,17 @@ fn failed_pause(whose: Blame) -> SampleLog {
 #[test]
 fn refused_action_is_not_drawn_and_its_notice_ends_with_the_next_action() {
     let mut log = failed_pause(Blame::Yours);
-    let run = RunState::of(&log.events);
-    assert_eq!((run.track.causes.len(), run.trouble.is_some()), (0, true));
+    let run = RunProjection::of(&log.events);
+    assert_eq!((run.recent.actions.len(), run.trouble.is_some()), (0, true));
     log.pause(200.0, "A");
-    let run = RunState::of(&log.events);
-    assert_eq!((run.track.causes.len(), run.trouble), (1, None));
+    let run = RunProjection::of(&log.events);
+    assert_eq!((run.recent.actions.len(), run.trouble), (1, None));
 }
 
 #[test]
 fn failure_of_the_lab_stays_visible() {
     let mut log = failed_pause(Blame::Lab);
     log.pause(200.0, "A");
-    let run = RunState::of(&log.events);
-    assert_eq!((run.track.causes.len(), run.trouble.is_some()), (2, true));
+    let run = RunProjection::of(&log.events);
+    assert_eq!((run.recent.actions.len(), run.trouble.is_some()), (2, true));
 }

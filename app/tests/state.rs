@@ -1,8 +1,8 @@
-//! Tests of the `RunState` state computed from sample logs, and of the views rendered from that state.
+//! Tests of the `RunProjection` state computed from sample logs, and of the views rendered from that state.
 
 use app::run::data::RunPage;
-use app::run::state::RunState;
-use app::run::state::history::History;
+use app::run::state::RunProjection;
+use app::run::state::history::SeekableLog;
 use app::run::state::setup_period::{listed, setup_periods};
 use app::run::state::view::rows;
 use app::{Page, document};
@@ -19,13 +19,14 @@ use crate::sample;
 
 /// The page of a stored run with this log.
 pub fn page(log: &SampleLog) -> String {
-    document(Page::Run(Box::new(RunPage::new("run".to_owned(), &log.events, false, false))))
+    document(Page::Run(Box::new(RunPage::new("run".to_owned(), &log.events, false, false))), None)
 }
 
 #[test]
 fn audit_marks_slots_that_several_replicas_executed() {
-    let run = RunState::of(&collision().events);
-    let audit = rows::sheets(&run, Some(SETTLE)).into_iter().find(|sheet| sheet.table.starts_with("audit")).unwrap();
+    let run = RunProjection::of(&collision().events);
+    let audit =
+        rows::data_tables(&run, Some(SETTLE)).into_iter().find(|sheet| sheet.table.starts_with("audit")).unwrap();
     let harmed = audit.rows.iter().filter(|(_, cells)| cells.last().unwrap().harm).count();
     assert_eq!(harmed, 9, "three slots, each executed by three replicas");
 }
@@ -33,7 +34,7 @@ fn audit_marks_slots_that_several_replicas_executed() {
 #[test]
 fn a_job_with_done_marks_has_one_row_for_each_marked_tick() {
     let rows = |log: &SampleLog| {
-        let sheets = rows::sheets(&RunState::of(&log.events), Some(SETTLE));
+        let sheets = rows::data_tables(&RunProjection::of(&log.events), Some(SETTLE));
         sheets.into_iter().find(|sheet| sheet.table.starts_with("done marks")).map(|sheet| sheet.rows)
     };
     assert_eq!(rows(&collision()), None);
@@ -52,7 +53,8 @@ fn the_jump_of_a_clock_is_told_in_the_words_of_the_stage() {
     let mut log = SampleLog::new(Setup::by_hand());
     log.step(100.0, Action::Node(NodeAction::ClockShift { clock_shift: Endpoint::Redis(1), ms: 600_000 }));
     log.step(200.0, Action::Clock { replica: vec!["A".to_owned()], shift_ms: -2000 });
-    let moves: Vec<String> = RunState::of(&log.events).track.causes.into_iter().map(|cause| cause.text).collect();
+    let moves: Vec<String> =
+        RunProjection::of(&log.events).recent.actions.into_iter().map(|cause| cause.text).collect();
     assert_eq!(moves, ["set the clock of node 1 ahead by 10 min", "set the clock of A back by 2 s"]);
 }
 
@@ -64,12 +66,12 @@ fn skipped_slot_does_not_hide_the_attempt_at_work() {
     log.enter(120.0, &inside, Some(1));
     let skipped = log.due(5100.0, "A", SETTLE);
     log.finish(5101.0, &skipped, TaskState::Due, Outcome::Skipped, "previous slot still running");
-    assert_eq!(RunState::of(&log.events).replicas["A"].attempts[SETTLE].id, inside.id);
+    assert_eq!(RunProjection::of(&log.events).replicas["A"].attempts[SETTLE].id, inside.id);
 }
 
 #[test]
 fn a_lease_runs_out_only_once() {
-    let may_have_lease = |log: &SampleLog| RunState::of(&log.events).may_have_lease();
+    let may_have_lease = |log: &SampleLog| RunProjection::of(&log.events).may_have_lease();
     let mut log = SampleLog::new(Setup::by_hand());
     let first = log.due(100.0, "A", SETTLE);
     let second = log.due(101.0, "B", SETTLE);
@@ -86,10 +88,10 @@ fn a_lease_runs_out_only_once() {
 #[test]
 fn seeking_gives_the_same_state_as_replaying_the_log() {
     let log = rejected_effect();
-    let mut history = History::default();
+    let mut history = SeekableLog::default();
     log.events.iter().cloned().for_each(|event| history.push(event));
     for seq in [1, 2, 40, log.events.len() as u64] {
-        assert_eq!(history.at(seq), RunState::of(&log.events[..seq as usize]), "at event {seq}");
+        assert_eq!(history.at(seq), RunProjection::of(&log.events[..seq as usize]), "at event {seq}");
     }
 }
 
@@ -100,18 +102,18 @@ fn checkpoints_do_not_change_the_state() {
         log.none_slot(20_000.0 + f64::from(round) * 5000.0, SETTLE, &["A", "B", "C"]);
     }
     assert!(log.events.len() > 1300, "more than one checkpoint");
-    let mut history = History::default();
+    let mut history = SeekableLog::default();
     log.events.iter().cloned().for_each(|event| history.push(event));
     for seq in [999, 1000, 1001, 1002, 1300] {
         assert_eq!(history.move_to(seq, Some(history.at(1002))), history.at(seq), "from event 1002 to {seq}");
-        assert_eq!(history.at(seq), RunState::of(&log.events[..seq as usize]), "at event {seq}");
+        assert_eq!(history.at(seq), RunProjection::of(&log.events[..seq as usize]), "at event {seq}");
     }
 }
 
 #[test]
 fn repeated_events_are_ignored() {
     let log = paused_holder();
-    let mut run = RunState::of(&log.events);
+    let mut run = RunProjection::of(&log.events);
     let before = run.clone();
     log.events.iter().for_each(|event| run.push(event));
     assert_eq!(run, before);
@@ -119,9 +121,9 @@ fn repeated_events_are_ignored() {
 
 #[test]
 fn packed_state_is_small_and_unpacks_unchanged() {
-    let run = RunState::of(&paused_holder().events);
+    let run = RunProjection::of(&paused_holder().events);
     let text = pack_text(&run);
-    let back: RunState = unpack_text(&text).unwrap();
+    let back: RunProjection = unpack_text(&text).unwrap();
     assert_eq!(back, run);
     assert!(text.len() < 40_000, "{} bytes", text.len());
 }
@@ -132,10 +134,10 @@ fn state_of_a_long_run_stays_small() {
     for round in 0..300 {
         log.none_slot(20_000.0 + f64::from(round) * 5000.0, SETTLE, &["A", "B", "C"]);
     }
-    let run = RunState::of(&log.events);
-    assert!(run.track.effects.len() <= 480 && run.wire.rows.len() <= 80);
+    let run = RunProjection::of(&log.events);
+    assert!(run.recent.effects.len() <= 480 && run.command_log.rows.len() <= 80);
     assert_eq!(
-        run.wire.total as usize,
+        run.command_log.total as usize,
         log.events.iter().filter(|e| matches!(e.kind, domain::event::Kind::EffectSent { .. })).count()
     );
 }
@@ -153,7 +155,7 @@ fn reading_of_another_strategys_store_is_ignored() {
     let mut log = changed_to("redis-set-nx");
     let a = log.due(3000.0, "A", SETTLE);
     log.store_says(3010.0, &a, LockState::Held, Some(("t", 5, 1500)));
-    let run = RunState::of(&log.events);
+    let run = RunProjection::of(&log.events);
     assert!(run.locks.is_empty(), "Postgres does not know the Redis key");
 }
 
@@ -164,7 +166,7 @@ fn stored_run_shows_all_strategies_and_checks() {
     log.set(13_000.0, SetupChange { guard: Some(vec![Guard::MaxSeen]), ..SetupChange::default() });
     log.set(14_000.0, SetupChange { strategy: Some("redlock".into()), ..SetupChange::default() });
     log.set(15_000.0, SetupChange { guard: Some(vec![]), lease_ms: Some(900), ..SetupChange::default() });
-    let run = RunState::of(&log.events);
+    let run = RunProjection::of(&log.events);
     assert_eq!(listed(&run.history), "none, then pg-lease, then guard max-seen, then redlock, then guard none");
     assert_eq!(setup_periods(&log.events), run.history);
     let html = page(&log);
@@ -184,7 +186,7 @@ fn time_that_an_undo_repeats_counts_once() {
     log.record(7.0 * MINUTE + 1.0, Source::Runner, Kind::TimeRepeated { ms: 7 * 60_000 });
     log.step(7.0 * MINUTE + 2.0, Action::Elapse { ms: 10 * 60_000 });
     log.record(8.0 * MINUTE, Source::Runner, Kind::Ended { why: domain::event::EndReason::Closed });
-    assert_eq!(RunState::of(&log.events).ms_with_skips(), 18 * 60_000);
+    assert_eq!(RunProjection::of(&log.events).ms_with_skips(), 18 * 60_000);
 }
 
 #[test]

@@ -32,7 +32,7 @@ group_of() {
     *:bank::disconnects::*) echo alone ;;
     # These tests use a browser, grade two answers at a time, run endless loops, or measure several matrix cells.
     browser:* | *:install::* | *:http::homework::* | *:homework::answers::*) echo heavy ;;
-    *:homework::choose::* | *:homework::moves::* | *:homework::shapes::* | *:homework::your_lock::*) echo heavy ;;
+    *:homework::choose::* | *:homework::moves::* | *:homework::alternative_answers::* | *:homework::your_lock::*) echo heavy ;;
     *:homework::hostile::* | *:own::* | *:http::race::* | *:http::matrix::* | *:shared_connections::*) echo heavy ;;
     *:portable::* | *:http::fleet::* | *:http::times::* | *:homework::program::*) echo heavy ;;
     # Dozens of runs in a row, for which five minutes are too few on a slow machine.
@@ -63,7 +63,7 @@ part_of_ordinary() {
 parts_of_ignored() {
     case $program:$1 in
     # Another test, a script or a person starts these.
-    *:shots::every_page* | *:recording::* | *:homework::twenty::* | *:warden::server_to_kill) ;;
+    *:shots::every_page* | *:recording::* | *:homework::repeatability::* | *:warden::server_to_kill) ;;
     *:install::*) echo installation ;;
     browser:cargo_leptos::*) echo leptos ;;
     *_with_all_stores) echo rest ;;
@@ -85,7 +85,7 @@ needs_linux() {
     integration:processes::* | integration:run::* | *:project::scripts::* | *:stores::arena::* | *:data::control::*) ;;
     integration:homework::hostile::* | integration:homework::your_lock::* | integration:homework::program::*) ;;
     integration:homework::killed::*) ;;
-    integration:http::end::* | integration:http::lesson::* | integration:http::matrix::*) ;;
+    integration:http::shutdown::* | integration:http::lesson::* | integration:http::matrix::*) ;;
     *:testers::application::* | *:testers::own::*) ;;
     *) return 1 ;;
     esac

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use app::application::{ApplicationPage, Recorded, Row};
+use app::application::{ApplicationPage, FaultRow, RecordedResult};
 use app::run::data::AppResult;
 use domain::application::{Store, Trial};
 use domain::event::Kind;
@@ -43,7 +43,7 @@ pub struct AppResultsTable {
 struct TableState {
     verdicts: BTreeMap<Trial, AppVerdict>,
     runs: BTreeMap<Trial, String>,
-    recorded: BTreeMap<Trial, Recorded>,
+    recorded: BTreeMap<Trial, RecordedResult>,
     /// When the run behind each result ended.
     ended: BTreeMap<Trial, SystemTime>,
     /// When the latest test began, on the page or in a terminal.
@@ -116,7 +116,7 @@ fn time_and_size(file: &Path) -> Option<(SystemTime, u64)> {
 }
 
 /// Reads the recorded run of a fault, unless the application had other settings then.
-fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(AppVerdict, Recorded)> {
+fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option<(AppVerdict, RecordedResult)> {
     let stem = run_name(application, trial);
     let json = fs::read(file).ok()?;
     let events = Export::read(&json).ok()?.events;
@@ -125,7 +125,7 @@ fn read_recorded(file: &Path, application: &Application, trial: Trial) -> Option
     let time = chrono::DateTime::from_timestamp_millis(*wall_ms)?.format("%F %R UTC").to_string();
     let is_same = history.profile == application.profile && setup.replicas.len() == application.replicas;
     (is_same && history.trial == trial)
-        .then(|| (with_caveats(AppVerdict::of(&history), &history), Recorded { stem, time }))
+        .then(|| (with_caveats(AppVerdict::of(&history), &history), RecordedResult { stem, time }))
 }
 
 /// Adds the warnings about the set-up.
@@ -246,7 +246,7 @@ impl AppResultsTable {
     pub fn page(&self) -> ApplicationPage {
         self.read_new_results();
         let state = self.state.lock();
-        let row = |trial: Trial| Row {
+        let row = |trial: Trial| FaultRow {
             trial,
             section: state.verdicts.get(&trial).map_or(trial.section(), |verdict| verdict.section(trial)),
             applies: self.application.not_applicable(trial).is_none(),

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use app::run::state::RunState;
-use app::run::story;
+use app::run::presentation;
+use app::run::state::RunProjection;
 use domain::event::Event;
 use engine::error::LabError;
 use film::timeline::Timeline;
@@ -11,7 +11,7 @@ use film::timeline::Timeline;
 pub(crate) async fn of_run(events: Vec<Arc<Event>>) -> Result<Timeline, LabError> {
     let read = move || {
         let log: Vec<Event> = events.into_iter().map(Arc::unwrap_or_clone).collect();
-        story::timeline_of_run(&log, &RunState::of(&log)).1
+        presentation::timeline_of_run(&log, &RunProjection::of(&log)).1
     };
     tokio::task::spawn_blocking(read).await.map_err(|error| LabError::Lab(error.to_string()))
 }

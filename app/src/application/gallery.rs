@@ -1,7 +1,7 @@
 //! The grid of `/systems`: how well-known schedulers paid under each fault. Its cells are links, so it works without
 //! scripts. On a phone, the style sheet shows one fault at a time.
 
-use domain::application::{Section, Trial};
+use domain::application::{ReportSection, Trial};
 use film::timeline::Timeline;
 use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::prelude::*;
@@ -163,7 +163,8 @@ fn lasting_harm_links(state: State) -> Option<AnyView> {
             links.push(view! { " "<a href=state.href((row, index)) on:click=click>{text}</a> });
         }
     }
-    (!links.is_empty()).then(|| view! { <p class="og-lasting"><b>{Section::Lasting.title()}</b>{links}</p> }.into_any())
+    (!links.is_empty())
+        .then(|| view! { <p class="og-lasting"><b>{ReportSection::Lasting.title()}</b>{links}</p> }.into_any())
 }
 
 fn head(column: &Column) -> AnyView {

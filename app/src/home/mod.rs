@@ -5,12 +5,12 @@ pub(crate) mod own_lock;
 #[cfg(feature = "ssr")]
 mod page;
 
-use film::{Show, time_of_day};
+use film::{Animation, time_of_day};
 use leptos::prelude::*;
 #[cfg(feature = "ssr")]
 pub(crate) use page::page;
 
-use crate::stage::player::{Pace, Player};
+use crate::stage::player::{AnimationPlayer, PlayMode};
 use crate::stage::{Stage, ViewChoice};
 use crate::ui::client::prefers_reduced_motion;
 use crate::ui::icons::Icon;
@@ -18,16 +18,17 @@ use crate::ui::reactive;
 
 /// Plays the recorded run in a loop. Without scripts, or with reduced motion, it stands at its end.
 #[island]
-pub(crate) fn Replay(show: Show) -> impl IntoView {
-    let player = Player::new(show, Pace::Paused);
+pub(crate) fn Replay(animation: Animation) -> impl IntoView {
+    let player = AnimationPlayer::new(animation, PlayMode::Paused);
     Effect::new(move |_| {
         untrack(|| player.start());
         if !prefers_reduced_motion() {
-            player.pace.set(Pace::Looping);
+            player.play_mode.set(PlayMode::Looping);
         }
     });
     let button = move || {
-        let (icon, label) = if player.pace.get() == Pace::Paused { ("play", "Play") } else { ("pause", "Pause") };
+        let (icon, label) =
+            if player.play_mode.get() == PlayMode::Paused { ("play", "Play") } else { ("pause", "Pause") };
         view! { <Icon name=icon /><span class="sr">{label}</span> }
     };
     view! {
@@ -40,7 +41,7 @@ pub(crate) fn Replay(show: Show) -> impl IntoView {
             <Stage player view=ViewChoice::new(player) noun="Pod" />
             <figcaption class="st-controls">
                 <p class="st-caption">{reactive(move || player.caption())}</p>
-                <button class="btn btn-quiet btn-ic with-scripts" on:click=move |_| player.toggle(Pace::Looping, true)>
+                <button class="btn btn-quiet btn-ic with-scripts" on:click=move |_| player.toggle(PlayMode::Looping, true)>
                     {reactive(button)}
                 </button>
             </figcaption>

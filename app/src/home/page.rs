@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 
 use course::lesson::STEPS;
 use domain::event::Event;
-use film::{Film, Show};
+use film::{Animation, Film};
 use leptos::prelude::*;
 use serde::Deserialize;
 
@@ -26,9 +26,9 @@ struct RecordedLog {
     events: Vec<Event>,
 }
 
-static SHOW: LazyLock<Option<Show>> = LazyLock::new(|| {
+static ANIMATION: LazyLock<Option<Animation>> = LazyLock::new(|| {
     let recorded: RecordedLog = serde_json::from_str(include_str!("collision.json")).ok()?;
-    Film::of(&recorded.events).map(Show::of)
+    Film::of(&recorded.events).map(Animation::of)
 });
 
 struct EntryCard<'a> {
@@ -90,7 +90,7 @@ pub(crate) fn page() -> AnyView {
                          you. That way you learn what each failure does to your job before it happens in production."
                     </p>
                 </div>
-                {SHOW.clone().map(|show| view! { <IslandRoot id="replay"><Replay show /></IslandRoot> })}
+                {ANIMATION.clone().map(|animation| view! { <IslandRoot id="replay"><Replay animation /></IslandRoot> })}
             </div>
             <div class="ways">
                 {entry_card(EntryCard { text: &lesson, ..LESSON }, view! { <a href=short_route::path_of(1)>{shorter}</a> }.into_any())}

@@ -1,6 +1,6 @@
 //! The forms of `choose`, `break` and `your-lock`, and how a stored answer fills them in.
 
-use course::homework::break_it::moves::{self, PARTS, Part, REASONS};
+use course::homework::break_it::moves::{self, BreakPart, PARTS, REASONS};
 use course::homework::break_it::played;
 use course::homework::choose::choices::{LEASES_MS, STRATEGIES};
 use course::homework::choose::stories::{STORIES, Story};
@@ -16,7 +16,7 @@ use super::content::ExerciseText;
 use super::data::{AnswerKind, SelectField, StagePart, StoryForm};
 use super::form_answer::FormAnswer;
 
-fn parts(answer: &str) -> &'static [Part] {
+fn parts(answer: &str) -> &'static [BreakPart] {
     moves::parts(&Node::of_toml(answer, &mut Problems::default()))
 }
 

@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn commenting_twice_restores_any_code() {
         for seed in 0..500 {
-            let mut random = course::homework::schedule::Random::from_seed(seed);
+            let mut random = course::homework::test_case::Random::from_seed(seed);
             let parts = [" ", "\t", "\n", "--", "-", "ü", "🔒", "\u{a0}", "a"];
             let rest: String = (0..seed % 12).map(|_| random.choose(&parts)).collect();
             let code = format!(" a{rest}");

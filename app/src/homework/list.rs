@@ -16,7 +16,7 @@ pub(crate) fn main(progress: &HomeworkProgress) -> AnyView {
         view! { <a class="btn btn-main btn-l" href=format!("/homework/{}", next.slug)>{label}</a> }
     });
     let parts =
-        EXERCISES.chunk_by(|one, next| one.part() == next.part()).map(|part| rows(part, progress)).collect_view();
+        EXERCISES.chunk_by(|one, next| one.group() == next.group()).map(|part| rows(part, progress)).collect_view();
     view! {
         <main class="plain agenda" id="main">
             <h1>"Homework"</h1>
@@ -42,7 +42,7 @@ fn rows(exercises: &[&Exercise], progress: &HomeworkProgress) -> AnyView {
     let note = exercises[0]
         .is_extra()
         .then(|| view! { <p class="ink2">"These go deeper, and don’t count towards the total above."</p> });
-    view! { <h2 class="hw-level">{exercises[0].part().title()}</h2>{note}<ol class="agenda-l">{rows}</ol> }.into_any()
+    view! { <h2 class="hw-level">{exercises[0].group().title()}</h2>{note}<ol class="agenda-l">{rows}</ol> }.into_any()
 }
 
 pub(super) fn step_link(exercise: &Exercise) -> Option<AnyView> {

@@ -2,8 +2,10 @@
 //! that exercise's page and the homework's summary show these lists.
 
 use course::homework::Exercise;
-use course::homework::your_lock::answer::Lock;
-use course::homework::your_lock::take_home::{COVERED, COVERED_BY_MARK, DUTIES, GAPS, Gap, WARNING};
+use course::homework::your_lock::answer::LockAnswer;
+use course::homework::your_lock::take_home::{
+    COVERED, COVERED_BY_MARK, LIMITATIONS, Limitation, REQUIREMENTS, WARNING,
+};
 use leptos::prelude::*;
 
 use crate::ui::icons::Icon;
@@ -19,8 +21,8 @@ pub(super) fn lists(lock: &str) -> AnyView {
             {warning}
             <h3>"Your lock covers"</h3>
             <ul class="proved-yes">{covered.map(|text| item("check", text)).collect_view()}</ul>
-            <h3>"Your lock does not cover"</h3><ul class="proved-no">{GAPS.map(gap)}</ul>
-            <h3>"It leaves this to you"</h3><ul>{DUTIES.map(|text| item("right", text))}</ul>
+            <h3>"Your lock does not cover"</h3><ul class="proved-no">{LIMITATIONS.map(gap)}</ul>
+            <h3>"It leaves this to you"</h3><ul>{REQUIREMENTS.map(|text| item("right", text))}</ul>
         </div>
     }
     .into_any()
@@ -37,8 +39,8 @@ pub(super) fn download(number: u32) -> AnyView {
     .into_any()
 }
 
-pub(super) fn read(lock: &str) -> Option<Lock> {
-    Lock::read(lock.trim_start_matches('\u{feff}')).ok()
+pub(super) fn read(lock: &str) -> Option<LockAnswer> {
+    LockAnswer::read(lock.trim_start_matches('\u{feff}')).ok()
 }
 
 /// For a lock that has passed in an earlier release, and would fail now.
@@ -49,7 +51,7 @@ pub(super) fn warning(lock: &str) -> Option<String> {
     read(lock)?.waits_without_mark().then_some(text)
 }
 
-fn gap(Gap { failure, consequence, remedy, exercises }: Gap) -> AnyView {
+fn gap(Limitation { failure, consequence, remedy, exercises }: Limitation) -> AnyView {
     let link = |exercise: &&Exercise| {
         let title = format!("Exercise {}: {}", exercise.number, exercise.title);
         view! { <a href=format!("/homework/{}", exercise.slug)>{title}</a> }

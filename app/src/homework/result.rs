@@ -33,15 +33,15 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
             notes: lock_coverage::warning(&attempt.text).into_iter().collect(),
             ..base
         },
-        Graded::Passed { schedules, score, details, .. } => {
+        Graded::Passed { case_count, score, details, .. } => {
             let headline = match page.exercise.language {
                 Language::Moves => "Your moves reached the goal in every part of the exercise.".to_owned(),
                 Language::Choice => "Your choices passed all six stories.".to_owned(),
                 Language::Toml => format!(
                     "Your state machine broke no rule in any of its {} states.",
-                    words::grouped(u64::from(*schedules))
+                    words::grouped(u64::from(*case_count))
                 ),
-                _ => format!("Your answer passed {}.", test_cases(*schedules)),
+                _ => format!("Your answer passed {}.", test_cases(*case_count)),
             };
             let score = score.map(|score| format!("Score: {score} moves. Fewer are better."));
             // The details of `choose` only repeat its form.
@@ -54,7 +54,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
             SubmissionReport { kind: ResultKind::Passed, headline, notes, cases, links: vec![next_link(page)], ..base }
         }
         // The nights say what went wrong. The failure's own words name the setting, for the command line.
-        Graded::Failed(failure) if !failure.nights.is_empty() && belongs_to(&failure.schedule, "night") => {
+        Graded::Failed(failure) if !failure.nights.is_empty() && belongs_to(&failure.test_case, "night") => {
             SubmissionReport {
                 kind: ResultKind::Failed,
                 headline: failure.why.clone(),
@@ -63,10 +63,10 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
             }
         }
         Graded::Failed(failure) if page.exercise.language == Language::Choice => {
-            let failed = failure.with_later().map(|failure| failure.schedule.as_str()).collect::<Vec<_>>();
+            let failed = failure.with_later().map(|failure| failure.test_case.as_str()).collect::<Vec<_>>();
             let headline = match failed.split_last() {
                 Some((last, earlier @ [_, ..])) => format!("Stories {} and {last} failed.", earlier.join(", ")),
-                _ => format!("Story {} failed.", failure.schedule),
+                _ => format!("Story {} failed.", failure.test_case),
             };
             SubmissionReport {
                 kind: ResultKind::Failed,
@@ -90,7 +90,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
             counterexample: Some(counterexample(page, attempt, failure)),
             links: run_links(page, failure),
             error_script: Script::ALL.into_iter().find(|script| {
-                page.exercise.language == Language::Lock && belongs_to(&failure.schedule, script.name())
+                page.exercise.language == Language::Lock && belongs_to(&failure.test_case, script.name())
             }),
             ..base
         },
@@ -162,7 +162,7 @@ fn next_link(page: &ExercisePage) -> (String, String) {
 }
 
 fn schedule_title(failure: &Failure) -> String {
-    let (name, title) = (&failure.schedule, failure.title.trim_end_matches('.'));
+    let (name, title) = (&failure.test_case, failure.title.trim_end_matches('.'));
     let is_numbered = name.trim_start_matches("seed-").starts_with(|c: char| c.is_ascii_digit()) && !name.contains(' ');
     if is_numbered {
         format!("Test case {name}: {title}.")
@@ -176,7 +176,7 @@ fn schedule_title(failure: &Failure) -> String {
 /// The index of the failed check among those of the page.
 fn check_of(page: &ExercisePage, failure: &Failure) -> Option<usize> {
     let checks = forms::checks(page.exercise, &page.text);
-    checks.iter().position(|(key, _)| belongs_to(&failure.schedule, key) || failure.reason == *key)
+    checks.iter().position(|(key, _)| belongs_to(&failure.test_case, key) || failure.reason == *key)
 }
 
 /// What the page of `break` calls the part that failed.
@@ -228,7 +228,7 @@ fn run_links(page: &ExercisePage, failure: &Failure) -> Vec<(String, String)> {
 /// The result in one line, for the list of submissions.
 pub(super) fn summary_line(graded: &Graded) -> String {
     match graded {
-        Graded::Passed { schedules, score, .. } => passed_summary_line(*schedules, *score),
+        Graded::Passed { case_count, score, .. } => passed_summary_line(*case_count, *score),
         Graded::Failed(failure) => format!("failed: {}", failure.headline()),
         Graded::YourError(mistake) => format!("error in your code: {}", mistake.message),
         Graded::LabFailed { .. } => "not graded".to_owned(),
@@ -236,15 +236,15 @@ pub(super) fn summary_line(graded: &Graded) -> String {
 }
 
 /// Summarizes a passing submission in one line, with the number of test cases or of moves.
-fn passed_summary_line(schedules: u32, score: Option<u32>) -> String {
+fn passed_summary_line(case_count: u32, score: Option<u32>) -> String {
     match score {
-        None => format!("passed {}", test_cases(schedules)),
+        None => format!("passed {}", test_cases(case_count)),
         Some(score) => format!("passed in {score} moves"),
     }
 }
 
-fn test_cases(schedules: u32) -> String {
-    match schedules {
+fn test_cases(case_count: u32) -> String {
+    match case_count {
         1 => "its test case".to_owned(),
         n => format!("all {} test cases", words::grouped(u64::from(n))),
     }
@@ -264,7 +264,7 @@ fn place(mistake: &Mistake) -> String {
 }
 
 fn during(mistake: &Mistake) -> String {
-    let schedule = mistake.schedule.as_ref().map(|schedule| format!("This happened in test case {schedule}."));
+    let schedule = mistake.test_case.as_ref().map(|schedule| format!("This happened in test case {schedule}."));
     let running = mistake.still_running.as_ref().map(|what| format!("Still running: {what}."));
     schedule.into_iter().chain(running).collect::<Vec<_>>().join(" ")
 }

@@ -9,7 +9,7 @@ use super::data::{ExerciseData, ExerciseResults, ExerciseSpec, Grading};
 use super::form_answer::FormAnswer;
 use crate::run::test_case::StepLine;
 use crate::ui::client::http::Notice;
-use crate::ui::client::http::{self, Body};
+use crate::ui::client::http::{self, RequestBody};
 use crate::ui::client::{is_narrow, reveal, sleep};
 use crate::ui::memo;
 
@@ -81,7 +81,7 @@ impl ExerciseSession {
             let detail = format!("It has {} bytes, and this exercise allows {max}.", text.len());
             return Err(Notice { title: "The text is too long".to_owned(), detail });
         }
-        http::send(method, &self.api(route), Body::Text(text)).await.map(drop)
+        http::send(method, &self.api(route), RequestBody::Text(text)).await.map(drop)
     }
 
     fn storage_key(self) -> String {
@@ -117,7 +117,7 @@ impl ExerciseSession {
     /// Fills in the form from a draft that never reached the server, unless the learner is quicker.
     pub async fn restore_form(self) {
         let Some(draft) = self.unsaved_draft() else { return };
-        let restored = http::json("POST", &self.api("sheet"), Body::Text(&draft)).await;
+        let restored = http::json("POST", &self.api("sheet"), RequestBody::Text(&draft)).await;
         if let Ok(restored) = restored
             && self.unsaved_draft() == Some(draft)
         {
@@ -127,7 +127,7 @@ impl ExerciseSession {
 
     /// Makes the moves of a run on the stage the answer to one part.
     pub async fn take_moves(self, part: String, run: String) {
-        match http::json("GET", &self.api(&format!("played/{part}/{run}")), Body::Empty).await {
+        match http::json("GET", &self.api(&format!("played/{part}/{run}")), RequestBody::Empty).await {
             Ok(played) => self.fill(|form_answer| form_answer.replace_parts(played)),
             Err(why) => self.save_error.set(Some(explain("Your moves were not saved", &why))),
         }
@@ -189,7 +189,7 @@ impl ExerciseSession {
     }
 
     pub async fn play_case(self, name: &str, answer: &str) -> Result<Vec<StepLine>, String> {
-        let steps = http::json("POST", &self.api(&format!("cases/{name}")), Body::Text(answer)).await;
+        let steps = http::json("POST", &self.api(&format!("cases/{name}")), RequestBody::Text(answer)).await;
         steps.map_err(|why| explain("The test case did not run", &why))
     }
 
@@ -232,7 +232,7 @@ impl ExerciseSession {
     }
 
     async fn progress(self) -> Result<Option<Grading>, Notice> {
-        http::json("GET", &self.api("grading"), Body::Empty).await
+        http::json("GET", &self.api("grading"), RequestBody::Empty).await
     }
 
     async fn wait_for_results(self) -> Result<ExerciseResults, Notice> {
@@ -241,7 +241,7 @@ impl ExerciseSession {
             self.grading_error.set(None);
             sleep(POLL_MS).await;
         }
-        http::json("GET", &self.api("results"), Body::Empty).await
+        http::json("GET", &self.api("results"), RequestBody::Empty).await
     }
 }
 

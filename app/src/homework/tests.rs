@@ -32,7 +32,7 @@ fn render(page: &ExercisePage) -> String {
 
 fn failure() -> Failure {
     Failure {
-        schedule: "3".to_owned(),
+        test_case: "3".to_owned(),
         title: "A's key has expired, B holds".to_owned(),
         reason: "freed another's".to_owned(),
         why: "B's key is gone".to_owned(),
@@ -167,7 +167,7 @@ fn the_page_source_has_no_solution_before_a_pass_and_no_markup_from_the_learner(
 }
 
 fn failed_in(schedule: &str) -> Graded {
-    Graded::Failed(Box::new(Failure { schedule: schedule.to_owned(), ..failure() }))
+    Graded::Failed(Box::new(Failure { test_case: schedule.to_owned(), ..failure() }))
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn any_script_comes_back_from_the_file_of_a_lock_as_it_was() {
     let mut form_answer = super::forms::parse_answer(lock, lock.model).unwrap();
     assert_eq!(form_answer.text(), lock.model);
     for seed in 0..300 {
-        let mut random = course::homework::schedule::Random::from_seed(seed);
+        let mut random = course::homework::test_case::Random::from_seed(seed);
         let parts = ["'", "'", "\"", "\\", "\n", "\t", "\x7f", "\x01", "ü", "[settings]", "#", "a"];
         form_answer.set("scripts.release".to_owned(), (0..seed % 7).map(|_| random.choose(&parts)).collect());
         assert_eq!(super::forms::parse_answer(lock, &form_answer.text()).as_ref(), Some(&form_answer));

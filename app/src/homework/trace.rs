@@ -4,12 +4,12 @@
 use std::fmt::Write;
 
 use course::homework::keep::explain::{TraceLine, trace_lines};
-use course::homework::keep::search::{self, Trace, search};
-use course::homework::keep::state::{Phase, Row, State};
-use course::homework::keep::table::Table;
+use course::homework::keep::search::{self, ModelTrace, search};
+use course::homework::keep::state::{HolderPhase, LockRow, ModelState};
+use course::homework::keep::table::TransitionTable;
 use leptos::prelude::*;
 
-use crate::stage::marks::badge;
+use crate::stage::badges::badge;
 use crate::ui::html::escaped;
 use crate::ui::{static_html, with_code};
 
@@ -20,8 +20,8 @@ const LANE: usize = 32;
 
 /// Renders the counterexample for a submitted transition table as HTML. Returns `None` if there is none.
 pub(super) fn html(submission: &str) -> Option<String> {
-    let table = Table::read(submission).ok()?;
-    let search::Outcome::Violation(_, trace) = search(&table) else { return None };
+    let table = TransitionTable::read(submission).ok()?;
+    let search::SearchOutcome::Violation(_, trace) = search(&table) else { return None };
     let lines = trace_lines(&trace, &table);
 
     Some(static_html(|| {
@@ -45,7 +45,7 @@ fn moves(lines: &[TraceLine]) -> AnyView {
         view! {
             <tr class:fail=number == lines.len()>
                 <td class="num">{number}</td>
-                <td class="num">{line.tick}</td>
+                <td class="num">{line.second}</td>
                 <td class="w">{with_code(&line.what)}</td>
                 <td>{line.a.clone()}</td>
                 <td>{line.row.clone()}</td>
@@ -73,7 +73,7 @@ fn runs<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<(usize, usize, T)>
     runs
 }
 
-fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
+fn picture(trace: &ModelTrace, lines: &[TraceLine]) -> String {
     let (wide, high) = (trace.len() * COLUMN_WIDTH + 8, AXIS_HEIGHT + 3 * LANE);
     let states = || trace.iter().map(|(_, state)| state);
     let mut svg = String::new();
@@ -91,10 +91,10 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
         r#"<rect x="{last}" y="{AXIS_HEIGHT}" width="{COLUMN_WIDTH}" height="{0}" class="viol-f"/><rect x="{last}" y="{AXIS_HEIGHT}" width="{COLUMN_WIDTH}" height="{0}" fill="url(#vi)" opacity=".5"/>"#,
         2 * LANE
     );
-    for (from, to, tick) in runs(states().map(|state| state.now)) {
+    for (from, to, second) in runs(states().map(|state| state.now)) {
         let x = from * COLUMN_WIDTH;
         let room = (to - from) * COLUMN_WIDTH;
-        let text = if room > 40 { format!("{tick} s") } else { tick.to_string() };
+        let text = if room > 40 { format!("{second} s") } else { second.to_string() };
         _ = write!(
             svg,
             r#"<path d="M{x}.5 0V{high}" class="axl"/><text x="{}" y="12" class="ax">{text}</text>"#,
@@ -106,7 +106,7 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
         _ = write!(svg, r#"<path d="M0 {y}.5H{wide}" class="lane-l"/>"#);
     }
     draw_a(&mut svg, states());
-    for (from, to, inside) in runs(states().map(|state| state.row == Row::HeldByB)) {
+    for (from, to, inside) in runs(states().map(|state| state.row == LockRow::HeldByB)) {
         if inside {
             bar(&mut svg, "b", (from, to), AXIS_HEIGHT + LANE, "B inside");
         }
@@ -116,17 +116,17 @@ fn picture(trace: &Trace, lines: &[TraceLine]) -> String {
     svg
 }
 
-fn draw_a<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
+fn draw_a<'a>(svg: &mut String, states: impl Iterator<Item = &'a ModelState>) {
     // Map each state to replica A's phase and a flag: whether A believes that it holds the lock although the store
     // disagrees.
-    let state = |state: &State| (state.a, state.is_a_inside() && state.row != Row::HeldByA);
+    let state = |state: &ModelState| (state.a, state.is_a_inside() && state.row != LockRow::HeldByA);
     for (from, to, (phase, denied)) in runs(states.map(state)) {
         let (x, wide) = (from * COLUMN_WIDTH, (to - from) * COLUMN_WIDTH);
         match phase {
-            Phase::Asking => {
+            HolderPhase::Asking => {
                 _ = write!(svg, r#"<path d="M{x} {}H{}" class="wait rep-line c-a"/>"#, AXIS_HEIGHT + 12, x + wide);
             }
-            Phase::Stopped => {}
+            HolderPhase::Stopped => {}
             phase if denied => {
                 _ = write!(
                     svg,
@@ -156,14 +156,14 @@ fn bar(svg: &mut String, hue: &str, (from, to): (usize, usize), lane: usize, tex
     );
 }
 
-fn draw_store<'a>(svg: &mut String, states: impl Iterator<Item = &'a State>) {
+fn draw_store<'a>(svg: &mut String, states: impl Iterator<Item = &'a ModelState>) {
     let y = AXIS_HEIGHT + 2 * LANE + 6;
-    let state = |state: &State| match state.row {
-        Row::Empty => ("free", "n"),
-        Row::HeldByA if state.now < state.expires => ("A", "a"),
-        Row::HeldByA => ("expired", "n"),
-        Row::Deleted => ("deleted", "n"),
-        Row::HeldByB => ("B", "b"),
+    let state = |state: &ModelState| match state.row {
+        LockRow::Empty => ("free", "n"),
+        LockRow::HeldByA if state.now < state.expires => ("A", "a"),
+        LockRow::HeldByA => ("expired", "n"),
+        LockRow::Deleted => ("deleted", "n"),
+        LockRow::HeldByB => ("B", "b"),
     };
     for (from, to, (text, hue)) in runs(states.map(state)) {
         let (x, wide) = (from * COLUMN_WIDTH, (to - from) * COLUMN_WIDTH - 1);

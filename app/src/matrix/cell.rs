@@ -1,6 +1,6 @@
 //! What a matrix cell shows, and how the learner's guess compares with its result.
 
-use domain::lack::Lack;
+use domain::capability::MissingCapability;
 use domain::matrix::{Coverage, Figures, Limit};
 use domain::outcome::{Summary, TickOutcome};
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ pub struct ShownCell {
     pub name: CellName,
     pub obstacle: Option<WhyImpossible>,
     /// Why this server cannot run the cell.
-    pub lack: Option<Lack>,
+    pub lack: Option<MissingCapability>,
     pub guess: Option<Guess>,
     /// The latest result.
     pub measured: Option<CellResult>,
@@ -58,7 +58,7 @@ pub enum PendingRun {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CellState<'a> {
     Impossible(WhyImpossible),
-    Lacking(Lack),
+    Lacking(MissingCapability),
     /// The cell has no result, and takes a guess.
     Open,
     Pending(PendingRun),

@@ -14,7 +14,7 @@
 
 use domain::incident::Incident;
 use domain::strategy::pg_claim;
-use film::Show;
+use film::Animation;
 use film::timeline::Timeline;
 use serde::{Deserialize, Serialize};
 
@@ -87,8 +87,9 @@ pub enum RowKind {
 /// The runs of one row, as timelines on one axis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Race {
-    /// One reel for each column.
-    pub show: Show,
+    /// One track for each column.
+    #[serde(rename = "show")]
+    pub animation: Animation,
     /// The faults that can be raced instead.
     pub others: Vec<RowHeading>,
 }

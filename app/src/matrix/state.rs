@@ -6,7 +6,7 @@ use wasm_bindgen::JsValue;
 
 use super::focus::SavedFocus;
 use super::{CellName, MatrixPage, MatrixQuery};
-use crate::ui::client::http::{self, Body, Fields, Notice};
+use crate::ui::client::http::{self, Fields, Notice, RequestBody};
 use crate::ui::memo;
 
 /// The JSON counterpart of `/matrix`. It accepts the same query string and form fields.
@@ -69,7 +69,7 @@ impl MatrixState {
             push_address(&next.href());
         }
         spawn_local(async move {
-            self.refusal.set(http::send("POST", &path, Body::Form(&fields)).await.err());
+            self.refusal.set(http::send("POST", &path, RequestBody::Form(&fields)).await.err());
             self.refresh();
         });
     }
@@ -87,7 +87,7 @@ impl MatrixState {
         self.last_requested.set_value(number);
         let path = format!("{API}{}", window().location().search().unwrap_or_default());
         spawn_local(async move {
-            let response = http::json("GET", &path, Body::Empty).await;
+            let response = http::json("GET", &path, RequestBody::Empty).await;
             if number < self.last_shown.get_value() {
                 return;
             }

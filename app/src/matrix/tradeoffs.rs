@@ -2,7 +2,9 @@
 //! each row into a card, whose cells show their `data-label`. The page has the table with and without Retry, and the
 //! style sheet shows the one that the switch asks for.
 
-use course::lesson::tradeoffs::{CAPTION, INCIDENTS, LOCKS, Lock, NOBODY_ASKED, NOTES, WITH_RETRY, WITHOUT_RETRY};
+use course::lesson::tradeoffs::{
+    CAPTION, INCIDENTS, LOCKS, LockTradeoffs, NOBODY_ASKED, NOTES, WITH_RETRY, WITHOUT_RETRY,
+};
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
 use film::lock_title;
@@ -60,7 +62,7 @@ fn table(outcomes: Outcomes, retry: Retry) -> AnyView {
     .into_any()
 }
 
-fn row(lock: &Lock, outcomes: Outcomes, retry: Retry) -> AnyView {
+fn row(lock: &LockTradeoffs, outcomes: Outcomes, retry: Retry) -> AnyView {
     view! {
         <tr>
             <th scope="row">{lock_title(&lock.strategy.into())}<small>{lock.needs}</small></th>
@@ -72,7 +74,7 @@ fn row(lock: &Lock, outcomes: Outcomes, retry: Retry) -> AnyView {
     .into_any()
 }
 
-fn cell(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> AnyView {
+fn cell(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcomes: Outcomes) -> AnyView {
     let href =
         MatrixQuery { retry, ..MatrixQuery::default() }.with_cell(CellName::new(lock.strategy, incident.name())).href();
     let content = match outcomes(lock.strategy, incident, retry) {
@@ -92,7 +94,7 @@ fn cell(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> An
 }
 
 /// What an outcome depends on.
-fn caveat(lock: &Lock, incident: Incident, retry: Retry, outcomes: Outcomes) -> Option<&'static str> {
+fn caveat(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcomes: Outcomes) -> Option<&'static str> {
     let is_good = |retry| outcomes(lock.strategy, incident, retry).is_some_and(TickOutcome::is_good);
     let with_retry = if retry == Retry::On { lock.retry_caveats } else { &[] };
     let own = with_retry.iter().chain(lock.caveats).find(|(of, _)| *of == incident).map(|&(_, text)| text);

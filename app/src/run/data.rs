@@ -2,8 +2,8 @@
 //! browser starts from the same state without another request.
 
 use borsh::{BorshDeserialize, BorshSerialize};
+use domain::capability::MissingCapabilities;
 use domain::event::EndReason;
-use domain::lack::Lacks;
 use domain::outcome::Summary;
 use domain::packed::{pack_text, unpack_text};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -28,7 +28,7 @@ pub struct RunPage {
     pub previous_run: Option<PreviousRun>,
     /// Whether a watcher can go on to the present lab of the run's owner.
     pub has_successor: bool,
-    pub lacks: Lacks,
+    pub lacks: MissingCapabilities,
 }
 
 /// In JSON, the page is one string in the packed form, which the browser decodes faster.
@@ -89,7 +89,7 @@ pub enum Tone {
 
 #[cfg(feature = "ssr")]
 impl AppResult {
-    pub fn of(verdict: &scheduler_rules::verdict::Verdict) -> AppResult {
+    pub fn of(verdict: &scheduler_rules::verdict::AppVerdict) -> AppResult {
         let tone = match (verdict.is_measured(), verdict.is_good()) {
             (false, _) => Tone::Open,
             (true, true) => Tone::Good,
@@ -100,7 +100,7 @@ impl AppResult {
             tone,
             outcome: verdict.outcome.clone(),
             details: verdict.details(),
-            is_inconclusive: verdict.has(scheduler_rules::verdict::Word::Inconclusive),
+            is_inconclusive: verdict.has(scheduler_rules::verdict::FindingKind::Inconclusive),
             sentences: verdict.sentences.join(" "),
             remarks: verdict.remarks.clone(),
         }
@@ -127,7 +127,7 @@ impl RunPage {
             initial_frame,
             previous_run: None,
             has_successor: false,
-            lacks: Lacks::default(),
+            lacks: MissingCapabilities::default(),
         }
     }
 }

@@ -2,7 +2,7 @@
 //! stands after them, so the picture and the goal always describe the same moment.
 
 use domain::action::{Direction, NextMove};
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 use film::Animation;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -40,7 +40,7 @@ pub enum PuzzleMove {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PuzzleState {
     pub goal: String,
-    pub tools: Vec<Tool>,
+    pub tools: Vec<PuzzleTool>,
     pub shows_machine: bool,
     pub ways: Vec<WayStatus>,
     /// They lead to the first way that the learner does not know yet.

@@ -3,7 +3,6 @@
 use leptos::prelude::*;
 
 use super::client::http::{self, RequestBody};
-use super::root::Root;
 
 #[island]
 pub(crate) fn ProgressFile() -> impl IntoView {

@@ -388,7 +388,7 @@ pub fn dead_holder() -> SampleLog {
     log.kill(6200.0, "C");
     log.step(
         6600.0,
-        Action::Cut(domain::action::Links { replica: vec!["B".into()], endpoint: vec![Endpoint::Postgres] }),
+        Action::Cut(domain::action::LinkSet { replica: vec!["B".into()], endpoint: vec![Endpoint::Postgres] }),
     );
     log
 }

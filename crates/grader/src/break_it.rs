@@ -9,7 +9,7 @@ use course::homework::{Failure, Graded, Mistake};
 use domain::event::{EffectAnswer, Event, Kind, RunKind};
 use domain::judge::Verdict;
 use engine::lab::Lab;
-use engine::run::runner::{Finished, Outcome, run};
+use engine::run::runner::{Finished, RunOutcome, run};
 use futures_util::future::join_all;
 use scenario::{Problem, Scenario};
 
@@ -52,7 +52,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
 /// Returns `None` if the bank rejected the former holder for the reason that the learner chose.
 fn wrong_reason(reason: ReasonOption, guarded: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
-    if !matches!(outcome, Outcome::Held | Outcome::Failed) {
+    if !matches!(outcome, RunOutcome::Held | RunOutcome::Failed) {
         return Some(Graded::LabFailed { why: cause(&outcome) });
     }
     if stale_effects(&verdict) > 0 {
@@ -105,8 +105,8 @@ fn missed_goal(part: &BreakPart, scenario: &Scenario, finished: Finished) -> Opt
         }))
     };
     match outcome {
-        Outcome::Held => None,
-        Outcome::Failed => {
+        RunOutcome::Held => None,
+        RunOutcome::Failed => {
             let reason = match verdict.most_effects() {
                 0 | 1 => ("one effect", "The tick was paid at most once."),
                 _ => (
@@ -117,11 +117,11 @@ fn missed_goal(part: &BreakPart, scenario: &Scenario, finished: Finished) -> Opt
             Some(failed(reason, observed(&verdict)))
         }
         // A scenario step could not finish. For example, it waited for a replica that never got a quorum.
-        Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => Some(failed(
+        RunOutcome::Inconclusive(what) | RunOutcome::NotApplicable(what) => Some(failed(
             ("a move did not end", "One of your moves could not be completed."),
             format!("{what}. {}", observed(&verdict)),
         )),
-        Outcome::BadScenario(message) => {
+        RunOutcome::BadScenario(message) => {
             Some(Graded::YourError(Mistake { message, test_case: Some(part.name.to_owned()), ..Mistake::default() }))
         }
         other => Some(Graded::LabFailed { why: cause(&other) }),
@@ -166,13 +166,13 @@ fn cloned(events: &[Arc<Event>]) -> Vec<Event> {
 }
 
 /// Explains why a run ended without a pass or fail result.
-fn cause(outcome: &Outcome) -> String {
+fn cause(outcome: &RunOutcome) -> String {
     match outcome {
-        Outcome::LabFailed(why)
-        | Outcome::Inconclusive(why)
-        | Outcome::NotApplicable(why)
-        | Outcome::BadScenario(why) => why.clone(),
-        Outcome::Interrupted => "the lab was stopped".to_owned(),
-        Outcome::Held | Outcome::Failed => "a run ended unexpectedly".to_owned(),
+        RunOutcome::LabFailed(why)
+        | RunOutcome::Inconclusive(why)
+        | RunOutcome::NotApplicable(why)
+        | RunOutcome::BadScenario(why) => why.clone(),
+        RunOutcome::Interrupted => "the lab was stopped".to_owned(),
+        RunOutcome::Held | RunOutcome::Failed => "a run ended unexpectedly".to_owned(),
     }
 }

@@ -12,7 +12,7 @@ use domain::ids::Endpoint;
 use domain::machine::LockState;
 use domain::strategy;
 use engine::lab::Lab;
-use engine::run::runner::{Finished, Outcome, run};
+use engine::run::runner::{Finished, RunOutcome, run};
 use scenario::{Problem, Scenario};
 use tokio::sync::Semaphore;
 
@@ -106,12 +106,12 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
         // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.
         let is_late =
             unmet_requirement(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER | LOST));
-        if is_late || matches!(finished.outcome, Outcome::Inconclusive(_)) {
+        if is_late || matches!(finished.outcome, RunOutcome::Inconclusive(_)) {
             finished = play().await;
         }
         match &finished.outcome {
-            Outcome::Held | Outcome::Failed => {}
-            Outcome::Inconclusive(what) | Outcome::NotApplicable(what) => {
+            RunOutcome::Held | RunOutcome::Failed => {}
+            RunOutcome::Inconclusive(what) | RunOutcome::NotApplicable(what) => {
                 let violation = UnmetRequirement {
                     reason: "nobody came",
                     why: "The scenario could not continue, because a replica never reached an expected state.",
@@ -121,12 +121,12 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
                 };
                 return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
             }
-            Outcome::BadScenario(message) => {
+            RunOutcome::BadScenario(message) => {
                 let message = format!("story {number}: {message}");
                 return Err(Box::new(Graded::YourError(Mistake { message, ..Mistake::default() })));
             }
-            Outcome::LabFailed(why) => return Err(Box::new(Graded::LabFailed { why: why.clone() })),
-            Outcome::Interrupted => {
+            RunOutcome::LabFailed(why) => return Err(Box::new(Graded::LabFailed { why: why.clone() })),
+            RunOutcome::Interrupted => {
                 return Err(Box::new(Graded::LabFailed { why: "the lab was stopped".to_owned() }));
             }
         }

@@ -14,7 +14,7 @@ use domain::strategy::your_lock::Script;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::environment::Environment;
-use engine::run::error::ActError;
+use engine::run::error::ActionError;
 use engine::run::export::judged;
 use engine::run::sandboxed;
 use engine::warden::Exit;
@@ -99,13 +99,13 @@ pub(super) async fn play(
 
 async fn play_steps(env: &Environment, night_script: &NightScript, scenario: &Scenario) -> Option<EarlyEnd> {
     let played = async {
-        let mut player = sandboxed::Player::new(env, scenario).await?;
+        let mut player = sandboxed::SandboxPlayer::new(env, scenario).await?;
         for (when, action) in &night_script.steps {
             if when.holds(env.recorder.log().after(0).iter().map(Arc::as_ref)) {
                 player.play(action).await?;
             }
         }
-        Ok::<(), ActError>(())
+        Ok::<(), ActionError>(())
     };
     let error = played.await.err()?;
     // A step also fails if a script has taken Redis away from it.

@@ -9,10 +9,10 @@ use domain::event::RunKind;
 use domain::matrix::Coverage;
 use engine::lab::Lab;
 use engine::own::{self, OwnError, OwnLock};
-use engine::protocol::adapter::Program;
+use engine::protocol::adapter::AdapterProgram;
 use engine::run::export::judged;
 use futures_util::future::join_all;
-use testers::lock_test::{self, Finding, Options, Source, TestError, Tested};
+use testers::lock_test::{self, LockFinding, LockTestResults, Options, RunSource, TestError};
 use testers::matrix::cell::Cell;
 use testers::matrix::faults;
 use testers::matrix::trial::TrialResult;
@@ -46,7 +46,7 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
     grade_program(lab, &lock.name, &lock.program, progress).await
 }
 
-pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &GradingProgress) -> Graded {
+pub async fn grade_program(lab: &Lab, name: &str, program: &AdapterProgram, progress: &GradingProgress) -> Graded {
     progress.set_total(2 + FAULTS.len());
     let lock = match progress.track("0", "the protocol", own::load(lab, name, program)).await {
         Ok(lock) if lock.problems.is_empty() => lock,
@@ -70,17 +70,17 @@ pub async fn grade_program(lab: &Lab, name: &str, program: &Program, progress: &
     // This case comes last and alone, because it plays many runs at once.
     let cancel = CancellationToken::new();
     // How many histories fit into a budget depends on the machine, and a grade must not.
-    let options = Options { only: Some(Source::Strike), ..Options::default() };
+    let options = Options { only: Some(RunSource::Strike), ..Options::default() };
     let test = Box::pin(lock_test::test(lab, &lock, &options, &|_| {}, &cancel));
     match progress.track(PROMISES_ROW, PROMISES_TITLE, test).await {
         Ok(tested) => lock_test_failure(tested).unwrap_or_else(|| Graded::passed(2 + survived)),
-        Err(error @ TestError::LongLease(_)) => Graded::mistake(error.to_string()),
+        Err(error @ TestError::LeaseTooLong(_)) => Graded::mistake(error.to_string()),
         Err(error) => Graded::LabFailed { why: error.to_string() },
     }
 }
 
 /// Why the test of the promises does not let the lock pass.
-fn lock_test_failure(tested: Tested) -> Option<Graded> {
+fn lock_test_failure(tested: LockTestResults) -> Option<Graded> {
     let missed =
         tested.most_strikes_missed().then(|| "Most faults missed the request they were meant to hit.".to_owned());
     if let Some(finding) = tested.findings.into_iter().next() {
@@ -92,7 +92,7 @@ fn lock_test_failure(tested: Tested) -> Option<Graded> {
     Some(Graded::LabFailed { why })
 }
 
-fn broken_promise(finding: Finding) -> Failure {
+fn broken_promise(finding: LockFinding) -> Failure {
     Failure {
         test_case: PROMISES_ROW.to_owned(),
         title: PROMISES_TITLE.to_owned(),
@@ -124,7 +124,12 @@ fn failed_check(problems: &[String]) -> Failure {
 
 /// Tests the learner's lock under one injected fault. Returns the number of passed scenarios: 1, or 0 if the fault does
 /// not apply to the lock's store.
-async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, number: u32) -> Result<u32, Box<Graded>> {
+async fn play(
+    lab: &Lab,
+    lock: &Arc<OwnLock>,
+    fault: &'static faults::MatrixFault,
+    number: u32,
+) -> Result<u32, Box<Graded>> {
     let lab_failed = |why: String| Box::new(Graded::LabFailed { why });
     let cell = Cell { own: Some(lock.clone()), ..Cell::new(fault, lock.strategy(), None) };
     let Some(mut trial) = cell.trial().map_err(|error| lab_failed(error.to_string()))? else { return Ok(0) };
@@ -140,7 +145,11 @@ async fn play(lab: &Lab, lock: &Arc<OwnLock>, fault: &'static faults::Fault, num
     }
 }
 
-fn failure(fault: &faults::Fault, number: u32, TrialResult { figures, scenario, events, .. }: TrialResult) -> Failure {
+fn failure(
+    fault: &faults::MatrixFault,
+    number: u32,
+    TrialResult { figures, scenario, events, .. }: TrialResult,
+) -> Failure {
     let verdict = judged(&events);
     let finding = verdict.overlaps.iter().chain(&verdict.stale_effects).find(|finding| finding.certain);
     let outcome = verdict.summary().map_or("No tick ended.".to_owned(), |summary| format!("The outcome: {summary}."));

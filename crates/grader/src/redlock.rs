@@ -11,7 +11,7 @@ use course::homework::{Failure, Graded};
 use domain::event::{CommandName, Event, Kind, Param, Reply, RunKind};
 use domain::judge::Verdict;
 use engine::lab::Lab;
-use engine::run::runner::{Finished, Outcome, run};
+use engine::run::runner::{Finished, RunOutcome, run};
 use scenario::{Problem, Scenario};
 
 use super::graded::last_move;
@@ -99,8 +99,8 @@ async fn play(
     for _ in 0..MAX_TRIES {
         let finished = run(lab, &scenario, Some(RunKind::Homework.tag("redlock"))).await;
         match &finished.outcome {
-            Outcome::Held | Outcome::Failed if is_shown(&finished.verdict) => return Some((scenario, finished)),
-            Outcome::Held | Outcome::Failed | Outcome::Inconclusive(_) => {}
+            RunOutcome::Held | RunOutcome::Failed if is_shown(&finished.verdict) => return Some((scenario, finished)),
+            RunOutcome::Held | RunOutcome::Failed | RunOutcome::Inconclusive(_) => {}
             _ => return None,
         }
     }

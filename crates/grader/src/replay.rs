@@ -10,9 +10,9 @@ use domain::event::Event;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::export::judged;
-use engine::run::runner::{Finished, Outcome, not_started, run_cancellable};
+use engine::run::runner::{Finished, RunOutcome, not_started, run_cancellable};
 use futures_util::future::{BoxFuture, FutureExt};
-use scenario::{Checked, Scenario};
+use scenario::{ExpectationResult, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::from_file::{self, ExerciseSteps};
@@ -28,7 +28,7 @@ pub fn run_scenario<'a>(
     let Some(homework) = &scenario.homework else { return run_cancellable(lab, scenario, tag, cancel).boxed() };
     async move {
         let played = cancel.run_until_cancelled(replay(lab, scenario, homework)).await;
-        played.unwrap_or_else(|| not_started(scenario, Outcome::Interrupted))
+        played.unwrap_or_else(|| not_started(scenario, RunOutcome::Interrupted))
     }
     .boxed()
 }
@@ -37,9 +37,9 @@ async fn replay(lab: &Lab, scenario: &Scenario, homework: &scenario::Homework) -
     let (outcome, checks, events) = match read_test_case(scenario, homework) {
         Ok((exercise, test_case)) => match grade(lab, exercise, &homework.answer, test_case).await {
             Ok((graded, log)) => run_result(exercise, graded, log),
-            Err(error) => (Outcome::LabFailed(error.to_string()), Vec::new(), Vec::new()),
+            Err(error) => (RunOutcome::LabFailed(error.to_string()), Vec::new(), Vec::new()),
         },
-        Err(what) => (Outcome::BadScenario(what), Vec::new(), Vec::new()),
+        Err(what) => (RunOutcome::BadScenario(what), Vec::new(), Vec::new()),
     };
     let events: Vec<_> = events.into_iter().map(Arc::new).collect();
     Finished { scenario: scenario.clone(), outcome, verdict: judged(&events), checks, events }
@@ -98,16 +98,21 @@ async fn grade(
     }
 }
 
-fn run_result(exercise: &Exercise, graded: Graded, log: Vec<Event>) -> (Outcome, Vec<Checked>, Vec<Event>) {
+fn run_result(
+    exercise: &Exercise,
+    graded: Graded,
+    log: Vec<Event>,
+) -> (RunOutcome, Vec<ExpectationResult>, Vec<Event>) {
     let rules = format!("the rules of {:?}", exercise.title);
     match graded {
         Graded::Passed { .. } => {
             let (expected, observed) = ("no rule is broken".to_owned(), "no rule was broken".to_owned());
-            let held = Checked { what: rules, expected, observed, holds: true, undecided: false, first_event: None };
-            (Outcome::Held, vec![held], log)
+            let held =
+                ExpectationResult { what: rules, expected, observed, holds: true, undecided: false, first_event: None };
+            (RunOutcome::Held, vec![held], log)
         }
         Graded::Failed(failure) => {
-            let broken = Checked {
+            let broken = ExpectationResult {
                 what: failure.headline().to_owned(),
                 expected: failure.expected,
                 observed: failure.observed,
@@ -115,12 +120,12 @@ fn run_result(exercise: &Exercise, graded: Graded, log: Vec<Event>) -> (Outcome,
                 undecided: false,
                 first_event: Some(failure.at),
             };
-            (Outcome::Failed, vec![broken], failure.evidence)
+            (RunOutcome::Failed, vec![broken], failure.evidence)
         }
         Graded::YourError(mistake) => {
             let place = mistake.line.map_or(String::new(), |line| format!(" in line {line}"));
-            (Outcome::BadScenario(format!("an error in the answer{place}: {}", mistake.message)), Vec::new(), log)
+            (RunOutcome::BadScenario(format!("an error in the answer{place}: {}", mistake.message)), Vec::new(), log)
         }
-        Graded::LabFailed { why } => (Outcome::LabFailed(why), Vec::new(), log),
+        Graded::LabFailed { why } => (RunOutcome::LabFailed(why), Vec::new(), log),
     }
 }

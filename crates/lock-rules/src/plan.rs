@@ -3,7 +3,7 @@
 
 use domain::action::{Request, StoreError};
 use domain::ids::Endpoint;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 
 use crate::lasting::LastingCondition;
 use crate::transcript::{FaultKind, LockCall, StoreMessage, Transcript};
@@ -197,7 +197,7 @@ pub fn baseline_runs() -> [ScriptedRun; 4] {
 
 /// The runs with faults. The long ones come first, so that the others are played beside them.
 pub fn strikes(
-    profile: &Profile,
+    profile: &AdapterProfile,
     [plain, renewing, waiting, giving_up]: [&Transcript; 4],
 ) -> Result<Vec<ScriptedRun>, LeaseTooLong> {
     let mut plan =
@@ -252,7 +252,7 @@ pub fn strikes(
 /// What the baseline runs have shown about a lock. Generated histories aim their faults by it.
 #[derive(Clone, Debug)]
 pub struct LockBaseline {
-    pub(crate) profile: Profile,
+    pub(crate) profile: AdapterProfile,
     pub(crate) plain: LeaseBehaviour,
     /// The behaviour of a lock that is asked to renew by itself.
     pub(crate) renewing: LeaseBehaviour,
@@ -273,7 +273,7 @@ pub(crate) struct RequestCounts {
 
 impl LockBaseline {
     pub fn of(
-        profile: &Profile,
+        profile: &AdapterProfile,
         [plain, renewing, waiting, _]: [&Transcript; 4],
     ) -> Result<LockBaseline, LeaseTooLong> {
         let stores = profile.info().uses;

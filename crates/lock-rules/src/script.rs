@@ -7,7 +7,7 @@ mod lasting;
 
 use std::collections::BTreeMap;
 
-use domain::action::{Action, Call, Direction, EventPattern, Links, NodeAction, Request, StoreError, Wait};
+use domain::action::{Action, Call, Direction, EventPattern, LinkSet, NodeAction, Request, StoreError, Wait};
 use domain::promise::Promise;
 use domain::setup::{Setup, StrategyName};
 use scenario::{Expect, Scenario, Step};
@@ -156,7 +156,7 @@ impl ScriptBuilder<'_> {
     }
 
     fn with_strike(&mut self, strike: &PlannedStrike) {
-        let links = Links { replica: vec!["A".to_owned()], endpoint: strike.links.clone() };
+        let links = LinkSet { replica: vec!["A".to_owned()], endpoint: strike.links.clone() };
         self.prepare(strike.moment);
         match (&strike.target, strike.fault) {
             (Some(target), ScriptedFault::ErrorReply) => {
@@ -240,7 +240,7 @@ impl ScriptBuilder<'_> {
         }
     }
 
-    fn strike_holder(&mut self, strike: &PlannedStrike, links: &Links) {
+    fn strike_holder(&mut self, strike: &PlannedStrike, links: &LinkSet) {
         match strike.fault {
             ScriptedFault::Kill => {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
@@ -319,7 +319,7 @@ impl ScriptBuilder<'_> {
         }
     }
 
-    fn strike_waiter(&mut self, strike: &PlannedStrike, links: &Links) {
+    fn strike_waiter(&mut self, strike: &PlannedStrike, links: &LinkSet) {
         match (strike.fault, strike.moment) {
             (ScriptedFault::Kill, _) => {
                 self.steps.push(Action::Kill(vec!["A".to_owned()]));
@@ -414,7 +414,7 @@ impl ScriptBuilder<'_> {
         2 * self.lease_ms() + 1500
     }
 
-    fn cancel(&mut self, strike: &PlannedStrike, links: &Links) {
+    fn cancel(&mut self, strike: &PlannedStrike, links: &LinkSet) {
         self.start_call("A", Request::Cancel);
         // Do not wait for the answer yet: a library may finish its request before it gives in.
         self.sleep(2 * SHORT_WAIT_MS);
@@ -424,11 +424,11 @@ impl ScriptBuilder<'_> {
         self.resume(strike, links);
     }
 
-    fn reset(&mut self, links: &Links) {
+    fn reset(&mut self, links: &LinkSet) {
         self.steps.extend([Action::Cut(links.clone()), Action::Heal { links: links.clone(), drop: true }]);
     }
 
-    fn free_link(&mut self, strike: &PlannedStrike, links: &Links) {
+    fn free_link(&mut self, strike: &PlannedStrike, links: &LinkSet) {
         match (&strike.target, strike.fault) {
             (Some(_), _) => self.steps.push(Action::LetGo { links: links.clone(), what: None }),
             (None, ScriptedFault::LateRequest | ScriptedFault::LateRequestAfterRelease) => {
@@ -439,7 +439,7 @@ impl ScriptBuilder<'_> {
     }
 
     /// Ends the fault, and waits for the call that it has struck.
-    fn resume(&mut self, strike: &PlannedStrike, links: &Links) {
+    fn resume(&mut self, strike: &PlannedStrike, links: &LinkSet) {
         self.free_link(strike, links);
         self.await_answer("A");
     }

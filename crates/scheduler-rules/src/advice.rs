@@ -6,7 +6,7 @@ mod changes;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::application::{Profile, Section, Trial};
+use domain::application::{Profile, ReportSection, Trial};
 use domain::outcome::TickOutcome;
 
 use crate::verdict::{AppRunResult, AppVerdict, EarlyJobs, FailureCause, FindingKind};
@@ -63,8 +63,10 @@ impl AppAdvice {
         if verdicts.get(&Trial::Healthy).is_some_and(|healthy| healthy.has(FindingKind::Inconclusive)) {
             opening.push(UNCHECKED.to_owned());
         } else if verdicts.values().any(|verdict| verdict.has(FindingKind::Inconclusive)) {
-            opening
-                .push(format!("Some faults have no result. They are listed under \"{}\".", Section::NotTried.title()));
+            opening.push(format!(
+                "Some faults have no result. They are listed under \"{}\".",
+                ReportSection::NotTried.title()
+            ));
         }
         let mut notes = notes(verdicts, &measured);
         if !profile.store.of_the_lab().is_empty() && !Trial::THOROUGH.iter().any(|trial| verdicts.contains_key(trial)) {
@@ -156,10 +158,10 @@ impl FixPriority {
             _ if trial == Trial::Healthy => FixPriority::WithoutFault,
             // A fault only brings out what such a release does in every tick.
             _ if verdict.first_cause.is_some_and(FailureCause::is_wrong_release) => FixPriority::Everyday,
-            (Section::Everyday, _) => FixPriority::Everyday,
-            (_, Section::Lasting) if trial.loses_data() => FixPriority::RareButLasting,
-            (_, Section::Lasting) => FixPriority::Lasting,
-            (Section::Design, _) => FixPriority::Design,
+            (ReportSection::Everyday, _) => FixPriority::Everyday,
+            (_, ReportSection::Lasting) if trial.loses_data() => FixPriority::RareButLasting,
+            (_, ReportSection::Lasting) => FixPriority::Lasting,
+            (ReportSection::Design, _) => FixPriority::Design,
             _ => FixPriority::Rare,
         }
     }
@@ -231,7 +233,7 @@ impl MeasuredVerdicts<'_> {
     fn trade_off(&self) -> Option<String> {
         let under = |cause| {
             let usual = self.0.iter().filter(|(trial, verdict)| {
-                verdict.section(***trial) == Section::Design && verdict.first_cause == Some(cause)
+                verdict.section(***trial) == ReportSection::Design && verdict.first_cause == Some(cause)
             });
             listed(usual.map(|(trial, _)| trial.name()))
         };

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use domain::application::{Mishap, Naming, Profile, Store, StoreSet, Trial};
+use domain::application::{AppProblem, Profile, Store, StoreSet, TickNaming, Trial};
 use domain::event::EndReason;
 
 use crate::history::{ClaimReply, History, JobExecution, StoreRequest};
@@ -19,7 +19,7 @@ pub fn flaw(history: &History) -> Option<String> {
     if history.judge.lab_failure().is_some() {
         return None;
     }
-    if let Some((_, text)) = history.mishaps.iter().find(|(mishap, _)| mishap.spoils_the_run()) {
+    if let Some((_, text)) = history.app_problems.iter().find(|(app_problem, _)| app_problem.invalidates_run()) {
         return Some(text.clone());
     }
     if history.bypasses_links() {
@@ -36,12 +36,13 @@ pub fn flaw(history: &History) -> Option<String> {
     if let Some(flaw) = other_zone(history) {
         return Some(flaw);
     }
-    let of_kind = |kind| history.mishaps.iter().find(|(mishap, _)| *mishap == kind).map(|(_, text)| text.clone());
+    let of_kind =
+        |kind| history.app_problems.iter().find(|(app_problem, _)| *app_problem == kind).map(|(_, text)| text.clone());
     if history.trial != Trial::Healthy {
         return None;
     }
     let period = other_period(history, judging_began_ms).filter(|_| period_under_load(history).is_none());
-    of_kind(Mishap::KeyReused).or_else(|| constant_key(history)).or_else(|| always_early(history)).or(period)
+    of_kind(AppProblem::KeyReused).or_else(|| constant_key(history)).or_else(|| always_early(history)).or(period)
 }
 
 /// The requests of a healthy run in which no job began, if a replica asked for a lock once in each period and the store
@@ -104,17 +105,18 @@ pub fn passed(history: &History) -> Vec<String> {
         lines.push(format!("The job runs every {}.", seconds(profile.period_ms())));
     }
     match job.naming {
-        Naming::Slot { .. } => lines.push("The job names its tick with `slot`.".to_owned()),
-        Naming::Key => lines.push("The job names its tick with `key`.".to_owned()),
-        Naming::Arrival => {}
+        TickNaming::Slot { .. } => lines.push("The job names its tick with `slot`.".to_owned()),
+        TickNaming::Key => lines.push("The job names its tick with `key`.".to_owned()),
+        TickNaming::Arrival => {}
     }
     lines
 }
 
 /// What the healthy run shows that makes the results worth less than they seem.
 pub fn warnings(history: &History) -> Vec<String> {
-    let is_warning = |mishap: &Mishap| matches!(mishap, Mishap::OutsideConnection | Mishap::SharesSomething);
-    let seen = history.mishaps.iter().filter(|(mishap, _)| is_warning(mishap));
+    let is_warning =
+        |app_problem: &AppProblem| matches!(app_problem, AppProblem::OutsideConnection | AppProblem::SharesSomething);
+    let seen = history.app_problems.iter().filter(|(app_problem, _)| is_warning(app_problem));
     let mut warnings: Vec<String> = seen.map(|(_, text)| text.clone()).collect();
     if history.bypasses_links() {
         return warnings;
@@ -142,7 +144,7 @@ pub fn warnings(history: &History) -> Vec<String> {
     warnings
 }
 
-/// The text of [`Mishap::OutsideConnection`].
+/// The text of [`AppProblem::OutsideConnection`].
 pub fn outside_connection(replica: &str, peer: SocketAddr) -> String {
     format!(
         "{replica} has a connection to {peer} that bypasses the lab's links, so no fault hits it. If that is a store of \
@@ -150,7 +152,7 @@ pub fn outside_connection(replica: &str, peer: SocketAddr) -> String {
     )
 }
 
-/// The text of [`Mishap::SharesSomething`].
+/// The text of [`AppProblem::SharesSomething`].
 pub fn shares_something(profile: &Profile) -> String {
     let although =
         if profile.store.is_empty() { "they have no store" } else { "they sent no request to the lab's stores" };
@@ -164,8 +166,8 @@ pub fn shares_something(profile: &Profile) -> String {
 /// Whether jobs have run, and no two replicas have run the same one.
 pub fn replicas_agree(history: &History) -> bool {
     let jobs = history.jobs();
-    let due: BTreeSet<_> = jobs.iter().map(|job| (job.tick, job.item)).collect();
-    let taken: BTreeSet<_> = jobs.iter().map(|job| (job.tick, job.item, job.replica)).collect();
+    let due: BTreeSet<_> = jobs.iter().map(|job| (job.tick_ms, job.item)).collect();
+    let taken: BTreeSet<_> = jobs.iter().map(|job| (job.tick_ms, job.item, job.replica)).collect();
     !due.is_empty() && due.len() == taken.len()
 }
 
@@ -216,9 +218,9 @@ fn bypass(history: &History) -> String {
 /// Explains why judging never began.
 fn never_runs(history: &History) -> String {
     let jobs = history.jobs();
-    let exit = history.mishaps.iter().rfind(|(mishap, _)| *mishap == Mishap::Exited);
+    let exit = history.app_problems.iter().rfind(|(app_problem, _)| *app_problem == AppProblem::Exited);
     let down = history.down();
-    let overdue = history.mishaps.iter().find(|(mishap, _)| *mishap == Mishap::NotStarted);
+    let overdue = history.app_problems.iter().find(|(app_problem, _)| *app_problem == AppProblem::NotStarted);
     match (exit, overdue) {
         (Some((_, text)), _) if history.keeps_exiting() || !down.is_empty() => {
             format!("The application does not start, or does not stay in the foreground. {text}")
@@ -292,7 +294,7 @@ fn other_zone(history: &History) -> Option<String> {
 fn constant_key(history: &History) -> Option<String> {
     let jobs = history.jobs();
     let (first, last) = (jobs.first()?, jobs.last()?);
-    let is_constant = jobs.iter().all(|job| job.naming == Naming::Key && job.tick == first.tick);
+    let is_constant = jobs.iter().all(|job| job.naming == TickNaming::Key && job.tick_ms == first.tick_ms);
     (is_constant && last.began_ms - first.began_ms > history.profile.period_ms() * 3 / 2).then(|| {
         "Every job sends the same `key`, so they all count as one tick. Either the scheduler runs one tick again and \
          again, or the `key` is constant. Send an id that only the retries of a tick share."
@@ -315,8 +317,8 @@ fn runs_too_rarely(history: &History) -> String {
 /// The planned time of a job if it sends one, and else the time of its call.
 fn time_of(job: &JobExecution) -> i64 {
     match job.naming {
-        Naming::Slot { given_ms } => given_ms,
-        Naming::Key | Naming::Arrival => job.began_ms,
+        TickNaming::Slot { given_ms } => given_ms,
+        TickNaming::Key | TickNaming::Arrival => job.began_ms,
     }
 }
 
@@ -341,7 +343,7 @@ fn other_period(history: &History, judging_began_ms: i64) -> Option<String> {
         series.retain(|jobs| jobs.len() > 1);
         // If no item comes again, as with invoice numbers, the first job of each tick stands for that tick.
         if series.len() < items.len() {
-            jobs.dedup_by_key(|job| job.tick);
+            jobs.dedup_by_key(|job| job.tick_ms);
             series.push(jobs);
         }
     }
@@ -369,7 +371,8 @@ fn other_period_of(history: &History, all: &[JobExecution], judging_began_ms: i6
         let own = jobs.iter().filter(|other| other.replica == job.replica);
         intervals(own, moment_ms).iter().any(|ms| *ms < period_ms * 3 / 4)
     };
-    let are_planned = jobs.iter().all(|job| matches!(job.naming, Naming::Slot { given_ms } if given_ms % 1000 == 0));
+    let are_planned =
+        jobs.iter().all(|job| matches!(job.naming, TickNaming::Slot { given_ms } if given_ms % 1000 == 0));
     let is_shorter =
         mean_ms < period_ms * 3 / 4 && ((are_planned && profile.is_aligned) || jobs.iter().any(runs_too_often));
     // Planned times are exact, so even a small difference is real if it repeats.

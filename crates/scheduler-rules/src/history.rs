@@ -6,7 +6,7 @@ mod job;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::application::{Mishap, Naming, Note, Profile, Strike, Target, Trial, Untried, Witness};
+use domain::application::{AppProblem, Note, Profile, Strike, TargetStatus, TickNaming, Trial, UntriedReason, Witness};
 use domain::event::{EffectAnswer, EndReason, Event, Kind, LoggedWhy, ProcessName, ProcessState, Source, Why};
 use domain::ids::{AttemptId, Endpoint, SinkName, Slot};
 use domain::item;
@@ -56,10 +56,10 @@ pub struct History {
     pub(crate) cpu_waits: Vec<CpuWait>,
     pub(crate) slow_restarts: Vec<SlowRestart>,
     pub(crate) strikes: Vec<LoggedStrike>,
-    pub(crate) untried: Vec<(u32, Untried)>,
+    pub(crate) untried: Vec<(u32, UntriedReason)>,
     pub(crate) late_timers: Vec<LateTimer>,
     pub(crate) stores_used: BTreeSet<Endpoint>,
-    pub(crate) mishaps: Vec<(Mishap, String)>,
+    pub(crate) app_problems: Vec<(AppProblem, String)>,
     /// The first reason why the run proves nothing.
     pub(crate) lab_problem: Option<String>,
     judging_began_us: Option<u64>,
@@ -84,7 +84,7 @@ pub(crate) struct LoggedStrike {
     pub replica: Option<String>,
     pub tick_ms: i64,
     pub at_ms: i64,
-    pub target: Option<Target>,
+    pub target: Option<TargetStatus>,
     pub target_ms: i64,
     pub witness: Option<Witness>,
     pub is_tried_again: bool,
@@ -108,7 +108,7 @@ pub(crate) struct LateTimer {
 struct TrackedAttempt {
     attempt: Attempt,
     /// How the job named its tick, and whether it sent an idempotency key.
-    called: Option<(Naming, bool)>,
+    called: Option<(TickNaming, bool)>,
     key_number: Option<usize>,
     /// When the bank accepted an effect of this attempt.
     paid_ms: Vec<i64>,
@@ -156,7 +156,7 @@ impl History {
             untried: Vec::new(),
             late_timers: Vec::new(),
             stores_used: BTreeSet::new(),
-            mishaps: Vec::new(),
+            app_problems: Vec::new(),
             lab_problem: None,
             judging_began_us: None,
             healed_ms: None,
@@ -279,7 +279,7 @@ impl History {
                     self.attempts.entry(attempt.clone()).or_default().paid_ms.pop();
                 }
             }
-            Note::Mishap { mishap, text } => self.mishaps.push((*mishap, text.clone())),
+            Note::AppProblem { app_problem, text } => self.app_problems.push((*app_problem, text.clone())),
         }
     }
 
@@ -305,7 +305,7 @@ impl History {
             let slot = tracked.attempt.slot.as_ref()?;
             Some(JobExecution {
                 replica: &id.replica,
-                tick: slot.fire_ms,
+                tick_ms: slot.fire_ms,
                 item: item::of(slot),
                 began_ms: self.wall_ms(entered.at_us),
                 ended_ms: tracked.attempt.left_us().map(|at_us| self.wall_ms(at_us)).or(gone_ms),
@@ -317,7 +317,7 @@ impl History {
                 key_number: tracked.key_number,
                 seq: entered.seq,
                 attempt: id,
-                slot,
+                tick_and_item: slot,
             })
         });
         let mut jobs: Vec<JobExecution> = jobs.collect();
@@ -384,11 +384,11 @@ impl History {
         let jobs = self.jobs();
         let started_ms = self.processes.values().filter_map(|times| times.started_ms).min();
         let is_late = jobs.iter().rfind(|job| job.is_complete).is_some_and(|job| !self.is_on_time(job));
-        is_late && jobs.iter().all(|job| Some(job.tick) > started_ms)
+        is_late && jobs.iter().all(|job| Some(job.tick_ms) > started_ms)
     }
 
     pub fn has_reused_a_key(&self) -> bool {
-        self.mishaps.iter().any(|(mishap, _)| *mishap == Mishap::KeyReused)
+        self.app_problems.iter().any(|(app_problem, _)| *app_problem == AppProblem::KeyReused)
     }
 
     pub fn pays_by_rows(&self) -> bool {
@@ -403,13 +403,13 @@ impl History {
     /// Whether going on is pointless, because the run can no longer be judged.
     pub fn is_spoiled(&self) -> bool {
         self.lab_problem.is_some()
-            || self.mishaps.iter().any(|(mishap, _)| mishap.spoils_the_run())
+            || self.app_problems.iter().any(|(app_problem, _)| app_problem.invalidates_run())
             || self.keeps_exiting()
     }
 
     /// Whether the application has exited again and again before judging began.
     pub(crate) fn keeps_exiting(&self) -> bool {
-        let exits = self.mishaps.iter().filter(|(mishap, _)| *mishap == Mishap::Exited).count();
+        let exits = self.app_problems.iter().filter(|(app_problem, _)| *app_problem == AppProblem::Exited).count();
         self.judging_began_us.is_none() && exits > 2 * self.replicas()
     }
 
@@ -421,15 +421,15 @@ impl History {
     }
 
     pub(crate) fn is_on_time(&self, job: &JobExecution) -> bool {
-        job.began_ms < job.tick + self.profile.period_ms()
+        job.began_ms < job.tick_ms + self.profile.period_ms()
     }
 
     /// Returns the tick of a job that has begun after `since_ms` and is complete, once no other job runs that tick.
     pub fn completed_since(&self, since_ms: i64) -> Option<i64> {
         let jobs = self.jobs();
-        let is_over = |tick: i64| jobs.iter().all(|job| job.tick != tick || job.ended_ms.is_some());
+        let is_over = |tick: i64| jobs.iter().all(|job| job.tick_ms != tick || job.ended_ms.is_some());
         let is_new = |job: &&JobExecution| job.is_complete && job.began_ms >= since_ms && self.is_on_time(job);
-        jobs.iter().filter(is_new).map(|job| job.tick).find(|tick| is_over(*tick))
+        jobs.iter().filter(is_new).map(|job| job.tick_ms).find(|tick| is_over(*tick))
     }
 
     /// Whether the jobs since `since_ms` have shortened a backlog by a period or more. A schedule that `setup` has stored
@@ -437,8 +437,8 @@ impl History {
     pub fn is_catching_up(&self, since_ms: i64) -> bool {
         let jobs = self.jobs();
         let recent = jobs.iter().filter(|job| job.is_complete && job.began_ms >= since_ms);
-        let behind_ms: Vec<i64> = recent.map(|job| job.began_ms - job.tick).collect();
-        let before = jobs.iter().filter(|job| job.began_ms < since_ms).map(|job| job.began_ms - job.tick);
+        let behind_ms: Vec<i64> = recent.map(|job| job.began_ms - job.tick_ms).collect();
+        let before = jobs.iter().filter(|job| job.began_ms < since_ms).map(|job| job.began_ms - job.tick_ms);
         let least_before_ms = before.chain(behind_ms.first().copied()).min();
         least_before_ms.zip(behind_ms.last()).is_some_and(|(before, now)| before - now >= self.profile.period_ms())
     }
@@ -456,10 +456,10 @@ impl History {
         let Some(healed_ms) = self.healed_ms else { return false };
         let jobs = self.jobs();
         let is_new = |job: &&JobExecution| job.has_paid() && job.began_ms > healed_ms && self.is_on_time(job);
-        let mut done: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick).collect();
+        let mut done: BTreeSet<i64> = jobs.iter().filter(is_new).map(|job| job.tick_ms).collect();
         // Judging may have begun between two items of a tick.
         for job in jobs.iter().take_while(|job| Some(job.began_ms) < self.judging_began_ms()) {
-            done.remove(&job.tick);
+            done.remove(&job.tick_ms);
         }
         let period_ms = self.profile.period_ms();
         let is_steady = if self.profile.is_aligned {

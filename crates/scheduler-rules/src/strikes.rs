@@ -3,7 +3,7 @@
 
 pub mod witness;
 
-use domain::application::{Profile, Situation, Trial};
+use domain::application::{IntendedSituation, Profile, Trial};
 use domain::ids::Endpoint;
 
 use crate::requests;
@@ -24,12 +24,12 @@ pub enum StrikeTry {
 
 impl StrikeTry {
     /// The try that follows if this one has missed.
-    pub fn next(self, missed: Situation) -> Option<StrikeTry> {
+    pub fn next(self, missed: IntendedSituation) -> Option<StrikeTry> {
         match (self, missed) {
             // The lab can change nothing about the first, and a run has only one first start.
-            (_, Situation::NamedRetry | Situation::TickDuringStart) => None,
+            (_, IntendedSituation::NamedRetry | IntendedSituation::TickDuringStart) => None,
             (StrikeTry::First, _) => Some(StrikeTry::Second),
-            (StrikeTry::Second, Situation::BothRead | Situation::LockReleased) => Some(StrikeTry::Last),
+            (StrikeTry::Second, IntendedSituation::BothRead | IntendedSituation::LockReleased) => Some(StrikeTry::Last),
             _ => None,
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, NaiveDateTime};
-use domain::application::{Naming, Profile};
+use domain::application::{Profile, TickNaming};
 
 /// The years 2001 to 2099, in milliseconds. Outside of them, a number is unlikely to be a time.
 const PLAUSIBLE_MS: std::ops::Range<i64> = 1_000_000_000_000..4_102_444_800_000;
@@ -72,11 +72,16 @@ impl TickAssigner {
     }
 
     /// Returns the tick of a call that arrives at `now_ms` with these parameters, and how it was found.
-    pub fn assign(&mut self, slot: Option<&str>, key: Option<&str>, now_ms: i64) -> Result<(i64, Naming), SlotError> {
+    pub fn assign(
+        &mut self,
+        slot: Option<&str>,
+        key: Option<&str>,
+        now_ms: i64,
+    ) -> Result<(i64, TickNaming), SlotError> {
         let Some(slot) = slot else {
             return Ok(match key {
-                Some(key) => (self.of_id(key, now_ms), Naming::Key),
-                None => (self.of_time(now_ms), Naming::Arrival),
+                Some(key) => (self.of_id(key, now_ms), TickNaming::Key),
+                None => (self.of_time(now_ms), TickNaming::Arrival),
             });
         };
         let given_ms = parse_slot(slot)?;
@@ -87,7 +92,7 @@ impl TickAssigner {
             true => self.of_time(given_ms),
             false => self.of_unaligned_slot(given_ms),
         };
-        Ok((tick, Naming::Slot { given_ms }))
+        Ok((tick, TickNaming::Slot { given_ms }))
     }
 
     /// Slots that are about a period apart are two ticks, whenever they arrive. A closer one belongs to the nearest

@@ -21,7 +21,7 @@ mod unexplained;
 
 use std::collections::BTreeSet;
 
-use domain::application::{Mishap, Note, Profile, Section, Store, Strike, Trial, Witness};
+use domain::application::{AppProblem, Note, Profile, ReportSection, Store, Strike, Trial, Witness};
 use domain::event::EndReason;
 use domain::lock_request::LockKind;
 use domain::outcome::{Summary, TickNote, TickOutcome, TickResult};
@@ -268,11 +268,11 @@ impl AppVerdict {
     }
 
     /// Where a report lists this result of `trial`.
-    pub fn section(&self, trial: Trial) -> Section {
+    pub fn section(&self, trial: Trial) -> ReportSection {
         match self.result() {
-            AppRunResult::Inconclusive | AppRunResult::NotApplicable => Section::NotTried,
-            AppRunResult::Failed(TickOutcome::Stopped) => Section::Lasting,
-            _ if self.causes.contains(&FailureCause::EndlessRepeats) => Section::Lasting,
+            AppRunResult::Inconclusive | AppRunResult::NotApplicable => ReportSection::NotTried,
+            AppRunResult::Failed(TickOutcome::Stopped) => ReportSection::Lasting,
+            _ if self.causes.contains(&FailureCause::EndlessRepeats) => ReportSection::Lasting,
             _ => trial.section(),
         }
     }
@@ -352,20 +352,23 @@ impl AppVerdict {
     }
 }
 
-/// The first mishap of each kind, and the strikes that were left out. Omits what a flaw or a warning already tells.
+/// The first problem of each kind, and the strikes that were left out. Omits what a flaw or a warning already tells.
 fn remarks(history: &History, has_flaw: bool) -> Vec<String> {
-    let is_reported_elsewhere = |mishap: Mishap| match mishap {
-        Mishap::OutsideConnection | Mishap::SharesSomething => true,
-        Mishap::Exited | Mishap::NotStarted => {
+    let is_reported_elsewhere = |app_problem: AppProblem| match app_problem {
+        AppProblem::OutsideConnection | AppProblem::SharesSomething => true,
+        AppProblem::Exited | AppProblem::NotStarted => {
             (has_flaw && history.judging_began_ms().is_none()) || check::always_refused(history).is_some()
         }
-        Mishap::KeyReused => has_flaw && history.judging_began_ms().is_some(),
-        _ => mishap.spoils_the_run(),
+        AppProblem::KeyReused => has_flaw && history.judging_began_ms().is_some(),
+        _ => app_problem.invalidates_run(),
     };
     let mut kinds = BTreeSet::new();
-    let mishaps = history.mishaps.iter().filter(|(mishap, _)| !is_reported_elsewhere(*mishap) && kinds.insert(*mishap));
+    let app_problems = history
+        .app_problems
+        .iter()
+        .filter(|(app_problem, _)| !is_reported_elsewhere(*app_problem) && kinds.insert(*app_problem));
     let untried =
         history.untried.iter().map(|&(strikes, why)| capitalised(&format!("{}.", Note::Untried { strikes, why })));
     let outdated = (history.rules < version::of_fault(history.trial, &history.profile)).then(|| OUTDATED.to_owned());
-    mishaps.map(|(_, text)| text.clone()).chain(untried).chain(outdated).collect()
+    app_problems.map(|(_, text)| text.clone()).chain(untried).chain(outdated).collect()
 }

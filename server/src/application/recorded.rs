@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use app::lesson::pages::guide::nights;
-use app::lesson::pages::systems::Tested;
-use course::lesson::advice::recipe::Form;
+use app::lesson::pages::systems::RecordedApp;
+use course::lesson::advice::recipe::RecipeVariant;
 use domain::application::Trial;
 use domain::event::{Event, Kind};
 use flate2::Compression;
@@ -23,15 +23,15 @@ static RECORDED: Dir = include_dir!("$CARGO_MANIFEST_DIR/../gallery/recorded");
 /// More commands and lines of output than this never fit into the bytes that a recorded run may take.
 const MAX_DETAILS: usize = 1000;
 
-pub static TESTED: LazyLock<Vec<Tested>> = LazyLock::new(|| {
+pub static TESTED: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| {
     ExampleSet::Gallery.tested(APPLICATIONS.dirs().filter_map(|folder| {
         let manifest = folder.get_file(folder.path().join(manifest::FILE))?.contents_utf8()?;
         Some((folder.path().to_str()?.to_owned(), Manifest::parse(manifest).ok()?))
     }))
 });
 
-static RECIPES: LazyLock<Vec<Tested>> = LazyLock::new(|| {
-    ExampleSet::Recipes.tested(Form::all().filter(|form| form.is_measured()).filter_map(|form| {
+static RECIPES: LazyLock<Vec<RecordedApp>> = LazyLock::new(|| {
+    ExampleSet::Recipes.tested(RecipeVariant::all().filter(|form| form.is_measured()).filter_map(|form| {
         let manifest = form.files().into_iter().find(|file| file.path == manifest::FILE)?;
         Some((form.name(), Manifest::parse(&manifest.text).ok()?))
     }))
@@ -66,9 +66,9 @@ impl ExampleSet {
         serde_json::from_slice(RECORDED.get_file(self.file()).map(|file| file.contents()).unwrap_or_default())
     }
 
-    fn tested(self, applications: impl Iterator<Item = (String, Manifest)>) -> Vec<Tested> {
+    fn tested(self, applications: impl Iterator<Item = (String, Manifest)>) -> Vec<RecordedApp> {
         let mut gallery = self.results().unwrap_or_default();
-        let tested = |(name, manifest): (String, Manifest)| Tested {
+        let tested = |(name, manifest): (String, Manifest)| RecordedApp {
             profile: manifest.profile,
             results: gallery.remove(&name).unwrap_or_default(),
             runs: Trial::every().filter(|trial| packed(&name, *trial).is_some()).collect(),
@@ -79,12 +79,12 @@ impl ExampleSet {
 }
 
 /// An application of the gallery, or a recipe that is measured.
-pub fn find(name: &str) -> Option<&'static Tested> {
+pub fn find(name: &str) -> Option<&'static RecordedApp> {
     TESTED.iter().chain(RECIPES.iter()).find(|tested| tested.name == name)
 }
 
 /// The SHA-256 of the paths and texts of a recipe's files.
-pub fn digest(form: Form) -> String {
+pub fn digest(form: RecipeVariant) -> String {
     let parts: Vec<String> = form.files().into_iter().flat_map(|file| [file.path.to_owned(), file.text]).collect();
     hex::encode(Sha256::digest(parts.join("\0")))
 }
@@ -129,7 +129,7 @@ pub fn unpack(bytes: &[u8]) -> io::Result<Vec<Arc<Event>>> {
 mod tests {
     use app::lesson::pages::systems;
     use app::run::data::RunPage;
-    use app::run::story::{Conclusion, Poster};
+    use app::run::presentation::{Conclusion, InitialFrame};
     use scheduler_rules::history::History;
     use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
@@ -160,7 +160,7 @@ mod tests {
     fn each_recorded_run_proves_its_result_and_all_fit_the_limit() {
         let mut total = 0;
         let mut invented = Vec::new();
-        for Tested { name, results, runs, profile } in TESTED.iter().chain(RECIPES.iter()) {
+        for RecordedApp { name, results, runs, profile } in TESTED.iter().chain(RECIPES.iter()) {
             for &trial in runs {
                 let bytes = packed(name, trial).unwrap();
                 total += bytes.len();
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn each_run_opens_on_the_outcome_of_its_cell_which_is_good_only_if_it_passes() {
-        for Tested { name, results, runs, .. } in TESTED.iter() {
+        for RecordedApp { name, results, runs, .. } in TESTED.iter() {
             for &trial in runs {
                 let verdict = results.get(trial).unwrap().verdict;
                 let outcome = verdict.outcome.as_ref().map(|summary| summary.outcome);
@@ -192,9 +192,9 @@ mod tests {
                 );
                 let log: Vec<Event> =
                     unpack(packed(name, trial).unwrap()).unwrap().into_iter().map(Arc::unwrap_or_clone).collect();
-                let poster: Poster =
-                    serde_json::from_str(&RunPage::new(String::new(), &log, false, false).poster).unwrap();
-                let opened = match poster.ending.unwrap().result {
+                let initial_frame: InitialFrame =
+                    serde_json::from_str(&RunPage::new(String::new(), &log, false, false).initial_frame).unwrap();
+                let opened = match initial_frame.outcome_line.unwrap().result {
                     Conclusion::Paid(summary) => Some(summary.outcome),
                     _ => None,
                 };
@@ -259,9 +259,12 @@ mod tests {
 
     #[test]
     fn no_recipe_has_changed_since_its_measurement() {
-        let has_changed = |form: &Form| find(&form.name()).unwrap().results.digest != Some(digest(*form));
-        let changed: Vec<_> =
-            Form::all().filter(|form| form.is_measured()).filter(has_changed).map(Form::name).collect();
+        let has_changed = |form: &RecipeVariant| find(&form.name()).unwrap().results.digest != Some(digest(*form));
+        let changed: Vec<_> = RecipeVariant::all()
+            .filter(|form| form.is_measured())
+            .filter(has_changed)
+            .map(RecipeVariant::name)
+            .collect();
         assert!(
             changed.is_empty(),
             "run `aegis app recipes --update gallery/recorded/recipes.json --resume` for {changed:?}"

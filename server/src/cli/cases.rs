@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use clap::Args as ClapArgs;
 use domain::setup::BROKEN_PARTS;
-use domain::strategy::{self, Info};
+use domain::strategy::{self, StrategyInfo};
 use engine::output;
 use include_dir::{Dir, include_dir};
 use scenario::{Problem, Scenario};
@@ -69,7 +69,7 @@ pub struct DetectedVariant<'a> {
 }
 
 pub fn caught(scenarios: &[Scenario]) -> Vec<DetectedVariant<'_>> {
-    let variants = |info: &'static Info| {
+    let variants = |info: &'static StrategyInfo| {
         let broken = info.variants.iter().filter(|variant| variant.broken);
         broken.map(move |variant| (format!("{}/{}", info.name, variant.name), variant.text))
     };

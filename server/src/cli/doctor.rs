@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args as ClapArgs;
+use domain::capability::MissingCapability;
 use domain::ids::Endpoint;
-use domain::lack::Lack;
 use engine::arena::shared;
 use engine::data_dir::DataDir;
 use engine::error::LabError;
 use engine::lab::{LabConfig, check_environment};
 use engine::output;
-use engine::stores::coordinators::programs::Installed;
-use engine::stores::programs::{Postgres, find_redis};
+use engine::stores::coordinators::programs::InstalledCoordinator;
+use engine::stores::programs::{PostgresPrograms, find_redis};
 use engine::stores::user::store_user;
 use engine::warden::open_files;
 
@@ -122,10 +122,10 @@ async fn check(args: &Args, version: &str) -> Vec<DoctorFinding> {
             if let Err(error) = check_environment() {
                 all.add("environment", Err(error.to_string()));
             }
-            all.add("postgres", with_message(Postgres::find().map(|postgres| postgres.postgres.to_string())));
+            all.add("postgres", with_message(PostgresPrograms::find().map(|postgres| postgres.postgres.to_string())));
             all.add("redis", with_message(find_redis().map(|redis| redis.to_string())));
             for (what, store) in [("etcd", Endpoint::Etcd), ("zookeeper", Endpoint::ZooKeeper)] {
-                all.0.push(match Installed::find(store) {
+                all.0.push(match InstalledCoordinator::find(store) {
                     Ok(found) => {
                         DoctorFinding::new(what, Ok(format!("starts on demand ({})", found.program().display())))
                     }
@@ -190,11 +190,11 @@ fn limits_of(config: &shared::SharedConfig) -> Vec<String> {
     const OWN_STORES: &str = "failovers, own locks and own schedulers need stores that the lab starts itself. For \
         those, unset AEGIS_POSTGRES_URL and AEGIS_REDIS_URLS";
     let mut limits = config.advice().to_vec();
-    for lack in config.lacks().0 {
+    for lack in config.missing_capabilities().0 {
         match lack {
             // The advice says that, and names the nodes.
-            Lack::KeyspaceEvents => {}
-            Lack::OwnStores => limits.push(OWN_STORES.to_owned()),
+            MissingCapability::KeyspaceEvents => {}
+            MissingCapability::OwnStores => limits.push(OWN_STORES.to_owned()),
             _ => limits.push(lack.text().to_owned()),
         }
     }
@@ -212,7 +212,7 @@ async fn check_control(config: &LabConfig, data: Option<&DataDir>) -> Result<Str
                 && let Some(major) = ClusterFolder::of(data).version()?
             {
                 ClusterFolder::of(data).user(store_user()?.as_ref())?;
-                let postgres = Postgres::find_major(major)?.postgres;
+                let postgres = PostgresPrograms::find_major(major)?.postgres;
                 return Ok(format!("{place}. The private Postgres is opened with {postgres}"));
             }
         }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use engine::protocol::adapter::Program;
+use engine::protocol::adapter::AdapterProgram;
 use include_dir::{Dir, include_dir};
 
 use super::lock_options;
@@ -185,7 +185,7 @@ impl GalleryAdapter {
         fs::write(folder.join(STAMP), self.packages.join("\n")).map_err(failed)
     }
 
-    pub fn program(&self) -> Result<Program, String> {
+    pub fn program(&self) -> Result<AdapterProgram, String> {
         if !self.is_installed() {
             return Err(format!("{0} is not installed; run `aegis lock install {0}`", self.name));
         }

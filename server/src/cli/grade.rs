@@ -11,7 +11,7 @@ use course::homework::{EXERCISES, Exercise, Failure, Graded, Language, exercise}
 use domain::grading::NightResult;
 use domain::strategy::your_lock::Script;
 use engine::lab::{Lab, LabConfig};
-use engine::protocol::adapter::Program;
+use engine::protocol::adapter::AdapterProgram;
 use engine::run::export::Export;
 use engine::{output, text};
 use grader::commented;
@@ -57,7 +57,7 @@ pub struct Args {
 struct GradeRequest {
     exercise: &'static Exercise,
     submission: Vec<u8>,
-    program: Option<Program>,
+    program: Option<AdapterProgram>,
     json: bool,
 }
 
@@ -118,8 +118,9 @@ async fn grade(request: GradeRequest, lab: Arc<Lab>, shutdown: CancellationToken
 
 /// Grades the learner's lock program for exercise `own-lock`. A failure shows a link to the failed run instead of a
 /// list of steps.
-async fn grade_program(lab: &Lab, program: &Program) -> Graded {
-    let mut graded = grader::own_lock::grade_program(lab, LOCK_NAME, program, &grader::Progress::default()).await;
+async fn grade_program(lab: &Lab, program: &AdapterProgram) -> Graded {
+    let mut graded =
+        grader::own_lock::grade_program(lab, LOCK_NAME, program, &grader::GradingProgress::default()).await;
     if let Graded::Failed(failure) = &mut graded
         && !failure.evidence.is_empty()
     {
@@ -162,10 +163,10 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
     let title = exercise.title;
     let nights: String = graded.nights().iter().map(night_line).collect();
     match graded {
-        Graded::Passed { schedules, score, details, .. } => {
+        Graded::Passed { case_count, score, details, .. } => {
             let score = score.map_or(String::new(), |score| format!(", in {score} moves"));
             let details = details.as_ref().map_or(String::new(), |details| format!("\n{details}"));
-            format!("passed: {title}: no violation in {schedules} test cases{score}{details}{nights}")
+            format!("passed: {title}: no violation in {case_count} test cases{score}{details}{nights}")
         }
         Graded::Failed(failure) => {
             let all = failure.with_later();
@@ -182,7 +183,7 @@ fn text(exercise: &Exercise, graded: &Graded) -> String {
                 _ => String::new(),
             };
             let code = mistake.specific_code().map_or(String::new(), |code| format!(" ({code})"));
-            let schedule = mistake.schedule.as_ref().map_or(String::new(), |name| format!("\nin test case {name}"));
+            let schedule = mistake.test_case.as_ref().map_or(String::new(), |name| format!("\nin test case {name}"));
             let running = mistake.still_running.as_ref();
             let running = running.map_or(String::new(), |what| format!("\nstill running: {what}"));
             let what = mistake.script.map_or("code", Script::name);
@@ -202,7 +203,7 @@ fn night_line(result: &NightResult) -> String {
 }
 
 fn failure_text(title: &str, failure: &Failure) -> String {
-    let place = format!("test case {}: {}", failure.schedule, failure.title);
+    let place = format!("test case {}: {}", failure.test_case, failure.title);
     let seen = format!("expected: {}\nobserved: {}", failure.expected, failure.observed);
     format!("failed: {title}: {}\n{}\n{place}\n{seen}", failure.headline(), failure.why)
 }

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use engine::adapter::check::Report;
+use engine::adapter::check::CheckReport;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use engine::own::{OwnError, probe};
-use engine::protocol::adapter::Program;
+use engine::protocol::adapter::AdapterProgram;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{self, EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE};
@@ -82,10 +82,10 @@ fn install(names: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-async fn check(program: Program, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
+async fn check(program: AdapterProgram, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     let report = cancel.run_until_cancelled(await_check(probe::check(&lab, &program))).await;
     lab.close().await;
-    let Report { passed, problems, failure, is_never_freed, .. } = match report {
+    let CheckReport { passed, problems, failure, is_never_freed, .. } = match report {
         Some(Ok(report)) => report,
         Some(Err(error)) => return print_error(&error),
         None => return EXIT_INCONCLUSIVE,

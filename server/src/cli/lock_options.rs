@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use domain::strategy::own::is_valid_name;
-use engine::protocol::adapter::Program;
+use engine::protocol::adapter::AdapterProgram;
 use engine::stores::fetched;
 use scenario::Problem;
 use scenario::read::node::{Node, Table, Value};
@@ -43,7 +43,7 @@ const INHERITED: [&str; 22] = [
     "DOTNET_ROOT",
 ];
 
-pub type Programs = BTreeMap<String, Program>;
+pub type Programs = BTreeMap<String, AdapterProgram>;
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct LockOptions {
@@ -89,7 +89,7 @@ impl LockOptions {
 }
 
 /// Reads a settings file with the parser of scenario files, which forgives the same typing mistakes.
-fn read_file(path: &Path) -> Result<Vec<(String, Program)>, String> {
+fn read_file(path: &Path) -> Result<Vec<(String, AdapterProgram)>, String> {
     let text = read_text(path, MAX_FILE_BYTES)?;
     let folder = Path::new(".").join(path.parent().unwrap_or(path));
     let mut problems = Problems::default();
@@ -101,9 +101,9 @@ fn read_file(path: &Path) -> Result<Vec<(String, Program)>, String> {
     })
 }
 
-fn locks(root: &Node, folder: &Path, problems: &mut Problems) -> Option<Vec<(String, Program)>> {
+fn locks(root: &Node, folder: &Path, problems: &mut Problems) -> Option<Vec<(String, AdapterProgram)>> {
     let mut file = Table::of(root, "the file", problems)?;
-    let table = file.need("locks", problems).and_then(|node| Table::of(node, "`locks`", problems));
+    let table = file.require("locks", problems).and_then(|node| Table::of(node, "`locks`", problems));
     file.done(problems);
     let mut locks = Vec::new();
     for entry in table?.rest() {
@@ -120,11 +120,11 @@ fn locks(root: &Node, folder: &Path, problems: &mut Problems) -> Option<Vec<(Str
 }
 
 /// Splits a command into words as a shell would, but expands nothing.
-fn parse_command(command: &str, folder: &Path) -> Result<Program, String> {
+fn parse_command(command: &str, folder: &Path) -> Result<AdapterProgram, String> {
     program(&shlex::split(command).ok_or_else(|| format!("the command {command:?} has an unclosed quote"))?, folder)
 }
 
-pub fn program(words: &[String], folder: &Path) -> Result<Program, String> {
+pub fn program(words: &[String], folder: &Path) -> Result<AdapterProgram, String> {
     let (command, args) = words.split_first().ok_or("a lock needs a command, such as 'python3 my_lock.py'")?;
     if command.contains([' ', '=']) && !folder.join(command).exists() {
         return Err(format!(
@@ -134,7 +134,7 @@ pub fn program(words: &[String], folder: &Path) -> Result<Program, String> {
     }
     let folder = folder.canonicalize().map_err(|error| format!("{}: {error}", folder.display()))?;
     let env = INHERITED.iter().filter_map(|name| Some(((*name).to_owned(), inherited(name)?))).collect();
-    Ok(Program { command: command.clone(), args: args.to_vec(), folder, env })
+    Ok(AdapterProgram { command: command.clone(), args: args.to_vec(), folder, env })
 }
 
 /// `PATH` also gets the fetched programs, because applications call `psql` and `redis-cli`.

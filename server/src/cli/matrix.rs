@@ -119,7 +119,7 @@ impl MatrixSelection {
             strategies.extend(programs.keys().map(|name| format!("own/{name}").into()));
         }
         for lock in strategies.iter().filter_map(StrategyName::own).filter(|lock| !programs.contains_key(*lock)) {
-            problems.push(format!("--strategies: {}", engine::run::ActError::NoOwnLock(lock.to_owned())));
+            problems.push(format!("--strategies: {}", engine::run::ActionError::NoOwnLock(lock.to_owned())));
         }
         for name in &strategies {
             if let Err(error) = strategy::find(name) {

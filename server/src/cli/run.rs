@@ -16,7 +16,7 @@ use domain::setup::StrategyName;
 use domain::strategy;
 use engine::lab::{Lab, LabConfig};
 use engine::run::export::Export;
-use engine::run::runner::{Finished, Outcome, RunScenario};
+use engine::run::runner::{Finished, RunOutcome, RunScenario};
 use engine::{output, text};
 use scenario::{MAX_BYTES, Problem, Scenario};
 use tokio::task::{JoinError, JoinSet};
@@ -238,7 +238,7 @@ impl RunCollector<'_> {
     }
 
     fn show(&mut self, file: &str, finished: Finished) {
-        if finished.outcome != Outcome::Interrupted {
+        if finished.outcome != RunOutcome::Interrupted {
             let label = run_report::OutcomeLabel::of(&finished);
             if !matches!(label, run_report::OutcomeLabel::Held) {
                 // Name the strategy and guard, because the same file may run with several of them.
@@ -258,13 +258,14 @@ impl RunCollector<'_> {
 fn show(args: &Args, file: &str, finished: Finished) -> u8 {
     let status = match finished.outcome {
         // A scenario without expectations proves nothing, so do not exit with success.
-        Outcome::Held if !finished.scenario.expects_something() => EXIT_INCONCLUSIVE,
-        Outcome::Held => EXIT_OK,
-        Outcome::Failed => EXIT_MISMATCH,
-        Outcome::BadScenario(_) => EXIT_USAGE,
-        Outcome::Inconclusive(_) | Outcome::NotApplicable(_) | Outcome::LabFailed(_) | Outcome::Interrupted => {
-            EXIT_INCONCLUSIVE
-        }
+        RunOutcome::Held if !finished.scenario.expects_something() => EXIT_INCONCLUSIVE,
+        RunOutcome::Held => EXIT_OK,
+        RunOutcome::Failed => EXIT_MISMATCH,
+        RunOutcome::BadScenario(_) => EXIT_USAGE,
+        RunOutcome::Inconclusive(_)
+        | RunOutcome::NotApplicable(_)
+        | RunOutcome::LabFailed(_)
+        | RunOutcome::Interrupted => EXIT_INCONCLUSIVE,
     };
     if args.json {
         output::line(run_report::json(file, &finished));

@@ -11,11 +11,11 @@ use domain::judge::{Finding, Verdict};
 use domain::machine::Outcome as LockOutcome;
 use domain::outcome::TickOutcome;
 use domain::setup::Gated;
-use engine::run::runner::{Finished, Outcome};
+use engine::run::runner::{Finished, RunOutcome};
 use scenario::cron::timetable::parse_time;
 use scenario::cron::zone::Zone;
 use scenario::narrate::sentence;
-use scenario::{Checked, Scenario};
+use scenario::{ExpectationResult, Scenario};
 use serde_json::{Value, json};
 
 /// The report of a run as text.
@@ -33,11 +33,11 @@ fn write_text(out: &mut String, file: &str, run: &Finished) -> fmt::Result {
         writeln!(out, "    {why}")?;
     }
     // Figures and expectations would read like a verdict on the lock.
-    if matches!(run.outcome, Outcome::LabFailed(_)) {
+    if matches!(run.outcome, RunOutcome::LabFailed(_)) {
         return Ok(());
     }
     if !run.events.is_empty() && run.scenario.homework.is_none() {
-        if matches!(run.outcome, Outcome::Held | Outcome::Failed) {
+        if matches!(run.outcome, RunOutcome::Held | RunOutcome::Failed) {
             write_result(out, run)?;
         }
         writeln!(out, "    {}", figures(&run.verdict))?;
@@ -192,13 +192,13 @@ pub enum OutcomeLabel {
 impl OutcomeLabel {
     pub fn of(run: &Finished) -> OutcomeLabel {
         match run.outcome {
-            Outcome::Held if !run.scenario.expects_something() => OutcomeLabel::Ran,
-            Outcome::Held => OutcomeLabel::Held,
-            Outcome::Failed => OutcomeLabel::Failed,
-            Outcome::BadScenario(_) => OutcomeLabel::BadScenario,
-            Outcome::Inconclusive(_) | Outcome::NotApplicable(_) => OutcomeLabel::Inconclusive,
-            Outcome::LabFailed(_) => OutcomeLabel::LabFailed,
-            Outcome::Interrupted => OutcomeLabel::Interrupted,
+            RunOutcome::Held if !run.scenario.expects_something() => OutcomeLabel::Ran,
+            RunOutcome::Held => OutcomeLabel::Held,
+            RunOutcome::Failed => OutcomeLabel::Failed,
+            RunOutcome::BadScenario(_) => OutcomeLabel::BadScenario,
+            RunOutcome::Inconclusive(_) | RunOutcome::NotApplicable(_) => OutcomeLabel::Inconclusive,
+            RunOutcome::LabFailed(_) => OutcomeLabel::LabFailed,
+            RunOutcome::Interrupted => OutcomeLabel::Interrupted,
         }
     }
 
@@ -215,14 +215,14 @@ impl OutcomeLabel {
 /// Why the run proves nothing, if that is so.
 fn reason(run: &Finished) -> Option<&str> {
     match &run.outcome {
-        Outcome::Held if run.scenario.expects_something() => None,
-        Outcome::Held if run.scenario.setup.gated == Gated::No => Some(NO_GATES),
-        Outcome::Held => Some(NO_EXPECTATIONS),
-        Outcome::Failed | Outcome::Interrupted => None,
-        Outcome::BadScenario(why)
-        | Outcome::Inconclusive(why)
-        | Outcome::NotApplicable(why)
-        | Outcome::LabFailed(why) => Some(why),
+        RunOutcome::Held if run.scenario.expects_something() => None,
+        RunOutcome::Held if run.scenario.setup.gated == Gated::No => Some(NO_GATES),
+        RunOutcome::Held => Some(NO_EXPECTATIONS),
+        RunOutcome::Failed | RunOutcome::Interrupted => None,
+        RunOutcome::BadScenario(why)
+        | RunOutcome::Inconclusive(why)
+        | RunOutcome::NotApplicable(why)
+        | RunOutcome::LabFailed(why) => Some(why),
     }
 }
 
@@ -259,7 +259,7 @@ fn counted(findings: &[Finding]) -> String {
     }
 }
 
-fn breaking_event<'a>(run: &'a Finished, check: &Checked) -> Option<&'a Arc<Event>> {
+fn breaking_event<'a>(run: &'a Finished, check: &ExpectationResult) -> Option<&'a Arc<Event>> {
     let seq = check.first_event?;
     run.events.iter().find(|event| event.seq == seq)
 }

@@ -15,7 +15,7 @@ use engine::data_dir::DataDir;
 use engine::error::LabError;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
-use engine::stores::programs::Postgres;
+use engine::stores::programs::PostgresPrograms;
 use engine::stores::user::store_user;
 use futures_util::future::OptionFuture;
 use testers::application::Application;
@@ -151,10 +151,10 @@ async fn serve(args: Args, shutdown: CancellationToken) -> Result<(), ServeError
 
 /// If there is no Postgres at all, the error names the version that stored progress needs, because no other would help.
 async fn open_lab(config: LabConfig) -> Result<Arc<Lab>, LabError> {
-    if config.postgres_url.is_none() && config.database_url.is_none() && Postgres::find().is_err() {
+    if config.postgres_url.is_none() && config.database_url.is_none() && PostgresPrograms::find().is_err() {
         let data = DataDir::open(config.data_dir.as_deref(), store_user()?.as_ref())?;
         if let Some(major) = ClusterFolder::of(&data).version()? {
-            Postgres::find_major(major)?;
+            PostgresPrograms::find_major(major)?;
         }
     }
     Lab::open(config).await

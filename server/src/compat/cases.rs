@@ -1,16 +1,16 @@
 //! The runs that `see=` starts on the lesson's last page. Today's page links to recorded runs instead, but programs
 //! may still ask for these. A run is named like a script of the lesson, as in `race-after@pg-lease+unique-slot`.
 
-use app::stage::screening::Screening;
+use app::stage::run_status::WatchedRun;
 use course::lesson::scripts;
 use domain::application::Trial;
 use domain::incident::Incident;
 use engine::run::log::RunId;
-use film::Show;
+use film::Animation;
 use scenario::Scenario;
 
-use crate::tutor::scenes::TakenRun;
-use crate::tutor::service::{Tutor, TutorError, bad};
+use crate::tutor::scenes::SceneRun;
+use crate::tutor::service::{Tutor, TutorError, bad_request};
 
 const RUN_KEY: &str = "lesson/guide/run";
 
@@ -50,7 +50,9 @@ impl Tutor {
         let mut run = None;
         if !script.is_empty() {
             let Some(scenario) = scenario_of(script) else {
-                return Err(bad("There is no such run. GET /api/lesson/guide names those of your recommendation."));
+                return Err(bad_request(
+                    "There is no such run. GET /api/lesson/guide names those of your recommendation.",
+                ));
             };
             run = self.start(learner, "end", vec![(script.to_owned(), scenario)]).await?.pop();
         }
@@ -59,12 +61,15 @@ impl Tutor {
     }
 
     /// The name of the case that the learner has started last, and its run so far.
-    pub async fn watched_case(&self, learner: &str) -> Result<Option<(String, Screening)>, TutorError> {
-        let run: TakenRun = self.stored(learner, RUN_KEY).await?;
+    pub async fn watched_case(&self, learner: &str) -> Result<Option<(String, WatchedRun)>, TutorError> {
+        let run: SceneRun = self.stored(learner, RUN_KEY).await?;
         if run.id.is_empty() {
             return Ok(None);
         }
         let recording = self.recording(learner, &run, scenario_of(&run.script), true).await?;
-        Ok(Some((run.script, Screening { run: run.id, show: Show::of(recording.film), status: recording.status })))
+        Ok(Some((
+            run.script,
+            WatchedRun { run: run.id, animation: Animation::of(recording.film), status: recording.status },
+        )))
     }
 }

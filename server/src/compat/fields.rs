@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use app::lesson::scenes::data::{Choice, RadioGroup};
 use app::matrix::{CellResult, MatrixPage, RowKind, ShownCell};
-use course::lesson::advice::plan::Plan;
-use course::lesson::advice::recipe::{Key, Recipe};
-use course::lesson::advice::{Job, QUESTIONS, Store};
+use course::lesson::advice::recipe::{KeySupport, Recipe};
+use course::lesson::advice::recommendation::Recommendation;
+use course::lesson::advice::{JobProfile, JobStore, QUESTIONS};
 use domain::application::Trial;
 use domain::event::{EffectAnswer, Fault, Kind};
 use domain::ids::Endpoint;
@@ -15,14 +15,14 @@ use domain::outcome::TickOutcome;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::run::export::judged;
-use film::Show;
+use film::Animation;
 use serde_json::{Value, json};
 use testers::matrix::cell::Expectation;
 
 use super::cases::{CASES, trial_of};
 use crate::application::recorded;
 use crate::control::Control;
-use crate::matrix::board::{Board, as_reported};
+use crate::matrix::board::{MatrixBoard, as_reported};
 use crate::tutor::{Tutor, TutorError};
 
 /// The elements of a JSON array, each with the value that it was made from.
@@ -31,14 +31,14 @@ fn each<'a, T>(array: &'a mut Value, values: &'a [T]) -> impl Iterator<Item = (&
 }
 
 /// The JSON of something that has `show` as a field of that name.
-pub fn with_show(holder: &impl serde::Serialize, show: &Show) -> Value {
+pub fn with_show(holder: &impl serde::Serialize, animation: &Animation) -> Value {
     let mut answer = json!(holder);
-    for (json, reel) in each(&mut answer["show"]["reels"], &show.reels) {
-        for (json, frame) in each(&mut json["frames"], &reel.frames) {
+    for (json, track) in each(&mut answer["show"]["reels"], &animation.tracks) {
+        for (json, frame) in each(&mut json["frames"], &track.frames) {
             let nodes = &frame.store.nodes;
             json["bank"]["is_owed"] = json!(frame.bank.outcome == Some(TickOutcome::Never));
             json["store"]["is_down"] =
-                json!(nodes.is_empty() && reel.scenery.stores.iter().any(|store| frame.is_down(*store)));
+                json!(nodes.is_empty() && track.config.stores.iter().any(|store| frame.is_down(*store)));
             for ((json, _), number) in each(&mut json["store"]["nodes"], nodes).zip(1..) {
                 json["is_down"] = json!(frame.is_down(Endpoint::Redis(number)));
             }
@@ -57,7 +57,7 @@ pub fn with_show(holder: &impl serde::Serialize, show: &Show) -> Value {
 /// `strategy` is the query's parameter of that name.
 pub async fn matrix(
     lab: &Lab,
-    board: &Board,
+    board: &MatrixBoard,
     learner: &str,
     page: &MatrixPage,
     strategy: Option<String>,
@@ -102,7 +102,7 @@ pub async fn matrix(
     Ok(answer)
 }
 
-async fn opened_cell(board: &Board, page: &MatrixPage, cell: &ShownCell) -> Value {
+async fn opened_cell(board: &MatrixBoard, page: &MatrixPage, cell: &ShownCell) -> Value {
     let guard = page.query.guard;
     // Before the result, the expectation would give away the right guess.
     let measured = as_reported(cell, &page.query).filter(|measured| measured.coverage.is_conclusive());
@@ -149,14 +149,14 @@ pub async fn guide(tutor: &Tutor, learner: &str) -> Result<Value, TutorError> {
         let chosen = chosen[question.field].as_str().unwrap_or_default().to_owned();
         json!([question.text, RadioGroup { field: question.field.to_owned(), choices: choices.collect(), chosen }])
     });
-    let watched = tutor.watched_case(learner).await?.and_then(|(stage, screening)| {
-        Some([case_line(&job, trial_of(&stage)?, &stage), with_show(&screening, &screening.show)])
+    let watched = tutor.watched_case(learner).await?.and_then(|(stage, watched_run)| {
+        Some([case_line(&job, trial_of(&stage)?, &stage), with_show(&watched_run, &watched_run.animation)])
     });
     let mut answer = json!(tutor.job_page(learner).await?);
     answer["questions"] = questions.collect();
     answer["watched"] = json!(watched);
     answer["advice"] = json!({
-        "title": job.plan().title(),
+        "title": job.recommendation().title(),
         "why": job.why(),
         "timing": job.timing(),
         "covers": cases(&job, |outcome| outcome == TickOutcome::Once),
@@ -166,14 +166,14 @@ pub async fn guide(tutor: &Tutor, learner: &str) -> Result<Value, TutorError> {
     Ok(answer)
 }
 
-fn method(job: &Job) -> String {
-    let recorded = recorded::find(&job.plan().measured_name());
+fn method(job: &JobProfile) -> String {
+    let recorded = recorded::find(&job.recommendation().measured_name());
     let is_outdated = recorded.is_some_and(|one| one.is_outdated());
     let warning = if is_outdated { " The results are outdated, because its rules have changed since." } else { "" };
-    format!("We ran {} under `aegis app test`.{warning}", job.plan().measured_code())
+    format!("We ran {} under `aegis app test`.{warning}", job.recommendation().measured_code())
 }
 
-fn cases(job: &Job, is_wanted: fn(TickOutcome) -> bool) -> Value {
+fn cases(job: &JobProfile, is_wanted: fn(TickOutcome) -> bool) -> Value {
     let mut lines = Vec::new();
     let mut others = Vec::new();
     for trial in Trial::every().filter(|trial| recorded_outcome(job, *trial).is_some_and(is_wanted)) {
@@ -185,28 +185,29 @@ fn cases(job: &Job, is_wanted: fn(TickOutcome) -> bool) -> Value {
     json!({ "lines": lines, "others": (!others.is_empty()).then(|| format!("Also: {}.", others.join("; "))) })
 }
 
-fn case_line(job: &Job, trial: Trial, stage: &str) -> Value {
+fn case_line(job: &JobProfile, trial: Trial, stage: &str) -> Value {
     let then = recorded_outcome(job, trial).map_or("Not measured", TickOutcome::title);
     json!({ "what": trial.title(), "then": then, "stage": stage })
 }
 
-fn recorded_outcome(job: &Job, trial: Trial) -> Option<TickOutcome> {
-    let result = recorded::find(&job.plan().measured_name())?.results.faults.get(&trial)?;
+fn recorded_outcome(job: &JobProfile, trial: Trial) -> Option<TickOutcome> {
+    let result = recorded::find(&job.recommendation().measured_name())?.results.faults.get(&trial)?;
     Some(result.verdict.outcome.as_ref()?.outcome)
 }
 
 /// The value of `see=` that plays a fault, if the lab has a lock that meets it as the recommended one does.
-fn stage(job: &Job, trial: Trial) -> Option<String> {
-    let Plan::Recipe(form) = job.plan() else { return None };
+fn stage(job: &JobProfile, trial: Trial) -> Option<String> {
+    let Recommendation::Recipe(form) = job.recommendation() else { return None };
     let (case, _) = CASES.iter().find(|(_, played)| *played == trial)?;
     let (lock, key) = match (form.recipe, trial) {
-        (Recipe::Claim(Store::Redis), _) | (Recipe::Lease(..) | Recipe::Finale, Trial::LongJob | Trial::SlowStart) => {
+        (Recipe::Claim(JobStore::Redis), _)
+        | (Recipe::Lease(..) | Recipe::Finale, Trial::LongJob | Trial::SlowStart) => {
             return None;
         }
-        (Recipe::Claim(Store::Postgres), _) => ("pg-claim", Key::No),
-        (Recipe::Finale, _) => ("pg-lease", Key::Yes),
-        (Recipe::Lease(Store::Postgres, key), _) => ("pg-lease", key),
-        (Recipe::Lease(Store::Redis, key), _) => ("redis-set-nx", key),
+        (Recipe::Claim(JobStore::Postgres), _) => ("pg-claim", KeySupport::No),
+        (Recipe::Finale, _) => ("pg-lease", KeySupport::Yes),
+        (Recipe::Lease(JobStore::Postgres, key), _) => ("pg-lease", key),
+        (Recipe::Lease(JobStore::Redis, key), _) => ("redis-set-nx", key),
     };
-    Some(format!("{case}@{lock}{}", if key == Key::Yes { "+unique-slot" } else { "" }))
+    Some(format!("{case}@{lock}{}", if key == KeySupport::Yes { "+unique-slot" } else { "" }))
 }

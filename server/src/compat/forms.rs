@@ -1,14 +1,14 @@
 //! The pages of earlier releases stepped some scenes with forms. Those scenes are puzzles now.
 
-use app::run::puzzle::{Click, Command};
+use app::run::puzzle::{PuzzleCommand, PuzzleMove};
 use course::lesson::LessonStep;
 use course::lesson::puzzle::{self, Puzzle};
 use domain::action::NextMove;
 use domain::event::CommandName;
-use engine::run::ActError;
+use engine::run::ActionError;
 use serde_json::json;
 
-use crate::tutor::service::{Tutor, TutorError, bad, text};
+use crate::tutor::service::{Tutor, TutorError, bad_request, text};
 
 /// Pages from the first release send `do=<task>/<button number>`. Returns the button that took its place.
 pub fn of_first_release(step: &LessonStep, name: &str, value: &str) -> Option<(&'static str, &'static str)> {
@@ -42,18 +42,18 @@ impl Tutor {
         let stepped = scene.and_then(|scene| step.task_of_tab(&scene.id)?.stepped_scene());
         let Some((scene, puzzle)) = stepped.and_then(|scene| Some((scene.id, puzzle::find(scene.puzzle)?))) else {
             return match name {
-                "solve" => Err(bad("This scene has no solution to show. Reload the page.")),
+                "solve" => Err(bad_request("This scene has no solution to show. Reload the page.")),
                 "step" | "back" => Err(TutorError::NoRun),
                 _ => Ok(false),
             };
         };
         match name {
-            "open" => _ = self.play_for_form(learner, puzzle, Command::StartAgain).await?,
-            "solve" => _ = self.play_for_form(learner, puzzle, Command::ShowMe).await?,
+            "open" => _ = self.play_for_form(learner, puzzle, PuzzleCommand::StartAgain).await?,
+            "solve" => _ = self.play_for_form(learner, puzzle, PuzzleCommand::ShowMe).await?,
             "step" => self.step_to_next_stop(learner, puzzle, value).await?,
             "back" => self.undo_to_last_stop(learner, puzzle).await?,
             // Another tab may still be playing a watched scene of this step.
-            _ if self.selected_take(learner, step, value).await.is_ok_and(|take| take.scene != scene) => {
+            _ if self.selected_runs(learner, step, value).await.is_ok_and(|runs| runs.scene != scene) => {
                 return Ok(false);
             }
             // A puzzle has no question, and counts as soon as it is won.
@@ -65,7 +65,7 @@ impl Tutor {
 
     async fn step_to_next_stop(&self, learner: &str, puzzle: &'static Puzzle, replica: &str) -> Result<(), TutorError> {
         loop {
-            let click = Command::Move(Click::Act(json!({ "step": replica })));
+            let click = PuzzleCommand::Move(PuzzleMove::Act(json!({ "step": replica })));
             let run = self.play_for_form(learner, puzzle, click).await?;
             if self.is_at_stop(&run, replica) {
                 return self.count_halfway(learner, puzzle, &run).await;
@@ -75,9 +75,9 @@ impl Tutor {
 
     async fn undo_to_last_stop(&self, learner: &str, puzzle: &'static Puzzle) -> Result<(), TutorError> {
         let mut moves = self.moves_in(learner, puzzle).await?;
-        let replica = moves.pop().and_then(|last| last.replica).ok_or(ActError::NothingToTakeBack)?;
+        let replica = moves.pop().and_then(|last| last.replica).ok_or(ActionError::NothingToTakeBack)?;
         loop {
-            let run = self.play_for_form(learner, puzzle, Command::Undo).await?;
+            let run = self.play_for_form(learner, puzzle, PuzzleCommand::Undo).await?;
             if self.is_at_stop(&run, &replica) || moves.pop().and_then(|last| last.replica).as_ref() != Some(&replica) {
                 return Ok(());
             }

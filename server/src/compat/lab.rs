@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use app::run::data::MoveHistory;
-use app::run::state::RunState;
-use app::run::state::replica::{Process, Replica};
-use app::stage::screening::{RunStatus, Screening};
+use app::run::state::RunProjection;
+use app::run::state::replica::{LabReplica, ProcessStatus};
+use app::stage::run_status::{RunStatus, WatchedRun};
 use domain::incident::Incident;
 use domain::setup::{Gated, Setup};
-use film::{Film, LESSON_STRATEGIES, Show};
+use film::{Animation, Film, LESSON_STRATEGIES};
 use html_escape::{encode_double_quoted_attribute, encode_text};
 use serde_json::{Value, json};
 
@@ -49,7 +49,7 @@ pub fn tick_json(sessions: &Sessions, learner: &str, position_in_line: Option<us
         live.log().after(0)
     });
     let events = log.iter().flatten().map(Arc::as_ref);
-    let run = RunState::of(events.clone());
+    let run = RunProjection::of(events.clone());
     let film = run.incident.and_then(|_| Film::of(events)).unwrap_or_else(|| Film::before(&Setup::by_hand(), 0));
     let status = match (position_in_line, &run.trouble) {
         (Some(position), _) => RunStatus::InLine(position),
@@ -59,31 +59,31 @@ pub fn tick_json(sessions: &Sessions, learner: &str, position_in_line: Option<us
     };
     let fault = FAULTS.iter().find(|(.., incident)| run.incident == Some(*incident)).map_or("", |(name, ..)| name);
     let faults = FAULTS.map(|(name, icon, incident)| json!({ "name": name, "icon": icon, "title": incident.title(), "detail": incident.detail() }));
-    let strategy = film.scenery.strategy.clone();
-    let screening = Screening { run: run.run, show: Show::of(film), status };
-    let screening = fields::with_show(&screening, &screening.show);
-    json!({ "strategies": LESSON_STRATEGIES, "faults": faults, "strategy": strategy, "fault": fault, "screening": screening })
+    let strategy = film.config.strategy.clone();
+    let watched_run = WatchedRun { run: run.run, animation: Animation::of(film), status };
+    let watched_run = fields::with_show(&watched_run, &watched_run.animation);
+    json!({ "strategies": LESSON_STRATEGIES, "faults": faults, "strategy": strategy, "fault": fault, "screening": watched_run })
 }
 
 /// Each replica's next step for `schedule`, and the learner's moves. `history` is `None` if the run has ended.
-pub fn steps_html(run: &RunState, schedule: &str, history: Option<MoveHistory>) -> String {
+pub fn steps_html(run: &RunProjection, schedule: &str, history: Option<MoveHistory>) -> String {
     let steps = run.replicas.iter().map(|(name, replica)| step_html(name, replica, schedule));
     steps.chain(history.map(moves_html)).collect()
 }
 
-fn step_html(name: &str, replica: &Replica, schedule: &str) -> String {
+fn step_html(name: &str, replica: &LabReplica, schedule: &str) -> String {
     let attempt = replica.attempts.get(schedule);
     let gate = attempt.and_then(|attempt| attempt.gate.as_ref());
     let (position, detail) = match (replica.process, attempt, gate) {
-        (Process::Stopped, ..) => ("stopped".to_owned(), "Resume the replica first."),
-        (Process::Dead, ..) => ("dead".to_owned(), "Start the replica first."),
+        (ProcessStatus::Stopped, ..) => ("stopped".to_owned(), "Resume the replica first."),
+        (ProcessStatus::Dead, ..) => ("dead".to_owned(), "Start the replica first."),
         (_, Some(attempt), Some(gate)) => (format!("at gate {gate}"), attempt.next_command.as_str()),
         (_, Some(attempt), None) if attempt.finished.is_none() => {
             (attempt.machine.clone(), "The replica is running. Wait until it pauses at its next gate.")
         }
         _ => ("no tick".to_owned(), "Fire the next tick."),
     };
-    let is_disabled = replica.process != Process::Running || gate.is_none();
+    let is_disabled = replica.process != ProcessStatus::Running || gate.is_none();
     let name = encode_double_quoted_attribute(name);
     format!(
         r#"<p data-step="{name}" aria-disabled="{is_disabled}"><b data-m="g:{name}">{}</b><code data-m="n:{name}">{}</code></p>"#,

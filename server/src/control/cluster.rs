@@ -9,7 +9,7 @@ use engine::data_dir::{DataDir, kill_left_over, try_lock};
 use engine::error::LabError;
 use engine::stores::cluster::{Cluster, DATABASE, LAB_LOGINS, PostgresLauncher, shut_down};
 use engine::stores::private_folder;
-use engine::stores::programs::Postgres;
+use engine::stores::programs::PostgresPrograms;
 use engine::stores::sockets::{self, Sockets};
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Process, User, Warden};
@@ -115,7 +115,7 @@ impl PrivatePostgres {
         let lock = try_lock(&folder)?.ok_or_else(|| LabError::ControlBusy { path: folder.clone() })?;
         let files = ClusterFolder::of(config.data_dir);
         let version = files.version()?;
-        let postgres = version.map_or_else(Postgres::find, Postgres::find_major)?;
+        let postgres = version.map_or_else(PostgresPrograms::find, PostgresPrograms::find_major)?;
         // Postgres processes of a crashed lab may still use the cluster. No file lists them, so find them by their
         // working directory, and kill them.
         kill_left_over(&folder, vec![postgres.postgres.path.clone()]).await;

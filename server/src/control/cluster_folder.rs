@@ -8,7 +8,7 @@ use std::{fs, io};
 use engine::data_dir::DataDir;
 use engine::error::LabError;
 use engine::stores::user::{check_reachable, owner_of};
-use engine::stores::{StoreError, at, write_secret};
+use engine::stores::{StoreStartError, at, write_secret};
 use engine::warden::User;
 
 /// Postgres names a database's folder after its object id. The databases that `initdb` creates have lower ids.
@@ -43,13 +43,13 @@ impl ClusterFolder {
     }
 
     /// The user that the cluster runs as, if the lab runs as root. Fails unless that user owns its data.
-    pub(crate) fn user(&self, store_user: Option<&User>) -> Result<Option<User>, StoreError> {
+    pub(crate) fn user(&self, store_user: Option<&User>) -> Result<Option<User>, StoreStartError> {
         let Some(store_user) = store_user else { return Ok(None) };
         let user = owner_of(&self.root).unwrap_or_else(|| store_user.clone());
         let foreign =
             if is_foreign(&self.root, &user) { Some(self.root.clone()) } else { first_foreign(self.data(), &user) };
         if let Some(file) = foreign {
-            return Err(StoreError::WrongOwner { folder: self.root.clone(), file, user: user.name });
+            return Err(StoreStartError::WrongOwner { folder: self.root.clone(), file, user: user.name });
         }
         check_reachable(&self.root, Some(&user))?;
         Ok(Some(user))
@@ -66,7 +66,7 @@ impl ClusterFolder {
     }
 
     /// Makes room for a new cluster, if an interrupted first start has left a part of one.
-    pub(super) fn move_aside(&self) -> Result<(), StoreError> {
+    pub(super) fn move_aside(&self) -> Result<(), StoreStartError> {
         if !self.root.exists() {
             return Ok(());
         }
@@ -86,7 +86,7 @@ impl ClusterFolder {
         (!text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic())).then_some(text)
     }
 
-    pub(super) fn save_password(&self, password: &str) -> Result<(), StoreError> {
+    pub(super) fn save_password(&self, password: &str) -> Result<(), StoreStartError> {
         if self.password().as_deref() == Some(password) {
             return Ok(());
         }

@@ -22,7 +22,7 @@ impl StoredVerdict {
     pub fn of(events: &[Arc<Event>]) -> StoredVerdict {
         let verdict = judged(events);
         let outcome = match History::of(events.iter().map(|event| &**event)) {
-            Some(history) => scheduler_rules::verdict::Verdict::of(&history).outcome,
+            Some(history) => scheduler_rules::verdict::AppVerdict::of(&history).outcome,
             None => verdict.summary(),
         };
         StoredVerdict { verdict, outcome }

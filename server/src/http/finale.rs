@@ -8,7 +8,7 @@
 //! | `GET /lesson/fix/{night}?on=…` | one night on the stage |
 
 use app::Page;
-use app::lesson::finale::data::{BenchPage, NightPage};
+use app::lesson::finale::data::{FinaleMainPage, NightPage};
 use app::lesson::finale::{FinalePage, PATH};
 use app::lesson::pages::{LessonPage, short_route};
 use axum::extract::{Path, Query, State};
@@ -26,7 +26,7 @@ use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::tutor::TutorError;
-use crate::tutor::finale::Request;
+use crate::tutor::finale::FinaleRequest;
 
 const BURST: u32 = 40;
 const INTERVAL_MS: u64 = 100;
@@ -62,12 +62,14 @@ async fn main_page(app: State<App>, Query(query): Query<FinaleQuery>, learner: L
         return problem(ApiError::lab(error));
     }
     match query.on {
-        Some(on) => back_to_main_page(async { app.finale.handle(&learner.0, Request::Set(on.parse()?)).await }.await),
-        None => page(main_page_data(app, learner).await.map(|data| FinalePage::Bench(data.0))),
+        Some(on) => {
+            back_to_main_page(async { app.finale.handle(&learner.0, FinaleRequest::Set(on.parse()?)).await }.await)
+        }
+        None => page(main_page_data(app, learner).await.map(|data| FinalePage::Main(data.0))),
     }
 }
 
-async fn main_page_data(State(app): State<App>, learner: Learner) -> Result<Json<BenchPage>, ApiError> {
+async fn main_page_data(State(app): State<App>, learner: Learner) -> Result<Json<FinaleMainPage>, ApiError> {
     Ok(Json(app.finale.page(&learner.0).await?))
 }
 
@@ -85,18 +87,18 @@ async fn submit_form(
     }
 }
 
-fn request(fields: &[(String, String)]) -> Result<Request, TutorError> {
+fn request(fields: &[(String, String)]) -> Result<FinaleRequest, TutorError> {
     let unknown =
         || TutorError::Bad("The server does not know this button. The page may be outdated, so reload it.".to_owned());
     match fields.first().map(|(name, value)| (name.as_str(), value.as_str())) {
-        Some(("turn_on", switch)) => Ok(Request::TurnOn(switch.parse()?)),
-        Some(("turn_off", switch)) => Ok(Request::TurnOff(switch.parse()?)),
-        Some(("consider", switch)) => Ok(Request::Consider(switch.parse()?)),
-        Some(("answer", answer)) => answer.parse().map(Request::Answer).map_err(|_| unknown()),
-        Some(("ask", "hint")) => Ok(Request::Hint),
-        Some(("ask", "show")) => Ok(Request::ShowMe),
-        Some(("ask", "next")) => Ok(Request::NextGoal),
-        Some(("ask", "again")) => Ok(Request::RunAgain),
+        Some(("turn_on", switch)) => Ok(FinaleRequest::TurnOn(switch.parse()?)),
+        Some(("turn_off", switch)) => Ok(FinaleRequest::TurnOff(switch.parse()?)),
+        Some(("consider", switch)) => Ok(FinaleRequest::Consider(switch.parse()?)),
+        Some(("answer", answer)) => answer.parse().map(FinaleRequest::Answer).map_err(|_| unknown()),
+        Some(("ask", "hint")) => Ok(FinaleRequest::Hint),
+        Some(("ask", "show")) => Ok(FinaleRequest::ShowMe),
+        Some(("ask", "next")) => Ok(FinaleRequest::NextGoal),
+        Some(("ask", "again")) => Ok(FinaleRequest::RunAgain),
         _ => Err(unknown()),
     }
 }

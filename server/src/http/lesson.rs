@@ -26,9 +26,9 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
-use course::lesson::advice::Job;
-use course::lesson::trial::Trial;
-use course::lesson::{LessonStep, earlier};
+use course::lesson::advice::JobProfile;
+use course::lesson::learner_test::LearnerTest;
+use course::lesson::{LessonStep, legacy};
 use engine::run::log::RunId;
 use engine::text;
 use tokio::time::timeout;
@@ -40,7 +40,7 @@ use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::compat;
-use crate::tutor::{TutorError, progress, trial};
+use crate::tutor::{TutorError, learner_test, progress};
 
 /// The rate limit for the lesson's `POST` requests, per learner.
 const PER_SECOND: u64 = 10;
@@ -127,7 +127,7 @@ async fn submit_guide_form(
     headers: HeaderMap,
     Form(mut fields): Form<BTreeMap<String, String>>,
 ) -> Response {
-    let answers = serde_json::json!(Job::default());
+    let answers = serde_json::json!(JobProfile::default());
     let is_about_job = fields.keys().any(|name| name == "see" || answers.get(name).is_some());
     let done = if is_about_job {
         run_guide_form(&app, &learner.0, &headers, fields).await
@@ -174,10 +174,10 @@ async fn step(
 ) -> Response {
     let is_on_route = query.get("route").is_some_and(|route| route == "short");
     if let Some((number, scene)) = progress::number(&step).zip(query.get("scene")).filter(|_| is_browser(&headers)) {
-        if let Some(stop) = earlier::route_scene_today(number, scene).filter(|_| is_on_route) {
+        if let Some(stop) = legacy::current_route_scene(number, scene).filter(|_| is_on_route) {
             return Redirect::to(&short_route::path(stop)).into_response();
         }
-        if let Some((number, main)) = earlier::repeated_scene(number, scene) {
+        if let Some((number, main)) = legacy::repeated_scene(number, scene) {
             return Redirect::to(&format!("/lesson/{number}?scene={main}")).into_response();
         }
     }
@@ -205,9 +205,9 @@ async fn learner_state(
     learner: Learner,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let learner_state = app.tutor.learned(&learner.0, find_step(&step)?).await?;
+    let learner_state = app.tutor.learner_state(&learner.0, find_step(&step)?).await?;
     if compat::is_needed(&headers) {
-        return Ok(Json(compat::fields::with_show(&learner_state, &learner_state.show)).into_response());
+        return Ok(Json(compat::fields::with_show(&learner_state, &learner_state.animation)).into_response());
     }
     Ok(Json(learner_state).into_response())
 }
@@ -257,12 +257,12 @@ fn field<'a>(fields: &'a [(String, String)], name: &str) -> Option<&'a str> {
 
 /// Returns a download: the scenario in the editor, which is not validated, or the test that the learner has built.
 async fn saved_file(app: &App, learner: &str, fields: &[(String, String)]) -> Result<Response, TutorError> {
-    let in_form = Trial::of(trial::FIELDS.map(|name| field(fields, name).unwrap_or_default()));
+    let in_form = LearnerTest::of(learner_test::FIELDS.map(|name| field(fields, name).unwrap_or_default()));
     let (name, text) = match (field(fields, "script"), in_form) {
         // Browsers send form fields with CRLF line ends.
         (Some(script), _) => ("own", script.replace("\r\n", "\n")),
-        (None, Some(trial)) => ("my-test", trial.file()),
-        (None, None) => ("my-test", app.tutor.trial(learner).await?.file()),
+        (None, Some(learner_test)) => ("my-test", learner_test.file()),
+        (None, None) => ("my-test", app.tutor.learner_test(learner).await?.file()),
     };
     let headers = [
         (header::CONTENT_TYPE, "application/toml; charset=utf-8".to_owned()),
@@ -286,7 +286,7 @@ async fn run_form(
             fields.iter().filter(|(name, _)| name == "choice").map(|(_, value)| &**value).collect();
         tutor.answer(learner, step, question, &choices).await?;
     }
-    let picks = trial::FIELDS.map(field);
+    let picks = learner_test::FIELDS.map(field);
     let has_picks = picks.iter().any(Option::is_some);
     if has_picks {
         tutor.build_test(learner, step, picks.map(Option::unwrap_or_default)).await?;

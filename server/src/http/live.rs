@@ -11,7 +11,7 @@ use axum::routing::post;
 use domain::action::{Action, Advance};
 use domain::event::Blame;
 use domain::situation::Obstacle;
-use engine::run::ActError;
+use engine::run::ActionError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ use super::App;
 use super::learner::Learner;
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::live::{DecisionSummary, LiveSession, OpenError, StartRequest};
+use crate::live::{LiveSession, MoveSummary, OpenError, StartRequest};
 
 /// The rate limit for the actions of one learner.
 const PER_SECOND: u64 = 20;
@@ -133,8 +133,8 @@ struct UndoQuery {
     count: Option<usize>,
 }
 
-/// Undoes the learner's last decisions in a step-by-step session, and waits until the previous state is restored. The
-/// response has the earliest undone decision, the number of remaining decisions, the elapsed time, and the last event.
+/// Undoes the learner's last moves in a step-by-step session, and waits until the previous state is restored. The
+/// response has the earliest undone move, the number of remaining moves, the elapsed time, and the last event.
 async fn back(
     State(app): State<App>,
     Path(id): Path<String>,
@@ -145,7 +145,7 @@ async fn back(
     let began = Instant::now();
     let log = live.log();
     let undoing = tokio::spawn(async move { live.undo_actions(count.unwrap_or(1)).await });
-    let DecisionSummary { count: left, taken_back, inexact, .. } = undoing.await.map_err(ApiError::lab)??;
+    let MoveSummary { count: left, taken_back, inexact, .. } = undoing.await.map_err(ApiError::lab)??;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let warning = inexact.map(|why| why.warning());
     tracing::debug!(took_ms, left, "a decision was undone");
@@ -178,16 +178,16 @@ pub(super) fn only_in_files(action: &Action) -> Option<&'static str> {
     }
 }
 
-impl From<ActError> for ApiError {
-    fn from(error: ActError) -> Self {
+impl From<ActionError> for ApiError {
+    fn from(error: ActionError) -> Self {
         match &error {
-            ActError::BadValue(_)
-            | ActError::Impossible(Obstacle::NoGates)
-            | ActError::NoSchedule { .. }
-            | ActError::NotSupported { .. }
-            | ActError::NotApplicable(_) => ApiError::Bad(error.to_string()),
+            ActionError::BadValue(_)
+            | ActionError::Impossible(Obstacle::NoGates)
+            | ActionError::NoSchedule { .. }
+            | ActionError::NotSupported { .. }
+            | ActionError::NotApplicable(_) => ApiError::Bad(error.to_string()),
             // Pass this error on to the learner, because its message explains how to recover from the crash.
-            ActError::StoreCrashed { .. } => ApiError::Conflict(error.to_string()),
+            ActionError::StoreCrashed { .. } => ApiError::Conflict(error.to_string()),
             _ if error.whose() == Blame::Lab => ApiError::lab(error),
             _ => ApiError::Conflict(error.to_string()),
         }

@@ -35,8 +35,8 @@ use super::pages::{problem, show};
 use super::problem::ApiError;
 use super::rate::rate_limited;
 use crate::compat;
-use crate::matrix::board::{Board, BoardError, is_main};
-use crate::matrix::job::Job;
+use crate::matrix::board::{BoardError, MatrixBoard, is_main};
+use crate::matrix::job::MatrixJob;
 use crate::matrix::queue::StartError;
 
 /// The rate limit for requests from one learner that change the matrix. It is high, because learners enter their
@@ -86,7 +86,7 @@ impl Params {
             check_strategy(name)?;
         }
         let fault = cell.as_ref().map(|cell| &cell.fault).or(self.fault.as_ref());
-        let fault = fault.map(|name| Board::fault(name)).transpose()?;
+        let fault = fault.map(|name| MatrixBoard::fault(name)).transpose()?;
         let rows = if fault.is_none_or(|fault| fault.incident.is_some()) { self.rows } else { Subset::All };
         let mut named = self.strategy.iter().chain(cell.as_ref().map(|cell| &cell.strategy));
         let has_main_lock = self
@@ -123,7 +123,7 @@ fn guard(text: Option<&str>) -> Result<Option<Guard>, ApiError> {
 fn cell(text: &str) -> Result<CellName, ApiError> {
     let name: CellName = text.parse().map_err(ApiError::Bad)?;
     check_strategy(&name.strategy)?;
-    Board::fault(&name.fault)?;
+    MatrixBoard::fault(&name.fault)?;
     Ok(name)
 }
 
@@ -266,7 +266,7 @@ fn command(fields: &[(String, String)]) -> Result<MatrixCommand, ApiError> {
 /// Executes a matrix command. Returns how many runs were queued or cancelled.
 async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: MatrixCommand) -> Result<usize, ApiError> {
     let (board, learner) = (&app.board, learner.0.as_str());
-    let jobs: Vec<Job> = match command {
+    let jobs: Vec<MatrixJob> = match command {
         MatrixCommand::Guess(cell, guess) => {
             let job = board.job(&cell, query)?;
             board.guess(learner, &job, guess).await?;
@@ -275,7 +275,7 @@ async fn execute(app: &App, learner: &Learner, query: &MatrixQuery, command: Mat
         MatrixCommand::Cancel => return Ok(app.matrix_queue.cancel(learner)),
         MatrixCommand::Run(RunTarget::Cell(cell)) => vec![board.job(&cell, query)?],
         MatrixCommand::Run(RunTarget::Row(fault)) => {
-            let fault = Board::fault(&fault)?.name;
+            let fault = MatrixBoard::fault(&fault)?.name;
             board
                 .unmeasured(learner, &MatrixQuery { rows: Subset::All, ..query.clone() }, |cell| cell.fault == fault)
                 .await?

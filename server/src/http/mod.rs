@@ -28,7 +28,7 @@
 //! | `GET /api/runs/{id}/export` | the run as one JSON file |
 //! | `POST /api/runs/import` | store an exported file as a new run |
 //! | `POST /api/runs/{id}/actions` | run one action, written as in a scenario file |
-//! | `POST /api/runs/{id}/back?count=N` | undo the last decisions of a step-by-step session |
+//! | `POST /api/runs/{id}/back?count=N` | undo the last moves of a step-by-step session |
 //! | `POST /api/schedules/preview`, `/api/schedules/crontab` | next fire times; the schedules in a crontab |
 //! | `POST /api/runs/{id}/pause-holder`, `/fire-again` | one-click faults, see `live` |
 //! | `POST /api/runs/{id}/regression-test?schedule=S` | an incident of the run as a scenario with expectations |
@@ -89,7 +89,7 @@ use tower_http::trace::TraceLayer;
 
 use crate::control::archive::RunArchive;
 use crate::live::Sessions;
-use crate::matrix::board::Board;
+use crate::matrix::board::MatrixBoard;
 use crate::matrix::queue::MatrixQueue;
 use crate::tutor::Tutor;
 use crate::tutor::finale::Finale;
@@ -115,9 +115,9 @@ pub(crate) struct App {
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) archive: RunArchive,
     pub(crate) matrix_queue: Arc<MatrixQueue>,
-    pub(crate) board: Arc<Board>,
+    pub(crate) board: Arc<MatrixBoard>,
     /// `None` unless the command line names an application.
-    pub(crate) application: Option<Arc<crate::application::Table>>,
+    pub(crate) application: Option<Arc<crate::application::AppResultsTable>>,
     pub(crate) tutor: Tutor,
     pub(crate) finale: Finale,
     pub(crate) lock_times: LockTimes,

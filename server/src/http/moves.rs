@@ -2,14 +2,14 @@
 
 use app::Page;
 use app::run::data::MovesPage;
-use app::stage::View;
+use app::stage::StageView;
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Form, Router};
 use domain::action::{Action, Wait};
 use domain::setup::Setup;
-use engine::run::decisions::{self, Decision};
+use engine::run::move_list::{self, ListedMove};
 use engine::run::player::MAX_WAIT_MS;
 use serde::Deserialize;
 
@@ -29,7 +29,7 @@ pub(super) fn can_replay(address: &str) -> bool {
     Query::<MovesQuery>::try_from_uri(&uri).is_ok_and(|moves| moves.read().is_ok())
 }
 
-/// The URL parameters that describe a step-by-step session: its set-up and the learner's decisions (moves).
+/// The URL parameters that describe a step-by-step session: its set-up and the learner's moves.
 #[derive(Deserialize)]
 struct MovesQuery {
     /// The set-up in the syntax of scenario files.
@@ -45,7 +45,7 @@ struct MovesQuery {
 impl MovesQuery {
     fn read(&self) -> Result<(Setup, Vec<Action>), ApiError> {
         let (setup, actions) =
-            decisions::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
+            move_list::parse_address(&self.setup, &self.moves).map_err(|error| ApiError::Bad(error.to_string()))?;
         // Links of earlier releases wait for the time that passed while a store was down.
         let is_short_wait = |action: &Action| matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)));
         match actions.iter().filter(|action| !is_short_wait(action)).find_map(only_in_files) {
@@ -66,14 +66,14 @@ async fn moves(State(app): State<App>, Query(query): Query<MovesQuery>) -> Respo
     match query.read_for(&app) {
         Ok((_, actions)) => {
             let moves = actions.iter().filter(|action| !matches!(action, Action::PassTime { .. }));
-            let lines = moves.map(decisions::short_form).collect();
+            let lines = moves.map(move_list::short_form).collect();
             show(Page::Moves(MovesPage { setup: query.setup, moves: query.moves, view: query.view, lines }))
         }
         Err(error) => problem(error),
     }
 }
 
-/// Starts a new live session and replays the learner's decisions that the form lists. The learner's previous session is
+/// Starts a new live session and replays the learner's moves that the form lists. The learner's previous session is
 /// saved as a run.
 async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<MovesQuery>) -> Response {
     let (setup, actions) = match form.read_for(&app) {
@@ -84,11 +84,11 @@ async fn play_moves(State(app): State<App>, learner: Learner, Form(form): Form<M
     let sessions = app.sessions.clone();
     let change = tokio::spawn(async move {
         let live = sessions.replace(&learner.0, setup).await?;
-        tokio::spawn(async move { live.play(actions.into_iter().map(Decision::listed).collect()).await });
+        tokio::spawn(async move { live.play(actions.into_iter().map(ListedMove::listed).collect()).await });
         Ok(())
     });
     match change.await {
-        Ok(Ok(())) => Redirect::to(&View::link(View::named(&form.view), "/lab")).into_response(),
+        Ok(Ok(())) => Redirect::to(&StageView::link(StageView::named(&form.view), "/lab")).into_response(),
         Ok(Err(error)) => {
             not_opened(&app, error, "/lab/moves", &[("setup", &form.setup), ("do", &form.moves), ("view", &form.view)])
         }

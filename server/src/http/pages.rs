@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use app::run::data::{ComparedRun, QueuePage, RunPage};
-use app::run::state::RunState;
+use app::run::state::RunProjection;
 use app::ui::problem::PageProblem;
 use app::{Page, document};
 use axum::extract::{Path, Query, State};
@@ -11,7 +11,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get, post};
 use axum::{Json, Router};
-use domain::event::{Blame, Closing, Event, Kind};
+use domain::event::{Blame, CloseReason, Event, Kind};
 
 use super::App;
 use super::headers::page_policy;
@@ -88,7 +88,7 @@ async fn end_run(State(app): State<App>, Path(id): Path<String>, learner: Learne
                 app.sessions.forget_links(&learner.0);
             }
             // Use a separate task, so that the run is stored even if the client disconnects.
-            tokio::spawn(async move { live.suspend(Closing::EndedByOwner).await }).await.map_err(ApiError::lab)?;
+            tokio::spawn(async move { live.suspend(CloseReason::EndedByOwner).await }).await.map_err(ApiError::lab)?;
         }
         Ok(Redirect::to(&format!("/runs/{id}")).into_response())
     };
@@ -128,7 +128,7 @@ async fn compared(app: &App, id: &str) -> Result<ComparedRun, ApiError> {
 }
 
 /// Gives an untitled lab run the title that it has in the list of runs.
-fn name_after_faults(state: &mut RunState) {
+fn name_after_faults(state: &mut RunProjection) {
     if state.title == engine::run::script::UNTITLED {
         state.title = state.whole_verdict().disturbances_in_words();
     }
@@ -159,7 +159,7 @@ pub(super) async fn run_page(app: &App, id: String, learner: &Learner) -> Result
         let log: Vec<Event> = events.iter().map(|event| Event::clone(event)).collect();
         let mut page = RunPage::new(id, &log, is_live, owner);
         if is_live {
-            page.lacks = lab.lacks();
+            page.lacks = lab.missing_capabilities();
         } else {
             name_after_faults(&mut page.state);
         }

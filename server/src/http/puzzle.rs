@@ -1,6 +1,6 @@
 //! The routes of the puzzles: the board's commands, and "Show me" for a browser without scripts.
 
-use app::run::puzzle::{Command, PuzzleState};
+use app::run::puzzle::{PuzzleCommand, PuzzleState};
 use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::post;
@@ -11,7 +11,7 @@ use super::learner::Learner;
 use super::pages::problem;
 use super::problem::ApiError;
 use super::rate::rate_limited;
-use crate::tutor::puzzle::Known;
+use crate::tutor::puzzle::KnownEvents;
 
 /// The rate limit for the commands of one learner.
 const BURST: u32 = 60;
@@ -26,9 +26,9 @@ pub fn router() -> Router<App> {
 async fn command(
     State(app): State<App>,
     Path(id): Path<String>,
-    Query(known): Query<Known>,
+    Query(known): Query<KnownEvents>,
     learner: Learner,
-    Json(command): Json<Command>,
+    Json(command): Json<PuzzleCommand>,
 ) -> Result<Json<PuzzleState>, ApiError> {
     play(&app, &learner, &id, command, known).await.map(Json)
 }
@@ -36,14 +36,20 @@ async fn command(
 /// Plays a solution, and leads to its run.
 async fn solution(State(app): State<App>, Path(id): Path<String>, learner: Learner) -> Response {
     let Some(puzzle) = course::lesson::puzzle::find(&id) else { return problem(ApiError::NotFound("puzzle")) };
-    match app.tutor.play_for_form(&learner.0, puzzle, Command::ShowMe).await {
+    match app.tutor.play_for_form(&learner.0, puzzle, PuzzleCommand::ShowMe).await {
         Ok(run) => Redirect::to(&format!("/runs/{run}")).into_response(),
         Err(error) => problem(error.into()),
     }
 }
 
 /// Works in a task of its own, so that a move is completed even if the client disconnects.
-async fn play(app: &App, learner: &Learner, id: &str, command: Command, known: Known) -> Result<PuzzleState, ApiError> {
+async fn play(
+    app: &App,
+    learner: &Learner,
+    id: &str,
+    command: PuzzleCommand,
+    known: KnownEvents,
+) -> Result<PuzzleState, ApiError> {
     let puzzle = course::lesson::puzzle::find(id).ok_or(ApiError::NotFound("puzzle"))?;
     let tutor = app.tutor.clone();
     let learner = learner.0.clone();

@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 
 use app::run::data::MAX_NAME_CHARS;
 use app::run::data::MoveHistory;
-use app::run::state::RunState;
+use app::run::state::RunProjection;
 use axum::Json;
 use axum::Router;
 use axum::body::Bytes;
@@ -172,7 +172,7 @@ async fn steps(
 ) -> Result<Html<String>, ApiError> {
     let log = find_log(&app, &id).await?;
     let events = log.page(0, usize::try_from(position.at).unwrap_or(usize::MAX));
-    let state = RunState::of(events.iter().map(Arc::as_ref));
+    let state = RunProjection::of(events.iter().map(Arc::as_ref));
     Ok(Html(crate::compat::lab::steps_html(&state, &position.schedule, move_history(&app, &id).await)))
 }
 
@@ -183,7 +183,7 @@ async fn moves(State(app): State<App>, Path(id): Path<String>) -> Result<Json<Op
 }
 
 async fn move_history(app: &App, id: &str) -> Option<MoveHistory> {
-    let live::DecisionSummary { address, count, taken_back, inexact } = app.sessions.get(id)?.decision_summary().await;
+    let live::MoveSummary { address, count, taken_back, inexact } = app.sessions.get(id)?.move_summary().await;
     let warning = inexact.map(|why| why.warning());
     let can_replay = super::moves::can_replay(&address);
     Some(MoveHistory { moves: count, address, can_replay, taken_back: taken_back.unwrap_or_default(), warning })

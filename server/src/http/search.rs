@@ -12,7 +12,7 @@ use axum::{Json, Router};
 use domain::harm::Harm;
 use domain::setup::{Setup, SetupChange};
 use engine::run::script::counterexample;
-use strategies::search::{Scope, SearchError, search};
+use strategies::search::{SearchError, SearchScope, search};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -46,7 +46,7 @@ async fn answer(
 ) -> Result<Json<SearchReport>, ApiError> {
     let mut setup = Setup::live();
     setup.apply(&settings);
-    let scope = Scope::of(&setup).map_err(invalid)?;
+    let scope = SearchScope::of(&setup).map_err(invalid)?;
     let busy = |_| ApiError::Full("The lab is busy with other searches. Try again in a minute.".to_owned());
     let permit = timeout(QUEUE_LIMIT, SEARCHES.take(&learner.0)).await.map_err(busy)?;
     // Search in a separate task, so that it cleans up even if the request times out or the client disconnects.
@@ -69,7 +69,7 @@ async fn answer(
 async fn search_and_play(
     app: &App,
     learner: &Learner,
-    scope: Scope,
+    scope: SearchScope,
     harm: Harm,
     cancel: &CancellationToken,
 ) -> Result<SearchReport, ApiError> {

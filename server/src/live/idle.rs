@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::run::data::{IdleEnd, IdleReason, PreviousRun};
-use domain::event::{Closing, Kind};
+use domain::event::{CloseReason, Kind};
 use domain::incident::Incident;
 use domain::setup::Gated;
-use engine::run::decisions::Decisions;
 use engine::run::log::RunId;
+use engine::run::move_list::MoveList;
 use tokio::time::Instant;
 
 use super::session::Purpose;
@@ -23,7 +23,7 @@ const REPEAT_LIMIT: Duration = Duration::from_secs(90);
 pub(super) struct IdleLab {
     run: RunId,
     incident: Option<Incident>,
-    decisions: Decisions,
+    move_list: MoveList,
     end: IdleEnd,
 }
 
@@ -31,16 +31,16 @@ pub(super) struct IdleLab {
 pub(super) async fn close(live: &LiveSession, shared: &Shared, reason: IdleReason) {
     // The place counts as free from here on, so that no second lab is closed for the same visitor.
     live.ending.cancel();
-    let decisions = live.decisions().await;
-    let is_by_hand = [&decisions.from, &live.setup()].iter().all(|setup| setup.gated != Gated::No);
-    let moves = if is_by_hand { decisions.undoable() } else { 0 };
+    let move_list = live.move_list().await;
+    let is_by_hand = [&move_list.from, &live.setup()].iter().all(|setup| setup.gated != Gated::No);
+    let moves = if is_by_hand { move_list.undoable() } else { 0 };
     let incident = live.log().page(0, 1).first().and_then(|event| match &event.kind {
         Kind::Began { name, .. } => Incident::named(name),
         _ => None,
     });
-    let lab = IdleLab { run: live.id(), incident, decisions, end: IdleEnd { reason, moves, repeated: 0 } };
+    let lab = IdleLab { run: live.id(), incident, move_list, end: IdleEnd { reason, moves, repeated: 0 } };
     shared.idle.lock().insert(live.owner().to_owned(), lab);
-    live.suspend(Closing::Idle).await;
+    live.suspend(CloseReason::Idle).await;
 }
 
 impl Sessions {
@@ -50,20 +50,20 @@ impl Sessions {
         let Some((run, chosen)) = self.0.suspended.lock().get(owner).cloned() else { return Ok(None) };
         let lab = self.0.idle.lock().get(owner).cloned();
         let Some(mut lab) = lab.filter(|lab| lab.run == run && lab.end.moves > 0) else { return Ok(None) };
-        let (opening, moves) = lab.decisions.made.split_at(lab.decisions.opening);
+        let (opening, moves) = lab.move_list.moves.split_at(lab.move_list.opening);
 
         let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: lab.incident };
-        let opening = opening.iter().map(|decision| decision.action.clone()).collect();
-        let live = self.begin(owner, purpose, lab.decisions.from.clone(), opening, None).await?;
+        let opening = opening.iter().map(|listed_move| listed_move.action.clone()).collect();
+        let live = self.begin(owner, purpose, lab.move_list.from.clone(), opening, None).await?;
 
         let began = Instant::now();
-        for decision in moves {
-            if began.elapsed() >= REPEAT_LIMIT || !live.play(vec![decision.clone()]).await {
+        for listed_move in moves {
+            if began.elapsed() >= REPEAT_LIMIT || !live.play(vec![listed_move.clone()]).await {
                 break;
             }
         }
         live.note_activity();
-        lab.end.repeated = live.decision_summary().await.count;
+        lab.end.repeated = live.move_summary().await.count;
         self.0.idle.lock().insert(owner.to_owned(), lab);
         Ok(Some(live))
     }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use domain::action::Action;
-use domain::event::{Blame, Closing};
+use domain::event::{Blame, CloseReason};
 use domain::setup::Setup;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
@@ -27,14 +27,14 @@ use self::idle::IdleLab;
 pub use self::limits::{Limits, starts_at_once};
 use self::queue::WaitingQueue;
 use self::session::Purpose;
-pub use self::session::{DecisionSummary, LiveSession, REPORT_DELAY, WatchGuard};
+pub use self::session::{LiveSession, MoveSummary, REPORT_DELAY, WatchGuard};
 pub use self::start::{StartRequest, TickMode};
 use crate::control::archive::RunArchive;
 use crate::fair_queue::LearnerLocks;
-use engine::arena::budget::Room;
+use engine::arena::budget::ReplacementOrder;
 use engine::lab::Lab;
 use engine::run::connections;
-use engine::run::error::ActError;
+use engine::run::error::ActionError;
 use engine::run::journal::{self, Journal};
 use engine::run::log::{Log, RunId};
 
@@ -56,11 +56,11 @@ pub enum OpenError {
     Lab(String),
 }
 
-impl From<ActError> for OpenError {
-    fn from(error: ActError) -> OpenError {
+impl From<ActionError> for OpenError {
+    fn from(error: ActionError) -> OpenError {
         match error {
-            ActError::NoConnections(why) => OpenError::Full(why),
-            ActError::NotApplicable(why) => OpenError::Lacking(why),
+            ActionError::NoConnections(why) => OpenError::Full(why),
+            ActionError::NotApplicable(why) => OpenError::Lacking(why),
             _ if error.whose() == Blame::Yours => OpenError::Bad(error.to_string()),
             _ => OpenError::Lab(error.to_string()),
         }
@@ -174,7 +174,7 @@ impl Sessions {
             let purpose = Purpose::Lab { chosen: Box::new(setup.clone()), incident: None };
             let live = sessions.begin(owner, purpose, setup, Vec::new(), old.as_deref()).await?;
             if let Some(old) = old {
-                old.close_as(Closing::Replaced).await;
+                old.close_as(CloseReason::Replaced).await;
             }
             if replaces {
                 sessions.0.suspended.lock().remove(owner);
@@ -224,7 +224,11 @@ impl Sessions {
         if setup.needs_scripts() {
             return Err(OpenError::Lacking(domain::strategy::your_lock::ONLY_IN_HOMEWORK));
         }
-        self.0.lab.lacks().of_run(setup, actions).map_or(Ok(()), |lack| Err(OpenError::Lacking(lack.text())))
+        self.0
+            .lab
+            .missing_capabilities()
+            .of_run(setup, actions)
+            .map_or(Ok(()), |lack| Err(OpenError::Lacking(lack.text())))
     }
 
     /// Opens a session, and sets its scene with `opening`. The session `old` goes on if that fails, and otherwise the
@@ -253,7 +257,7 @@ impl Sessions {
             Ok(live)
         });
         let live = match old {
-            Some(old) if room == Room::Instead => Box::pin(old.close_stores_for(start)).await?,
+            Some(old) if room == ReplacementOrder::OldRunEndsFirst => Box::pin(old.close_stores_for(start)).await?,
             _ => start.await?,
         };
         self.0.open.lock().push(live.clone());
@@ -284,7 +288,7 @@ impl Sessions {
     /// Closes and stores all sessions, before the server ends.
     pub async fn close_all(&self) {
         let all = self.0.open.lock().clone();
-        join_all(all.iter().map(|live| live.close_as(Closing::ServerStopped))).await;
+        join_all(all.iter().map(|live| live.close_as(CloseReason::ServerStopped))).await;
     }
 }
 

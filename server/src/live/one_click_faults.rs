@@ -10,7 +10,7 @@ use domain::event::{Kind, in_force};
 use domain::ids::{AttemptId, Slot};
 use domain::setup::Gated;
 use engine::clock::now_us;
-use engine::run::error::ActError;
+use engine::run::error::ActionError;
 use engine::run::state::{AttemptState, RunState};
 
 use super::LiveSession;
@@ -29,20 +29,20 @@ impl LiveSession {
     /// no replica is running such a job. The replica resumes after `seconds`.
     ///
     /// Without `seconds`, it stays paused, and if a timer is about to fire the schedule, this waits for it.
-    pub async fn pause_holder(self: Arc<Self>, schedule: &str, seconds: Option<u64>) -> Result<String, ActError> {
+    pub async fn pause_holder(self: Arc<Self>, schedule: &str, seconds: Option<u64>) -> Result<String, ActionError> {
         if seconds.is_some_and(|seconds| !(1..=MAX_PAUSE_S).contains(&seconds)) {
-            return Err(ActError::BadValue(format!("a pause must last 1 to {MAX_PAUSE_S} seconds")));
+            return Err(ActionError::BadValue(format!("a pause must last 1 to {MAX_PAUSE_S} seconds")));
         }
         let setup = self.setup();
         if setup.gated != Gated::No {
-            return Err(ActError::BadValue(
+            return Err(ActionError::BadValue(
                 "this works only on timers; when you step by hand, pause the holder from its card".to_owned(),
             ));
         }
         let own_work_ms = setup.schedules.iter().find(|one| one.name == schedule).and_then(|one| one.work_ms);
         if own_work_ms.unwrap_or(setup.work_ms) * 1000 < 2 * MIN_WORK_LEFT_US {
             let why = "the job is too short to be paused midway; set Work to 100 ms or more";
-            return Err(ActError::BadValue(why.to_owned()));
+            return Err(ActionError::BadValue(why.to_owned()));
         }
         let follows_timer = setup.cron
             && setup.catalog().iter().any(|one| one.name == schedule && one.follows_every_s() && !one.paused);
@@ -56,7 +56,7 @@ impl LiveSession {
         Ok(name)
     }
 
-    async fn find_holder(&self, schedule: &str, wait_limit: Duration) -> Result<String, ActError> {
+    async fn find_holder(&self, schedule: &str, wait_limit: Duration) -> Result<String, ActionError> {
         let holder = |run: &RunState| {
             let enough_us = Some(now_us() + MIN_WORK_LEFT_US);
             let found = running_attempts(run).find(|(_, attempt)| {
@@ -69,7 +69,7 @@ impl LiveSession {
         }
         // Retry, because the replicas skip a fired slot if the previous holder has not released the lock yet.
         for _ in 0..MAX_TRIES {
-            if self.env().state_watch.look(holder).is_none() {
+            if self.env().state_watch.read(holder).is_none() {
                 self.fire_on_running_replicas(schedule, false).await?;
             }
             if let Some(name) = self.env().state_watch.until(HOLDER_LIMIT, holder).await {
@@ -78,7 +78,7 @@ impl LiveSession {
         }
         let why =
             "no running replica got the lock; end the active faults or wait until the lease expires, then try again";
-        Err(ActError::Inconclusive(why.to_owned()))
+        Err(ActionError::Inconclusive(why.to_owned()))
     }
 
     /// Resumes the replica after `pause`, unless the learner has already resumed or killed it.
@@ -92,11 +92,11 @@ impl LiveSession {
     }
 
     /// Fires a slot of `schedule` a second time: the slot that a paused replica is working on, or else the latest one.
-    pub async fn fire_again(&self, schedule: &str) -> Result<Slot, ActError> {
+    pub async fn fire_again(&self, schedule: &str) -> Result<Slot, ActionError> {
         let slot = self
             .slot_of_paused_holder(schedule)
             .or_else(|| self.latest_slot(schedule))
-            .ok_or(ActError::NothingFired)?;
+            .ok_or(ActionError::NothingFired)?;
         // Wait for the schedule's other slots to finish. Otherwise the replicas would find the lock busy and skip the
         // repeated slot.
         let is_other = |other: &Slot| other.schedule == schedule && *other != slot;
@@ -114,7 +114,7 @@ impl LiveSession {
     }
 
     fn slot_of_paused_holder(&self, schedule: &str) -> Option<Slot> {
-        self.env().state_watch.look(|run| {
+        self.env().state_watch.read(|run| {
             let paused = run.replicas.values().filter(|replica| replica.is_paused());
             let attempts = paused.flat_map(|replica| replica.attempts.values());
             let open = attempts
@@ -130,11 +130,11 @@ impl LiveSession {
         })
     }
 
-    async fn fire_on_running_replicas(&self, schedule: &str, again: bool) -> Result<u32, ActError> {
+    async fn fire_on_running_replicas(&self, schedule: &str, again: bool) -> Result<u32, ActionError> {
         let mut to = self.env().replicas.names();
         to.retain(|name| self.env().runs(name));
         if to.is_empty() {
-            return Err(ActError::BadValue(
+            return Err(ActionError::BadValue(
                 "no replica is running; first resume a paused replica or start a crashed one".to_owned(),
             ));
         }

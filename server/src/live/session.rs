@@ -18,11 +18,11 @@ use domain::judge::Judge;
 use domain::setup::{Setup, SetupChange};
 use engine::arena::budget::Reservation;
 use engine::clock;
-use engine::run::decisions::{Cue, Decision, Decisions, Inexact};
-use engine::run::environment::{Environment, Plan};
-use engine::run::error::ActError;
+use engine::run::environment::{Environment, RunSpec};
+use engine::run::error::ActionError;
 use engine::run::journal::Journal;
 use engine::run::log::{Log, RunId, new_run_id};
+use engine::run::move_list::{InexactReason, ListedMove, MoveList, StartCondition};
 use engine::run::player::Player;
 use engine::run::runner::script_hash;
 use engine::run::{actions, script};
@@ -36,7 +36,7 @@ use tokio_util::task::TaskTracker;
 use super::watchdog::LastActivity;
 use super::{SessionLabel, Shared};
 
-/// How long `decision_summary` waits for a running action to finish.
+/// How long `move_summary` waits for a running action to finish.
 const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
 
 /// How long `wait_until_quiet` waits for the stores.
@@ -71,7 +71,7 @@ pub struct LiveSession {
     /// The learner's past actions. This mutex is held during each action, so actions run one at a time.
     history: tokio::sync::Mutex<MoveLog>,
     /// A summary of `history` that can be read while a running action holds the `history` mutex.
-    summary: Mutex<DecisionSummary>,
+    summary: Mutex<MoveSummary>,
     pub(super) activity: Mutex<LastActivity>,
     /// The ids of the earlier log segments.
     full_segments: Mutex<Vec<RunId>>,
@@ -93,23 +93,23 @@ struct MoveLog {
 
 /// What the page shows about the learner's actions so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DecisionSummary {
+pub struct MoveSummary {
     /// A URL that replays the learner's actions.
     pub address: String,
     /// The number of actions that the learner has performed.
     pub count: usize,
     /// The action that was just undone. The next action resets this to `None`.
     pub taken_back: Option<String>,
-    pub inexact: Option<Inexact>,
+    pub inexact: Option<InexactReason>,
 }
 
-impl DecisionSummary {
-    fn of(decisions: &Decisions, taken_back: Option<String>) -> DecisionSummary {
-        DecisionSummary {
-            address: decisions.address(),
-            count: decisions.undoable(),
+impl MoveSummary {
+    fn of(move_list: &MoveList, taken_back: Option<String>) -> MoveSummary {
+        MoveSummary {
+            address: move_list.address(),
+            count: move_list.undoable(),
             taken_back,
-            inexact: decisions.inexact(),
+            inexact: move_list.inexact(),
         }
     }
 }
@@ -121,11 +121,11 @@ impl LiveSession {
         purpose: Purpose,
         setup: Setup,
         connections: Reservation,
-    ) -> Result<Arc<LiveSession>, ActError> {
+    ) -> Result<Arc<LiveSession>, ActionError> {
         let empty = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
         let script = script_hash(&empty);
         let first_setup = setup.clone();
-        let mut plan = Plan {
+        let mut plan = RunSpec {
             id: new_run_id(),
             name: empty.name,
             title: empty.title,
@@ -139,18 +139,18 @@ impl LiveSession {
             Purpose::Lab { chosen, incident: None } => *chosen,
             Purpose::Lab { chosen, incident: Some(incident) } => {
                 let title = incident.title_among(&first_setup.replicas).to_owned();
-                plan = Plan { name: incident.name().to_owned(), title, ..plan };
+                plan = RunSpec { name: incident.name().to_owned(), title, ..plan };
                 *chosen
             }
             Purpose::Page(SessionLabel { id, tag, title }) => {
-                plan = Plan { id, tag: Some(tag), title, ..plan };
+                plan = RunSpec { id, tag: Some(tag), title, ..plan };
                 first_setup.clone()
             }
         };
         let tag = plan.tag.clone();
         let env = Environment::open(&shared.lab, plan, connections).await?;
         let player = Player::new(&env, first_setup.clone(), 0);
-        let summary = Mutex::new(DecisionSummary::of(&player.decisions, None));
+        let summary = Mutex::new(MoveSummary::of(&player.move_list, None));
         let history = MoveLog { player, undo_count: 0, should_store: true, has_ended: false };
         let live = LiveSession {
             owner: owner.to_owned(),
@@ -221,14 +221,14 @@ impl LiveSession {
     }
 
     /// Executes the actions that set the scene. They cannot be undone.
-    pub(super) async fn open_with(&self, opening: Vec<Action>) -> Result<(), ActError> {
+    pub(super) async fn open_with(&self, opening: Vec<Action>) -> Result<(), ActionError> {
         for action in opening {
-            self.perform(Decision::now(action), None).await?;
+            self.perform(ListedMove::now(action), None).await?;
         }
         let mut history = self.history.lock().await;
-        history.player.decisions.opening = history.player.decisions.made.len();
-        self.publish_summary(DecisionSummary::of(&history.player.decisions, None));
-        history.player.wait_for(&self.env(), &Cue::Replies).await
+        history.player.move_list.opening = history.player.move_list.moves.len();
+        self.publish_summary(MoveSummary::of(&history.player.move_list, None));
+        history.player.wait_for(&self.env(), &StartCondition::Replies).await
     }
 
     /// Plays a new session's script as the learner would, one move at a time, so that each can be undone. Stops if a
@@ -243,10 +243,10 @@ impl LiveSession {
         }
     }
 
-    async fn make_moves(&self, script: Vec<Action>) -> Result<(), ActError> {
+    async fn make_moves(&self, script: Vec<Action>) -> Result<(), ActionError> {
         for action in script {
             let Some((replicas, until)) = action.as_step() else {
-                self.perform(Decision::now(action), Some(0)).await?;
+                self.perform(ListedMove::now(action), Some(0)).await?;
                 continue;
             };
             loop {
@@ -259,7 +259,7 @@ impl LiveSession {
                 if movers.is_empty() {
                     break;
                 }
-                self.perform(Decision::now(Action::step(&movers, None)), Some(0)).await?;
+                self.perform(ListedMove::now(Action::step(&movers, None)), Some(0)).await?;
                 if until.is_none() {
                     break;
                 }
@@ -269,24 +269,24 @@ impl LiveSession {
     }
 
     /// Waits for all earlier actions to end, then executes `action`. Returns the step number under which it is logged.
-    pub async fn act(&self, action: Action) -> Result<u32, ActError> {
+    pub async fn act(&self, action: Action) -> Result<u32, ActionError> {
         self.note_activity();
-        self.perform(Decision::now(action), None).await
+        self.perform(ListedMove::now(action), None).await
     }
 
     /// Pauses an idle lab: replicas finish their attempts, and their timers fire no more slots.
     pub(super) async fn stop_timers(&self) {
         let change = SetupChange { cron: Some(false), ..SetupChange::default() };
-        if let Err(error) = self.perform(Decision::now(Action::Set(change)), None).await {
+        if let Err(error) = self.perform(ListedMove::now(Action::Set(change)), None).await {
             tracing::debug!(%error, "could not stop the cron timers of all replicas in an idle session");
         }
     }
 
     /// Makes the moves in order. Stops if one fails, or if the learner undoes one. Returns whether all were made.
-    pub async fn play(&self, moves: Vec<Decision>) -> bool {
+    pub async fn play(&self, moves: Vec<ListedMove>) -> bool {
         let undo_count = self.history.lock().await.undo_count;
-        for decision in moves {
-            if self.perform(decision, Some(undo_count)).await.is_err() {
+        for listed_move in moves {
+            if self.perform(listed_move, Some(undo_count)).await.is_err() {
                 return false;
             }
         }
@@ -328,10 +328,10 @@ impl LiveSession {
 
     /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
     /// began, and the action is refused if the learner has used undo since then.
-    async fn perform(&self, decision: Decision, script: Option<u32>) -> Result<u32, ActError> {
+    async fn perform(&self, listed_move: ListedMove, script: Option<u32>) -> Result<u32, ActionError> {
         let mut history = self.history.lock().await;
         if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
-            return Err(ActError::Ended);
+            return Err(ActionError::Ended);
         }
         let env = self.env();
         let player = &mut history.player;
@@ -339,19 +339,19 @@ impl LiveSession {
             player.record_time(&env);
         }
         let step = player.step + 1;
-        let Some(played) = self.ending.run_until_cancelled(Box::pin(player.play(&env, decision))).await else {
+        let Some(played) = self.ending.run_until_cancelled(Box::pin(player.play(&env, listed_move))).await else {
             if player.step == step {
-                env.recorder.note(Kind::StepEnded { step, problem: Some(ActError::Ended.problem()) });
+                env.recorder.note(Kind::StepEnded { step, problem: Some(ActionError::Ended.problem()) });
             }
-            return Err(ActError::Ended);
+            return Err(ActionError::Ended);
         };
         played?;
-        self.publish_summary(DecisionSummary::of(&player.decisions, None));
+        self.publish_summary(MoveSummary::of(&player.move_list, None));
         Ok(step)
     }
 
     /// Returns a summary of the learner's actions. If an action is running, waits briefly in order to include it.
-    pub async fn decision_summary(&self) -> DecisionSummary {
+    pub async fn move_summary(&self) -> MoveSummary {
         self.record_change().await;
         self.summary.lock().clone()
     }
@@ -362,16 +362,16 @@ impl LiveSession {
         if !self.is_over() {
             history.player.record_change(&self.env());
             let taken_back = self.summary.lock().taken_back.clone();
-            self.publish_summary(DecisionSummary::of(&history.player.decisions, taken_back));
+            self.publish_summary(MoveSummary::of(&history.player.move_list, taken_back));
         }
     }
 
-    fn publish_summary(&self, summary: DecisionSummary) {
+    fn publish_summary(&self, summary: MoveSummary) {
         *self.summary.lock() = summary;
     }
 
-    pub async fn decisions(&self) -> Decisions {
-        self.history.lock().await.player.decisions.clone()
+    pub async fn move_list(&self) -> MoveList {
+        self.history.lock().await.player.move_list.clone()
     }
 
     /// Builds a scenario that replays the session so far.

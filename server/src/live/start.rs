@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use domain::action::{Action, Fire};
-use domain::event::Closing;
+use domain::event::CloseReason;
 use domain::incident::Incident;
 use domain::setup::{Gated, Setup, SetupChange};
 use engine::run::actions::check_change;
@@ -128,7 +128,7 @@ impl Sessions {
         let live = self.begin(owner, purpose, setup, opening, old.as_deref()).await?;
         if let Some(old) = old {
             if self.0.linked.lock().contains_key(&old.id()) {
-                old.close_as(Closing::Replaced).await;
+                old.close_as(CloseReason::Replaced).await;
             } else {
                 old.close_for_restart().await;
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use app::run::data::IdleReason;
-use domain::event::{Closing, EndReason};
+use domain::event::{CloseReason, EndReason};
 use tokio::time::{Instant, sleep};
 
 use super::{LiveSession, Shared, idle};
@@ -72,7 +72,7 @@ async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
         return;
     }
     if !is_lab {
-        return live.suspend(Closing::Idle).await;
+        return live.suspend(CloseReason::Idle).await;
     }
     // A learner who waits for a start is not idle.
     let Some(_guard) = shared.opening.try_lock(live.owner()).filter(|_| !live.is_over()) else { return };

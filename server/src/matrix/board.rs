@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use app::matrix::{
-    CellName, Extent, Guess, Heading, MatrixPage, MatrixQuery, Measured, Obstacle, Race, Retry, Row, RowKind, ShownCell,
+    CellName, CellResult, Guess, MatrixPage, MatrixQuery, Race, Retry, Row, RowHeading, RowKind, ShownCell, Subset,
+    WhyImpossible,
 };
+use domain::capability::{MissingCapabilities, MissingCapability};
 use domain::event::Event;
 use domain::guard::guard_name;
-use domain::lack::{Lack, Lacks};
 use domain::setup::Setup;
-use domain::strategy::{self, Info, LockAt};
+use domain::strategy::{self, LockAt, StrategyInfo};
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::own;
@@ -65,7 +66,7 @@ pub struct MatrixBoard {
     /// [`MatrixBoard::pin_race_scenario`].
     race_scenarios: Mutex<VecDeque<(String, Arc<Scenario>)>>,
     /// What shared stores lack for each fault and strategy. Finding that out means parsing a script.
-    shared_lacks: Mutex<BTreeMap<(&'static str, String), Option<Lack>>>,
+    shared_lacks: Mutex<BTreeMap<(&'static str, String), Option<MissingCapability>>>,
 }
 
 impl MatrixBoard {
@@ -79,11 +80,11 @@ impl MatrixBoard {
 
     /// The name and description of the strategy in each column. Own locks come first, so that they are visible without
     /// scrolling, and the lesson's locks keep their places when more are shown.
-    fn columns(&self, extent: Extent) -> Vec<(String, Info)> {
+    fn columns(&self, subset: Subset) -> Vec<(String, StrategyInfo)> {
         let own = own::all(&self.lab).into_iter().map(|lock| (lock.strategy().to_string(), lock.profile.info()));
         let all = own.chain(strategy::ALL.iter().map(|info| (info.name.to_owned(), **info)));
         let (mut columns, more): (Vec<_>, Vec<_>) = all.partition(|(name, _)| is_main(name));
-        columns.extend(more.into_iter().filter(|_| extent == Extent::All));
+        columns.extend(more.into_iter().filter(|_| subset == Subset::All));
         columns
     }
 
@@ -91,9 +92,9 @@ impl MatrixBoard {
         LearnerResults::load(&self.lab, &self.archive, &self.queue, learner).await
     }
 
-    fn row(&self, results: &LearnerResults, script: &JobScript, place: &MatrixQuery) -> Row {
-        let cell = |(strategy, info): (String, Info)| {
-            let job = MatrixJob::new(script, &strategy, place);
+    fn row(&self, results: &LearnerResults, script: &JobScript, query: &MatrixQuery) -> Row {
+        let cell = |(strategy, info): (String, StrategyInfo)| {
+            let job = MatrixJob::new(script, &strategy, query);
             let key = job.key();
             ShownCell {
                 name: CellName::new(&strategy, script.name()),
@@ -104,10 +105,10 @@ impl MatrixBoard {
                 pending_run: results.pending.get(&key).copied(),
             }
         };
-        Row { heading: heading(script), cells: self.columns(place.columns).into_iter().map(cell).collect() }
+        Row { heading: heading(script), cells: self.columns(query.columns).into_iter().map(cell).collect() }
     }
 
-    fn lack(&self, lacks: &Lacks, job: &MatrixJob) -> Option<Lack> {
+    fn lack(&self, lacks: &MissingCapabilities, job: &MatrixJob) -> Option<MissingCapability> {
         if self.lab.has_private_stores() {
             return lacks.of_setup(&Setup { strategy: job.strategy.clone(), ..Setup::default() });
         }
@@ -121,30 +122,30 @@ impl MatrixBoard {
     }
 
     /// The rows that `place` shows. A fault that can happen to none of its locks has no row.
-    fn rows(&self, results: &LearnerResults, place: &MatrixQuery) -> Vec<Row> {
-        let shown = faults::ALL.iter().filter(|fault| place.rows == Extent::All || fault.incident.is_some());
-        let rows = shown.map(|fault| self.row(results, &JobScript::Fault(fault), place));
+    fn rows(&self, results: &LearnerResults, query: &MatrixQuery) -> Vec<Row> {
+        let shown = faults::ALL.iter().filter(|fault| query.rows == Subset::All || fault.incident.is_some());
+        let rows = shown.map(|fault| self.row(results, &JobScript::Fault(fault), query));
         rows.filter(|row| row.cells.iter().any(|cell| cell.obstacle.is_none())).collect()
     }
 
     /// The cells of those rows that can be run.
-    async fn cells(&self, learner: &str, place: &MatrixQuery) -> Result<Vec<ShownCell>, LabError> {
-        let rows = self.rows(&self.results(learner).await?, place);
+    async fn cells(&self, learner: &str, query: &MatrixQuery) -> Result<Vec<ShownCell>, LabError> {
+        let rows = self.rows(&self.results(learner).await?, query);
         Ok(rows.into_iter().flat_map(|row| row.cells).filter(|cell| cell.obstacle.is_none()).collect())
     }
 
     /// Builds the queue job that measures the matrix cell `name`.
-    pub fn job(&self, name: &CellName, place: &MatrixQuery) -> Result<MatrixJob, BoardError> {
+    pub fn job(&self, name: &CellName, query: &MatrixQuery) -> Result<MatrixJob, BoardError> {
         let fault = MatrixBoard::fault(&name.fault)?;
-        if !self.columns(Extent::All).iter().any(|(column, info)| *column == name.strategy && fault.concerns(info)) {
+        if !self.columns(Subset::All).iter().any(|(column, info)| *column == name.strategy && fault.concerns(info)) {
             return Err(BoardError::NotApplicable { fault: fault.name, strategy: name.strategy.clone() });
         }
-        Ok(MatrixJob::new(&JobScript::Fault(fault), &name.strategy, place))
+        Ok(MatrixJob::new(&JobScript::Fault(fault), &name.strategy, query))
     }
 
     pub async fn guess(&self, learner: &str, job: &MatrixJob, guess: Guess) -> Result<(), BoardError> {
         let key = job.key();
-        let is_shown = self.results(learner).await?.measured.get(&key).and_then(Measured::summary).is_some();
+        let is_shown = self.results(learner).await?.measured.get(&key).and_then(CellResult::summary).is_some();
         if is_shown || !Control::of(&self.lab).await?.save_guess(learner, &key, guess).await? {
             return Err(BoardError::AlreadyShown);
         }
@@ -155,14 +156,14 @@ impl MatrixBoard {
     pub async fn unmeasured(
         &self,
         learner: &str,
-        place: &MatrixQuery,
+        query: &MatrixQuery,
         filter: impl Fn(&CellName) -> bool,
     ) -> Result<Vec<MatrixJob>, BoardError> {
-        let cells = self.cells(learner, place).await?;
+        let cells = self.cells(learner, query).await?;
         cells
             .iter()
             .filter(|cell| cell.needs_run() && filter(&cell.name))
-            .map(|cell| self.job(&cell.name, place))
+            .map(|cell| self.job(&cell.name, query))
             .collect()
     }
 
@@ -171,10 +172,10 @@ impl MatrixBoard {
         &self,
         learner: &str,
         name: &str,
-        place: &MatrixQuery,
+        query: &MatrixQuery,
     ) -> Result<Vec<MatrixJob>, BoardError> {
         let mut script = self.script(learner, name).await?;
-        let mut cells = self.row(&self.results(learner).await?, &script, place).cells;
+        let mut cells = self.row(&self.results(learner).await?, &script, query).cells;
         cells.retain(|cell| cell.obstacle.is_none() && cell.lack.is_none());
         let lanes = cells.len();
         if cells.iter().any(ShownCell::needs_run) {
@@ -183,7 +184,7 @@ impl MatrixBoard {
         if let JobScript::Run { id, scenario } = &mut script {
             self.pin_race_scenario(id, scenario, cells.len() == lanes);
         }
-        Ok(cells.iter().map(|cell| MatrixJob::new(&script, &cell.name.strategy, place)).collect())
+        Ok(cells.iter().map(|cell| MatrixJob::new(&script, &cell.name.strategy, query)).collect())
     }
 
     /// Saves a snapshot of the scenario for a strategy comparison. All strategies then run the same steps, even if the
@@ -218,21 +219,21 @@ impl MatrixBoard {
         }
     }
 
-    pub async fn page(&self, learner: &str, place: MatrixQuery) -> Result<MatrixPage, BoardError> {
-        let selected = place.cell.as_ref().map(|name| self.job(name, &place)).transpose()?;
+    pub async fn page(&self, learner: &str, query: MatrixQuery) -> Result<MatrixPage, BoardError> {
+        let selected = query.cell.as_ref().map(|name| self.job(name, &query)).transpose()?;
         let results = self.results(learner).await?;
-        let (rows, race) = match &place.race {
+        let (rows, race) = match &query.race {
             Some(name) => {
                 let script = self.script(learner, name).await?;
-                let mut row = self.row(&results, &script, &place);
+                let mut row = self.row(&results, &script, &query);
                 row.cells.retain(|cell| cell.obstacle.is_none());
-                let race = self.race(&script, &row, &place).await?;
+                let race = self.race(&script, &row, &query).await?;
                 (vec![row], Some(race))
             }
-            None => (self.rows(&results, &place), None),
+            None => (self.rows(&results, &query), None),
         };
         let begun = results.guesses.keys().chain(results.measured.keys()).filter(|key| {
-            key.guard == place.guard && faults::find(&key.script).is_some_and(|fault| fault.incident.is_none())
+            key.guard == query.guard && faults::find(&key.script).is_some_and(|fault| fault.incident.is_none())
         });
         let mut page = MatrixPage {
             strategies: rows.iter().take(1).flat_map(|row| &row.cells).map(|cell| cell.name.strategy.clone()).collect(),
@@ -242,12 +243,12 @@ impl MatrixBoard {
             explanation: String::new(),
             timeline: None,
             position: selected.and_then(|job| self.queue.position(learner, job.key())),
-            place,
+            query,
             rows,
             race,
         };
         if let Some(cell) = page.selected()
-            && let Some(measured) = as_reported(cell, &page.place)
+            && let Some(measured) = as_reported(cell, &page.query)
         {
             let events = self.events(cell).await;
             page.explanation = explain(&measured, &events);
@@ -256,19 +257,19 @@ impl MatrixBoard {
         Ok(page)
     }
 
-    async fn race(&self, script: &JobScript, row: &Row, place: &MatrixQuery) -> Result<Race, LabError> {
+    async fn race(&self, script: &JobScript, row: &Row, query: &MatrixQuery) -> Result<Race, LabError> {
         // The lanes start together, so none plays while a run is unfinished.
         let is_running = row.cells.iter().any(|cell| cell.pending_run.is_some());
         let mut lanes = Vec::new();
         for cell in &row.cells {
-            let job = MatrixJob::new(script, &cell.name.strategy, place);
+            let job = MatrixJob::new(script, &cell.name.strategy, query);
             let trial = job.trial(own::find(&self.lab, &job.strategy)).ok().flatten();
             let events = if is_running { Vec::new() } else { self.events(cell).await };
             lanes.push(RaceLane { setup: trial.map(|trial| trial.scenario.setup).unwrap_or_default(), events });
         }
-        let show = tokio::task::spawn_blocking(move || race::show(&lanes)).await;
-        let show = show.map_err(|error| LabError::Lab(error.to_string()))?;
-        Ok(Race { show, others: faults::ALL.iter().map(|fault| heading(&JobScript::Fault(fault))).collect() })
+        let animation = tokio::task::spawn_blocking(move || race::animation(&lanes)).await;
+        let animation = animation.map_err(|error| LabError::Lab(error.to_string()))?;
+        Ok(Race { animation, others: faults::ALL.iter().map(|fault| heading(&JobScript::Fault(fault))).collect() })
     }
 
     /// The log behind the cell's result. Empty if the run is missing or unreadable.
@@ -292,10 +293,10 @@ impl MatrixBoard {
     }
 
     /// Returns the learner's cells as JSON, for `/api/matrix`.
-    pub async fn json(&self, learner: &str, place: &MatrixQuery) -> Result<Value, BoardError> {
-        let cells = self.cells(learner, place).await?.into_iter().map(|cell| {
+    pub async fn json(&self, learner: &str, query: &MatrixQuery) -> Result<Value, BoardError> {
+        let cells = self.cells(learner, query).await?.into_iter().map(|cell| {
             let measured = cell.measured.as_ref();
-            let summary = measured.and_then(Measured::summary);
+            let summary = measured.and_then(CellResult::summary);
             json!({
                 "cell": cell.name.to_string(),
                 "predicted": cell.guess.map(Guess::expects_one_payment),
@@ -305,33 +306,33 @@ impl MatrixBoard {
                 "outcome": summary.map(|summary| summary.outcome),
                 "notes": notes_of(summary),
                 "measured": measured.map(|measured| measured.coverage),
-                "limit": measured.and_then(Measured::limit),
+                "limit": measured.and_then(CellResult::limit),
                 "outdated": measured.is_some_and(|measured| measured.outdated),
                 "inconclusive_because": measured.and_then(|measured| measured.why.clone()),
                 "figures": measured.and_then(|measured| measured.figures.clone()),
                 "run": measured.and_then(|measured| measured.run.clone()),
             })
         });
-        Ok(json!({ "guard": guard_name(place.guard), "retry": place.retry, "cells": cells.collect::<Vec<_>>() }))
+        Ok(json!({ "guard": guard_name(query.guard), "retry": query.retry, "cells": cells.collect::<Vec<_>>() }))
     }
 
     /// Returns the learner's results as the report that `aegis matrix` prints.
-    pub async fn export(&self, learner: &str, place: &MatrixQuery) -> Result<Matrix, BoardError> {
-        let cells = self.cells(learner, place).await?.iter().filter_map(|cell| as_reported(cell, place)).collect();
-        let strategies = self.columns(place.columns).into_iter().map(|(name, _)| name.into()).collect();
-        Ok(Matrix { strategies, guards: vec![place.guard], cells, ..Matrix::default() })
+    pub async fn export(&self, learner: &str, query: &MatrixQuery) -> Result<Matrix, BoardError> {
+        let cells = self.cells(learner, query).await?.iter().filter_map(|cell| as_reported(cell, query)).collect();
+        let strategies = self.columns(query.columns).into_iter().map(|(name, _)| name.into()).collect();
+        Ok(Matrix { strategies, guards: vec![query.guard], cells, ..Matrix::default() })
     }
 }
 
 /// A cell's result in the form that `aegis matrix` reports.
-pub fn as_reported(shown: &ShownCell, place: &MatrixQuery) -> Option<cell::MeasuredCell> {
-    let Measured { coverage, why, figures, outdated, .. } = shown.measured.clone()?;
-    let cell = Cell::new(faults::find(&shown.name.fault)?, shown.name.strategy.as_str().into(), place.guard);
-    let cell = cell.with_retry(place.retry == Retry::On);
+pub fn as_reported(shown: &ShownCell, query: &MatrixQuery) -> Option<cell::MeasuredCell> {
+    let CellResult { coverage, why, figures, outdated, .. } = shown.measured.clone()?;
+    let cell = Cell::new(faults::find(&shown.name.fault)?, shown.name.strategy.as_str().into(), query.guard);
+    let cell = cell.with_retry(query.retry == Retry::On);
     Some(cell::MeasuredCell { cell, coverage, why, figures, run: None, longer_run: None, outdated })
 }
 
-fn heading(script: &JobScript) -> Heading {
+fn heading(script: &JobScript) -> RowHeading {
     let (title, detail, kind) = match script {
         JobScript::Fault(fault) if fault.incident.is_some() => (fault.title, fault.detail, RowKind::Incident),
         JobScript::Fault(fault) => (fault.title, fault.detail, RowKind::Scripted),
@@ -340,15 +341,15 @@ fn heading(script: &JobScript) -> Heading {
         }
         JobScript::Run { .. } => ("your run", "The same moves, with Retry off", RowKind::Run),
     };
-    Heading { fault: script.name().to_owned(), title: title.to_owned(), detail: detail.to_owned(), kind }
+    RowHeading { fault: script.name().to_owned(), title: title.to_owned(), detail: detail.to_owned(), kind }
 }
 
-fn obstacle(script: &JobScript, info: &Info) -> Option<Obstacle> {
+fn obstacle(script: &JobScript, info: &StrategyInfo) -> Option<WhyImpossible> {
     let JobScript::Fault(fault) = script else { return None };
     (!fault.concerns(info)).then_some(match (info.lock_at, fault.incident) {
-        (LockAt::Nowhere, Some(_)) => Obstacle::NeedsStore,
-        (LockAt::Nowhere, None) => Obstacle::NeedsLock,
-        _ => Obstacle::OtherKindOfLock,
+        (LockAt::Nowhere, Some(_)) => WhyImpossible::NeedsStore,
+        (LockAt::Nowhere, None) => WhyImpossible::NeedsLock,
+        _ => WhyImpossible::OtherKindOfLock,
     })
 }
 

@@ -56,9 +56,9 @@ pub struct MatrixJob {
 
 impl MatrixJob {
     /// The job under the set-up that `place` selects.
-    pub fn new(script: &JobScript, strategy: &str, place: &MatrixQuery) -> MatrixJob {
-        let retry = place.retry == Retry::On && matches!(script, JobScript::Fault(fault) if fault.incident.is_some());
-        MatrixJob { script: script.clone(), strategy: strategy.into(), guard: place.guard, retry }
+    pub fn new(script: &JobScript, strategy: &str, query: &MatrixQuery) -> MatrixJob {
+        let retry = query.retry == Retry::On && matches!(script, JobScript::Fault(fault) if fault.incident.is_some());
+        MatrixJob { script: script.clone(), strategy: strategy.into(), guard: query.guard, retry }
     }
 
     pub fn key(&self) -> CellKey {

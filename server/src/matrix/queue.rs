@@ -22,7 +22,7 @@ use super::job::{JobScript, MatrixJob};
 use crate::control::Control;
 use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::control::matrix::{CellKey, MeasuredRow};
-use crate::turns::{Needs, Ticket, Turns};
+use crate::fair_queue::{FairQueue, Permits, Ticket};
 
 /// Concurrent matrix jobs per CPU core. A job mostly sleeps, so one core can handle several. The number is lower than
 /// in `aegis matrix`, to leave CPU time for serving pages.
@@ -60,7 +60,7 @@ pub struct MatrixQueue(Arc<MatrixQueueInner>);
 struct MatrixQueueInner {
     lab: Arc<Lab>,
     archive: RunArchive,
-    turns: Turns,
+    turns: FairQueue,
     pending: Mutex<BTreeMap<JobKey, PendingJob>>,
     /// Incremented with each change of the pending jobs or the results.
     changed: watch::Sender<u64>,
@@ -78,7 +78,7 @@ impl MatrixQueue {
         MatrixQueue(Arc::new(MatrixQueueInner {
             lab,
             archive,
-            turns: Turns::new(jobs),
+            turns: FairQueue::new(jobs),
             pending: Mutex::default(),
             changed: watch::Sender::new(0),
             closing: CancellationToken::new(),
@@ -103,7 +103,7 @@ impl MatrixQueue {
         let count = new_jobs.len();
         for (key, job) in new_jobs {
             let cancel = shared.closing.child_token();
-            let needs = if job.script.is_heavy() { Needs::AllPlaces } else { Needs::OnePlace };
+            let needs = if job.script.is_heavy() { Permits::All } else { Permits::One };
             let ticket = Arc::new(shared.turns.join(learner, needs));
             let entry = PendingJob { pending_run: PendingRun::Waits, ticket: ticket.clone(), cancel: cancel.clone() };
             pending.insert(key.clone(), entry);

@@ -1,4 +1,4 @@
-//! Keeps the runs of a race in step. A race can have any script, so nobody has written its beats: lanes in which the
+//! Keeps the runs of a race in step. A race can have any script, so nobody has written its sync points: lanes in which the
 //! same thing happens next move together, and a lane waits for the others to get there.
 
 use std::cmp::Reverse;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use domain::event::Event;
 use domain::setup::Setup;
-use film::{Change, Cut, Film, Frame, Reel, Show, Verb};
+use film::{Animation, AnimationStep, Film, Frame, FrameChange, MessageVerb, Track};
 
 /// A lane waits for another that is at most this many frames behind.
 const LOOKAHEAD: usize = 8;
@@ -19,14 +19,14 @@ pub(super) struct RaceLane {
     pub events: Vec<Arc<Event>>,
 }
 
-pub(super) fn show(lanes: &[RaceLane]) -> Show {
-    let reels: Vec<Reel> = lanes.iter().map(reel).collect();
+pub(super) fn animation(lanes: &[RaceLane]) -> Animation {
+    let tracks: Vec<Track> = lanes.iter().map(track).collect();
     let titles: Vec<String> = lanes.iter().map(|lane| film::lock_title(&lane.setup.strategy)).collect();
-    let cuts = cuts(&reels, &titles);
-    Show { reels, cuts }
+    let steps = steps(&tracks, &titles);
+    Animation { tracks, steps }
 }
 
-fn reel(lane: &RaceLane) -> Reel {
+fn track(lane: &RaceLane) -> Track {
     let mut film = Film::of(lane.events.iter().map(Arc::as_ref)).unwrap_or_else(|| Film::before(&lane.setup, 0));
     film.keep_frames(|_, frame| !is_detail(frame));
     if film.frames.len() * lane.setup.replicas.len() > MAX_CARDS {
@@ -41,30 +41,31 @@ fn reel(lane: &RaceLane) -> Reel {
 
 /// Whether a race leaves the frame out: a command whose reply follows, or a reply that only prepares another command.
 fn is_detail(frame: &Frame) -> bool {
-    frame.change != Change::Sent(Verb::Pay) && matches!(frame.change, Change::Sent(_) | Change::Replied(Verb::Look, _))
+    frame.change != FrameChange::Sent(MessageVerb::Pay)
+        && matches!(frame.change, FrameChange::Sent(_) | FrameChange::Replied(MessageVerb::Look, _))
 }
 
-fn cuts(reels: &[Reel], titles: &[String]) -> Vec<Cut> {
-    let opening = match reels.iter().any(|reel| reel.frames.len() > 1) {
+fn steps(tracks: &[Track], titles: &[String]) -> Vec<AnimationStep> {
+    let opening = match tracks.iter().any(|track| track.frames.len() > 1) {
         true => "These are separate runs of the same fault, one for each lock.",
         false => "The runs will play together, as soon as all of them have ended.",
     };
-    let mut at = vec![0; reels.len()];
-    let mut cuts = vec![Cut { frames: at.clone(), caption: opening.to_owned(), beat: 0, turn: None }];
+    let mut at = vec![0; tracks.len()];
+    let mut steps = vec![AnimationStep { frames: at.clone(), caption: opening.to_owned(), sync_point: 0, turn: None }];
     loop {
-        let ahead: Vec<&[Frame]> = reels.iter().zip(&at).map(|(reel, at)| &reel.frames[at + 1..]).collect();
-        let Some(next) = next_change(&ahead) else { return cuts };
+        let ahead: Vec<&[Frame]> = tracks.iter().zip(&at).map(|(track, at)| &track.frames[at + 1..]).collect();
+        let Some(next) = next_change(&ahead) else { return steps };
         let mut told = Vec::new();
         for (lane, frames) in ahead.iter().enumerate().filter(|(_, frames)| distance(frames, next) == Some(0)) {
             at[lane] += 1;
             told.extend((frames[0].caption == next.caption).then_some(titles[lane].as_str()));
         }
         let caption = match told.len() {
-            count if count == reels.len() => next.caption.clone(),
+            count if count == tracks.len() => next.caption.clone(),
             ..=2 => format!("{}: {}", told.join(", "), next.caption),
             count => format!("{} and {} more: {}", told[0], count - 1, next.caption),
         };
-        cuts.push(Cut { frames: at.clone(), caption, beat: cuts.len(), turn: None });
+        steps.push(AnimationStep { frames: at.clone(), caption, sync_point: steps.len(), turn: None });
     }
 }
 
@@ -84,26 +85,27 @@ fn distance(frames: &[Frame], wanted: &Frame) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
-    use film::Change::{self, Checked, Crashed, Due, Expired, Opening};
+    use film::FrameChange::{self, Checked, Crashed, Due, Expired, Opening};
 
     use super::*;
 
-    fn reel(changes: &[Change]) -> Reel {
-        let frame = |change: &Change| Frame { change: *change, caption: format!("{change:?}"), ..Frame::default() };
-        Reel { frames: changes.iter().map(frame).collect(), ..Reel::default() }
+    fn track(changes: &[FrameChange]) -> Track {
+        let frame =
+            |change: &FrameChange| Frame { change: *change, caption: format!("{change:?}"), ..Frame::default() };
+        Track { frames: changes.iter().map(frame).collect(), ..Track::default() }
     }
 
     #[test]
     fn lanes_meet_at_what_they_share_and_a_caption_names_those_that_it_is_about() {
-        let reels = [reel(&[Opening, Due, Crashed, Expired]), reel(&[Opening, Due, Checked, Crashed])];
-        let cuts = cuts(&reels, &["X".to_owned(), "Y".to_owned()]);
-        let told: Vec<String> = cuts[1..].iter().map(|cut| format!("{:?} {}", cut.frames, cut.caption)).collect();
+        let tracks = [track(&[Opening, Due, Crashed, Expired]), track(&[Opening, Due, Checked, Crashed])];
+        let steps = steps(&tracks, &["X".to_owned(), "Y".to_owned()]);
+        let told: Vec<String> = steps[1..].iter().map(|step| format!("{:?} {}", step.frames, step.caption)).collect();
         assert_eq!(told, ["[1, 1] Due", "[1, 2] Y: Checked", "[2, 3] Crashed", "[3, 3] X: Expired"]);
     }
 
     #[test]
     fn lanes_in_opposite_orders_both_reach_their_end() {
-        let reels = [reel(&[Opening, Crashed, Expired]), reel(&[Opening, Expired, Crashed]), reel(&[Opening])];
-        assert_eq!(cuts(&reels, &vec![String::new(); 3]).last().unwrap().frames, [2, 2, 0]);
+        let tracks = [track(&[Opening, Crashed, Expired]), track(&[Opening, Expired, Crashed]), track(&[Opening])];
+        assert_eq!(steps(&tracks, &vec![String::new(); 3]).last().unwrap().frames, [2, 2, 0]);
     }
 }

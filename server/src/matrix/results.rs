@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use app::matrix::{Guess, Measured, PendingRun, Score};
+use app::matrix::{CellResult, Guess, PendingRun, Score};
 use course::lesson::scripts;
+use domain::capability::MissingCapabilities;
 use domain::event::RunKind;
-use domain::lack::Lacks;
 use domain::matrix::Figures;
 use engine::error::LabError;
 use engine::lab::Lab;
@@ -23,7 +23,7 @@ use crate::control::matrix::{CellKey, LessonRun, MeasuredRow};
 
 /// The cell of each lesson run that tells an incident, by the run's tag.
 static LESSON_CELLS: LazyLock<BTreeMap<String, CellKey>> = LazyLock::new(|| {
-    let cell = |scripts::Told { step, script, incident, strategy, guard, retry }| {
+    let cell = |scripts::IncidentRun { step, script, incident, strategy, guard, retry }| {
         let key = CellKey { script: incident.name().to_owned(), strategy: strategy.to_string(), guard, retry };
         (RunKind::Lesson.tag(format!("{step}/{script}")), key)
     };
@@ -32,9 +32,9 @@ static LESSON_CELLS: LazyLock<BTreeMap<String, CellKey>> = LazyLock::new(|| {
 
 pub(super) struct LearnerResults {
     pub guesses: BTreeMap<CellKey, Guess>,
-    pub measured: BTreeMap<CellKey, Measured>,
+    pub measured: BTreeMap<CellKey, CellResult>,
     pub pending: BTreeMap<CellKey, PendingRun>,
-    pub lacks: Lacks,
+    pub lacks: MissingCapabilities,
 }
 
 impl LearnerResults {
@@ -60,7 +60,7 @@ impl LearnerResults {
             }
             measured.insert(key, result);
         }
-        Ok(LearnerResults { guesses, measured, pending, lacks: lab.lacks() })
+        Ok(LearnerResults { guesses, measured, pending, lacks: lab.missing_capabilities() })
     }
 
     pub fn score(&self) -> Score {
@@ -69,26 +69,26 @@ impl LearnerResults {
     }
 }
 
-fn of_lesson(run: LessonRun) -> Option<(CellKey, Measured)> {
+fn of_lesson(run: LessonRun) -> Option<(CellKey, CellResult)> {
     let key = LESSON_CELLS.get(&run.tag)?;
     let figures = Figures::of(&serde_json::from_value(run.verdict).ok()?);
     let coverage = figures.coverage(key.guard.is_some());
-    let result = Measured { coverage, why: None, figures: Some(figures), run: Some(run.id), outdated: false };
+    let result = CellResult { coverage, why: None, figures: Some(figures), run: Some(run.id), outdated: false };
     coverage.is_conclusive().then(|| (key.clone(), result))
 }
 
-fn read(lab: &Lab, key: &CellKey, row: MeasuredRow) -> Result<Measured, LabError> {
+fn read(lab: &Lab, key: &CellKey, row: MeasuredRow) -> Result<CellResult, LabError> {
     let broken = |error: serde_json::Error| LabError::Lab(error.to_string());
     let figures = row.figures.map(serde_json::from_value).transpose().map_err(broken)?;
     let is_current = match own::find(lab, &key.strategy.as_str().into()) {
         Some(lock) => outdated::is_current_for_own_lock(key, lock, row.script_hash.as_deref()),
         None => outdated::is_current(key, row.script_hash.as_deref()),
     };
-    Ok(Measured { coverage: coverage(&row.coverage)?, why: row.why, figures, run: row.run, outdated: !is_current })
+    Ok(CellResult { coverage: coverage(&row.coverage)?, why: row.why, figures, run: row.run, outdated: !is_current })
 }
 
 /// Judges the log of a result that was stored without an outcome. Returns the run's id if that gave it one.
-async fn add_outcome(archive: &RunArchive, result: &mut Measured) -> Option<String> {
+async fn add_outcome(archive: &RunArchive, result: &mut CellResult) -> Option<String> {
     let figures = result.figures.as_mut().filter(|figures| figures.summary.is_none())?;
     let run = result.run.as_ref().filter(|_| result.coverage.is_conclusive())?;
     let log = archive.log(run).await.inspect_err(|error| tracing::warn!(%error, run, "cannot judge a matrix cell"));

@@ -4,7 +4,7 @@
 use course::lesson::{RunRecord, cost_of};
 use domain::strategy;
 use engine::error::LabError;
-use film::Cost;
+use film::StrategyCost;
 
 use super::service::Tutor;
 use crate::control::Control;
@@ -20,11 +20,11 @@ const MAX_CACHED: usize = 512;
 impl Tutor {
     /// Returns each strategy's acquire latency, commands per slot and takeover time. Values that the learner has not
     /// measured are `None`.
-    pub(super) async fn costs(&self, learner: &str) -> Result<Vec<(String, Cost)>, LabError> {
+    pub(super) async fn costs(&self, learner: &str) -> Result<Vec<(String, StrategyCost)>, LabError> {
         let measured = Control::of(&self.0.lab).await?.measured(learner).await?;
         let mut costs = Vec::new();
         for info in strategy::ALL {
-            let mut cost = Cost::default();
+            let mut cost = StrategyCost::default();
             for script in MEASURED_FAULTS {
                 let key =
                     CellKey { script: script.to_owned(), strategy: info.name.to_owned(), guard: None, retry: false };
@@ -37,21 +37,21 @@ impl Tutor {
         Ok(costs)
     }
 
-    async fn cost_of(&self, run: &str, script: &str) -> Cost {
+    async fn cost_of(&self, run: &str, script: &str) -> StrategyCost {
         if let Some(cost) = self.0.costs.lock().get(run) {
             return *cost;
         }
         let cost = match self.0.archive.log(run).await {
             Ok(log) => cost_of(&RunRecord::of(log.after(0).iter().map(|event| &**event))),
             // The run was deleted, so its costs are unknown.
-            Err(RunArchiveError::NotFound) => Cost::default(),
+            Err(RunArchiveError::NotFound) => StrategyCost::default(),
             Err(error) => {
                 tracing::warn!(%error, run, "cannot read a run's event log to compute its strategy's costs");
-                return Cost::default();
+                return StrategyCost::default();
             }
         };
         // A fault distorts the number of store commands, so take that number only from the fault-free run.
-        let cost = if script == MEASURED_FAULTS[0] { cost } else { Cost { commands: None, ..cost } };
+        let cost = if script == MEASURED_FAULTS[0] { cost } else { StrategyCost { commands: None, ..cost } };
         let mut costs = self.0.costs.lock();
         if costs.len() >= MAX_CACHED {
             costs.clear();

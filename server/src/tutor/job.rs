@@ -1,7 +1,7 @@
 //! The lesson's last page: the learner's answers about their own job, and the recommendation for them.
 
 use app::lesson::job::JobPage;
-use app::lesson::pages::decision::Decision;
+use app::lesson::pages::decision::WrittenDecision;
 use app::lesson::pages::guide::{self, Guide};
 use course::lesson::advice::JobProfile;
 
@@ -32,7 +32,7 @@ impl Tutor {
         Ok(self.store(learner, JOB_KEY, &job).await?)
     }
 
-    pub async fn decide(&self, learner: &str, decision: &Decision) -> Result<(), TutorError> {
+    pub async fn decide(&self, learner: &str, decision: &WrittenDecision) -> Result<(), TutorError> {
         decision.check().map_err(|error| TutorError::Bad(error.to_string()))?;
         Ok(self.store(learner, DECISION_KEY, decision).await?)
     }

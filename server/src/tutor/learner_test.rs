@@ -1,10 +1,10 @@
 //! The test that the learner builds in a step: stores the choices, and fills the form with them.
 
-use app::lesson::scenes::data::{Choice, Picks, SceneData, TestForm};
+use app::lesson::scenes::data::{Choice, RadioGroup, SceneData, TestForm};
 use course::lesson::learner_test::{ASSERTIONS, BUGS, FAULT_POINTS, FAULTS, FormOption, LearnerTest};
 use course::lesson::{LessonStep, scripts};
 use engine::error::LabError;
-use film::{Picture, Scenery};
+use film::{PictureKind, StageConfig};
 
 use super::service::{Tutor, TutorError, bad_request, text};
 
@@ -40,26 +40,26 @@ impl Tutor {
 }
 
 pub(super) fn test_scene(step: &LessonStep) -> Result<&'static SceneData, TutorError> {
-    let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == Picture::Test);
+    let scene = text(step)?.page.scenes.iter().find(|scene| scene.picture == PictureKind::Test);
     scene.ok_or_else(|| bad_request("This step has no test to build. Step 7 has one."))
 }
 
 pub(super) fn form(learner_test: &LearnerTest) -> TestForm {
-    fn picks<T>(field: &str, all: &[FormOption<T>], chosen: &FormOption<T>) -> Picks {
+    fn picks<T>(field: &str, all: &[FormOption<T>], chosen: &FormOption<T>) -> RadioGroup {
         let choice =
             |pick: &FormOption<T>| Choice { value: pick.id.into(), html: pick.text.into(), ..Choice::default() };
-        Picks { field: field.to_owned(), choices: all.iter().map(choice).collect(), chosen: chosen.id.to_owned() }
+        RadioGroup { field: field.to_owned(), choices: all.iter().map(choice).collect(), chosen: chosen.id.to_owned() }
     }
     let [bug, strike, gap, promise] = FIELDS;
-    let mut scenery =
-        scripts::find(&learner_test.scripts()[0]).map(|found| Scenery::of(&found.setup)).unwrap_or_default();
-    scenery.add_retry();
+    let mut config =
+        scripts::find(&learner_test.scripts()[0]).map(|found| StageConfig::of(&found.setup)).unwrap_or_default();
+    config.add_retry();
     TestForm {
         bug: picks(bug, &BUGS, learner_test.bug),
         strike: picks(strike, &FAULTS, learner_test.fault),
         gap: picks(gap, &FAULT_POINTS, learner_test.point),
         promise: picks(promise, &ASSERTIONS, learner_test.assertion),
-        lines: scenery.lines,
+        lines: config.lines,
         below: FAULT_POINTS.iter().map(|point| point.value.before).collect(),
         file: learner_test.file(),
     }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::lesson::scenes::data::{OwnRun, OwnState};
+use app::lesson::scenes::data::{EditorRun, EditorRunState};
 use course::lesson::{RunRecord, ScenarioRun};
 use domain::action::Action;
 use domain::event::{Event, Kind, RunKind};
@@ -12,7 +12,7 @@ use domain::matrix::Figures;
 use domain::setup::StrategyName;
 use engine::error::LabError;
 use engine::run::export::judged;
-use engine::run::runner::{Outcome, script_hash};
+use engine::run::runner::{RunOutcome, script_hash};
 use grader::run_scenario;
 use scenario::{Problem, Scenario};
 use serde_json::{Value, json};
@@ -51,10 +51,10 @@ impl Tutor {
             true => (None, None),
             false => {
                 let (state, scenario) = match read(&script, &strategy) {
-                    Ok(scenario) => (OwnState::Runs, Some(scenario)),
-                    Err(why) => (OwnState::Refused(why), None),
+                    Ok(scenario) => (EditorRunState::Running, Some(scenario)),
+                    Err(why) => (EditorRunState::Refused(why), None),
                 };
-                (Some(OwnRun { script, strategy, state }), scenario)
+                (Some(EditorRun { script, strategy, state }), scenario)
             }
         };
         self.set_own(learner, run.clone())?;
@@ -77,13 +77,13 @@ impl Tutor {
     }
 
     /// Replaces the learner's scenario. Fails if the previous scenario is still running.
-    fn set_own(&self, learner: &str, run: Option<OwnRun>) -> Result<(), TutorError> {
+    fn set_own(&self, learner: &str, run: Option<EditorRun>) -> Result<(), TutorError> {
         let mut own = self.0.own.lock();
-        if own.get(learner).is_some_and(|own| own.state == OwnState::Runs) {
+        if own.get(learner).is_some_and(|own| own.state == EditorRunState::Running) {
             let text = "Your last scenario is still running. Wait for it to finish, or press “Stop the run”.";
             return Err(TutorError::Bad(text.to_owned()));
         }
-        if run.as_ref().is_some_and(|run| run.state == OwnState::Runs) {
+        if run.as_ref().is_some_and(|run| run.state == EditorRunState::Running) {
             self.0.stops.lock().insert(learner.to_owned(), self.0.shutdown.child_token());
         }
         match run {
@@ -95,12 +95,12 @@ impl Tutor {
         Ok(())
     }
 
-    async fn store_own(&self, learner: &str, run: Option<&OwnRun>) -> Result<(), LabError> {
+    async fn store_own(&self, learner: &str, run: Option<&EditorRun>) -> Result<(), LabError> {
         let kept = run.map_or(Value::Null, |run| json!({ "script": run.script, "strategy": run.strategy }));
         Control::of(&self.0.lab).await?.set_progress(learner, OWN_SCENARIO_KEY, &kept).await
     }
 
-    async fn run_to_end(&self, learner: &str, run: OwnRun, scenario: Scenario) {
+    async fn run_to_end(&self, learner: &str, run: EditorRun, scenario: Scenario) {
         let stop = self.0.stops.lock().get(learner).cloned().unwrap_or_else(|| self.0.shutdown.child_token());
         // Acquiring cannot fail, because the semaphore is never closed. If the run is stopped while it waits for a
         // permit, `run_scenario` below returns immediately.
@@ -116,7 +116,7 @@ impl Tutor {
         let finished = tokio::select! { finished = in_time => finished, finished = late => finished };
         self.0.stops.lock().remove(learner);
         let (exit, mut outcome) = self::exit(&finished.outcome);
-        if matches!(finished.outcome, Outcome::Interrupted) && !self.0.shutdown.is_cancelled() {
+        if matches!(finished.outcome, RunOutcome::Interrupted) && !self.0.shutdown.is_cancelled() {
             outcome = match began.elapsed() >= RUN_LIMIT {
                 true => format!("the run was stopped at this page's time limit of {RUN_LIMIT:?}"),
                 false => "stopped by you".to_owned(),
@@ -139,8 +139,8 @@ impl Tutor {
             .checks
             .into_iter()
             .map(|check| (check.title().to_owned(), check.expected, check.observed, check.holds));
-        let state = OwnState::Over { exit, outcome, checks: checks.collect(), run: stored };
-        self.0.note_own(learner, OwnRun { state, ..run });
+        let state = EditorRunState::Finished { exit, outcome, checks: checks.collect(), run: stored };
+        self.0.note_own(learner, EditorRun { state, ..run });
     }
 
     /// Records a run that the learner imported from a file. One lesson task needs this to compare a run exported by
@@ -174,16 +174,16 @@ impl Tutor {
     }
 
     /// The scenario that the learner ran last.
-    pub(super) async fn own(&self, learner: &str) -> Result<Option<OwnRun>, LabError> {
+    pub(super) async fn own(&self, learner: &str) -> Result<Option<EditorRun>, LabError> {
         if let Some(own) = self.0.own.lock().get(learner) {
             return Ok(Some(own.clone()));
         }
         let kept: Value = self.stored(learner, OWN_SCENARIO_KEY).await?;
         let text = |key: &str| kept[key].as_str().map(str::to_owned);
-        Ok(text("script").zip(text("strategy")).map(|(script, strategy)| OwnRun {
+        Ok(text("script").zip(text("strategy")).map(|(script, strategy)| EditorRun {
             script,
             strategy,
-            state: OwnState::NotRun,
+            state: EditorRunState::NotRun,
         }))
     }
 }
@@ -256,14 +256,14 @@ fn figures(events: &[Arc<Event>]) -> String {
 }
 
 /// Maps an outcome to the exit status of `aegis run` and a short description.
-fn exit(outcome: &Outcome) -> (u8, String) {
+fn exit(outcome: &RunOutcome) -> (u8, String) {
     match outcome {
-        Outcome::Held => (0, "all expectations held".to_owned()),
-        Outcome::Failed => (1, "an expectation failed".to_owned()),
-        Outcome::BadScenario(why) => (2, why.clone()),
-        Outcome::Inconclusive(why) | Outcome::NotApplicable(why) => (3, format!("inconclusive: {why}")),
-        Outcome::LabFailed(why) => (3, format!("the lab failed: {why}")),
-        Outcome::Interrupted => (3, "interrupted".to_owned()),
+        RunOutcome::Held => (0, "all expectations held".to_owned()),
+        RunOutcome::Failed => (1, "an expectation failed".to_owned()),
+        RunOutcome::BadScenario(why) => (2, why.clone()),
+        RunOutcome::Inconclusive(why) | RunOutcome::NotApplicable(why) => (3, format!("inconclusive: {why}")),
+        RunOutcome::LabFailed(why) => (3, format!("the lab failed: {why}")),
+        RunOutcome::Interrupted => (3, "interrupted".to_owned()),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Decides from the event logs of a scene's runs which frames the learner may see, and whether the runs count.
 
-use app::lesson::pages::Text;
-use app::stage::screening::RunStatus;
+use app::lesson::pages::StepText;
+use app::stage::run_status::RunStatus;
 use course::lesson::learner_test::LearnerTest;
 use course::lesson::scene::ExpectedEnding;
 use course::lesson::{Check, Evaluation, LessonStep, Proof, RunRecord, Scene, legacy, scripts};
@@ -9,7 +9,7 @@ use domain::event::Blame;
 use domain::setup::Setup;
 use engine::clock;
 use engine::run::log::Log;
-use film::{Beat, Film, RunResult, Show};
+use film::{Animation, Film, SceneResult, SyncPoint};
 use scenario::Scenario;
 
 use crate::live::REPORT_DELAY;
@@ -56,7 +56,7 @@ impl Recording {
     pub(super) fn of_script(mut self, script: &str) -> Recording {
         let is_test = LearnerTest::of_script(script).or_else(|| LearnerTest::of_script(self.record.script())).is_some();
         if is_test || scripts::retries(script) {
-            self.film.scenery.add_retry();
+            self.film.config.add_retry();
         }
         self
     }
@@ -88,7 +88,7 @@ fn status(film: &Film, record: &RunRecord, scenario: &Scenario) -> RunStatus {
 /// The runs of a scene that the learner has opened.
 pub(super) struct Playback {
     pub step: &'static LessonStep,
-    pub text: &'static Text,
+    pub text: &'static StepText,
     pub scene: Scene,
     /// The learner's test, if the scene runs it.
     pub learner_test: Option<LearnerTest>,
@@ -99,24 +99,24 @@ pub(super) struct Playback {
 impl Playback {
     /// Returns what the learner may see, and the status of the runs as a whole. With `must_stop`, the show ends at the
     /// scene's question.
-    pub(super) fn visible(&self, must_stop: bool) -> (Show, RunStatus) {
-        let mut show = self.show();
+    pub(super) fn visible(&self, must_stop: bool) -> (Animation, RunStatus) {
+        let mut animation = self.animation();
         let status = self.status();
-        // The captions of beats come from the text, and are only true of runs that went as planned.
-        if self.beats().len() > 1 && matches!(status, RunStatus::Failed(_)) {
-            show.end_at(0);
+        // The captions of sync points come from the text, and are only true of runs that went as planned.
+        if self.sync_points().len() > 1 && matches!(status, RunStatus::Failed(_)) {
+            animation.end_at(0);
         }
-        if let Some((measure, last)) = self.scene.measurement.zip(show.cuts.last_mut())
+        if let Some((measure, last)) = self.scene.measurement.zip(animation.steps.last_mut())
             && status == RunStatus::Ended
         {
             last.caption = measure(&self.runs[0].record);
         }
-        let stop = self.stop_in(&show);
-        if let Some((cut, caption)) = stop.zip(self.text.stop_captions.get(self.scene.id)) {
-            show.cuts[cut].caption.clone_from(caption);
+        let stop = self.stop_in(&animation);
+        if let Some((step, caption)) = stop.zip(self.text.stop_captions.get(self.scene.id)) {
+            animation.steps[step].caption.clone_from(caption);
         }
         if !must_stop {
-            return (show, status);
+            return (animation, status);
         }
         let status = if stop.is_none() && status == RunStatus::Ended {
             RunStatus::Failed(UNEXPECTED.to_owned())
@@ -126,18 +126,18 @@ impl Playback {
         match (status, stop) {
             (failed @ RunStatus::Failed(_), _) => {
                 // Playing on would give away the answer.
-                show.end_at(0);
-                (show, failed)
+                animation.end_at(0);
+                (animation, failed)
             }
-            (_, Some(cut)) => {
-                show.end_at(cut);
-                (show, RunStatus::Stopped)
+            (_, Some(step)) => {
+                animation.end_at(step);
+                (animation, RunStatus::Stopped)
             }
-            (status, None) => (show, status),
+            (status, None) => (animation, status),
         }
     }
 
-    pub(super) fn results(&self) -> impl Iterator<Item = RunResult> {
+    pub(super) fn results(&self) -> impl Iterator<Item = SceneResult> {
         self.runs.iter().map(|run| (self.scene.result)(&run.film, &run.record))
     }
 
@@ -168,10 +168,12 @@ impl Playback {
         evaluations
     }
 
-    /// The code of the scene's test. Each statement has the index of its beat.
+    /// The code of the scene's test. Each statement has the index of its sync point.
     pub(super) fn statements(&self) -> Vec<(usize, String)> {
-        let beats = self.beats().into_iter().enumerate();
-        beats.flat_map(|(index, beat)| beat.code.into_iter().map(move |statement| (index, statement))).collect()
+        let sync_points = self.sync_points().into_iter().enumerate();
+        sync_points
+            .flat_map(|(index, sync_point)| sync_point.code.into_iter().map(move |statement| (index, statement)))
+            .collect()
     }
 
     fn films(&self) -> Vec<Film> {
@@ -179,44 +181,44 @@ impl Playback {
     }
 
     /// Empty if the learner watches one of several runs by itself, or a retired run.
-    fn beats(&self) -> Vec<Beat> {
+    fn sync_points(&self) -> Vec<SyncPoint> {
         let is_whole = self.scene.picture.has_switches()
             || self.text.scene(self.scene.id).is_some_and(|scene| scene.runs.len() == self.runs.len());
         if !is_whole || self.runs.iter().any(|run| legacy::is_retired_run(run.record.script())) {
             return Vec::new();
         }
         match self.learner_test {
-            Some(learner_test) => learner_test.beats(&self.films()),
-            None => self.text.beats_of(self.scene.id, self.runs[0].record.script()),
+            Some(learner_test) => learner_test.sync_points(&self.films()),
+            None => self.text.sync_points_of(self.scene.id, self.runs[0].record.script()),
         }
     }
 
-    fn show(&self) -> Show {
-        match (&self.runs[..], &self.beats()[..]) {
-            ([run], [beat]) => Show::starting_at(run.film.clone(), beat),
-            ([run, ..], []) => Show::of(run.film.clone()),
-            (runs, beats) => {
-                let show = Show::together(self.films(), beats);
+    fn animation(&self) -> Animation {
+        match (&self.runs[..], &self.sync_points()[..]) {
+            ([run], [sync_point]) => Animation::starting_at(run.film.clone(), sync_point),
+            ([run, ..], []) => Animation::of(run.film.clone()),
+            (runs, sync_points) => {
+                let animation = Animation::together(self.films(), sync_points);
                 match runs {
-                    // Each of these runs has only some of the beats.
-                    _ if self.scene.picture.has_switches() => show,
-                    // The run of an earlier release may have had another script, which the beats do not describe.
-                    [run] if run.status == RunStatus::Ended && show.cuts.len() < beats.len() => {
-                        Show::of(run.film.clone())
+                    // Each of these runs has only some of the sync points.
+                    _ if self.scene.picture.has_switches() => animation,
+                    // The run of an earlier release may have had another script, which the sync points do not describe.
+                    [run] if run.status == RunStatus::Ended && animation.steps.len() < sync_points.len() => {
+                        Animation::of(run.film.clone())
                     }
-                    _ => show,
+                    _ => animation,
                 }
             }
         }
     }
 
-    /// The cut at which the question is asked, once its frame is complete.
-    fn stop_in(&self, show: &Show) -> Option<usize> {
+    /// The step at which the question is asked, once its frame is complete.
+    fn stop_in(&self, animation: &Animation) -> Option<usize> {
         let stop = self.scene.stop?;
         let Recording { film, status, .. } = self.runs.get(stop.run)?;
         let frame =
             film.first(stop.at).filter(|frame| frame + 1 < film.frames.len() || *status != RunStatus::Playing)?;
-        show.cuts.iter().position(|cut| cut.frames[stop.run] >= frame)
+        animation.steps.iter().position(|step| step.frames[stop.run] >= frame)
     }
 
     /// The status of the run that is furthest behind. A failure comes first.
@@ -247,10 +249,10 @@ mod tests {
             let text = text(step).unwrap();
             let playback =
                 Playback { step, text, scene: *step.scene("reply").unwrap(), learner_test: None, runs: vec![run] };
-            let (show, status) = playback.visible(true);
+            let (animation, status) = playback.visible(true);
             assert!(matches!(status, RunStatus::Failed(_)));
-            assert_eq!(show.cuts.len(), 1);
-            assert_eq!(playback.visible(false).0.cuts.len(), 5);
+            assert_eq!(animation.steps.len(), 1);
+            assert_eq!(playback.visible(false).0.steps.len(), 5);
         }
     }
 }

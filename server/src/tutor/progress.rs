@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use app::lesson::pages::decision::Decision;
-use app::lesson::pages::{Lesson, LessonProgress, ProofAt};
+use app::lesson::pages::decision::WrittenDecision;
+use app::lesson::pages::{Lesson, LessonProgress, ProofEvent};
 use app::lesson::scenes::data::StoredResult;
 use chrono::{DateTime, Datelike, Utc};
 use course::homework::Graded;
@@ -45,8 +45,8 @@ pub struct ProgressFile {
     /// The learner's run results, keyed by lesson step number.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     results: BTreeMap<u8, Results>,
-    #[serde(default, skip_serializing_if = "Decision::is_empty")]
-    decision: Decision,
+    #[serde(default, skip_serializing_if = "WrittenDecision::is_empty")]
+    decision: WrittenDecision,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     job: Option<JobProfile>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -62,7 +62,7 @@ pub struct InvalidFile(String);
 pub async fn lesson_progress(control: &Control, learner: &str) -> Result<LessonProgress, LabError> {
     let (answers, proofs) = (control.answers(learner).await?, control.proofs(learner).await?);
     let answer = |row: AnswerRow| (row.question, row.answer);
-    let proof = |row: ProofRow| (row.mark, ProofAt { run: row.run, event: row.event.unsigned_abs() });
+    let proof = |row: ProofRow| (row.mark, ProofEvent { run: row.run, event: row.event.unsigned_abs() });
     Ok(LessonProgress {
         answers: answers.into_iter().map(answer).collect(),
         proofs: proofs.into_iter().map(proof).collect(),

@@ -8,16 +8,16 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::run::puzzle::{Click, Command, PuzzleState, Round, Stand};
-use app::run::state::RunState;
-use app::stage::screening::RunStatus;
+use app::run::puzzle::{GoalStatus, PuzzleCommand, PuzzleMove, PuzzleRound, PuzzleState};
+use app::run::state::RunProjection;
+use app::stage::run_status::RunStatus;
 use course::lesson::puzzle::{Puzzle, PuzzleStatus};
 use course::lesson::{Evaluation, Proof, RunRecord, scripts};
 use domain::event::{Event, Kind, in_force};
-use engine::run::ActError;
-use engine::run::decisions::short_form;
+use engine::run::ActionError;
 use engine::run::log::new_run_id;
-use film::{Film, Show};
+use engine::run::move_list::short_form;
+use film::{Animation, Film};
 use serde::Deserialize;
 use tokio::time::timeout;
 
@@ -59,7 +59,7 @@ impl Tutor {
         &self,
         learner: &str,
         puzzle: &'static Puzzle,
-        command: Command,
+        command: PuzzleCommand,
         known: &KnownEvents,
     ) -> Result<PuzzleState, TutorError> {
         let _guard = self.0.run_queue.lock_learner(learner).await;
@@ -79,7 +79,7 @@ impl Tutor {
     }
 
     pub(super) async fn shows_solution(&self, learner: &str, puzzle: &str) -> Result<bool, TutorError> {
-        Ok(self.stored::<SavedGame>(learner, &game_key(puzzle)).await?.round == Round::Shown)
+        Ok(self.stored::<SavedGame>(learner, &game_key(puzzle)).await?.round == PuzzleRound::Shown)
     }
 
     async fn prove_puzzle(&self, learner: &str, puzzle: &Puzzle, record: &RunRecord) -> Result<(), TutorError> {
@@ -97,14 +97,14 @@ fn game_key(puzzle: &str) -> String {
 }
 
 impl PuzzleRequest<'_> {
-    async fn handle(&mut self, command: Command, known: &KnownEvents) -> Result<PuzzleState, TutorError> {
+    async fn handle(&mut self, command: PuzzleCommand, known: &KnownEvents) -> Result<PuzzleState, TutorError> {
         match command {
-            Command::StartAgain => self.game.begin_again(self.puzzle),
-            Command::ShowMe => self.game.begin_solution(self.puzzle)?,
-            Command::Sequel => self.game.begin_follow_up(self.puzzle)?,
-            Command::Look | Command::Open | Command::Undo | Command::Move(_) => {}
+            PuzzleCommand::StartAgain => self.game.begin_again(self.puzzle),
+            PuzzleCommand::ShowMe => self.game.begin_solution(self.puzzle)?,
+            PuzzleCommand::FollowUp => self.game.begin_follow_up(self.puzzle)?,
+            PuzzleCommand::Look | PuzzleCommand::Open | PuzzleCommand::Undo | PuzzleCommand::Move(_) => {}
         }
-        if command != Command::Look {
+        if command != PuzzleCommand::Look {
             self.open().await?;
         }
         let live = match self.session().await? {
@@ -112,23 +112,23 @@ impl PuzzleRequest<'_> {
             PuzzleSession::Starting(status) => {
                 return Ok(PuzzleState { wait: Some(status), ..self.idle() });
             }
-            PuzzleSession::Closed if command == Command::Look => return Ok(self.idle()),
-            PuzzleSession::Closed => return Err(ActError::Ended.into()),
+            PuzzleSession::Closed if command == PuzzleCommand::Look => return Ok(self.idle()),
+            PuzzleSession::Closed => return Err(ActionError::Ended.into()),
         };
         let _keep_open = live.watch();
         match command {
-            Command::Move(click) => self.make_move(&live, click).await?,
-            Command::Undo => self.undo(&live, known.count.map_or(1, NonZeroUsize::get)).await?,
+            PuzzleCommand::Move(click) => self.make_move(&live, click).await?,
+            PuzzleCommand::Undo => self.undo(&live, known.count.map_or(1, NonZeroUsize::get)).await?,
             _ => {}
         }
-        let made = live.decisions().await.made.into_iter().enumerate();
+        let made = live.move_list().await.moves.into_iter().enumerate();
         self.game.times = made.filter(|(_, one)| !one.is_move()).map(|(place, one)| (place, one.action)).collect();
         self.judge(&live, known).await
     }
 
     fn idle(&self) -> PuzzleState {
-        let show = Show::of(Film::before(&(self.puzzle.setup)(), scripts::TICK_MS));
-        PuzzleState { idle: Some(show), ..self.game.overview(self.puzzle) }
+        let animation = Animation::of(Film::before(&(self.puzzle.setup)(), scripts::TICK_MS));
+        PuzzleState { idle: Some(animation), ..self.game.overview(self.puzzle) }
     }
 
     /// Asks for a session unless there is one, and gives it a moment to get ready.
@@ -170,7 +170,7 @@ impl PuzzleRequest<'_> {
         if let Some(why) = RunRecord::of(live.log().after(0).iter().map(Arc::as_ref)).lab_failure() {
             return Err(self.abandon(format!("The lab itself failed: {why}.")));
         }
-        if live.decision_summary().await.count != self.puzzle.opening().len() + self.game.actions().count() {
+        if live.move_summary().await.count != self.puzzle.opening().len() + self.game.actions().count() {
             let failed = RunRecord::of(live.log().after(0).iter().map(Arc::as_ref)).failed_step;
             let why = failed.map(|(_, problem)| format!(": {}", problem.text)).unwrap_or_default();
             return Err(self.abandon(format!("The moves could not be played{why}.")));
@@ -184,27 +184,27 @@ impl PuzzleRequest<'_> {
         TutorError::Bad(format!("{why} Press “Start again”."))
     }
 
-    async fn make_move(&mut self, live: &LiveSession, click: Click) -> Result<(), TutorError> {
-        let run = RunState::of(live.log().after(0).iter().map(Arc::as_ref));
+    async fn make_move(&mut self, live: &LiveSession, click: PuzzleMove) -> Result<(), TutorError> {
+        let run = RunProjection::of(live.log().after(0).iter().map(Arc::as_ref));
         let chosen = self.game.move_of(self.puzzle, &run, click)?;
         for action in &chosen.actions {
             // A failed move may be half made. The next session begins from the move before it.
             live.act(action.clone()).await.inspect_err(|_| self.game.run.clear())?;
         }
         self.game.moves.push(chosen);
-        live.come_to_rest().await;
+        live.wait_until_quiet().await;
         Ok(())
     }
 
     async fn undo(&mut self, live: &LiveSession, count: usize) -> Result<(), TutorError> {
         let moves = self.game.moves.len();
-        let left = moves.checked_sub(count).ok_or_else(|| ActError::bad_undo_count(moves))?;
+        let left = moves.checked_sub(count).ok_or_else(|| ActionError::bad_undo_count(moves))?;
         let actions = self.game.moves.drain(left..).map(|one| one.actions.len()).sum();
         live.undo_actions(actions).await.inspect_err(|_| self.game.run.clear())?;
-        if self.game.moves.is_empty() && self.game.round == Round::Shown {
-            self.game.round = Round::Own;
+        if self.game.moves.is_empty() && self.game.round == PuzzleRound::Shown {
+            self.game.round = PuzzleRound::Own;
         }
-        live.come_to_rest().await;
+        live.wait_until_quiet().await;
         Ok(())
     }
 
@@ -216,13 +216,15 @@ impl PuzzleRequest<'_> {
             self.tutor.prove_puzzle(self.learner, self.puzzle, &record).await?;
         }
         self.game.record_status(&status);
-        let (stand, text) = match self.game.status_for_current_goal(self.puzzle, status) {
-            PuzzleStatus::Open => (Stand::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned())),
-            PuzzleStatus::Halfway(text) => (Stand::Open, Some(text)),
-            PuzzleStatus::Solved { text, .. } => (Stand::Solved, Some(text)),
-            PuzzleStatus::OtherHarm(text) => (Stand::OtherHarm, Some(text)),
-            PuzzleStatus::DeadEnd(text) => (Stand::DeadEnd, Some(text)),
-            PuzzleStatus::Prevented(text) => (Stand::Prevented, Some(text)),
+        let (goal_status, text) = match self.game.status_for_current_goal(self.puzzle, status) {
+            PuzzleStatus::Open => {
+                (GoalStatus::Open, self.game.moves.is_empty().then(|| self.puzzle.situation.to_owned()))
+            }
+            PuzzleStatus::Halfway(text) => (GoalStatus::Open, Some(text)),
+            PuzzleStatus::Solved { text, .. } => (GoalStatus::Solved, Some(text)),
+            PuzzleStatus::OtherHarm(text) => (GoalStatus::OtherHarm, Some(text)),
+            PuzzleStatus::DeadEnd(text) => (GoalStatus::DeadEnd, Some(text)),
+            PuzzleStatus::Prevented(text) => (GoalStatus::Prevented, Some(text)),
         };
         let is_step = |event: &&Arc<Event>| matches!(event.kind, Kind::StepBegan { step: 1.., .. });
         let first_move = in_force(&log).iter().filter(is_step).nth(self.puzzle.opening().len());
@@ -233,7 +235,7 @@ impl PuzzleRequest<'_> {
             run: Some(record.run),
             opening_seq: first_move.map_or(record.seq, |event| event.seq - 1),
             round: self.game.round,
-            stand,
+            goal_status,
             last_move: self.last_move(&log),
             text,
             moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),

@@ -3,17 +3,17 @@
 
 use std::sync::Arc;
 
-use app::stage::screening::RunStatus;
-use engine::run::decisions::Decision;
+use app::stage::run_status::RunStatus;
 use engine::run::log::RunId;
+use engine::run::move_list::ListedMove;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use scenario::Scenario;
 use tokio::sync::{OwnedMutexGuard, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
+use crate::fair_queue::LearnerLocks;
 use crate::live::{LiveSession, OpenError, SessionLabel, Sessions};
-use crate::turns::LearnerLocks;
 
 /// The most batches that may wait or play.
 const MAX_BATCHES: usize = 500;
@@ -177,10 +177,10 @@ impl RunQueue {
             let keep_open = live.watch();
             let actions = request.scenario.steps.into_iter().map(|step| step.action);
             if mode == RunMode::Board {
-                live.play(actions.map(Decision::listed).collect()).await;
-                live.come_to_rest().await;
+                live.play(actions.map(ListedMove::listed).collect()).await;
+                live.wait_until_quiet().await;
             } else {
-                live.play(actions.map(Decision::now).collect()).await;
+                live.play(actions.map(ListedMove::now).collect()).await;
                 live.settle().await;
             }
             drop(keep_open);

@@ -2,13 +2,13 @@
 //! shows that its goal was reached, the learner has passed the scene's question, and playback has ended.
 
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
-use app::stage::screening::RunStatus;
+use app::stage::run_status::RunStatus;
 use course::lesson::learner_test::LearnerTest;
 use course::lesson::{LessonStep, Scene, legacy, scripts};
 use domain::event::RunKind;
 use engine::error::LabError;
 use engine::run::log::new_run_id;
-use film::Picture;
+use film::PictureKind;
 use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
@@ -80,14 +80,14 @@ impl Tutor {
                 return self.with_activity(learner, step, activity, learned).await;
             }
         }
-        if scene.picture == Picture::Test {
+        if scene.picture == PictureKind::Test {
             learned.test = Some(learner_test::form(&self.learner_test(learner).await?));
         }
         let opened = opened.or_else(|| replay(scene, &learned));
         let Some(opened) = opened.filter(|opened| !opened.runs.is_empty()) else {
             let opening = self.opening(learner, step, scene).await?;
-            learned.show = opening.visible(false).0;
-            learned.show.end_at(0);
+            learned.animation = opening.visible(false).0;
+            learned.animation.end_at(0);
             learned.statements = opening.statements();
             return Ok(learned);
         };
@@ -103,8 +103,8 @@ impl Tutor {
         }
         learned.statements = playback.statements();
         let status;
-        (learned.show, status) = playback.visible(opened.state == SceneRunsState::BeforeQuestion);
-        if scene.picture == Picture::Test {
+        (learned.animation, status) = playback.visible(opened.state == SceneRunsState::BeforeQuestion);
+        if scene.picture == PictureKind::Test {
             learned.hints = playback.evaluations().first().and_then(|(task, found)| tasks::hints(text, task, found));
         }
         let SceneRun { id, script } = opened.runs[0].clone();
@@ -187,7 +187,7 @@ impl Tutor {
         let results = self.step_progress(learner, step).await?.results;
         let scene = text(step)?.scene_of(script).ok_or_else(no_result)?;
         let scripts = match scene.picture {
-            Picture::Lease => scene.setting_of(script).iter().map(|run| run.script.as_str()).collect(),
+            PictureKind::Lease => scene.setting_of(script).iter().map(|run| run.script.as_str()).collect(),
             _ => vec![script],
         };
         let kept = |script: &str| Some(SceneRun { id: results.get(script)?.run.clone(), script: script.to_owned() });
@@ -311,7 +311,8 @@ impl Tutor {
             Some(Recording::before(&scripts::find(script)?.setup, RunStatus::Starting).of_script(script))
         };
         let runs = self.scripts(learner, scene).await?.iter().filter_map(before).collect();
-        let learner_test = if scene.picture == Picture::Test { Some(self.learner_test(learner).await?) } else { None };
+        let learner_test =
+            if scene.picture == PictureKind::Test { Some(self.learner_test(learner).await?) } else { None };
         Ok(Playback {
             step,
             text: text(step)?,
@@ -324,7 +325,7 @@ impl Tutor {
     /// The names of the scenarios that a scene opens with for this learner.
     async fn scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
         Ok(match scene.picture {
-            Picture::Test => self.learner_test(learner).await?.scripts().into(),
+            PictureKind::Test => self.learner_test(learner).await?.scripts().into(),
             picture if picture.has_switches() => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
             _ => scene.runs.iter().map(|run| run.script.clone()).collect(),
         })

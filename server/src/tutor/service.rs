@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use app::homework::HomeworkProgress;
 use app::lesson::pages::certificate::CertificateData;
-use app::lesson::pages::{Lesson, LessonProgress, Text};
-use app::lesson::scenes::data::{Activity, LearnerState, OwnRun, RouteStop, RunData, SceneData, ScenePage};
+use app::lesson::pages::{Lesson, LessonProgress, StepText};
+use app::lesson::scenes::data::{Activity, EditorRun, LearnerState, RouteStop, SceneData, ScenePage, SceneRunData};
 use chrono::Utc;
 use course::lesson::{Check, LessonStep, legacy};
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::run::ActError;
-use film::Cost;
+use engine::run::ActionError;
+use film::StrategyCost;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -44,7 +44,7 @@ pub enum TutorError {
     #[error("Answer the question first, then press “See what happens”.")]
     OpenQuestion,
     #[error(transparent)]
-    Act(#[from] ActError),
+    Act(#[from] ActionError),
     #[error(transparent)]
     Open(#[from] OpenError),
     #[error(transparent)]
@@ -64,11 +64,11 @@ pub(super) struct TutorState {
     /// Incremented whenever any learner's lesson page needs a refresh.
     changed: signal::Sender<u64>,
     /// The scenario that each learner last submitted in the editor.
-    pub(super) own: Mutex<BTreeMap<String, OwnRun>>,
+    pub(super) own: Mutex<BTreeMap<String, EditorRun>>,
     /// The cancellation token of each learner's running scenario.
     pub(super) stops: Mutex<BTreeMap<String, CancellationToken>>,
     /// Caches the latencies and command counts measured in each run, keyed by run id.
-    pub(super) costs: Mutex<BTreeMap<String, Cost>>,
+    pub(super) costs: Mutex<BTreeMap<String, StrategyCost>>,
     /// Serializes read-modify-write updates of the stored run results.
     pub(super) updating_runs: tokio::sync::Mutex<()>,
     /// Limits how many scenarios run at the same time.
@@ -127,7 +127,7 @@ impl Tutor {
 
     pub async fn page(&self, learner: &str, step: &'static LessonStep) -> Result<ScenePage, TutorError> {
         let learned = self.learner_state(learner, step).await?;
-        let mut page = ScenePage { learned, ..text(step)?.page.clone() };
+        let mut page = ScenePage { learner: learned, ..text(step)?.page.clone() };
         for scene in &mut page.scenes {
             if let Some(Activity::Tradeoffs(html)) = &mut scene.activity {
                 *html = super::tradeoffs::html();
@@ -281,7 +281,7 @@ fn is_complete(step: &LessonStep, scene: &SceneData, progress: &LessonProgress, 
         let is_test = step.task(task).is_some_and(|task| matches!(task.check, Check::LearnerTest(_)));
         progress.proof(step.number, task, mark).is_some() || (progress.is_step_done(step) && !is_test)
     });
-    let has_result = |run: &RunData| results.keys().any(|script| legacy::current_run_name(script) == run.script);
+    let has_result = |run: &SceneRunData| results.keys().any(|script| legacy::current_run_name(script) == run.script);
     is_proved && scene.runs.iter().all(has_result)
 }
 
@@ -295,14 +295,15 @@ impl TutorState {
         self.changed.send_modify(|n| *n += 1);
     }
 
-    pub(super) fn note_own(&self, learner: &str, run: OwnRun) {
+    pub(super) fn note_own(&self, learner: &str, run: EditorRun) {
         self.own.lock().insert(learner.to_owned(), run);
         self.changed();
     }
 }
 
-pub(crate) fn text(step: &LessonStep) -> Result<&'static Text, TutorError> {
-    let invalid = |problems: &[String]| ActError::Lab(format!("the lesson's text is invalid: {}", problems.join("; ")));
+pub(crate) fn text(step: &LessonStep) -> Result<&'static StepText, TutorError> {
+    let invalid =
+        |problems: &[String]| ActionError::Lab(format!("the lesson's text is invalid: {}", problems.join("; ")));
     Lesson::get().map_err(invalid)?.steps.get(&step.number).ok_or(TutorError::NoStep)
 }
 

@@ -2,7 +2,7 @@
 //! the proofs of all tasks. A proof points to the log event at which the learner reached a subgoal. Proofs are stored
 //! only when the learner saves a result, never in the background.
 
-use app::lesson::pages::Text;
+use app::lesson::pages::StepText;
 use app::lesson::scenes::data::{Activity, Hints, LearnerState, SceneData};
 use chrono::Utc;
 use course::lesson::{Check, Evaluation, LessonStep};
@@ -85,7 +85,7 @@ impl Tutor {
 }
 
 /// Returns the hints for an incomplete task, or `None` if the learner has nothing left to do.
-pub(super) fn hints(text: &Text, task: &str, evaluation: &Evaluation) -> Option<Hints> {
+pub(super) fn hints(text: &StepText, task: &str, evaluation: &Evaluation) -> Option<Hints> {
     let key = evaluation.hint?;
     let texts = text.task(task).and_then(|task| task.hints(key)).cloned().unwrap_or_default();
     Some(Hints { texts, is_too_late: false })

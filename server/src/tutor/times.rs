@@ -7,20 +7,20 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::lesson::times::compose::{self, Request, WaitFor};
-use app::lesson::times::data::{Status, TimesPage};
+use app::lesson::times::compose::{self, TimesRequest, WaitFor};
+use app::lesson::times::data::{TimesPage, TimesRunStatus};
 use course::lesson::times::{Findings, RunPlan};
 use domain::event::{Event, RunKind};
-use engine::run::runner::{Outcome, run_cancellable};
-use film::timeline::{Ticks, Timeline};
+use engine::run::runner::{RunOutcome, run_cancellable};
+use film::timeline::{TickIndex, Timeline};
 use parking_lot::Mutex;
 use scenario::Scenario;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::Tutor;
+use crate::fair_queue::FairQueue;
 use crate::live::starts_at_once;
-use crate::turns::Turns;
 
 /// One learner's runs play side by side even on a small machine.
 const MIN_PERMITS: usize = 4;
@@ -40,7 +40,7 @@ pub struct TooManyRuns;
 
 struct LockTimesState {
     tutor: Tutor,
-    permits: Turns,
+    permits: FairQueue,
     runs: Mutex<TimesRuns>,
     ended: watch::Sender<()>,
 }
@@ -64,12 +64,12 @@ struct UnfinishedRun {
 
 impl LockTimes {
     pub fn new(tutor: Tutor) -> LockTimes {
-        let permits = Turns::new(starts_at_once().max(MIN_PERMITS));
+        let permits = FairQueue::new(starts_at_once().max(MIN_PERMITS));
         LockTimes(Arc::new(LockTimesState { tutor, permits, runs: Mutex::default(), ended: watch::Sender::new(()) }))
     }
 
     /// Starts the request's runs, and waits for as many of them as it asks for.
-    pub async fn page(&self, learner: &str, request: &Request) -> Result<TimesPage, TooManyRuns> {
+    pub async fn page(&self, learner: &str, request: &TimesRequest) -> Result<TimesPage, TooManyRuns> {
         let plans = request.plans();
         let scenarios: Vec<Scenario> = plans.iter().map(RunPlan::scenario).collect();
         let mut ended = self.0.ended.subscribe();
@@ -86,9 +86,9 @@ impl LockTimes {
         self.0.tutor.0.shutdown.run_until_cancelled(tokio::time::timeout(WAIT_LIMIT, enough)).await;
         let runs = self.0.runs.lock();
         let status = |(plan, scenario)| match runs.played(scenario).cloned() {
-            None => Status::Running,
-            Some(Err(why)) => Status::Inconclusive(why),
-            Some(Ok((findings, timeline))) => Status::Measured(compose::measured(plan, findings, timeline)),
+            None => TimesRunStatus::Running,
+            Some(Err(why)) => TimesRunStatus::Inconclusive(why),
+            Some(Ok((findings, timeline))) => TimesRunStatus::Measured(compose::measured(plan, findings, timeline)),
         };
         Ok(request.page(plans.iter().zip(&scenarios).map(status).collect()))
     }
@@ -167,19 +167,19 @@ impl LockTimesState {
         let tag = RunKind::Lesson.tag(format!("times/{}", plan.case.name()));
         let finished = run_cancellable(&self.tutor.0.lab, &plan.scenario(), Some(tag), cancel).await;
         match finished.outcome {
-            Outcome::Held | Outcome::Failed => {}
-            Outcome::Interrupted => return Err("The run was interrupted.".to_owned()),
-            Outcome::BadScenario(why)
-            | Outcome::Inconclusive(why)
-            | Outcome::NotApplicable(why)
-            | Outcome::LabFailed(why) => return Err(format!("The run could not be finished: {why}.")),
+            RunOutcome::Held | RunOutcome::Failed => {}
+            RunOutcome::Interrupted => return Err("The run was interrupted.".to_owned()),
+            RunOutcome::BadScenario(why)
+            | RunOutcome::Inconclusive(why)
+            | RunOutcome::NotApplicable(why)
+            | RunOutcome::LabFailed(why) => return Err(format!("The run could not be finished: {why}.")),
         }
         let findings = plan.findings(&finished.verdict).ok_or(TOO_SLOW)?;
         let draw = move || {
             let log: Vec<Event> = finished.events.into_iter().map(Arc::unwrap_or_clone).collect();
-            let index = film::Index::of(&log);
+            let index = film::LogIndex::of(&log);
             let job = &finished.verdict.ticks.first()?.slot.schedule;
-            let window = Ticks::of(&log, &index).around(job, 0, finished.verdict.ticks.len());
+            let window = TickIndex::of(&log, &index).around(job, 0, finished.verdict.ticks.len());
             window.timeline(&log, &index, &finished.verdict.ticks, None)
         };
         let drawn = tokio::task::spawn_blocking(draw).await.ok().flatten();

@@ -19,7 +19,7 @@ async fn by_mouse_and_keys_in_the_lab() {
     link.set("/actions", Handling::Hold);
     one.keys("2z").await;
     link.has_seen("/actions", 2).await;
-    one.wait_for_text(".lab-queued", "Your click waits").await;
+    one.wait_for_text(".lab-queued", "Your click is queued").await;
     // Events arrive meanwhile.
     let run = one.script("return document.querySelector('.run-id').pathname").await;
     let cookie = one.client.get_named_cookie("aegis_learner").await.unwrap().stripped().to_string();

@@ -64,7 +64,7 @@ async fn fix_the_job(learner: Learner) {
     scores(&learner, "renew", "4 of 6").await;
     next_goal(&learner, "Goal 3 of 3").await;
     learner.press_selector("[role=switch][value=key]").await;
-    for (answer, reply) in [("uuid", "a UUID of its own"), ("current-time", "minutes after A")] {
+    for (answer, reply) in [("uuid", "generate its own UUID"), ("current-time", "minutes after A")] {
         learner.press_selector(&format!("[value={answer}]")).await;
         learner.wait_for_text(".fix:has([value=key][aria-checked=false]) .fix-asks", reply).await;
     }

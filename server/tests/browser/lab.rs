@@ -213,7 +213,7 @@ async fn undo_shows_the_earlier_picture_before_the_server_answers() {
         one.press_selector(".lab-undo:not([aria-disabled])").await;
         one.wait_for_text(".lab-crash", "Crash").await;
         one.press_selector(".lab-pause").await;
-        one.wait_for_text(".lab-said", "Your move waits").await;
+        one.wait_for_text(".lab-said", "Your move is waiting").await;
         one.script(answer).await;
         one.until_ready().await;
         one.wait_for_text(".lab-crash", crash).await;

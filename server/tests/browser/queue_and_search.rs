@@ -19,7 +19,7 @@ async fn visitor_waits_for_a_lab_and_keeps_a_named_run() {
     let first = Learner::new(&lab);
     let first_run = first.live_run();
     chrome.client.goto(&format!("{}/lab", lab.url)).await.unwrap();
-    shows(&chrome, "You are number 1 in the line").await;
+    shows(&chrome, "You are number 1 in line").await;
     first.press(&format!("/runs/{first_run}/end"), "");
     chrome.client.wait().for_element(Locator::Css(".lab[data-ready]")).await.expect("the lab should open by itself");
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use course::lesson::scripts;
 use engine::run::export::Export;
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use fantoccini::Locator;
 use serde::Deserialize;
 use serde_json::json;
@@ -93,7 +93,7 @@ async fn play() -> Export {
     let lab = common::lab(data.path()).await;
     let finished = run(&lab, &scripts::find("late@pg-lease").unwrap(), None).await;
     lab.close().await;
-    assert_eq!(finished.outcome, Outcome::Held, "{:#?}", finished.checks);
+    assert_eq!(finished.outcome, RunOutcome::Held, "{:#?}", finished.checks);
     Export::new(finished.scenario, finished.events)
 }
 

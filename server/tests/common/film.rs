@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ::film::{Film, Focus, Frame, Refusal};
+use ::film::{BankRefusal, Film, Focus, Frame};
 use domain::event::{Event, Kind};
 use domain::judge::Judge;
 use domain::outcome::{TickNote, TickResult};
@@ -30,7 +30,7 @@ pub fn check(log: &[Event]) -> Result<(), String> {
         let Kind::FaultBegan { what, .. } = &event.kind else { continue };
         for from in tick.iter().chain([&job]) {
             let film = film(&Focus::at(log, event.seq, from))?;
-            if !film.frames[film.frame_at(log, event.seq)].news.contains(what) {
+            if !film.frames[film.frame_at(log, event.seq)].changed_faults.contains(what) {
                 return Err(format!("from {from:?}, no frame shows the fault of event {}: {what}", event.seq));
             }
         }
@@ -59,7 +59,7 @@ fn compare_tick(film: &Film, last: &Frame, result: &TickResult) -> Result<(), St
     }
     let is_missing = |note: &&TickNote| match note {
         TickNote::BothRan => !film.has_overlap(),
-        TickNote::RepeatIgnored => rows().all(|row| row.nth != Err(Refusal::Repeat)),
+        TickNote::RepeatIgnored => rows().all(|row| row.nth != Err(BankRefusal::Repeat)),
         TickNote::ByFormerHolder | TickNote::TicksOverlap | TickNote::TicksSkipped => false,
     };
     result.notes.iter().find(is_missing).map_or(Ok(()), |note| Err(format!("{}: no frame shows {note:?}", result.slot)))

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use ::film::timeline::{Edge, Item, Lane, Position, Sign, Stack, Ticks, Timeline, Until};
-use ::film::{Cast, Change, Film, Focus, Index, StoreKind, pause_span};
+use ::film::timeline::{
+    ItemEdge, Lane, MarkKind, TickIndex, Timeline, TimelineItem, TimelinePosition, TimelineStack, Until,
+};
+use ::film::{Film, Focus, FrameChange, LogIndex, StoreKind, WorkloadKind, pause_span};
 use domain::application::Note;
 use domain::event::{Event, Fault, Kind, ProcessName, in_force};
 use domain::judge::{Job, Judge, Verdict};
@@ -46,27 +48,27 @@ fn event(log: &[Event], seq: u64) -> &Event {
     &log[log.partition_point(|event| event.seq < seq)]
 }
 
-fn paid(timeline: &Timeline) -> impl Iterator<Item = (u64, Lane, Sign)> {
-    let payments = timeline.marks.iter().filter(|mark| matches!(mark.sign, Sign::Paid | Sign::PaidAgain));
-    payments.map(|mark| (mark.seq, mark.lane.clone(), mark.sign))
+fn paid(timeline: &Timeline) -> impl Iterator<Item = (u64, Lane, MarkKind)> {
+    let payments = timeline.marks.iter().filter(|mark| matches!(mark.kind, MarkKind::Paid | MarkKind::PaidAgain));
+    payments.map(|mark| (mark.seq, mark.lane.clone(), mark.kind))
 }
 
 fn payments(film: &Film, log: &[Event], verdict: &Verdict) -> Checked {
     let shown: Vec<_> = paid(&film.timeline).collect();
     let ticks = &film.frames.last().unwrap().ticks;
-    let own = verdict.ticks.iter().filter(|tick| tick.slot.schedule == film.scenery.schedule);
+    let own = verdict.ticks.iter().filter(|tick| tick.slot.schedule == film.config.schedule);
     let mut judged = Vec::new();
     for tick in own.filter(|tick| ticks.contains(&tick.slot.fire_ms)) {
         for (index, payment) in tick.payments.iter().enumerate() {
-            let sign = if index == 0 { Sign::Paid } else { Sign::PaidAgain };
-            judged.push((payment.event, Lane::Replica(payment.attempt.replica.clone()), sign));
+            let kind = if index == 0 { MarkKind::Paid } else { MarkKind::PaidAgain };
+            judged.push((payment.event, Lane::Replica(payment.attempt.replica.clone()), kind));
         }
     }
     // A payment that a failover has undone stays in the picture, followed by its loss.
-    let is_loss = |event: &&Event| matches!(&event.kind, Kind::Application { note: Note::RowLost { slot, .. } } if slot.schedule == film.scenery.schedule);
+    let is_loss = |event: &&Event| matches!(&event.kind, Kind::Application { note: Note::RowLost { slot, .. } } if slot.schedule == film.config.schedule);
     let lost = log.iter().filter(is_loss).count();
-    let is_shown = |(seq, lane, sign): &(u64, Lane, Sign)| {
-        shown.iter().any(|one| (one.0, &one.1) == (*seq, lane) && (lost > 0 || one.2 == *sign))
+    let is_shown = |(seq, lane, kind): &(u64, Lane, MarkKind)| {
+        shown.iter().any(|one| (one.0, &one.1) == (*seq, lane) && (lost > 0 || one.2 == *kind))
     };
     ensure(judged.iter().all(is_shown) && shown.len() == judged.len() + lost, || {
         format!("it has the payments {shown:?}, and the judge {judged:?}")
@@ -76,8 +78,8 @@ fn payments(film: &Film, log: &[Event], verdict: &Verdict) -> Checked {
 fn overlaps(film: &Film, log: &[Event], verdict: &Verdict) -> Checked {
     let Timeline { marks, .. } = &film.timeline;
     let items = film.timeline.items();
-    let job = |seq: u64| items.iter().find(|item| item.sign.is_job() && marks[item.first].seq == seq);
-    let bands: Vec<&Item> = items.iter().filter(|item| item.sign == Sign::Overlap).collect();
+    let job = |seq: u64| items.iter().find(|item| item.kind.is_job() && marks[item.first].seq == seq);
+    let bands: Vec<&TimelineItem> = items.iter().filter(|item| item.kind == MarkKind::Overlap).collect();
     for found in verdict.overlaps.iter().filter(|found| found.certain) {
         let Some((first, second)) = job(found.events[0]).zip(job(found.events[1])) else { continue };
         let has_band =
@@ -85,7 +87,7 @@ fn overlaps(film: &Film, log: &[Event], verdict: &Verdict) -> Checked {
         ensure(first.last.is_none_or(|last| last > second.first) && has_band, || format!("it lacks: {}", found.text))?;
     }
     let has_note = |note| {
-        verdict.ticks.iter().any(|tick| tick.slot.schedule == film.scenery.schedule && tick.notes.contains(&note))
+        verdict.ticks.iter().any(|tick| tick.slot.schedule == film.config.schedule && tick.notes.contains(&note))
     };
     let is_whole = film.frames.last().unwrap().ticks.len() == verdict.ticks.len();
     ensure(!is_whole || !has_note(TickNote::BothRan) || !bands.is_empty(), || "it has no overlap".to_owned())?;
@@ -120,23 +122,24 @@ fn durations(film: &Film, log: &[Event]) -> Checked {
     let start_ms = film.timeline.start_ms();
     let on_stage = |index: usize| film.time_ms(event(log, marks[index].seq).at_us).max(start_ms);
     ensure(marks.is_sorted_by_key(|mark| mark.time_ms), || "its time runs backwards".to_owned())?;
-    for item in film.timeline.items().iter().filter(|item| item.sign != Sign::Hold) {
+    for item in film.timeline.items().iter().filter(|item| item.kind != MarkKind::Hold) {
         let Some(last) = item.last.filter(|last| !marks[*last].words.is_empty()) else { continue };
-        let has_length = item.sign != Sign::Fault || item.words[0].contains(" for ");
+        let has_length = item.kind != MarkKind::Fault || item.words[0].contains(" for ");
         let Some((ms, rounding_ms)) = named_ms(&item.words[0]).filter(|_| has_length) else { continue };
         let stage_ms = on_stage(last).abs_diff(on_stage(item.first));
         ensure(stage_ms.abs_diff(ms) <= rounding_ms + REORDERED_MS, || {
             format!("it says {:?}, but the stage's clock has moved by {stage_ms} ms", item.words[0])
         })?;
     }
-    for frame in film.frames.iter().filter(|frame| frame.change == Change::Resumed) {
+    for frame in film.frames.iter().filter(|frame| frame.change == FrameChange::Resumed) {
         let Some(ms) = frame.replica(&frame.who[0]).and_then(|replica| replica.paused_ms).filter(|ms| *ms >= 1000)
         else {
             continue;
         };
         let words = format!("paused for {}", pause_span(ms.unsigned_abs()));
-        let says_so =
-            marks.iter().any(|mark| (mark.seq, mark.edge) == (frame.seq, Edge::Ends) && mark.words.contains(&words));
+        let says_so = marks
+            .iter()
+            .any(|mark| (mark.seq, mark.edge) == (frame.seq, ItemEdge::Ends) && mark.words.contains(&words));
         ensure(says_so, || format!("the stage says that {} was {words}", frame.who[0]))?;
     }
     Ok(())
@@ -145,34 +148,37 @@ fn durations(film: &Film, log: &[Event]) -> Checked {
 /// Each lease has the length, and each expiry the time, that the store's card names.
 fn leases(film: &Film) -> Checked {
     let marks = &film.timeline.marks;
-    if film.scenery.cast == Cast::Application {
+    if film.config.workload == WorkloadKind::Application {
         return ensure(film.timeline.store.is_none() && marks.iter().all(|mark| mark.lane != Lane::Lock), || {
             "it shows the lock of an application".to_owned()
         });
     }
-    if film.scenery.store == StoreKind::Claim {
+    if film.config.store == StoreKind::Claim {
         return Ok(());
     }
     for (owner, end_ms) in film.frames.iter().filter_map(|frame| frame.store.expired.as_ref()).collect::<BTreeSet<_>>()
     {
         let is_there =
-            marks.iter().any(|mark| mark.sign == Sign::Expiry && mark.time_ms.abs_diff(*end_ms) <= REORDERED_MS);
+            marks.iter().any(|mark| mark.kind == MarkKind::Expiry && mark.time_ms.abs_diff(*end_ms) <= REORDERED_MS);
         ensure(is_there, || {
             format!("the stage says that {owner}’s lease expired at {}", ::film::time_of_day(*end_ms))
         })?;
     }
-    for hold in marks.iter().filter(|mark| (mark.sign, mark.edge) == (Sign::Hold, Edge::Begins)) {
+    for hold in marks.iter().filter(|mark| (mark.kind, mark.edge) == (MarkKind::Hold, ItemEdge::Begins)) {
         let Some(((ms, rounding_ms), until_ms)) = named_ms(&hold.words[0]).zip(hold.until_ms) else { continue };
-        let tenants = film.frames[hold.frame..].iter().take(2).filter_map(|frame| frame.store.holder());
-        let mut own = tenants.filter(|tenant| Some(&tenant.replica) == hold.holder.as_ref());
-        let Some(tenant) = own.find(|tenant| tenant.since_ms.abs_diff(hold.time_ms) <= REORDERED_MS) else { continue };
-        let end_ms = tenant.end_ms().unwrap_or(until_ms);
+        let lock_holders = film.frames[hold.frame..].iter().take(2).filter_map(|frame| frame.store.holder());
+        let mut own = lock_holders.filter(|lock_holder| Some(&lock_holder.replica) == hold.holder.as_ref());
+        let Some(lock_holder) = own.find(|lock_holder| lock_holder.since_ms.abs_diff(hold.time_ms) <= REORDERED_MS)
+        else {
+            continue;
+        };
+        let end_ms = lock_holder.end_ms().unwrap_or(until_ms);
         // One frame can show both the beginning of a lease and a change of its end.
-        let changes = marks.iter().filter(|mark| (mark.item, mark.edge) == (hold.item, Edge::Changes));
+        let changes = marks.iter().filter(|mark| (mark.item, mark.edge) == (hold.item, ItemEdge::Changes));
         if changes.filter_map(|mark| mark.until_ms).any(|ms| ms != until_ms && ms.abs_diff(end_ms) <= REORDERED_MS) {
             continue;
         }
-        let stage_ms = end_ms.abs_diff(tenant.since_ms);
+        let stage_ms = end_ms.abs_diff(lock_holder.since_ms);
         ensure(stage_ms.abs_diff(ms) <= rounding_ms + REORDERED_MS, || {
             format!("it says {:?}, but on the stage that lease has {stage_ms} ms", hold.words[0])
         })?;
@@ -194,7 +200,7 @@ fn faults(film: &Film, log: &[Event]) -> Checked {
             | Fault::Kill { process: ProcessName::Replica(name) } => {
                 let mut own = marks.iter().filter(|mark| mark.lane == Lane::Replica(name.clone()));
                 own.any(|mark| {
-                    matches!(mark.sign, Sign::Pause | Sign::Crash)
+                    matches!(mark.kind, MarkKind::Pause | MarkKind::Crash)
                         && [time_ms, frame.time_ms].iter().any(|ms| mark.time_ms.abs_diff(*ms) <= 2 * REORDERED_MS)
                 })
             }
@@ -207,8 +213,8 @@ fn faults(film: &Film, log: &[Event]) -> Checked {
 
 /// Panning through the run shows each payment, and each window can be drawn.
 fn windows(job: &str, log: &[Event], verdict: &Verdict) -> Checked {
-    let index = Index::of(log);
-    let ticks = Ticks::of(log, &index);
+    let index = LogIndex::of(log);
+    let ticks = TickIndex::of(log, &index);
     let mut shown = BTreeSet::new();
     let mut next = Some(0);
     while let Some(number) = next {
@@ -230,9 +236,9 @@ fn windows(job: &str, log: &[Event], verdict: &Verdict) -> Checked {
 fn labels(timeline: &Timeline) -> Checked {
     let middle = timeline.marks.get(timeline.marks.len() / 2);
     let halfway =
-        middle.map(|mark| Position { until: Until::Event(mark.seq), time_ms: mark.time_ms, hides_rest: true });
+        middle.map(|mark| TimelinePosition { until: Until::Event(mark.seq), time_ms: mark.time_ms, hides_rest: true });
     for width in WIDTHS {
-        let stack = Stack::new(std::slice::from_ref(timeline), width);
+        let stack = TimelineStack::new(std::slice::from_ref(timeline), width);
         for position in [None, halfway] {
             let labels = stack.draw(0, position).labels;
             for (index, label) in labels.iter().enumerate() {
@@ -240,7 +246,7 @@ fn labels(timeline: &Timeline) -> Checked {
                 ensure(left >= -6.0 && left + label.width <= width + 1.0, || {
                     format!("{label:?} leaves {width} pixels")
                 })?;
-                let covers = |other: &&::film::timeline::Label| {
+                let covers = |other: &&::film::timeline::TimelineLabel| {
                     let other_left = other.x + other.offset;
                     (other.y - label.y).abs() < 14.0
                         && other_left + 0.1 < left + label.width

@@ -12,7 +12,7 @@ use domain::machine::Outcome;
 use domain::outcome::TickOutcome;
 use domain::promise::Promise;
 use domain::setup::Handler;
-use lock_rules::lasting::Condition;
+use lock_rules::lasting::LastingCondition;
 use lock_rules::transcript::FaultKind;
 
 #[track_caller]
@@ -45,7 +45,7 @@ fn public_names_are_those_of_earlier_releases() {
     are(Promise::ALL, "one-holder hands-off truthful freed quiet wakes-up recovers");
     are(Handler::ALL, "cooperative stubborn blocking blocking-stubborn");
     are(
-        Condition::ALL,
+        LastingCondition::ALL,
         "long-hold slow-link long-cut errors-while-holding errors-while-waiting one-silent-node two-silent-nodes",
     );
     are(FaultKind::ALL, "kill cut late-request slow-reply reset error-reply scripts-forgotten cancel slow-link");

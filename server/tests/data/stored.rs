@@ -6,7 +6,7 @@ use std::process::Command;
 
 use app::lesson::scenes::data::LearnerState;
 use app::run::puzzle;
-use app::stage::screening::RunStatus;
+use app::stage::run_status::RunStatus;
 use common::learner::{Learner, form};
 use common::served::{Served, serve};
 use common::{OwnArena, data_dir, until};
@@ -69,7 +69,7 @@ async fn check_runs(learner: &Learner<'_>, control: &Control, runs: &[&str]) {
         if let Some(history) = scheduler_rules::history::History::of(&events(&opened)) {
             assert_eq!(
                 line["outcome"],
-                serde_json::json!(scheduler_rules::verdict::Verdict::of(&history).outcome),
+                serde_json::json!(scheduler_rules::verdict::AppVerdict::of(&history).outcome),
                 "{id}"
             );
         }
@@ -254,7 +254,7 @@ async fn check_finished_lesson(folder: &str, tasks: usize, passed: usize, moves:
         check_import(&other, export);
     }
     let puzzle = common::until_some("the half-played puzzle", || {
-        let state = json(&learner.post("/api/puzzles/pay-twice", &serde_json::json!(puzzle::Command::Open)).body);
+        let state = json(&learner.post("/api/puzzles/pay-twice", &serde_json::json!(puzzle::PuzzleCommand::Open)).body);
         state["wait"].is_null().then_some(state)
     });
     assert_eq!(puzzle["moves"].as_array().unwrap().len(), moves, "{puzzle}");
@@ -306,9 +306,9 @@ fn check_results(learner: &Learner) {
             let mut answers =
                 std::iter::repeat_with(|| learner.press(&format!("/lesson/{step}"), &form(&[("watch", &script)])));
             assert_eq!(answers.find(|answer| answer.status != 429).unwrap().status, 303, "{script}");
-            let LearnerState { run, show, .. } = state();
+            let LearnerState { run, animation, .. } = state();
             assert_eq!(run.map(|run| (run.id, run.status)), Some((stored.run, RunStatus::Ended)), "{script}");
-            assert!(show.cuts.len() > 4, "{script} has {} frames", show.cuts.len());
+            assert!(animation.steps.len() > 4, "{script} has {} frames", animation.steps.len());
         }
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use common::{aegis, data_dir, grade, lab};
 use course::homework::{Failure, Graded, exercise};
 use engine::lab::Lab;
-use engine::run::runner::{Finished, Outcome};
+use engine::run::runner::{Finished, RunOutcome};
 use engine::run::script::of_log;
 use grader::run_scenario;
 use scenario::{Problem, Scenario};
@@ -38,7 +38,7 @@ pub async fn replay_difference(lab: &Lab, name: &str, failure: &Failure) -> Opti
     let expected = (failure.headline(), false, Some(failure.at));
     // Postgres ends a deadlock by its own timer, so on a busy machine the other replica may get the error.
     let is_deadlock = failure.reason == "deadlock" && found.is_some_and(|found| found.0 == expected.0);
-    let is_same = played.outcome == Outcome::Failed && (found == Some(expected) || is_deadlock);
+    let is_same = played.outcome == RunOutcome::Failed && (found == Some(expected) || is_deadlock);
     (!is_same).then(|| format!("{name}: {:?}, {found:?} instead of {expected:?}", played.outcome))
 }
 
@@ -55,7 +55,7 @@ async fn a_changed_file_cannot_run_other_statements() {
     let mut corrected = scenario.clone();
     fence.model.clone_into(&mut corrected.homework.as_mut().unwrap().answer);
     let played = run(&lab, &read(&corrected.to_toml())).await;
-    assert_eq!((&played.outcome, played.checks[0].holds), (&Outcome::Held, true), "{:?}", played.checks);
+    assert_eq!((&played.outcome, played.checks[0].holds), (&RunOutcome::Held, true), "{:?}", played.checks);
     assert!(!played.events.is_empty() && corrected.expects_something());
 
     let answers_twice = "session = { do = \"answer\", replica = \"A\" }";
@@ -79,7 +79,7 @@ async fn a_changed_file_cannot_run_other_statements() {
         assert_ne!(text, printed, "{from}\n{printed}");
         let why = match Scenario::parse(&text) {
             Ok(scenario) => match run(&lab, &scenario).await.outcome {
-                Outcome::BadScenario(why) => why,
+                RunOutcome::BadScenario(why) => why,
                 other => panic!("{to}: {other:?}"),
             },
             Err(problems) => Problem::render_all(&problems, "the file"),

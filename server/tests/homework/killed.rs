@@ -37,7 +37,7 @@ async fn a_killed_redis_is_not_blamed_on_the_script() {
 
 #[tokio::test]
 async fn a_killed_redis_does_not_fail_a_night() {
-    let mut sheet = forms::sheet(&your_lock::EXERCISE, your_lock::EXERCISE.model).unwrap();
+    let mut sheet = forms::parse_answer(&your_lock::EXERCISE, your_lock::EXERCISE.model).unwrap();
     sheet.set("scripts.acquire".to_owned(), format!("{SLOW}{}", exercise("acquire").unwrap().model));
     assert_not_graded(&your_lock::EXERCISE, &sheet.text()).await;
 }

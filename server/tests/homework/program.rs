@@ -5,7 +5,7 @@ use std::io::{Cursor, Read, Write};
 use std::path::PathBuf;
 use std::process::Command;
 
-use app::homework::data::{ResultKind, Results};
+use app::homework::data::{ExerciseResults, ResultKind};
 use course::homework::your_lock::EXERCISE;
 use course::homework::your_lock::answer::LockAnswer;
 use domain::strategy::your_lock::Script;
@@ -83,7 +83,7 @@ impl Download {
 
 fn passes(learner: &Learner, answer: &str) -> bool {
     assert_eq!(learner.press("/homework/your-lock", &form(&[("text", answer), ("do", "grade")])).status, 303);
-    learner.json::<Results>("/api/homework/your-lock/results").shown.unwrap().kind == ResultKind::Passed
+    learner.json::<ExerciseResults>("/api/homework/your-lock/results").shown.unwrap().kind == ResultKind::Passed
 }
 
 /// A right answer with `#!` and `print`, and with text that would break a string in Python or a template.

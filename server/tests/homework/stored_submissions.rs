@@ -1,6 +1,6 @@
 //! Tests that homework drafts, submissions and grades are stored, and that a failed submission is saved as a run.
 
-use app::run::state::RunState;
+use app::run::state::RunProjection;
 use common::{data_dir, grade, lab};
 use course::homework::{Graded, exercise};
 use server::control::Control;
@@ -23,9 +23,9 @@ async fn a_failure_is_stored_as_a_run() {
     let log = archive.log(&run).await.unwrap();
     assert!(log.is_ended() && failure.at < log.newest());
     // The run of a failed submission can be displayed like any other run.
-    let state = RunState::of(log.after(0).iter().map(|event| &**event));
+    let state = RunProjection::of(log.after(0).iter().map(|event| &**event));
     assert_eq!((state.trouble.map(|(seq, _)| seq), state.replicas.len()), (Some(failure.at), 3));
-    assert_eq!(state.wire.rows.len(), 1, "the command that A sent");
+    assert_eq!(state.command_log.rows.len(), 1, "the command that A sent");
     let tag = format!("homework/release/{}", failure.test_case);
     let stored = Control::of(&lab).await.unwrap().load_run(&run).await.unwrap().unwrap();
     assert_eq!((stored.tag, stored.owner), (Some(tag), Some("ann".to_owned())));

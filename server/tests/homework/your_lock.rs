@@ -19,7 +19,7 @@ use crate::common::{data_dir, grade, lab, processes_of, until};
 
 /// The model answer with other values in some fields of its form.
 fn lock(changes: &[(&str, &str)]) -> String {
-    let mut sheet = forms::sheet(&EXERCISE, EXERCISE.model).unwrap();
+    let mut sheet = forms::parse_answer(&EXERCISE, EXERCISE.model).unwrap();
     for (name, value) in changes {
         sheet.set((*name).to_owned(), (*value).to_owned());
     }
@@ -53,7 +53,7 @@ async fn waiting_passes_night_6_but_fails_night_1_without_the_done_mark() {
     let graded = grade(&lab, &EXERCISE, lock(&first).as_bytes()).await;
     assert_eq!(failed_nights(&graded), [2, 6], "{}", findings(&graded));
     assert!(graded.nights()[1].finding.contains("The lease is 60 min"));
-    assert_eq!(Film::of(&graded.nights()[1].log).unwrap().scenery.store, film::StoreKind::LeaseKey);
+    assert_eq!(Film::of(&graded.nights()[1].log).unwrap().config.store, film::StoreKind::LeaseKey);
 
     let graded = grade(&lab, &EXERCISE, EXERCISE.model.replace("done_mark = true\n", "").as_bytes()).await;
     let text = findings(&graded);

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use app::lesson::scenes::data::{LearnerState, OpenRun};
 use app::matrix::{MatrixPage, PendingRun};
-use app::run::puzzle::{Command, PuzzleState};
-use app::stage::screening::RunStatus;
+use app::run::puzzle::{PuzzleCommand, PuzzleState};
+use app::stage::run_status::RunStatus;
 use serde_json::json;
 
 use super::by_hand::Run;
@@ -30,7 +30,7 @@ fn run(learner: &Learner, step: u8) -> OpenRun {
 pub fn leave_one_puzzle_place(lab: &Served) -> [impl Iterator<Item = String>; 3] {
     [(); 3].map(|()| {
         let learner = Learner::new(lab);
-        let open = || learner.post("/api/puzzles/whole-tick", &json!(Command::Open)).body;
+        let open = || learner.post("/api/puzzles/whole-tick", &json!(PuzzleCommand::Open)).body;
         let run = until_some("a puzzle", || serde_json::from_str::<PuzzleState>(&open()).unwrap().run);
         learner.listen(&format!("/api/runs/{run}/events"))
     })
@@ -94,15 +94,15 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
     let board = |learner: &Learner, command| -> PuzzleState {
         serde_json::from_str(&learner.post("/api/puzzles/whole-tick", &json!(command)).body).unwrap()
     };
-    until_some("the first run", || board(&first, Command::Open).run);
-    let places = [&second, &third].map(|learner| board(learner, Command::Open).wait.unwrap());
+    until_some("the first run", || board(&first, PuzzleCommand::Open).run);
+    let places = [&second, &third].map(|learner| board(learner, PuzzleCommand::Open).wait.unwrap());
     assert_eq!(places, [1, 2].map(RunStatus::InLine));
 
     open(&first, 1, "alone");
-    until_some("the second run", || board(&second, Command::Look).run);
-    assert_eq!(board(&third, Command::Look).wait, Some(RunStatus::InLine(1)));
+    until_some("the second run", || board(&second, PuzzleCommand::Look).run);
+    assert_eq!(board(&third, PuzzleCommand::Look).wait, Some(RunStatus::InLine(1)));
     until_some("a scripted run beside it", || {
-        board(&second, Command::Look);
+        board(&second, PuzzleCommand::Look);
         (run(&first, 1).status == RunStatus::Ended).then_some(())
     });
 
@@ -110,7 +110,7 @@ fn runs_wait_in_a_line_and_a_new_run_ends_the_previous_one() {
     open(&third, 1, "alone");
     for learner in [&first, &third] {
         until_some("the end of the puzzle's run", || {
-            let state = board(learner, Command::Look);
+            let state = board(learner, PuzzleCommand::Look);
             (state.run.is_none() && state.wait.is_none()).then_some(())
         });
     }
@@ -152,8 +152,8 @@ fn thirty_learners_start_a_scene_at_once() {
             open(learner, step, script);
             let mut waited = None;
             let run = until_some("the run", || {
-                let LearnerState { show, run, .. } = learner.json(&format!("/api/lesson/steps/{step}"));
-                waited = waited.or((show.cuts.len() > 1).then(|| began.elapsed()));
+                let LearnerState { animation, run, .. } = learner.json(&format!("/api/lesson/steps/{step}"));
+                waited = waited.or((animation.steps.len() > 1).then(|| began.elapsed()));
                 // A page in the line asks once a second.
                 if matches!(run.as_ref()?.status, RunStatus::InLine(_)) {
                     std::thread::sleep(Duration::from_millis(750));

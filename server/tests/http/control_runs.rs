@@ -3,16 +3,16 @@
 
 use app::lesson::pages::Lesson;
 use course::lesson::finale::{self, Switch, Switches};
-use course::lesson::puzzle::{self, Standing};
-use course::lesson::scene::Ending;
-use course::lesson::{Record, scripts};
+use course::lesson::puzzle::{self, PuzzleStatus};
+use course::lesson::scene::ExpectedEnding;
+use course::lesson::{RunRecord, scripts};
 use domain::action::{Action, Advance, Milestone};
 use domain::ids::Gate;
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
 use domain::setup::{Handler, Setup};
 use engine::lab::Lab;
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use film::Film;
 use scenario::{Scenario, Step};
 
@@ -122,14 +122,14 @@ fn without(cause: Factor, mut scenario: Scenario) -> Scenario {
     scenario
 }
 
-async fn played(lab: &Lab, scenario: &Scenario) -> (Film, Record) {
+async fn played(lab: &Lab, scenario: &Scenario) -> (Film, RunRecord) {
     for _ in 0..TRIES {
         let finished = run(lab, scenario, None).await;
-        if finished.outcome == Outcome::Held {
+        if finished.outcome == RunOutcome::Held {
             let events = || finished.events.iter().map(|event| &**event);
-            return (Film::of(events()).unwrap(), Record::of(events()));
+            return (Film::of(events()).unwrap(), RunRecord::of(events()));
         }
-        assert!(matches!(finished.outcome, Outcome::Inconclusive(_)), "{}: {:?}", scenario.name, finished.outcome);
+        assert!(matches!(finished.outcome, RunOutcome::Inconclusive(_)), "{}: {:?}", scenario.name, finished.outcome);
     }
     panic!("{} stays inconclusive", scenario.to_toml())
 }
@@ -148,14 +148,17 @@ async fn a_scene_ends_differently_without_its_cause() {
         for script in main.flat_map(|scene| &scene.runs).map(|run| &run.script) {
             let ending = text.endings[script];
             let causes: Vec<_> = SCENES.iter().filter(|(of, _)| of == script).collect();
-            assert!(!causes.is_empty() || !matches!(ending, Ending::Twice | Ending::Missed), "{script} has no control");
+            assert!(
+                !causes.is_empty() || !matches!(ending, ExpectedEnding::Twice | ExpectedEnding::Missed),
+                "{script} has no control"
+            );
             for (_, cause) in causes {
                 let (film, record) = played(&lab, &without(*cause, scripts::find(script).unwrap())).await;
                 let opposite = match ending {
-                    Ending::Once if matches!(cause, Factor::Retry) => Ending::Missed,
-                    Ending::Once => Ending::Twice,
-                    Ending::Together => Ending::Apart,
-                    _ => Ending::Once,
+                    ExpectedEnding::Once if matches!(cause, Factor::Retry) => ExpectedEnding::Missed,
+                    ExpectedEnding::Once => ExpectedEnding::Twice,
+                    ExpectedEnding::Together => ExpectedEnding::Apart,
+                    _ => ExpectedEnding::Once,
                 };
                 assert!(opposite.holds(&film, &record), "{script} without {cause:?}: {:?}", record.verdict().summary());
                 controlled += 1;
@@ -180,13 +183,13 @@ async fn a_solution_fails_without_its_cause() {
         ("forgetful-node", 0, Factor::Restart),
     ] {
         let puzzle = puzzle::find(id).unwrap();
-        let moves = puzzle.ways[way].solution.unwrap()().into_iter().flat_map(|one| one.actions);
+        let moves = puzzle.approaches[way].solution.unwrap()().into_iter().flat_map(|one| one.actions);
         let solution =
             Scenario { setup: (puzzle.setup)(), steps: moves.map(step).collect(), ..scripts::find("both").unwrap() };
         let mut control = without(cause, solution);
         control.steps.splice(..0, puzzle.opening().into_iter().map(step));
-        let standing = puzzle.standing(&played(&lab, &control).await.1);
-        assert!(!matches!(standing, Standing::Solved { .. }), "{id} without {cause:?}: {standing:?}");
+        let standing = puzzle.status(&played(&lab, &control).await.1);
+        assert!(!matches!(standing, PuzzleStatus::Solved { .. }), "{id} without {cause:?}: {standing:?}");
     }
     lab.close().await;
 }

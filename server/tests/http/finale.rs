@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Barrier;
 
 use app::lesson::finale::PATH;
-use app::lesson::finale::data::{BenchPage, FixStatus, NightLine, NightPage, NightStatus};
+use app::lesson::finale::data::{FinaleMainPage, FixStatus, NightLine, NightPage, NightStatus};
 use course::lesson::finale::{Goal, Switches};
 use domain::outcome::TickNote;
 
@@ -29,8 +29,8 @@ fn press(learner: &Learner, form: &str) {
 }
 
 /// The learner's page, once all nights have a result.
-fn measured(learner: &Learner) -> BenchPage {
-    let page = || learner.json::<BenchPage>("/api/lesson/fix");
+fn measured(learner: &Learner) -> FinaleMainPage {
+    let page = || learner.json::<FinaleMainPage>("/api/lesson/fix");
     for _ in 0..TRIES {
         match until_some("six nights", || Some(page()).filter(|page| page.fix_status != FixStatus::Running)) {
             page if page.fix_status == FixStatus::Inconclusive => press(learner, "ask=again"),
@@ -51,7 +51,7 @@ fn cell(line: &NightLine) -> String {
     [summary.outcome.name()].into_iter().chain(notes).collect()
 }
 
-fn runs(page: BenchPage) -> Vec<String> {
+fn runs(page: FinaleMainPage) -> Vec<String> {
     let runs = page.nights.into_iter().map(|line| match line.status {
         NightStatus::Measured { run, .. } => run,
         other => panic!("{other:?}"),
@@ -75,7 +75,7 @@ fn each_switch_changes_the_nights_as_the_lesson_says() {
 
     let other = Learner::new(&lab);
     let night: NightPage = other.json("/api/lesson/fix/crash-after-paying?on=lock,at-least,retry");
-    assert_eq!(night.show.reels[0].frames.last().unwrap().bank.payments.len(), 2);
+    assert_eq!(night.animation.tracks[0].frames.last().unwrap().bank.payments.len(), 2);
     assert!(other.page(&night.shown.path).contains("SchedulerLock"));
 
     let proved_nights = || other.page("/lesson/certificate").matches("href=\"/runs/").count();
@@ -111,7 +111,7 @@ fn a_question_stays_open_while_its_switch_can_be_turned_on() {
         [("turn_on=lock", false), ("consider=retry", true), ("turn_on=at-least", true), ("turn_off=lock", false)]
     {
         press(&learner, form);
-        assert_eq!(learner.json::<BenchPage>("/api/lesson/fix").question.is_some(), is_open, "{form}");
+        assert_eq!(learner.json::<FinaleMainPage>("/api/lesson/fix").question.is_some(), is_open, "{form}");
     }
 }
 
@@ -121,7 +121,7 @@ fn a_goal_must_be_reached_and_then_stays() {
     let learner = Learner::new(&lab);
     press(&learner, "turn_on=lock");
     press(&learner, "ask=next");
-    assert_eq!(learner.json::<BenchPage>("/api/lesson/fix").goal.label, "Goal 1 of 3");
+    assert_eq!(learner.json::<FinaleMainPage>("/api/lesson/fix").goal.label, "Goal 1 of 3");
     press(&learner, "turn_on=at-least");
     let page = measured(&learner);
     assert!(page.goal.is_reached);
@@ -132,7 +132,7 @@ fn a_goal_must_be_reached_and_then_stays() {
     let learner = Learner { lab: &lab, cookie };
     for form in ["ask=next", "ask=next", "turn_off=at-least"] {
         press(&learner, form);
-        assert_eq!(learner.json::<BenchPage>("/api/lesson/fix").goal.label, "Goal 2 of 3", "{form}");
+        assert_eq!(learner.json::<FinaleMainPage>("/api/lesson/fix").goal.label, "Goal 2 of 3", "{form}");
     }
 }
 
@@ -141,7 +141,7 @@ fn a_link_frees_the_switches_but_the_key_alone_finishes_nothing() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     assert_eq!(learner.ask("GET", &format!("{PATH}?on=lock"), "text/plain", "").status, 303);
-    assert!(learner.json::<BenchPage>("/api/lesson/fix").switches.iter().all(|switch| switch.is_allowed));
+    assert!(learner.json::<FinaleMainPage>("/api/lesson/fix").switches.iter().all(|switch| switch.is_allowed));
 
     let other = Learner::new(&lab);
     press(&other, "turn_on=key");
@@ -158,7 +158,7 @@ fn a_class_shares_six_runs_which_outlast_a_restart() {
         start.wait();
         measured(learner)
     };
-    let pages: Vec<BenchPage> = std::thread::scope(|scope| {
+    let pages: Vec<FinaleMainPage> = std::thread::scope(|scope| {
         let visits: Vec<_> = class.iter().map(|learner| scope.spawn(move || visit(learner))).collect();
         visits.into_iter().map(|visit| visit.join().unwrap()).collect()
     });

@@ -1,6 +1,6 @@
 //! The lab with a fleet: Step all, incidents, and the films of both.
 
-use app::run::state::{RunState, controls};
+use app::run::state::{RunProjection, controls};
 use domain::event::Kind;
 use domain::incident::Incident;
 use domain::strategy::FIRST_VIEW;
@@ -14,7 +14,7 @@ use crate::common::until_some;
 
 impl Run<'_> {
     fn step_all(&self) -> Frame {
-        self.act(controls::request(&controls::step_all(&RunState::of(&self.log())).unwrap()));
+        self.act(controls::request(&controls::step_all(&RunProjection::of(&self.log())).unwrap()));
         self.picture()
     }
 
@@ -28,7 +28,7 @@ impl Run<'_> {
 
     /// The names of the replicas in a state of the lock's outline.
     fn names_in(&self, state: &str) -> String {
-        let outline = self.film().scenery.outline().unwrap();
+        let outline = self.film().config.outline().unwrap();
         let there = self.picture().replicas.into_iter().filter(|one| outline.path(one).last() == Some(&state));
         there.map(|one| one.name).collect()
     }

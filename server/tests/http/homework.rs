@@ -3,7 +3,7 @@
 use app::homework::data::{ExerciseResults, FailureDetails, Grading, ResultKind, SubmissionReport};
 use app::homework::form_answer::FormAnswer;
 use app::homework::forms;
-use app::run::puzzle::{Click, Command, PuzzleState};
+use app::run::puzzle::{PuzzleCommand, PuzzleMove, PuzzleState};
 use course::homework::{EXERCISES, Exercise, acquire, break_it, choose, fence, keep, pay, redlock, release, your_lock};
 use nix::sys::signal::Signal;
 use scenario::Scenario;
@@ -287,12 +287,12 @@ fn each_failed_story_has_its_own_run_which_is_kept_while_the_story_is_unchanged(
 fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
-    let send = |command: Command| -> PuzzleState {
+    let send = |command: PuzzleCommand| -> PuzzleState {
         let answer = learner.post("/api/puzzles/break-redlock", &json!(command));
         serde_json::from_str(&answer.body).unwrap_or_else(|_| panic!("{command:?}: {}", answer.body))
     };
-    let act = |action| send(Command::Move(Click::Act(action)));
-    let run = until_some("the session", || Some(send(Command::Open)).filter(|state| state.wait.is_none())?.run);
+    let act = |action| send(PuzzleCommand::Move(PuzzleMove::Act(action)));
+    let run = until_some("the session", || Some(send(PuzzleCommand::Open)).filter(|state| state.wait.is_none())?.run);
     for node in ["redis-1", "redis-2"] {
         act(json!({ "hold": { "replica": "A", "endpoint": node, "what": "request" } }));
     }
@@ -305,7 +305,7 @@ fn moves_from_the_stage_pass_although_they_waited_for_a_timeout_and_were_undone(
     });
     act(json!({ "step": "A" }));
     act(json!({ "step": "B" }));
-    send(Command::Undo);
+    send(PuzzleCommand::Undo);
     act(json!({ "node": { "clock_shift": "redis-3", "ms": 600_000 } }));
     let [.., last] = ["B", "B", "B", "A"].map(|replica| act(json!({ "step": replica })));
     assert!(last.is_won(), "{:?}", last.text);

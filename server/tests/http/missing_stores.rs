@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use app::lesson::pages::Lesson;
 use app::matrix::MatrixPage;
 use app::run::data::RunPage;
-use app::run::state::menu::{Entry, EntryKind, Start, Target};
-use domain::lack::Lack;
+use app::run::state::menu::{MenuItem, MenuItemKind, MenuTarget, Start};
+use domain::capability::MissingCapability;
 use domain::matrix::Coverage;
-use engine::stores::programs::{Postgres, find_redis};
+use engine::stores::programs::{PostgresPrograms, find_redis};
 use serde_json::{Value, json};
 
 use crate::common::learner::{Learner, form};
@@ -24,7 +24,7 @@ use crate::stores::shared_stores::addresses;
 pub(crate) fn hide_coordinators(data: &Path) -> [(&'static str, PathBuf); 2] {
     let bin = data.join("bin");
     fs::create_dir(&bin).unwrap();
-    for program in [Postgres::find().unwrap().postgres.path, find_redis().unwrap().path] {
+    for program in [PostgresPrograms::find().unwrap().postgres.path, find_redis().unwrap().path] {
         symlink(&program, bin.join(program.file_name().unwrap())).unwrap();
     }
     [("PATH", bin.clone()), ("AEGIS_PROGRAMS", bin)]
@@ -53,17 +53,17 @@ fn start(learner: &Learner, choice: &Start) -> Answer {
     until_some("the rate limit", || Some(learner.post("/api/lab/start", &json!(choice))).filter(|it| it.status != 429))
 }
 
-fn choices(entries: Vec<Entry>) -> Vec<Start> {
-    let of_entry = |entry: Entry| match entry.kind {
-        EntryKind::Start(start) => vec![*start],
-        EntryKind::Submenu(entries) => choices(entries),
+fn choices(entries: Vec<MenuItem>) -> Vec<Start> {
+    let of_entry = |entry: MenuItem| match entry.kind {
+        MenuItemKind::Start(start) => vec![*start],
+        MenuItemKind::Submenu(entries) => choices(entries),
         _ => Vec::new(),
     };
     entries.into_iter().flat_map(of_entry).collect()
 }
 
 /// Makes a choice, and checks that the server refuses it exactly if the page has marked it. Returns that mark.
-fn choose(learner: &Learner, choice: &Start) -> Option<Lack> {
+fn choose(learner: &Learner, choice: &Start) -> Option<MissingCapability> {
     let before = lab_page(learner);
     let lack = choice.lack(&before.state.setup, &before.lacks);
     let answer = start(learner, choice);
@@ -77,7 +77,7 @@ fn choose(learner: &Learner, choice: &Start) -> Option<Lack> {
 
 /// Chooses each lock and variant that the menus lead to, and each incident. Returns the names of the marked ones.
 fn try_the_menus(learner: &Learner) -> String {
-    let offered = |target: Target| choices(target.entries(&lab_page(learner).state, ""));
+    let offered = |target: MenuTarget| choices(target.entries(&lab_page(learner).state, ""));
     let mut all = vec![Start::lock("pg-lease")];
     assert_eq!(start(learner, &all[0]).status, 201);
     let mut marked = BTreeSet::new();
@@ -86,13 +86,13 @@ fn try_the_menus(learner: &Learner) -> String {
         if choose(learner, choice).is_some() {
             marked.insert(change.strategy.clone().unwrap().to_string());
         }
-        let new: Vec<Start> = offered(Target::AllLocks).into_iter().filter(|one| !all.contains(one)).collect();
+        let new: Vec<Start> = offered(MenuTarget::AllLocks).into_iter().filter(|one| !all.contains(one)).collect();
         all.extend(new);
         next += 1;
     }
     assert!(all.len() > 2 * domain::strategy::ALL.len(), "the variants were not found");
     choose(learner, &all[0]);
-    for choice in offered(Target::Incidents) {
+    for choice in offered(MenuTarget::Incidents) {
         if let (Some(_), Start::Incident(incident)) = (choose(learner, &choice), choice) {
             marked.insert(incident.name().to_owned());
         }
@@ -144,7 +144,7 @@ fn all_that_the_pages_offer_works_or_names_the_missing_store() {
     assert_eq!(try_the_menus(&learner), "etcd-lease k8s-lease zookeeper");
     follow_the_links(&learner);
     let matrix = learner.page("/matrix?columns=all&cell=zookeeper/long-pause");
-    assert!(matrix.contains("needs etcd") && matrix.contains(Lack::ZooKeeper.text()));
+    assert!(matrix.contains("needs etcd") && matrix.contains(MissingCapability::ZooKeeper.text()));
     try_the_matrix(&learner, &["store-restarts"]);
 }
 
@@ -217,7 +217,7 @@ fn start_that_is_refused_or_fails_leaves_the_open_lab_as_it_was() {
     let etcd = lab.data.path().join("bin/etcd");
     fs::write(&etcd, "#!/bin/sh\necho 'etcd Version: 3.5.0'\n").unwrap();
     fs::set_permissions(&etcd, fs::Permissions::from_mode(0o755)).unwrap();
-    assert_eq!(lab_page(&learner).lacks.0, [Lack::ZooKeeper]);
+    assert_eq!(lab_page(&learner).lacks.0, [MissingCapability::ZooKeeper]);
     assert_eq!(starts().map(|failed| failed.status), [500; 4]);
 
     assert_eq!(step(), 202);

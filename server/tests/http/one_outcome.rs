@@ -6,7 +6,7 @@ use domain::incident::Incident;
 use domain::outcome::Summary;
 use domain::setup::Setup;
 use engine::lab::Lab;
-use engine::run::runner::{Outcome, run};
+use engine::run::runner::{RunOutcome, run};
 use scenario::Scenario;
 use serde_json::json;
 use testers::matrix::cell::Cell;
@@ -22,10 +22,10 @@ const SAMPLE: usize = 3;
 async fn played(lab: &Lab, scenario: &Scenario) -> Summary {
     for _ in 0..TRIES {
         let finished = run(lab, scenario, None).await;
-        if finished.outcome == Outcome::Held {
+        if finished.outcome == RunOutcome::Held {
             return finished.verdict.summary().unwrap();
         }
-        assert!(matches!(finished.outcome, Outcome::Inconclusive(_)), "{}: {:?}", scenario.name, finished.outcome);
+        assert!(matches!(finished.outcome, RunOutcome::Inconclusive(_)), "{}: {:?}", scenario.name, finished.outcome);
     }
     panic!("{} stays inconclusive", scenario.name)
 }

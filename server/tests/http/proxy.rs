@@ -113,7 +113,7 @@ async fn learners_stay_on_one_server_and_go_on_at_the_other_when_it_is_killed() 
         assert_eq!(moved.json::<Value>(&path), before, "{path}");
     }
     assert!(moved.page("/homework").contains("passed, 1 attempt"));
-    let board = moved.post("/api/puzzles/pay-twice", &json!(puzzle::Command::Look));
+    let board = moved.post("/api/puzzles/pay-twice", &json!(puzzle::PuzzleCommand::Look));
     assert!(serde_json::from_str::<PuzzleState>(&board.body).unwrap().is_done);
     for (learner, _) in &class {
         assert_eq!(learner.json::<Value>("/api/lesson/progress")["answers"][0]["answer"], "two");

@@ -4,8 +4,8 @@ use std::sync::Barrier;
 use std::time::{Duration, Instant};
 
 use app::lesson::scenes::data::LearnerState;
-use app::run::puzzle::{Click, Command, PuzzleState, Stand, Way};
-use app::stage::screening::RunStatus;
+use app::run::puzzle::{GoalStatus, PuzzleCommand, PuzzleMove, PuzzleState, WayStatus};
+use app::stage::run_status::RunStatus;
 use course::lesson::minutes::{WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
 use course::lesson::puzzle;
 use domain::action::{Action, Direction, NodeAction};
@@ -19,22 +19,22 @@ use crate::common::{data_dir, until_some};
 struct PuzzleClient<'a>(&'a Learner<'a>, &'a str);
 
 impl PuzzleClient<'_> {
-    fn post(&self, command: &Command) -> Answer {
+    fn post(&self, command: &PuzzleCommand) -> Answer {
         self.0.post(&format!("/api/puzzles/{}", self.1), &json!(command))
     }
 
-    fn ask(&self, command: &Command) -> PuzzleState {
+    fn ask(&self, command: &PuzzleCommand) -> PuzzleState {
         let answer = self.post(command);
         assert_eq!(answer.status, 200, "{} {command:?}: {}", self.1, answer.body);
         PuzzleState { events: String::new(), ..serde_json::from_str(&answer.body).unwrap() }
     }
 
     /// Asks until the session is ready, as the page does.
-    fn send(&self, mut command: Command) -> PuzzleState {
+    fn send(&self, mut command: PuzzleCommand) -> PuzzleState {
         until_some("the session", || {
             let state = self.ask(&command);
-            if !matches!(command, Command::Move(_) | Command::Undo) {
-                command = Command::Open;
+            if !matches!(command, PuzzleCommand::Move(_) | PuzzleCommand::Undo) {
+                command = PuzzleCommand::Open;
             }
             state.wait.is_none().then_some(state)
         })
@@ -46,9 +46,12 @@ impl PuzzleClient<'_> {
     }
 
     #[track_caller]
-    fn ends(&self, moves: &str, stand: Stand, says: &str) -> PuzzleState {
+    fn ends(&self, moves: &str, goal_status: GoalStatus, says: &str) -> PuzzleState {
         let state = self.play(moves);
-        assert!(state.stand == stand && state.text.as_deref().unwrap_or("").contains(says), "{moves}: {state:#?}");
+        assert!(
+            state.goal_status == goal_status && state.text.as_deref().unwrap_or("").contains(says),
+            "{moves}: {state:#?}"
+        );
         state
     }
 
@@ -58,21 +61,21 @@ impl PuzzleClient<'_> {
     }
 }
 
-fn act(action: Value) -> Command {
-    Command::Move(Click::Act(action))
+fn act(action: Value) -> PuzzleCommand {
+    PuzzleCommand::Move(PuzzleMove::Act(action))
 }
 
 /// Reads a word such as `A`, `pause:A` or `undo`.
-fn command(word: &str) -> Command {
-    let lose = |replica: &str, what| Command::Move(Click::Lose { replica: replica.to_owned(), what });
+fn command(word: &str) -> PuzzleCommand {
+    let lose = |replica: &str, what| PuzzleCommand::Move(PuzzleMove::Lose { replica: replica.to_owned(), what });
     match word.split_once(':').unwrap_or((word, "")) {
-        ("again", _) => Command::StartAgain,
-        ("undo", _) => Command::Undo,
-        ("sequel", _) => Command::Sequel,
+        ("again", _) => PuzzleCommand::StartAgain,
+        ("undo", _) => PuzzleCommand::Undo,
+        ("sequel", _) => PuzzleCommand::FollowUp,
         ("lease", _) => act(json!({ "pass_lease": true })),
         ("request", replica) => lose(replica, Direction::Request),
         ("reply", replica) => lose(replica, Direction::Reply),
-        ("restart", node) => Command::Move(Click::RestartNode(node.parse().unwrap())),
+        ("restart", node) => PuzzleCommand::Move(PuzzleMove::RestartNode(node.parse().unwrap())),
         ("jump", node) => act(json!({ "node": { "clock_shift": format!("redis-{node}"), "ms": 600_000 } })),
         (replica, "") => act(json!({ "step": replica })),
         (verb, replica) => act(json!({ verb: replica })),
@@ -82,11 +85,11 @@ fn command(word: &str) -> Command {
 /// Makes the moves of a puzzle's first solution. Each must leave one new sentence, and only the last may win.
 pub fn solve_move_by_move(learner: &Learner, id: &str) {
     let board = PuzzleClient(learner, id);
-    let moves = puzzle::find(id).unwrap().ways[0].solution.unwrap()();
-    let mut state = board.send(Command::Open);
+    let moves = puzzle::find(id).unwrap().approaches[0].solution.unwrap()();
+    let mut state = board.send(PuzzleCommand::Open);
     let mut sentences = Vec::new();
     for one in &moves {
-        assert_eq!(state.stand, Stand::Open, "{id}: {sentences:#?}");
+        assert_eq!(state.goal_status, GoalStatus::Open, "{id}: {sentences:#?}");
         let replica = one.replica.clone().unwrap_or_default();
         state = board.play(&match &one.actions[0] {
             Action::Step { .. } => replica,
@@ -101,7 +104,7 @@ pub fn solve_move_by_move(learner: &Learner, id: &str) {
         assert!(!sentence.contains("changes nothing on the stage"), "{id}: {sentences:#?}");
         sentences.push(sentence);
     }
-    assert_eq!(state.stand, Stand::Solved, "{state:#?}");
+    assert_eq!(state.goal_status, GoalStatus::Solved, "{state:#?}");
     assert!(words(&sentences.join(" ")) <= moves.len() * WORDS_PER_MOVE + WORDS_PER_MOVE, "{sentences:#?}");
     assert!(words(&state.text.unwrap()) <= WORDS_PER_CONCLUSION, "{id}");
 }
@@ -138,9 +141,9 @@ fn a_wrong_order_is_a_dead_end_that_undo_leaves() {
         ("same-version", "B B A", "won’t even try", "undo undo A A B A A A A"),
     ] {
         let board = PuzzleClient(&learner, id);
-        board.ends(wrong, Stand::DeadEnd, says);
+        board.ends(wrong, GoalStatus::DeadEnd, says);
         assert!(!board.counts(), "{id}");
-        board.ends(right, Stand::Solved, "");
+        board.ends(right, GoalStatus::Solved, "");
         assert!(board.counts(), "{id}");
     }
 }
@@ -164,15 +167,15 @@ fn a_won_race_leads_on_only_at_the_end_of_its_tick() {
         [("one-command", "B A", "let B run", "B B B"), ("same-version", "A B B A", "Only B’s update", "B B B B")]
     {
         let board = PuzzleClient(&learner, id);
-        assert!(!board.ends(race, Stand::Open, says).is_done && !board.counts(), "{id}");
-        assert!(board.ends(rest, Stand::Solved, "").is_done, "{id}");
+        assert!(!board.ends(race, GoalStatus::Open, says).is_done && !board.counts(), "{id}");
+        assert!(board.ends(rest, GoalStatus::Solved, "").is_done, "{id}");
     }
 }
 
 /// Finishes a puzzle with "Show me".
 fn solve(learner: &Learner, id: &str) {
-    let state = PuzzleClient(learner, id).send(Command::ShowMe);
-    assert_eq!(state.stand, Stand::Solved, "{state:#?}");
+    let state = PuzzleClient(learner, id).send(PuzzleCommand::ShowMe);
+    assert_eq!(state.goal_status, GoalStatus::Solved, "{state:#?}");
 }
 
 #[test]
@@ -183,9 +186,9 @@ fn show_me_plays_each_way_in_turn_and_counts() {
     for puzzle in puzzle::ALL.iter().filter(|puzzle| puzzle.task().is_some()) {
         let board = PuzzleClient(&learner, puzzle.id);
         assert!(!board.counts());
-        for (index, way) in puzzle.ways.iter().enumerate() {
+        for (index, way) in puzzle.approaches.iter().enumerate() {
             solve(&learner, puzzle.id);
-            assert_eq!(board.ask(&Command::Look).ways[index], Way::Shown(way.title.to_owned()));
+            assert_eq!(board.ask(&PuzzleCommand::Look).ways[index], WayStatus::Shown(way.title.to_owned()));
         }
         assert!(board.counts(), "{}", puzzle.id);
     }
@@ -197,13 +200,13 @@ fn a_lost_reply_blocks_the_tick_and_a_lost_request_does_not() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = PuzzleClient(&learner, "lost-message");
-    board.ends("request:A B A B B", Stand::DeadEnd, "A’s request never arrived");
-    board.ends("again request:A request:B A B", Stand::OtherHarm, "2 lost messages");
+    board.ends("request:A B A B B", GoalStatus::DeadEnd, "A’s request never arrived");
+    board.ends("again request:A request:B A B", GoalStatus::OtherHarm, "2 lost messages");
     assert!(!board.counts());
-    board.ends("undo undo undo undo reply:B A B", Stand::Solved, "B never heard it");
-    board.ends("again A B A reply:A A", Stand::DeadEnd, "The bank has the money");
-    board.ends("undo undo request:A A", Stand::Solved, "the payment never arrived");
-    board.ends("again A B A A request:A", Stand::DeadEnd, "A paid");
+    board.ends("undo undo undo undo reply:B A B", GoalStatus::Solved, "B never heard it");
+    board.ends("again A B A reply:A A", GoalStatus::DeadEnd, "The bank has the money");
+    board.ends("undo undo request:A A", GoalStatus::Solved, "the payment never arrived");
+    board.ends("again A B A A request:A", GoalStatus::DeadEnd, "A paid");
 }
 
 #[test]
@@ -211,19 +214,19 @@ fn the_lease_pays_twice_in_three_ways() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = PuzzleClient(&learner, "pay-twice");
-    board.ends("kill:A start:A kill:B", Stand::OtherHarm, "Nobody has paid");
-    board.ends("again A B A A A A", Stand::DeadEnd, "A paid");
+    board.ends("kill:A start:A kill:B", GoalStatus::OtherHarm, "Nobody has paid");
+    board.ends("again A B A A A A", GoalStatus::DeadEnd, "A paid");
     assert!(!board.counts());
-    let crashed = board.ends("undo kill:A lease B B B B", Stand::Solved, "got no further");
-    assert!(board.counts() && crashed.sequel.is_some());
-    let second = board.ends("sequel", Stand::Open, "You decide");
+    let crashed = board.ends("undo kill:A lease B B B B", GoalStatus::Solved, "hadn’t finished");
+    assert!(board.counts() && crashed.follow_up.is_some());
+    let second = board.ends("sequel", GoalStatus::Open, "You decide");
     assert!(second.moves.is_empty() && second.goal.contains("before A has paid"), "{second:?}");
-    board.ends("again A A A A A B B B B", Stand::OtherHarm, "timer fires late");
-    board.ends("again B B B lease A B A A A", Stand::Solved, "B’s check was true");
-    let all = board.ends("again A A A A A B B B B", Stand::Solved, "Only a retry reads the done mark");
+    board.ends("again A A A A A B B B B", GoalStatus::OtherHarm, "timer fires late");
+    board.ends("again B B B lease A B A A A", GoalStatus::Solved, "B’s check was true");
+    let all = board.ends("again A A A A A B B B B", GoalStatus::Solved, "Only a retry reads the done mark");
     assert_eq!(
         all.ways,
-        ["Long pause", "Stopped after paying", "Late timer"].map(|title| Way::Found(title.to_owned()))
+        ["Long pause", "Stopped after paying", "Late timer"].map(|title| WayStatus::Found(title.to_owned()))
     );
 }
 
@@ -233,9 +236,9 @@ fn only_a_node_that_has_voted_can_forget() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = PuzzleClient(&learner, "forgetful-node");
-    board.ends("restart:5 B", Stand::DeadEnd, "only two votes");
-    board.ends("undo undo restart:1 B A B B B", Stand::Solved, "Node 1 forgot");
-    board.ends("again A A restart:2 B B B B", Stand::OtherHarm, "timer fires late");
+    board.ends("restart:5 B", GoalStatus::DeadEnd, "only two votes");
+    board.ends("undo undo restart:1 B A B B B", GoalStatus::Solved, "Node 1 forgot");
+    board.ends("again A A restart:2 B B B B", GoalStatus::OtherHarm, "timer fires late");
 }
 
 #[test]
@@ -243,12 +246,12 @@ fn the_late_payment_must_come_first_and_the_key_stops_the_same_moves() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = PuzzleClient(&learner, "late-payment");
-    board.ends("resume:A B B B", Stand::DeadEnd, "will refuse");
-    board.ends("A", Stand::DeadEnd, "refused A’s 1");
-    let won = board.ends("undo undo A B", Stand::Solved, "fencing token 1 and then 2");
-    let with_key = board.ends("sequel", Stand::Prevented, "ignored the second");
-    assert_eq!((with_key.actions, with_key.sequel), (won.actions, None));
-    board.ends("again resume:A A B B B", Stand::Solved, "");
+    board.ends("resume:A B B B", GoalStatus::DeadEnd, "will refuse");
+    board.ends("A", GoalStatus::DeadEnd, "refused A’s 1");
+    let won = board.ends("undo undo A B", GoalStatus::Solved, "fencing token 1 and then 2");
+    let with_key = board.ends("sequel", GoalStatus::Prevented, "ignored the second");
+    assert_eq!((with_key.actions, with_key.follow_up), (won.actions, None));
+    board.ends("again resume:A A B B B", GoalStatus::Solved, "");
 }
 
 #[test]
@@ -256,17 +259,23 @@ fn a_board_takes_only_its_own_moves() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let board = PuzzleClient(&learner, "break-redlock");
-    let run = board.send(Command::Open).run.unwrap();
-    for refused in
-        ["lease", "restart:1", "reply:A", "Z", "sql:vacuum", "sequel"].map(command).iter().chain([&Command::ShowMe])
+    let run = board.send(PuzzleCommand::Open).run.unwrap();
+    for refused in ["lease", "restart:1", "reply:A", "Z", "sql:vacuum", "sequel"]
+        .map(command)
+        .iter()
+        .chain([&PuzzleCommand::ShowMe])
     {
         assert_eq!(board.post(refused).status, 422, "{refused:?}");
     }
-    assert_eq!(board.post(&Command::Undo).status, 409);
+    assert_eq!(board.post(&PuzzleCommand::Undo).status, 409);
     assert_eq!(learner.post(&format!("/api/runs/{run}/actions"), &json!({ "pass_lease": true })).status, 409);
-    assert_eq!(PuzzleClient(&learner, "other").post(&Command::Open).status, 404);
-    board.ends("A A jump:1 jump:2 jump:3 B B B A", Stand::Solved, "A paid after B");
-    PuzzleClient(&learner, "break-set-nx").ends("A A A lease B B B", Stand::OtherHarm, "neither was a former holder");
+    assert_eq!(PuzzleClient(&learner, "other").post(&PuzzleCommand::Open).status, 404);
+    board.ends("A A jump:1 jump:2 jump:3 B B B A", GoalStatus::Solved, "A paid after B");
+    PuzzleClient(&learner, "break-set-nx").ends(
+        "A A A lease B B B",
+        GoalStatus::OtherHarm,
+        "neither was a former holder",
+    );
 }
 
 #[test]
@@ -280,9 +289,9 @@ fn moves_outlast_their_session_and_others_wait_for_its_place() {
     assert_eq!(second.ask(&command("A")).wait, Some(RunStatus::InLine(1)));
     first.0.press("/lesson/1", "open=alone");
     assert_eq!(second.play("A").moves.len(), 1);
-    assert_eq!(first.ask(&Command::Look).run, None);
+    assert_eq!(first.ask(&PuzzleCommand::Look).run, None);
     second.0.press("/lesson/1", "open=alone");
-    assert_ne!(first.ends("B B B A", Stand::Solved, "A’s check was true").run, before.run);
+    assert_ne!(first.ends("B B B A", GoalStatus::Solved, "A’s check was true").run, before.run);
 }
 
 #[test]
@@ -291,13 +300,15 @@ fn a_scene_starts_after_the_last_request_of_the_puzzle_that_was_left() {
     let lab = Served::spawn(serve(data.path(), 0).args(["--labs", "1"]), data);
     let _others = super::class::leave_one_puzzle_place(&lab);
     let [learner, next] = [(); 2].map(|()| Learner::new(&lab));
-    PuzzleClient(&learner, "whole-tick").send(Command::Open);
+    PuzzleClient(&learner, "whole-tick").send(PuzzleCommand::Open);
     let next = PuzzleClient(&next, "whole-tick");
-    assert_eq!(next.ask(&Command::Open).wait, Some(RunStatus::InLine(1)));
+    assert_eq!(next.ask(&PuzzleCommand::Open).wait, Some(RunStatus::InLine(1)));
     std::thread::scope(|scope| {
         // This request gives the learner's place to the next one, and then waits for a place in vain.
-        let opening = scope.spawn(|| PuzzleClient(&learner, "same-version").ask(&Command::Open));
-        until_some("the free place", || (next.ask(&Command::Look).wait != Some(RunStatus::InLine(1))).then_some(()));
+        let opening = scope.spawn(|| PuzzleClient(&learner, "same-version").ask(&PuzzleCommand::Open));
+        until_some("the free place", || {
+            (next.ask(&PuzzleCommand::Look).wait != Some(RunStatus::InLine(1))).then_some(())
+        });
         assert_eq!(learner.press("/lesson/1", "open=alone").status, 303);
         assert_eq!(opening.join().unwrap().wait, Some(RunStatus::InLine(1)));
     });
@@ -326,9 +337,9 @@ fn thirty_learners_start_a_puzzle_at_once() {
         let board = PuzzleClient(learner, "pay-twice");
         bell.wait();
         let began = Instant::now();
-        board.send(Command::Open);
+        board.send(PuzzleCommand::Open);
         let waited = began.elapsed();
-        board.ends("A A A lease B B B B A", Stand::Solved, "A’s check was true");
+        board.ends("A A A lease B B B B A", GoalStatus::Solved, "A’s check was true");
         assert!(waited <= Duration::from_secs(30), "{waited:?}");
     };
     std::thread::scope(|scope| {

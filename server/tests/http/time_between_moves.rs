@@ -3,10 +3,10 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use app::run::state::RunState;
+use app::run::state::RunProjection;
 use domain::event::{Event, Kind, Param, Reply};
 use domain::machine::LockState;
-use film::{Change, Film};
+use film::{Film, FrameChange};
 use serde_json::{Value, json};
 
 use super::undo::Session;
@@ -34,7 +34,7 @@ impl<'a> Session<'a> {
     }
 
     pub fn payments(&self) -> usize {
-        RunState::of(&self.events()).verdict().ticks[0].payments.len()
+        RunProjection::of(&self.events()).verdict().ticks[0].payments.len()
     }
 
     /// What the store has last said.
@@ -48,7 +48,7 @@ impl<'a> Session<'a> {
         film.frames.last().unwrap().bank.payments.iter().map(|payment| payment.replica.as_str()).collect()
     }
 
-    fn changes(&self) -> Vec<Change> {
+    fn changes(&self) -> Vec<FrameChange> {
         Film::of(&self.events()).unwrap().frames.into_iter().map(|frame| frame.change).collect()
     }
 

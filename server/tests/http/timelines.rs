@@ -4,7 +4,7 @@ use app::matrix::MatrixPage;
 use domain::event::Event;
 use domain::incident::Incident;
 use domain::setup::Setup;
-use film::timeline::{Lane, Sign, Timeline};
+use film::timeline::{Lane, MarkKind, Timeline};
 use serde_json::json;
 
 use super::by_hand::Run;
@@ -58,8 +58,8 @@ fn incidents_tell_their_causes_in_order() {
     }
 }
 
-fn has(timeline: &Timeline, lane: &Lane, sign: Sign) -> bool {
-    timeline.items().iter().any(|item| (item.lane, item.sign) == (lane, sign))
+fn has(timeline: &Timeline, lane: &Lane, kind: MarkKind) -> bool {
+    timeline.items().iter().any(|item| (item.lane, item.kind) == (lane, kind))
 }
 
 /// Imports a run that the third release has recorded. Returns its id and its timeline.
@@ -83,11 +83,11 @@ fn a_lock_test_shows_its_holders_and_the_broken_promise_and_an_application_no_lo
     {
         assert!(story.contains(part), "{part} is not in\n{story}");
     }
-    assert!(!has(&calls, &Lane::Top, Sign::Overlap), "two callers may both believe in their lock");
+    assert!(!has(&calls, &Lane::Top, MarkKind::Overlap), "two callers may both believe in their lock");
 
     let (app_run, jobs) = import(&learner, "app");
     assert_eq!(jobs.store, None);
-    assert!(jobs.replicas.iter().any(|name| has(&jobs, &Lane::Replica(name.clone()), Sign::Paid)));
+    assert!(jobs.replicas.iter().any(|name| has(&jobs, &Lane::Replica(name.clone()), MarkKind::Paid)));
 
     let page = learner.page(&format!("/runs/compare?run={lock_run}&run={app_run}"));
     assert!(page.contains("own scale") && page.contains("breaks “Hands off”") && !page.contains("aegis.js"));
@@ -117,14 +117,16 @@ fn a_selected_cell_has_its_timeline_but_not_before_its_run() {
     assert_eq!(learner.post("/api/matrix/runs", &json!({ "cell": "pg-lease/long-pause" })).status, 202);
     let timeline = until_some("the cell's run", || page().timeline);
     let a = Lane::Replica("A".to_owned());
-    assert!([Sign::Pause, Sign::Unlocked, Sign::PaidAgain].into_iter().all(|sign| has(&timeline, &a, sign)));
+    assert!(
+        [MarkKind::Pause, MarkKind::Unlocked, MarkKind::PaidAgain].into_iter().all(|kind| has(&timeline, &a, kind))
+    );
 
     let systems = learner.page("/systems?cell=spring-shedlock/kill-in-job");
     let (picture, words) =
         (systems.find("never paid</text>").unwrap(), systems.find("The whole run in words").unwrap());
-    assert!(picture < words && systems.contains("does not see this program’s locks"));
+    assert!(picture < words && systems.contains("cannot see this program’s locks"));
     let other: Timeline = learner.json("/api/systems/spring-scheduled/healthy/timeline");
-    assert!(has(&other, &Lane::Top, Sign::Overlap));
+    assert!(has(&other, &Lane::Top, MarkKind::Overlap));
     let stopped = learner.json::<Timeline>("/api/systems/bullmq/store-emptied/timeline").list(None).join("\n");
     let (before, after) = stopped.split_once("loses all its keys").expect(&stopped);
     assert!(!before.contains("no replica runs it") && after.contains("no replica runs it"), "{stopped}");

@@ -4,7 +4,7 @@ use app::lesson::times::data::TimesFinding::{
     self, EveryTickOnce, OutlastsLock, Overlap, PaidTwice, Skipped, TickLost,
 };
 use app::lesson::times::data::{TimesPage, TimesRunResult, TimesRunStatus};
-use film::timeline::Sign;
+use film::timeline::MarkKind;
 use rand::prelude::*;
 
 use crate::common::TRIES;
@@ -36,8 +36,8 @@ fn played(learner: &Learner, query: &str) -> (TimesPage, Vec<TimesRunResult>) {
     }
 }
 
-fn count(run: &TimesRunResult, signs: &[Sign]) -> usize {
-    run.timeline.items().iter().filter(|item| signs.contains(&item.sign)).count()
+fn count(run: &TimesRunResult, signs: &[MarkKind]) -> usize {
+    run.timeline.items().iter().filter(|item| signs.contains(&item.kind)).count()
 }
 
 fn check(settings: &[(&str, usize, &[TimesFinding])]) {
@@ -55,8 +55,8 @@ fn the_default_times_show_an_overlap_that_the_suggested_ones_prevent() {
     let results = |runs: &[TimesRunResult]| runs.iter().map(|run| run.results.clone()).collect::<Vec<_>>();
     let (_, runs) = played(&learner, "");
     assert_eq!(results(&runs), [[EveryTickOnce], [EveryTickOnce], [Overlap], [TickLost]]);
-    assert_eq!(runs.iter().map(|run| count(run, &[Sign::Paid])).collect::<Vec<_>>(), [3, 3, 3, 2]);
-    assert_eq!((count(&runs[SLOWEST], &[Sign::Overlap]), count(&runs[CRASH], &[Sign::Crash])), (1, 1));
+    assert_eq!(runs.iter().map(|run| count(run, &[MarkKind::Paid])).collect::<Vec<_>>(), [3, 3, 3, 2]);
+    assert_eq!((count(&runs[SLOWEST], &[MarkKind::Overlap]), count(&runs[CRASH], &[MarkKind::Crash])), (1, 1));
 
     let (page, runs) = played(&learner, "at_most=nonsense&fill=suggestion");
     assert_eq!(results(&runs), [[EveryTickOnce], [EveryTickOnce], [Skipped(1)], [TickLost]]);
@@ -87,7 +87,7 @@ fn a_long_wait_is_counted_and_many_renewals_are_shortened() {
     let learner = Learner::new(&lab);
     let crash = played(&learner, "period=1m&usual=20s&slowest=20s&at_least=0&at_most=3h").1.remove(CRASH);
     assert_eq!(crash.results, [TickLost, Skipped(180)]);
-    assert_eq!((count(&crash, &[Sign::Tick, Sign::Unpaid]), count(&crash, &[Sign::Paid])), (4, 1));
+    assert_eq!((count(&crash, &[MarkKind::Tick, MarkKind::Unpaid]), count(&crash, &[MarkKind::Paid])), (4, 1));
     let lines = crash.timeline.list(None);
     assert!(lines[0].ends_with(": 02:00 tick: never paid."), "{lines:?}");
     assert_eq!(lines.iter().filter(|line| line.contains("180 ticks are skipped")).count(), 1, "{lines:?}");
@@ -129,7 +129,7 @@ fn seeded_settings_all_get_a_result() {
             "period={period}s&usual={usual}s&slowest={slowest}s&late={late}s&at_least={at_least}s&at_most={at_most}s&renew={renew}"
         );
         for run in played(&learner, &query).1 {
-            assert!((1..=30).contains(&count(&run, &[Sign::Tick, Sign::Unpaid])), "{query}");
+            assert!((1..=30).contains(&count(&run, &[MarkKind::Tick, MarkKind::Unpaid])), "{query}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use app::run::state::{RunState, controls};
+use app::run::state::{RunProjection, controls};
 use domain::action::Direction;
 use domain::event::{Kind, Source};
 use domain::strategy;
@@ -14,7 +14,7 @@ use crate::common::learner::Learner;
 use crate::common::served::Served;
 
 fn step_all(run: &Run) {
-    run.act(controls::request(&controls::step_all(&RunState::of(&run.log())).unwrap()));
+    run.act(controls::request(&controls::step_all(&RunProjection::of(&run.log())).unwrap()));
 }
 
 fn picture(run: &Run) -> Frame {

@@ -6,8 +6,8 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::run::state::menu::{Entry, EntryKind, Target};
-use app::run::state::{RunState, controls};
+use app::run::state::menu::{MenuItem, MenuItemKind, MenuTarget};
+use app::run::state::{RunProjection, controls};
 use domain::action::{Action, NextMove};
 use domain::event::{Event, Kind};
 use domain::guard::Guard;
@@ -17,14 +17,14 @@ use domain::strategy::{self, LockAt, StrategyInfo};
 use engine::lab::Lab;
 use engine::run::move_list::{ListedMove, parse_address};
 use engine::run::runner::{RunOutcome, run};
-use film::{Film, Focus, Index};
+use film::{Film, Focus, LogIndex};
 use futures_util::{FutureExt, StreamExt, stream};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use scenario::Scenario;
 use scenario::action::{read_json, to_toml_inline};
 use server::control::archive::RunArchive;
-use server::live::{Limits, LiveSession, Sessions, Start};
+use server::live::{Limits, LiveSession, Sessions, StartRequest};
 use tokio::time::{sleep, timeout};
 
 use super::LIMIT;
@@ -106,8 +106,8 @@ struct RandomSession {
     random: StdRng,
     transcript: Vec<String>,
     events: Vec<Event>,
-    index: Index,
-    state: RunState,
+    index: LogIndex,
+    state: RunProjection,
 }
 
 impl RandomSession {
@@ -130,8 +130,10 @@ impl RandomSession {
         let replicas = has_fleet.then_some(FLEETS[seed as usize % FLEETS.len()]);
         let replicas = replicas.or(has_waiters(seed).then_some(WAITING_REPLICAS));
         let transcript = vec![to_toml_inline(&Action::Set(set.clone())), format!("{} replicas", replicas.unwrap_or(2))];
-        let live =
-            sessions.start(&format!("learner-{seed}"), Start { set, replicas, ..Start::default() }).await.unwrap();
+        let live = sessions
+            .start(&format!("learner-{seed}"), StartRequest { set, replicas, ..StartRequest::default() })
+            .await
+            .unwrap();
         RandomSession { transcript, ..RandomSession::on(live, random) }
     }
 
@@ -141,8 +143,8 @@ impl RandomSession {
             random,
             transcript: Vec::new(),
             events: Vec::new(),
-            index: Index::default(),
-            state: RunState::default(),
+            index: LogIndex::default(),
+            state: RunProjection::default(),
         }
     }
 
@@ -167,20 +169,20 @@ impl RandomSession {
         crate::common::timeline::check(&self.events).unwrap_or_else(|problem| panic!("{problem}"));
         let film = self.film();
         let file = self.live.scenario().to_toml();
-        let link = self.live.decision_summary().await.address;
+        let link = self.live.move_summary().await.address;
 
         Box::pin(self.follow(sessions, &link)).await.assert_is("the link", &shown);
 
         let stored = archive.log(&self.live.id()).await.unwrap().after(0);
         let stored: Vec<Event> = stored.iter().map(|event| Event::clone(event)).collect();
-        let film_of = |log: &[Event]| Film::focused(log, &focus(), &RunState::of(log).verdict().ticks).unwrap();
+        let film_of = |log: &[Event]| Film::focused(log, &focus(), &RunProjection::of(log).verdict().ticks).unwrap();
         assert!(
             film == film_of(&stored[..self.events.len()]),
             "the stored log of {} makes another film",
             self.live.id()
         );
         assert_same("the stored run", &shown.frame, &last_frame(&film_of(&stored)));
-        assert_same("the stored verdict", &shown.outcomes, &outcomes(RunState::of(&stored).verdict()));
+        assert_same("the stored verdict", &shown.outcomes, &outcomes(RunProjection::of(&stored).verdict()));
 
         let scenario = Scenario::parse(&file).unwrap_or_else(|problems| panic!("{file}\n{problems:#?}"));
         let replayed = Box::pin(run(lab, &scenario, None)).await;
@@ -215,15 +217,17 @@ impl RandomSession {
     /// Picks a kind of control by its weight, and then one of those that are enabled.
     fn choose(&mut self) -> Action {
         let run = &self.state;
-        let on_cards = |control: fn(&RunState, &str) -> controls::Control| -> Vec<Action> {
+        let on_cards = |control: fn(&RunProjection, &str) -> controls::ActionOrReason| -> Vec<Action> {
             run.replicas.keys().filter_map(|name| control(run, name).ok()).collect()
         };
         let steps = on_cards(controls::step);
         let next_tick = Vec::from_iter(controls::next_tick(run, JOB));
         assert_ne!(steps.len() + next_tick.len(), 0, "nobody can step, and there is no next tick");
-        let mut menus = vec![Target::Store, Target::Store, Target::Replica("A".to_owned())];
+        let mut menus = vec![MenuTarget::Store, MenuTarget::Store, MenuTarget::Replica("A".to_owned())];
         for name in run.replicas.keys() {
-            menus.extend([Target::Replica, Target::StoreWire, Target::BankWire].map(|menu| menu(name.clone())));
+            menus.extend(
+                [MenuTarget::Replica, MenuTarget::StoreWire, MenuTarget::BankWire].map(|menu| menu(name.clone())),
+            );
         }
         let entries = pick(&mut self.random, menus).entries(run, JOB);
         let kinds = [
@@ -293,7 +297,7 @@ impl RandomSession {
     }
 
     async fn picture_at_rest(&mut self) -> PageSnapshot {
-        self.live.come_to_rest().await;
+        self.live.wait_until_quiet().await;
         self.receive();
         let run = &self.state;
         let step = |name: &String| format!("{}: {:?}", controls::step_label(run, name), controls::step(run, name));
@@ -311,13 +315,13 @@ fn pick<T>(random: &mut StdRng, mut choices: Vec<T>) -> T {
     choices.swap_remove(random.random_range(0..choices.len()))
 }
 
-fn from_menu(random: &mut StdRng, mut entries: Vec<Entry>) -> Action {
-    let silent = entries.iter().find(|entry| entry.kind == EntryKind::Unavailable && entry.how.is_empty());
+fn from_menu(random: &mut StdRng, mut entries: Vec<MenuItem>) -> Action {
+    let silent = entries.iter().find(|entry| entry.kind == MenuItemKind::Unavailable && entry.how.is_empty());
     assert_eq!(silent, None, "a disabled entry says why");
-    entries.retain(|entry| !matches!(entry.kind, EntryKind::Unavailable | EntryKind::Divider));
+    entries.retain(|entry| !matches!(entry.kind, MenuItemKind::Unavailable | MenuItemKind::Divider));
     match pick(random, entries).kind {
-        EntryKind::Action(action) => *action,
-        EntryKind::Submenu(entries) => from_menu(random, entries),
+        MenuItemKind::Action(action) => *action,
+        MenuItemKind::Submenu(entries) => from_menu(random, entries),
         other => panic!("a menu on the stage offers {other:?}"),
     }
 }
@@ -348,7 +352,7 @@ fn last_frame(film: &Film) -> Vec<String> {
     let frame = film.frames.last().unwrap();
     let mut lines = vec![format!("{} ticks, faults {:?}", frame.ticks.len(), frame.faults)];
     for replica in &frame.replicas {
-        let film::Replica { name, path, tick, marker, plans_retry, route, .. } = replica;
+        let film::ReplicaSnapshot { name, path, tick, marker, plans_retry, route, .. } = replica;
         let health = (replica.is_alive(), replica.is_paused());
         let notes: Vec<_> = replica.notes.iter().filter(|(_, text)| !text.starts_with("fencing token")).collect();
         lines.push(format!("{name} {health:?}: tick {tick:?}, {path:?} at {marker:?}, {notes:?}, retry {plans_retry}"));
@@ -356,7 +360,7 @@ fn last_frame(film: &Film) -> Vec<String> {
     }
     let store = &frame.store;
     lines.push(format!("store {:?} by {:?}", store.state(), store.holder().map(|holder| &holder.replica)));
-    let keys: Vec<_> = store.nodes.iter().map(|node| node.tenant.as_ref().map(|tenant| &tenant.replica)).collect();
+    let keys: Vec<_> = store.nodes.iter().map(|node| node.holder.as_ref().map(|holder| &holder.replica)).collect();
     lines.push(format!("nodes {keys:?}"));
     lines.extend(
         store.claims.iter().map(|claim| format!("claim {} {:?} by {:?}", claim.tick, claim.state(), claim.owner)),

@@ -9,7 +9,7 @@ use domain::event::{CloseReason, Kind};
 use domain::machine::LockState;
 use domain::setup::SetupChange;
 use server::control::archive::RunArchive;
-use server::live::{Limits, LiveSession, Sessions, Start};
+use server::live::{Limits, LiveSession, Sessions, StartRequest};
 
 use super::common::{data_dir, lab, until};
 use super::count;
@@ -50,13 +50,13 @@ async fn moves_come_back_unless_the_learner_has_ended_the_run() {
         first.act(Action::Pause(vec!["A".to_owned()])).await.unwrap();
         first.act(Action::Elapse { ms: first.setup().lease_ms }).await.unwrap();
         step(&first, "BBBB").await;
-        let moves = first.decision_summary().await;
+        let moves = first.move_summary().await;
 
         let second = lose_and_return(sessions).await;
         assert_eq!(count(&first.log().after(0), |kind| *kind == Kind::BrokenOff { cause: Some(CloseReason::Idle) }), 1);
         let idle = Some(IdleEnd { reason: IdleReason::PlaceNeeded, moves: 9, repeated: 9 });
         assert_eq!(sessions.take_previous("ann"), Some(PreviousRun { id: first.id(), idle }));
-        assert_eq!(second.decision_summary().await, moves);
+        assert_eq!(second.move_summary().await, moves);
         second.act(Action::Resume(vec!["A".to_owned()])).await.unwrap();
         step(&second, "A").await;
         let is_double = |kind: &Kind| matches!(kind, Kind::EffectSettled { nth: 2, .. });
@@ -64,7 +64,7 @@ async fn moves_come_back_unless_the_learner_has_ended_the_run() {
         assert_eq!(second.undo().await.unwrap().count, 10);
 
         second.suspend(CloseReason::EndedByOwner).await;
-        assert_eq!(sessions.open_by_hand("ann").await.unwrap().decision_summary().await.count, 0);
+        assert_eq!(sessions.open_by_hand("ann").await.unwrap().move_summary().await.count, 0);
     })
     .await;
 }
@@ -73,7 +73,7 @@ async fn moves_come_back_unless_the_learner_has_ended_the_run() {
 async fn a_lease_that_ran_out_over_several_moves_runs_out_again() {
     with_one_lab(async |sessions| {
         let set = SetupChange { lease_ms: Some(14_000), ..SetupChange::default() };
-        let first = sessions.start("ann", Start { set, ..Start::default() }).await.unwrap();
+        let first = sessions.start("ann", StartRequest { set, ..StartRequest::default() }).await.unwrap();
         step(&first, "A").await;
         // The learner thinks twice, and neither time is long enough by itself.
         tokio::time::sleep(Duration::from_secs(10)).await;
@@ -98,7 +98,7 @@ async fn a_learner_who_stays_away_is_forgotten() {
         sessions.keep_link(&first.id());
 
         let second = lose_and_return(sessions).await;
-        assert_eq!(second.decision_summary().await.count, 0);
+        assert_eq!(second.move_summary().await.count, 0);
         assert_eq!(sessions.take_previous("ann"), None);
         assert!(sessions.successor(&first.id()).is_none());
     })

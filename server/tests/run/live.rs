@@ -299,13 +299,13 @@ async fn an_undo_that_fails_changes_nothing() {
     live.act(Action::Sql(format!("select 1 / (pg_postmaster_start_time() < '{now}')::int"))).await.unwrap();
     step().await;
     step().await;
-    let moves = live.decision_summary().await;
+    let moves = live.move_summary().await;
     let steps = || count(&live.log().after(0), |kind| matches!(kind, Kind::StepBegan { .. } | Kind::Undone { .. }));
     let steps_before = steps();
 
     let refused = live.undo().await.unwrap_err();
     assert!(matches!(refused, ActionError::NotUndone(_)), "{refused}");
-    assert_eq!((live.decision_summary().await, steps()), (moves, steps_before));
+    assert_eq!((live.move_summary().await, steps()), (moves, steps_before));
     step().await;
     wait_for_event(&live.log(), "payment", settled(1)).await;
     sessions.close_all().await;

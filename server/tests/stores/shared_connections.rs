@@ -7,13 +7,13 @@ use engine::lab::{Lab, LabConfig};
 use engine::run::ActionError;
 use serde_json::{Value, json};
 use server::control::archive::RunArchive;
-use server::live::{Limits, Sessions, Start};
+use server::live::{Limits, Sessions, StartRequest};
 use tokio::process::Command;
 
 use crate::common::learner::Learner;
 use crate::common::served::{Served, serve};
 use crate::common::{OwnArena, aegis, config, data_dir};
-use crate::http::back::Session;
+use crate::http::undo::Session;
 use crate::stores::shared_stores::{addresses, names};
 
 /// Shared stores whose Postgres has enough connections for about two runs.
@@ -135,13 +135,13 @@ async fn undo_that_fails_without_room_makes_all_moves_again() {
     let lab = Lab::open(LabConfig { postgres_url: Some(postgres), redis_urls, ..config(data.path()) }).await.unwrap();
     let archive = RunArchive::new(lab.clone());
     let sessions = Sessions::new(lab.clone(), archive.clone(), Limits::default());
-    let live = sessions.start("ann", Start { replicas: Some(4), ..Start::default() }).await.unwrap();
+    let live = sessions.start("ann", StartRequest { replicas: Some(4), ..StartRequest::default() }).await.unwrap();
     live.act(Action::Sql(DIVIDE.to_owned())).await.unwrap();
     live.act(Action::Step { replica: "A".to_owned(), until: None }).await.unwrap();
-    let moves = live.decision_summary().await;
+    let moves = live.move_summary().await;
 
     assert!(matches!(live.undo().await, Err(ActionError::NotUndone(_))));
-    assert_eq!(live.decision_summary().await, moves);
+    assert_eq!(live.move_summary().await, moves);
     let log = live.log().after(0);
     assert!(matches!(in_force(&log)[0].kind, Kind::Undone { .. }) && !live.log().is_ended());
     assert!(in_force(&log).iter().any(|event| matches!(event.kind, Kind::Granted { .. })));

@@ -22,9 +22,8 @@ use checks::Checks;
 use editor::Editor;
 use result::ResultPanel;
 
-pub(crate) const ROOT: Root<ExerciseData> = Root { id: "exercise", view: exercise_page };
-
-fn exercise_page(data: ExerciseData) -> AnyView {
+#[island]
+pub(crate) fn ExerciseView(data: ExerciseData) -> impl IntoView {
     let answer_kind = data.task.answer_kind.clone();
     let has_form = !matches!(answer_kind, AnswerKind::Code);
     let session = ExerciseSession::new(data);

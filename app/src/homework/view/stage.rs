@@ -10,7 +10,7 @@ use super::{columns, heading, number_mark};
 use crate::homework::data::{SelectField, StagePart};
 use crate::homework::form_answer::FormAnswer;
 use crate::homework::session::ExerciseSession;
-use crate::run::components::board::{Hooks, board};
+use crate::run::components::board::{BoardHooks, board};
 use crate::run::puzzle::PuzzleState;
 use crate::ui::{reactive, rebuilt};
 
@@ -80,7 +80,7 @@ fn play(session: ExerciseSession, open: RwSignal<usize>, part: &StagePart) -> An
     view! {
         <div class="hw-board">
             <p class="bad" role="alert">{reactive(move || session.save_error.get())}</p>
-            {board(&part.puzzle, Hooks { intro: None, on_solved: Some(on_solved), onward: Some(onward) })}
+            {board(&part.puzzle, BoardHooks { intro: None, on_solved: Some(on_solved), next_button: Some(onward) })}
         </div>
     }
     .into_any()

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use course::lesson::finale::review::{MAX_REPEATS, Review};
-use course::lesson::finale::{self, Answer, Goal, NIGHTS, Question, Switch, Switches, listing};
+use course::lesson::finale::{self, FinaleAnswer, FinaleQuestion, Goal, NIGHTS, Switch, Switches, listing};
 use domain::incident::Incident;
-use film::{Film, Show};
+use film::{Animation, Film};
 use serde::{Deserialize, Serialize};
 
 use super::PATH;
 use super::data::{
-    BenchPage, CodeLine, FixStatus, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, SwitchLine,
+    CodeLine, FinaleMainPage, FixStatus, GoalLine, NightLine, NightPage, NightStatus, QuestionLine, SwitchLine,
 };
 use crate::lesson::scenes::data::StepProgress;
 
@@ -28,11 +28,11 @@ pub struct FinaleProgress {
     pub is_shown: bool,
     /// Whether the runs for these switches existed before the learner asked for them.
     pub is_reused: bool,
-    pub asked: Option<Question>,
+    pub asked: Option<FinaleQuestion>,
     /// The latest answer, until the next flip.
-    pub answer: Option<Answer>,
+    pub answer: Option<FinaleAnswer>,
     /// The last question that the learner has got past.
-    pub passed: Option<Question>,
+    pub passed: Option<FinaleQuestion>,
 }
 
 /// The run of each night, for one setting of the switches.
@@ -70,7 +70,12 @@ impl NightRuns {
     }
 }
 
-pub fn main_page(progress: FinaleProgress, runs: &NightRuns, before: &Review, steps: Vec<StepProgress>) -> BenchPage {
+pub fn main_page(
+    progress: FinaleProgress,
+    runs: &NightRuns,
+    before: &Review,
+    steps: Vec<StepProgress>,
+) -> FinaleMainPage {
     let review = runs.review();
     let fix_status = runs.fix_status();
     let (headline, comment) = match fix_status {
@@ -87,7 +92,7 @@ pub fn main_page(progress: FinaleProgress, runs: &NightRuns, before: &Review, st
     let goal = goal_line(progress.goal, &review);
     let awaits_next_goal = goal.is_reached && !goal.is_last;
     let hints = if review.is_complete() && !awaits_next_goal { review.hints() } else { &[] };
-    BenchPage {
+    FinaleMainPage {
         steps,
         route: None,
         goal,
@@ -111,7 +116,7 @@ pub fn main_page(progress: FinaleProgress, runs: &NightRuns, before: &Review, st
     }
 }
 
-fn question_line(question: Question) -> QuestionLine {
+fn question_line(question: FinaleQuestion) -> QuestionLine {
     let answers = question.answers().map(|answer| (answer.name().to_owned(), answer.label().to_owned()));
     QuestionLine {
         switch: question.switch().name().to_owned(),
@@ -134,7 +139,7 @@ fn goal_line(goal: Goal, review: &Review) -> GoalLine {
 fn switch_line(progress: FinaleProgress, switch: Switch) -> SwitchLine {
     let (title, short_title) = switch.titles();
     let needs_lock = (!progress.switches.allows(switch)).then_some("This needs the lock.");
-    let obstacle = progress.goal.why_held(switch).or(needs_lock);
+    let obstacle = progress.goal.why_disabled(switch).or(needs_lock);
     SwitchLine {
         name: switch.name().to_owned(),
         number: switch.number(),
@@ -143,7 +148,7 @@ fn switch_line(progress: FinaleProgress, switch: Switch) -> SwitchLine {
         detail: obstacle.unwrap_or(switch.detail()).to_owned(),
         is_on: progress.switches.has(switch),
         is_allowed: obstacle.is_none(),
-        asks_first: progress.goal != Goal::Free && Question::before(switch) > progress.passed,
+        asks_first: progress.goal != Goal::Free && FinaleQuestion::before(switch) > progress.passed,
         is_latest: progress.switches.flipped_since(progress.before) == Some(switch),
     }
 }
@@ -169,7 +174,7 @@ pub fn night(
     mut film: Film,
     steps: Vec<StepProgress>,
 ) -> NightPage {
-    film.scenery.lines = listing::on_stage(runs.switches);
+    film.config.lines = listing::on_stage(runs.switches);
     let is_midway = progress.goal != Goal::Free && progress.switches != Switches::default();
     NightPage {
         steps,
@@ -182,7 +187,7 @@ pub fn night(
         facts: facts(runs.switches).map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
         nights: NIGHTS.map(|night| runs.line(night, None)).into(),
         shown: runs.line(night, None),
-        show: Show::of(film),
+        animation: Animation::of(film),
     }
 }
 

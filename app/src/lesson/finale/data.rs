@@ -2,13 +2,13 @@
 
 use domain::incident::Incident;
 use domain::outcome::{Summary, TickOutcome};
-use film::Show;
+use film::Animation;
 use serde::{Deserialize, Serialize};
 
 use crate::lesson::scenes::data::{RouteStop, StepProgress};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct BenchPage {
+pub struct FinaleMainPage {
     pub steps: Vec<StepProgress>,
     /// Set if the learner has come by the short route.
     pub route: Option<RouteStop>,
@@ -119,7 +119,8 @@ pub struct NightPage {
     pub facts: Vec<(String, String)>,
     pub nights: Vec<NightLine>,
     pub shown: NightLine,
-    pub show: Show,
+    #[serde(rename = "show")]
+    pub animation: Animation,
 }
 
 impl NightStatus {

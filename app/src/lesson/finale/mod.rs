@@ -4,13 +4,13 @@
 //! |---|---|
 //! | [`data`] | what the server sends to the pages |
 //! | `compose` | makes that data from the runs; server only |
-//! | `bench` | the goal, the switches, the listing and the six results |
+//! | `main_page` | the goal, the switches, the listing and the six results |
 //! | `night` | one night on the stage |
 
-mod bench;
 #[cfg(feature = "ssr")]
 pub mod compose;
 pub mod data;
+mod main_page;
 mod night;
 #[cfg(all(test, feature = "ssr"))]
 mod tests;
@@ -18,7 +18,7 @@ mod tests;
 use leptos::prelude::*;
 
 #[cfg(feature = "ssr")]
-use self::data::{BenchPage, NightPage};
+use self::data::{FinaleMainPage, NightPage};
 use self::data::{NightLine, NightStatus};
 use crate::stage::remote::Poll;
 #[cfg(feature = "ssr")]
@@ -34,7 +34,7 @@ pub const NUMBER: u8 = 9;
 #[cfg(feature = "ssr")]
 #[derive(Clone, Debug)]
 pub enum FinalePage {
-    Bench(BenchPage),
+    Main(FinaleMainPage),
     Night(NightPage),
 }
 
@@ -42,8 +42,8 @@ pub enum FinalePage {
 impl FinalePage {
     pub(crate) fn main(self) -> AnyView {
         let content = match self {
-            FinalePage::Bench(page) => {
-                view! { <IslandRoot id="fix-bench"><bench::BenchView page /></IslandRoot> }.into_any()
+            FinalePage::Main(page) => {
+                view! { <IslandRoot id="fix-bench"><main_page::FinaleView page /></IslandRoot> }.into_any()
             }
             FinalePage::Night(page) => {
                 view! { <IslandRoot id="fix-night"><night::NightView first=page /></IslandRoot> }.into_any()

@@ -7,10 +7,10 @@ use super::data::{NightPage, NightStatus};
 use super::{NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::Controls;
-use crate::stage::player::{Pace, Player};
+use crate::stage::player::{AnimationPlayer, PlayMode};
 use crate::stage::remote::Remote;
 use crate::stage::{Stage, ViewChoice};
-use crate::timeline::{Control, below_stage, of_reels};
+use crate::timeline::{TimelineControl, below_stage, of_tracks};
 use crate::ui::client::{prefers_reduced_motion, reveal};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, outcome, reactive};
@@ -40,15 +40,15 @@ pub(crate) fn NightView(first: NightPage) -> impl IntoView {
 }
 
 fn stage_panel(page: RwSignal<NightPage>) -> AnyView {
-    let player = Player::new(page.read_untracked().show.clone(), Pace::Paused);
+    let player = AnimationPlayer::new(page.read_untracked().animation.clone(), PlayMode::Paused);
     let run = memo(move || match &page.read().shown.status {
         NightStatus::Measured { run, .. } => Some(run.clone()),
         _ => None,
     });
     Effect::new(move |_| untrack(|| player.start()));
     let play = move || {
-        player.update(page.read_untracked().show.clone());
-        player.rewind(if prefers_reduced_motion() { Pace::Paused } else { Pace::Reading });
+        player.update(page.read_untracked().animation.clone());
+        player.rewind(if prefers_reduced_motion() { PlayMode::Paused } else { PlayMode::Reading });
     };
     Effect::watch(move || run.get(), move |_, _, _| play(), true);
     let view = ViewChoice::new(player);
@@ -56,7 +56,7 @@ fn stage_panel(page: RwSignal<NightPage>) -> AnyView {
         <section class="panel stage" aria-label="The run">
             {night_links(page)}
             <Stage player view />
-            {below_stage(of_reels(player), Signal::default(), Control::of_reels(player, false))}
+            {below_stage(of_tracks(player), Signal::default(), TimelineControl::of_tracks(player, false))}
             <Controls player is_complete=true run view />
         </section>
     }

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::finale::{Answer, Goal, MINUTES, NIGHTS};
+use course::lesson::finale::{FinaleAnswer, Goal, MINUTES, NIGHTS};
 use domain::outcome::{Summary, TickNote, TickOutcome};
 
 use super::compose::{self, FinaleProgress, NightRuns};
-use super::data::{BenchPage, NightStatus};
+use super::data::{FinaleMainPage, NightStatus};
+use super::main_page::FinaleView;
 use crate::ui::static_html;
+use leptos::prelude::*;
 
 /// Each page of a learner who makes no mistake. One click leads from each to the next.
 const WALK: [(Goal, &str); 8] = [
@@ -45,18 +47,18 @@ fn status(cell: &str) -> NightStatus {
     NightStatus::Measured { run: String::new(), last_event: 1, summary: Summary::single(outcome, notes) }
 }
 
-fn page(goal: Goal, now: &NightRuns, before: &NightRuns) -> BenchPage {
+fn page(goal: Goal, now: &NightRuns, before: &NightRuns) -> FinaleMainPage {
     let progress =
         FinaleProgress { goal, switches: now.switches, before: before.switches, ..FinaleProgress::default() };
     compose::main_page(progress, now, &before.review(), Vec::new())
 }
 
-fn walk() -> Vec<BenchPage> {
+fn walk() -> Vec<FinaleMainPage> {
     let before = [""].into_iter().chain(WALK.map(|(_, on)| on));
     WALK.into_iter().zip(before).map(|((goal, on), before)| page(goal, &runs(on), &runs(before))).collect()
 }
 
-fn running() -> BenchPage {
+fn running() -> FinaleMainPage {
     page(
         Goal::NeverTwice,
         &NightRuns { nights: NIGHTS.map(|night| (night, NightStatus::Running)).into(), ..runs("") },
@@ -65,8 +67,9 @@ fn running() -> BenchPage {
 }
 
 /// The texts of the rendered page, without the listing.
-fn lines(page: BenchPage) -> Vec<String> {
-    let html = static_html(|| super::bench::page(BenchPage { code: Vec::new(), ..page }));
+fn lines(page: FinaleMainPage) -> Vec<String> {
+    let page = FinaleMainPage { code: Vec::new(), ..page };
+    let html = static_html(|| view! { <FinaleView page /> }.into_any());
     html.split('<').filter_map(|tag| Some(tag.split_once('>')?.1.to_owned())).collect()
 }
 
@@ -105,17 +108,17 @@ fn the_minutes_are_those_of_the_text() {
     let mut lines: BTreeSet<String> = walk().into_iter().chain([running()]).flat_map(lines).collect();
     // These buttons appear only without scripts, or after a night without a result.
     lines.retain(|line| !["Update the results", "Run again"].contains(&line.trim()));
-    let answers = [Answer::SeveralNights, Answer::PlannedTick];
+    let answers = [FinaleAnswer::SeveralNights, FinaleAnswer::PlannedTick];
     let asked = answers.iter().flat_map(|answer| {
         let question = answer.question();
-        [question.text(), answer.reply()].into_iter().chain(question.answers().map(Answer::label))
+        [question.text(), answer.reply()].into_iter().chain(question.answers().map(FinaleAnswer::label))
     });
     let words =
         lines.iter().flat_map(|line| line.split_whitespace()).count() + asked.flat_map(str::split_whitespace).count();
     let clicks = WALK.len() + answers.len();
     let pictures = 1;
     let puzzles = Goal::IN_TURN.len();
-    let effort = course::lesson::minutes::Effort { words, clicks, pictures, puzzles }.seconds() as usize;
+    let effort = course::lesson::minutes::LearnerEffort { words, clicks, pictures, puzzles }.seconds() as usize;
     let seconds = effort + WAIT_SECONDS * BTreeSet::from(WALK.map(|(_, on)| on)).len();
     let minutes = (seconds + 30) / 60;
     assert_eq!(usize::from(MINUTES), minutes, "{words} words, {seconds} s");

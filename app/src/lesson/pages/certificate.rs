@@ -135,7 +135,7 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
 fn evidence(data: &CertificateData, ProofEvent { run, event }: &ProofEvent, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
-        (0, Check::Scenes | Check::Trial(_) | Check::Puzzle(_)) => {
+        (0, Check::Scenes | Check::LearnerTest(_) | Check::Puzzle(_)) => {
             "completed, but the id of the run was not saved".into_any()
         }
         (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),

@@ -5,14 +5,14 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use course::lesson::earlier::MovedScene;
-use course::lesson::scene::Ending;
-use course::lesson::{GLOSSARY, STEPS, earlier};
-use film::Beat;
+use course::lesson::legacy::MovedScene;
+use course::lesson::scene::ExpectedEnding;
+use course::lesson::{GLOSSARY, STEPS, legacy};
+use film::SyncPoint;
 
 use super::read;
 use crate::lesson::scenes::data::{Question, SceneData, ScenePage};
-use crate::ui::markup::Claim;
+use crate::ui::markup::MatrixClaim;
 
 /// The texts of all steps, and the glossary.
 #[derive(Debug)]
@@ -38,14 +38,14 @@ pub struct StepText {
     /// The step's page, without the learner's progress.
     pub page: ScenePage,
     pub tasks: Vec<TaskText>,
-    /// The beats of each scene, by the scene's id.
-    pub beats: BTreeMap<String, Vec<Beat>>,
+    /// The sync points of each scene, by the scene's id.
+    pub sync_points: BTreeMap<String, Vec<SyncPoint>>,
     /// The caption at which a scene with one run stops for its key question, by the scene's id.
     pub stop_captions: BTreeMap<String, String>,
     /// How each run must end, by its scenario name.
-    pub endings: BTreeMap<String, Ending>,
+    pub endings: BTreeMap<String, ExpectedEnding>,
     /// The text's claims about which strategy covers which fault.
-    pub claims: Vec<Claim>,
+    pub claims: Vec<MatrixClaim>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -71,7 +71,7 @@ static ALL: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
         problems.extend(found.into_iter().map(|problem| format!("step{}/text.md: {problem}", step.number)));
         steps.insert(step.number, text);
     }
-    earlier::MOVED_SCENES.iter().for_each(|moved| _ = keep_copy(&mut steps, moved));
+    legacy::MOVED_SCENES.iter().for_each(|moved| _ = keep_copy(&mut steps, moved));
     if problems.is_empty() { Ok(Lesson { steps, terms }) } else { Err(problems) }
 });
 
@@ -79,11 +79,11 @@ static ALL: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
 fn keep_copy(steps: &mut BTreeMap<u8, StepText>, MovedScene { from, to }: &MovedScene) -> Option<()> {
     let today = steps.get(&to.0)?;
     let scene = SceneData { id: from.1.to_owned(), is_extra: true, is_repeat: true, ..today.scene(to.1)?.clone() };
-    let beats = today.beats.get(to.1)?.clone();
+    let sync_points = today.sync_points.get(to.1)?.clone();
     let endings: Vec<_> = scene.runs.iter().filter_map(|run| today.endings.get_key_value(&run.script)).collect();
     let endings: Vec<_> = endings.into_iter().map(|(script, ending)| (script.clone(), *ending)).collect();
     let former = steps.get_mut(&from.0)?;
-    former.beats.insert(scene.id.clone(), beats);
+    former.sync_points.insert(scene.id.clone(), sync_points);
     former.endings.extend(endings);
     former.page.scenes.push(scene);
     Some(())
@@ -110,26 +110,26 @@ impl StepText {
     }
 
     pub fn scene(&self, id: &str) -> Option<&SceneData> {
-        let id = earlier::scene_today(self.page.step, id);
+        let id = legacy::current_scene_id(self.page.step, id);
         self.page.scenes.iter().find(|scene| scene.id == id)
     }
 
     /// Finds the lesson scene that runs a scenario. `script` is the scenario's name.
     pub fn scene_of(&self, script: &str) -> Option<&SceneData> {
-        let script = earlier::run_today(script);
+        let script = legacy::current_run_name(script);
         self.page.scenes.iter().find(|scene| scene.runs.iter().any(|run| run.script == script))
     }
 
-    /// The beats of a scene whose first open run has the scenario `script`. If a setting of the switches has a single
-    /// run, the beats that name another run are left out.
-    pub fn beats_of(&self, scene: &str, script: &str) -> Vec<Beat> {
-        let beats = self.beats.get(scene).cloned().unwrap_or_default();
+    /// The sync points of a scene whose first open run has the scenario `script`. If a setting of the switches has a single
+    /// run, the sync points that name another run are left out.
+    pub fn sync_points_of(&self, scene: &str, script: &str) -> Vec<SyncPoint> {
+        let sync_points = self.sync_points.get(scene).cloned().unwrap_or_default();
         let Some(scene) = self.scene(scene).filter(|scene| scene.picture.runs_per_setting() == Some(1)) else {
-            return beats;
+            return sync_points;
         };
         let index = scene.runs.iter().position(|run| run.script == script);
-        let own = beats.into_iter().filter(|beat| beat.run.is_none() || beat.run == index);
-        own.map(|beat| Beat { run: None, ..beat }).collect()
+        let own = sync_points.into_iter().filter(|sync_point| sync_point.run.is_none() || sync_point.run == index);
+        own.map(|sync_point| SyncPoint { run: None, ..sync_point }).collect()
     }
 
     /// All predictions, key questions and quiz questions.

@@ -12,8 +12,8 @@ pub mod nights;
 mod questions;
 mod steps;
 
-use course::lesson::advice::schedule::{Clock, Schedule};
-use course::lesson::advice::{Job, library};
+use course::lesson::advice::schedule::{CronSchedule, TickSource};
+use course::lesson::advice::{JobProfile, cron_library};
 use course::lesson::times::Times;
 use leptos::prelude::*;
 
@@ -35,8 +35,8 @@ pub struct Guide {
 }
 
 /// The page's data for these answers. `tested` is what was recorded of their recommendation.
-pub fn job_page(job: &Job, tested: Option<&RecordedApp>, now_ms: i64) -> JobPage {
-    let read = Schedule::read(&job.cron.0, &job.zone.0);
+pub fn job_page(job: &JobProfile, tested: Option<&RecordedApp>, now_ms: i64) -> JobPage {
+    let read = CronSchedule::read(&job.cron.0, &job.zone.0);
     let schedule = read.as_ref().ok();
     JobPage {
         questions_html: static_html(|| questions::form(job)),
@@ -47,9 +47,9 @@ pub fn job_page(job: &Job, tested: Option<&RecordedApp>, now_ms: i64) -> JobPage
     }
 }
 
-fn advice(job: &Job, schedule: Option<&Schedule>, now_ms: i64) -> AnyView {
-    let plan = job.plan();
-    let clock_changes = (plan.clock() == Clock::Spring).then(|| clock_changes(schedule?, now_ms)).flatten();
+fn advice(job: &JobProfile, schedule: Option<&CronSchedule>, now_ms: i64) -> AnyView {
+    let plan = job.recommendation();
+    let clock_changes = (plan.tick_source() == TickSource::Spring).then(|| clock_changes(schedule?, now_ms)).flatten();
     let warnings = missing_schedule(job, schedule).into_iter().chain(clock_changes);
     view! {
         <p class="dock-k">"Our recommendation for these answers"</p>
@@ -61,19 +61,19 @@ fn advice(job: &Job, schedule: Option<&Schedule>, now_ms: i64) -> AnyView {
 }
 
 /// Says why the code has no schedule, if it has none.
-fn missing_schedule(job: &Job, schedule: Option<&Schedule>) -> Option<String> {
+fn missing_schedule(job: &JobProfile, schedule: Option<&CronSchedule>) -> Option<String> {
     let Some(schedule) = schedule else {
         return Some("The code has no schedule yet, because we can’t read your answer to question 5.".to_owned());
     };
-    let what = library::write(schedule, job.language).err()?;
+    let what = cron_library::write(schedule, job.language).err()?;
     Some(format!(
         "{} can’t express {what}, so the code has no schedule yet. Run the job every day, and have it return \
          early on the days when it shouldn’t run.",
-        library::name(job.language)
+        cron_library::name(job.language)
     ))
 }
 
-fn clock_changes(schedule: &Schedule, now_ms: i64) -> Option<String> {
+fn clock_changes(schedule: &CronSchedule, now_ms: i64) -> Option<String> {
     schedule.has_clock_changes(now_ms).then(|| {
         format!(
             "The clocks change for daylight saving time in {}. Spring skips a tick that falls into the missing hour, \

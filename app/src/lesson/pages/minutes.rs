@@ -1,14 +1,14 @@
 //! Computes from a scene's text how long it takes a learner who makes no mistake. Code and labels on the stage count as
 //! part of the picture, and captions count for as long as they are shown.
 
-use course::lesson::minutes::{Effort, WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
+use course::lesson::learner_test::{ASSERTIONS, BUGS, FAULT_POINTS, FAULTS, LearnerTest};
+use course::lesson::minutes::{LearnerEffort, WORDS_PER_CONCLUSION, WORDS_PER_MOVE, words};
 use course::lesson::puzzle::{self, Puzzle};
-use course::lesson::trial::{BUGS, GAPS, PROMISES, STRIKES, Trial};
-use film::{Beat, Moment, Picture};
+use film::{PictureKind, SyncMoment, SyncPoint};
 
 use super::{Lesson, StepText};
 use crate::lesson::scenes::data::{Activity, Question, SceneData};
-use crate::stage::player::cut_ms;
+use crate::stage::player::step_ms;
 
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
 pub const TRADEOFF_WORDS: usize = 489;
@@ -17,7 +17,7 @@ const NEXT_WORDS: usize = 4;
 /// The learner tries a lease that is too short, one that is too long, and a renewed one. Each takes two clicks.
 const LEASES_TRIED: usize = 3;
 /// One of those tries shows this share of the scene's captions, on average.
-const LEASE_BEATS: (usize, usize) = (3, 4);
+const LEASE_SYNC_POINTS: (usize, usize) = (3, 4);
 /// The fleet needs the four runs of its table. The guess starts one, and the others take a flip and a start each.
 const FLEET_RUNS: usize = 4;
 const FLEET_CLICKS: usize = 6;
@@ -33,8 +33,8 @@ pub(super) fn step_seconds(text: &StepText) -> f64 {
 
 pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
     let most = match scene.picture {
-        Picture::Fleet => FLEET_RUNS,
-        Picture::Lease => 2 * LEASES_TRIED,
+        PictureKind::Fleet => FLEET_RUNS,
+        PictureKind::Lease => 2 * LEASES_TRIED,
         _ => usize::MAX,
     };
     let results = scene.runs.iter().take(most).map(|run| &run.after);
@@ -42,13 +42,13 @@ pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
     let texts =
         [&scene.html, &scene.headline, &scene.after].into_iter().chain(&scene.strike).chain(results).chain(switch);
     let has_new_picture = !matches!(scene.activity, Some(Activity::Quiz(_)));
-    let mut effort = Effort {
+    let mut effort = LearnerEffort {
         words: NEXT_WORDS + texts.map(|text| words(text)).sum::<usize>(),
         clicks: 1 + usize::from(scene.strike.is_some()),
         pictures: usize::from(has_new_picture),
         puzzles: 0,
     };
-    let mut beats = text.beats.get(&scene.id).cloned().unwrap_or_default();
+    let mut sync_points = text.sync_points.get(&scene.id).cloned().unwrap_or_default();
     if let Some(question) = &scene.prediction {
         effort.words += question_words(question) + question.choices.iter().map(|one| words(&one.note)).sum::<usize>();
         effort.clicks += 1;
@@ -58,29 +58,29 @@ pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
         Some(Activity::Quiz(questions)) => questions.iter().for_each(|question| add_question(&mut effort, question)),
         Some(Activity::Puzzle(id)) => puzzle::find(id).iter().for_each(|puzzle| add_puzzle(&mut effort, puzzle)),
         Some(Activity::Tradeoffs(_)) => effort.words += TRADEOFF_WORDS,
-        None if scene.picture == Picture::Test => {
+        None if scene.picture == PictureKind::Test => {
             add_test_form(&mut effort);
-            beats = Trial::default().beats(&[]);
+            sync_points = LearnerTest::default().sync_points(&[]);
         }
-        None if scene.picture == Picture::Lease => {
+        None if scene.picture == PictureKind::Lease => {
             effort.puzzles += 1;
             effort.clicks += 2 * LEASES_TRIED;
-            let count = LEASES_TRIED * beats.len() * LEASE_BEATS.0 / LEASE_BEATS.1;
-            beats = beats.iter().cycle().take(count).cloned().collect();
+            let count = LEASES_TRIED * sync_points.len() * LEASE_SYNC_POINTS.0 / LEASE_SYNC_POINTS.1;
+            sync_points = sync_points.iter().cycle().take(count).cloned().collect();
         }
         None if scene.switch.is_some() => {
             effort.clicks += 2;
-            beats = scene.runs.iter().flat_map(|run| text.beats_of(&scene.id, &run.script)).collect();
+            sync_points = scene.runs.iter().flat_map(|run| text.sync_points_of(&scene.id, &run.script)).collect();
         }
-        None if scene.picture == Picture::Fleet => {
+        None if scene.picture == PictureKind::Fleet => {
             effort.clicks += FLEET_CLICKS;
             // A wave either stays out or runs, and the former has the longer captions.
-            beats.retain(|beat| beat.moment != Moment::Runs);
-            beats = vec![beats; FLEET_RUNS].concat();
+            sync_points.retain(|sync_point| sync_point.moment != SyncMoment::Runs);
+            sync_points = vec![sync_points; FLEET_RUNS].concat();
         }
         _ => {}
     }
-    effort.seconds() + beats.iter().map(|Beat { caption, .. }| cut_ms(caption) / 1000.0).sum::<f64>()
+    effort.seconds() + sync_points.iter().map(|SyncPoint { caption, .. }| step_ms(caption) / 1000.0).sum::<f64>()
 }
 
 fn question_words(question: &Question) -> usize {
@@ -88,14 +88,14 @@ fn question_words(question: &Question) -> usize {
 }
 
 /// The learner answers, reads the reply, and goes on.
-fn add_question(effort: &mut Effort, question: &Question) {
+fn add_question(effort: &mut LearnerEffort, question: &Question) {
     let reply = words(&question.after) + question.right().map(|choice| words(&choice.note)).sum::<usize>();
     effort.words += question_words(question) + reply;
     effort.clicks += 2;
 }
 
-fn add_puzzle(effort: &mut Effort, puzzle: &Puzzle) {
-    let moves = puzzle.ways.first().and_then(|way| way.solution).map_or(0, |solution| solution().len());
+fn add_puzzle(effort: &mut LearnerEffort, puzzle: &Puzzle) {
+    let moves = puzzle.approaches.first().and_then(|way| way.solution).map_or(0, |solution| solution().len());
     effort.words += words(puzzle.goal) + words(puzzle.situation) + moves * WORDS_PER_MOVE + WORDS_PER_CONCLUSION;
     effort.clicks += moves;
     effort.puzzles += 1;
@@ -107,11 +107,11 @@ fn add_puzzle(effort: &mut Effort, puzzle: &Puzzle) {
 }
 
 /// The learner reads all choices, moves the fault, and runs the test.
-fn add_test_form(effort: &mut Effort) {
+fn add_test_form(effort: &mut LearnerEffort) {
     effort.words += BUGS.iter().map(|pick| words(pick.text)).sum::<usize>();
-    effort.words += STRIKES.iter().map(|pick| words(pick.text)).sum::<usize>();
-    effort.words += GAPS.iter().map(|pick| words(pick.text)).sum::<usize>();
-    effort.words += PROMISES.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.words += FAULTS.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.words += FAULT_POINTS.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.words += ASSERTIONS.iter().map(|pick| words(pick.text)).sum::<usize>();
     effort.clicks += 2;
     effort.pictures += 1;
     effort.puzzles += 1;

@@ -26,7 +26,7 @@ pub mod systems;
 mod tests;
 
 pub use content::{Lesson, StepText};
-use leptos::prelude::AnyView;
+use leptos::prelude::*;
 pub use state::{LessonProgress, ProofEvent};
 
 use super::finale::FinalePage;

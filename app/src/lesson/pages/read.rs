@@ -4,9 +4,9 @@
 
 use course::homework::exercises_of_step;
 use course::lesson::lease_choice::LeaseRun;
-use course::lesson::scene::Ending;
-use course::lesson::{Check, LessonStep, earlier, scripts};
-use film::{Beat, Film, Moment, Picture, Show};
+use course::lesson::scene::ExpectedEnding;
+use course::lesson::{Check, LessonStep, legacy, scripts};
+use film::{Animation, Film, PictureKind, SyncMoment, SyncPoint};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{StepText, TaskText, Term};
@@ -164,7 +164,7 @@ impl<'a> StepParser<'a> {
 
     fn scene(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
         let mut data = self.scene_block(step, words, body);
-        if step.scene(&data.id).is_some_and(|rules| rules.picture == Picture::Lease) {
+        if step.scene(&data.id).is_some_and(|rules| rules.picture == PictureKind::Lease) {
             data.runs.extend(LeaseRun::all().map(|run| self.lease_run(run)));
         }
         let Some(rules) = step.scene(&data.id).filter(|_| !data.runs.is_empty() && !data.headline.is_empty()) else {
@@ -174,16 +174,16 @@ impl<'a> StepParser<'a> {
                  `+ scenario | label | ending` and `! headline`"
             ));
         };
-        // The beats of the learner's test depend on the learner's choices.
-        let has_beats =
-            rules.picture == Picture::Test || self.text.beats.get(&data.id).is_some_and(|beats| beats.len() > 1);
-        if data.runs.len() > 1 && !has_beats {
-            self.problems.push(format!("scene {:?} has several runs, so it must have several beats", data.id));
+        // The sync points of the learner's test depend on the learner's choices.
+        let has_sync_points = rules.picture == PictureKind::Test
+            || self.text.sync_points.get(&data.id).is_some_and(|sync_points| sync_points.len() > 1);
+        if data.runs.len() > 1 && !has_sync_points {
+            self.problems.push(format!("scene {:?} has several runs, so it must have several sync points", data.id));
         }
         let mut before = None;
         for run in data.runs.iter_mut().filter(|_| rules.picture.has_switches()) {
             let opening =
-                scripts::find(&run.script).map(|script| Show::of(Film::before(&script.setup, scripts::TICK_MS)));
+                scripts::find(&run.script).map(|script| Animation::of(Film::before(&script.setup, scripts::TICK_MS)));
             if opening != before {
                 run.opening.clone_from(&opening);
                 before = opening;
@@ -225,7 +225,7 @@ impl<'a> StepParser<'a> {
             Some(Check::Matrix(_)) => Activity::Matrix,
             Some(Check::OwnRuns(_)) => Activity::Editor { example: String::new(), strategies: Vec::new() },
             Some(Check::Quiz(_)) => Activity::Quiz(Vec::new()),
-            Some(Check::Scenes | Check::Trial(_)) | None => {
+            Some(Check::Scenes | Check::LearnerTest(_)) | None => {
                 return self.problems.push(format!(
                     "the id of activity {:?} must match the id of a puzzle, matrix, editor or quiz task",
                     data.id
@@ -269,8 +269,8 @@ impl<'a> StepParser<'a> {
     /// the body has these lines:
     ///
     /// - `+ scenario | label | ending | explanation` for each run
-    /// - `@ [replica] moment | caption` for each beat, and in a test also `| statements`. A single run with
-    ///   fewer than two beats plays frame by frame, from its beat on. A beat that begins with `2: ` is only about the
+    /// - `@ [replica] moment | caption` for each sync point, and in a test also `| statements`. A single run with
+    ///   fewer than two sync points plays frame by frame, from its sync point on. A sync point that begins with `2: ` is only about the
     ///   second run.
     /// - `~ code | code`, for the lines that the scene adds to the job
     /// - `& label | text`, for a switch and what it changes
@@ -281,7 +281,7 @@ impl<'a> StepParser<'a> {
         let [id, title, subtitle] = columns(words).map(str::to_owned);
         let mut data = SceneData {
             is_extra: step.is_extra(&id),
-            is_repeat: earlier::repeated_scene(step.number, &id).is_some(),
+            is_repeat: legacy::repeated_scene(step.number, &id).is_some(),
             id,
             title,
             subtitle,
@@ -291,7 +291,7 @@ impl<'a> StepParser<'a> {
         for line in body {
             match line.split_at_checked(2) {
                 Some(("+ ", run)) => data.runs.push(self.run(run)),
-                Some(("@ ", beat)) => self.beat(&data.id, beat),
+                Some(("@ ", sync_point)) => self.sync_point(&data.id, sync_point),
                 Some(("> ", text)) => data.strike = Some(plain(text)),
                 Some(("~ ", code)) => data.added.extend(code.split('|').map(|code| code.trim().to_owned())),
                 Some(("& ", switch)) => {
@@ -316,7 +316,7 @@ impl<'a> StepParser<'a> {
 
     fn run(&mut self, line: &str) -> SceneRunData {
         let [script, label, ending, after] = columns(line);
-        match Ending::named(ending) {
+        match ExpectedEnding::named(ending) {
             Some(ending) => drop(self.text.endings.insert(script.to_owned(), ending)),
             None => self.problems.push(format!(
                 "run {script:?} must have a label and an ending: once, twice, missed, together, apart, taken-over, kept, open, \
@@ -331,22 +331,24 @@ impl<'a> StepParser<'a> {
         SceneRunData { script: run.script(), label: run.title().to_owned(), after: run.explanation(), opening: None }
     }
 
-    fn beat(&mut self, scene: &str, line: &str) {
+    fn sync_point(&mut self, scene: &str, line: &str) {
         let [when, caption, code] = columns(line);
         let numbered = when.split_once(": ").and_then(|(number, when)| Some((number.parse::<usize>().ok()?, when)));
         let (run, when) = numbered.map_or((None, when), |(number, when)| (number.checked_sub(1), when));
         let (replica, moment) = when.split_once(' ').unwrap_or(("", when));
-        let Some(moment) = Moment::named(moment) else {
-            return self.problems.push(format!("scene {scene:?}: there is no moment {moment:?}; see `film::Moment`"));
+        let Some(moment) = SyncMoment::named(moment) else {
+            return self
+                .problems
+                .push(format!("scene {scene:?}: there is no moment {moment:?}; see `film::SyncMoment`"));
         };
         let code = code.split_inclusive(';').map(|statement| statement.trim().to_owned()).collect();
-        let beat = Beat { moment, replica: replica.to_owned(), run, caption: plain(caption), code };
-        self.text.beats.entry(scene.to_owned()).or_default().push(beat);
+        let sync_point = SyncPoint { moment, replica: replica.to_owned(), run, caption: plain(caption), code };
+        self.text.sync_points.entry(scene.to_owned()).or_default().push(sync_point);
     }
 
     /// Parses a question that is asked before a run (`prediction`) or during playback (`key`). The header is
     /// `id in scene`. In a scene with one run, a key question begins with `@ caption`, which sums up the moment of the
-    /// stop. With several runs, the beats do that.
+    /// stop. With several runs, the sync points do that.
     fn scene_question(&mut self, kind: &str, words: &str, mut body: &[&str]) {
         let (id, scene) = words.split_once(" in ").unwrap_or((words, ""));
         if let Some(caption) = body.first().and_then(|line| line.strip_prefix("@ ")).filter(|_| kind == "key") {

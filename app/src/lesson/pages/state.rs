@@ -26,7 +26,7 @@ pub struct LessonProgress {
 impl LessonProgress {
     pub fn proof(&self, step: u8, task: &str, mark: &str) -> Option<&ProofEvent> {
         let key = format!("{step}/{task}/{mark}");
-        self.proofs.get(&key).or_else(|| self.proofs.get(course::lesson::earlier::former_mark(&key)?))
+        self.proofs.get(&key).or_else(|| self.proofs.get(course::lesson::legacy::former_mark(&key)?))
     }
 
     /// Returns whether the learner has reached every subgoal of the task.

@@ -4,16 +4,16 @@
 mod measured;
 
 use domain::event::CommandName;
-use domain::strategy::{self, Info, LockAt};
+use domain::strategy::{self, LockAt, StrategyInfo};
 use leptos::prelude::*;
 
 pub use self::measured::{RecordedApp, grid};
 use crate::application::gallery::{self, GalleryGrid};
 use crate::ui::frame::IslandRoot;
-use crate::ui::markup::{Claim, Markup};
+use crate::ui::markup::{Markup, MatrixClaim};
 
 /// Returns the page's HTML, its claims about which strategy covers which fault, and any markup errors.
-pub fn text() -> (String, Vec<Claim>, Vec<String>) {
+pub fn text() -> (String, Vec<MatrixClaim>, Vec<String>) {
     let (mut claims, mut problems) = (Vec::new(), Vec::new());
     let mut html = Markup { terms: &[] }.html(include_str!("systems.md"), &mut problems, &mut claims);
     // The grid links to the row that describes a scheduler.
@@ -65,7 +65,7 @@ fn tables() -> AnyView {
     .into_any()
 }
 
-fn commands(info: &'static Info) -> AnyView {
+fn commands(info: &'static StrategyInfo) -> AnyView {
     let acquire: &[CommandName] = match info.lock_at {
         LockAt::ZooKeeperQueue => &[CommandName::Begin, CommandName::Acquire, CommandName::Look, CommandName::Wait],
         _ => &[CommandName::Begin, CommandName::Acquire],

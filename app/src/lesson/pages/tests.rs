@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use course::lesson::{Check, SHORT_ROUTE, STEPS, earlier, finale, puzzle, scripts};
-use film::Picture;
+use course::lesson::{Check, SHORT_ROUTE, STEPS, finale, legacy, puzzle, scripts};
+use film::PictureKind;
 
 use super::{Lesson, LessonProgress, ProofEvent, minutes, short_route};
 use crate::lesson::scenes::data::SceneData;
@@ -27,8 +27,9 @@ fn words(text: &str) -> usize {
 #[test]
 fn the_texts_open_every_scenario_and_no_other() {
     let scenes = lesson().steps.values().flat_map(|text| &text.page.scenes);
-    let runs =
-        scenes.filter(|scene| scene.picture != Picture::Test && scene.activity.is_none()).flat_map(|scene| &scene.runs);
+    let runs = scenes
+        .filter(|scene| scene.picture != PictureKind::Test && scene.activity.is_none())
+        .flat_map(|scene| &scene.runs);
     let names = runs.map(|run| run.script.clone());
     let mut unused: BTreeSet<&str> = scripts::files().map(|(name, _)| *name).collect();
     for name in names {
@@ -70,9 +71,9 @@ fn steps_and_finale_take_55_minutes_at_most() {
     assert!(super::minutes() <= 55, "rounded, {steps:.2?} are too many");
     for text in lesson().steps.values() {
         let watched =
-            |scene: &&SceneData| !scene.is_extra && scene.activity.is_none() && scene.picture != Picture::Test;
+            |scene: &&SceneData| !scene.is_extra && scene.activity.is_none() && scene.picture != PictureKind::Test;
         for scene in text.page.scenes.iter().filter(watched) {
-            assert!(text.beats[&scene.id].len() > 1, "the captions of {} are not counted", scene.id);
+            assert!(text.sync_points[&scene.id].len() > 1, "the captions of {} are not counted", scene.id);
         }
     }
 }
@@ -93,9 +94,9 @@ fn the_short_route_keeps_its_time_and_leads_to_the_finale() {
 
 #[test]
 fn no_caption_plays_at_more_than_200_words_a_minute() {
-    for beat in lesson().steps.values().flat_map(|text| text.beats.values().flatten()) {
-        let minutes = crate::stage::player::cut_ms(&beat.caption) / 60_000.0;
-        assert!((words(&beat.caption) as f64 / minutes).round() <= 200.0, "{}", beat.caption);
+    for sync_point in lesson().steps.values().flat_map(|text| text.sync_points.values().flatten()) {
+        let minutes = crate::stage::player::step_ms(&sync_point.caption) / 60_000.0;
+        assert!((words(&sync_point.caption) as f64 / minutes).round() <= 200.0, "{}", sync_point.caption);
     }
 }
 
@@ -141,7 +142,7 @@ fn the_scenes_of_earlier_releases_keep_their_addresses() {
 fn an_extra_that_no_menu_offers_leads_to_a_main_scene() {
     for (number, text) in &lesson().steps {
         for scene in text.page.scenes.iter().filter(|scene| scene.is_repeat) {
-            let (step, id) = earlier::repeated_scene(*number, &scene.id).unwrap();
+            let (step, id) = legacy::repeated_scene(*number, &scene.id).unwrap();
             let main = Lesson::step(step).unwrap().scene(id).unwrap();
             assert!(scene.is_extra && scene.profile.is_none() && !main.is_extra, "{}", scene.id);
         }
@@ -159,7 +160,7 @@ fn code_of(scene: &SceneData) -> Vec<String> {
         None => scene.runs.iter().filter_map(|run| scripts::find(&run.script)).map(|script| script.setup).collect(),
     };
     let others = setups.iter().filter(|setup| setup.strategy != "pg-claim".into());
-    others.flat_map(|setup| film::Scenery::of(setup).lines).map(|line| line.text).collect()
+    others.flat_map(|setup| film::StageConfig::of(setup).lines).map(|line| line.text).collect()
 }
 
 #[test]
@@ -241,7 +242,7 @@ fn text_and_tasks_match() {
             let has_scene = step.scenes.iter().any(|scene| scene.marks().any(|(task, _)| task == rules.id));
             assert!(has_scene || text.scene(rules.tab()).is_some(), "{name} has no tab");
             // Scripted scenes need no hints, and puzzles bring their own.
-            let needs_hints = matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::Trial(_));
+            let needs_hints = matches!(rules.check, Check::Matrix(_) | Check::OwnRuns(_) | Check::LearnerTest(_));
             assert!(rules.hints.iter().all(|key| task.hints(key).is_some() == needs_hints), "hints of {name}");
             assert!(task.hints.keys().all(|key| key == "*" || rules.hints.contains(&&**key)), "hints of {name}");
             let marks: BTreeSet<&str> = task.marks.keys().map(String::as_str).collect();
@@ -332,7 +333,7 @@ fn scenes_and_their_questions_match() {
             assert_eq!(text.stop_captions.contains_key(rules.id), needs_caption, "{name}: the caption of its stop");
             assert!(scene.key.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
             let is_explained = scene.runs.len() == 1
-                || scene.picture == Picture::Test
+                || scene.picture == PictureKind::Test
                 || scene.runs.iter().all(|run| !run.after.is_empty());
             assert!(is_explained, "{name}: each of several runs needs its own explanation");
         }

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use domain::strategy::Anchor;
-use film::{Cost, Line, Part, Picture, RunResult, Show};
+use film::{Animation, ListingLine, PictureKind, SceneResult, StageElement, StrategyCost};
 use serde::{Deserialize, Serialize};
 
-use crate::stage::screening::RunStatus;
+use crate::stage::run_status::RunStatus;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ScenePage {
@@ -76,13 +76,13 @@ pub struct SceneData {
     /// The question at which the scene stops.
     pub key: Option<Question>,
     /// The part of the stage that `key` is about.
-    pub look: Option<Part>,
+    pub look: Option<StageElement>,
     pub runs: Vec<SceneRunData>,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
     pub headline: String,
     /// The conclusion in full, as HTML.
     pub after: String,
-    pub picture: Picture,
+    pub picture: PictureKind,
     pub profile: Option<StrategyIntro>,
     pub activity: Option<Activity>,
 }
@@ -131,7 +131,7 @@ pub struct SceneRunData {
     pub after: String,
     /// What the stage shows while the scene's switches are set to this run. `None` if that is the same as for
     /// the run before it.
-    pub opening: Option<Show>,
+    pub opening: Option<Animation>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -172,11 +172,12 @@ pub struct LearnerState {
     /// The ids of the scenes and activities that the learner has completed.
     pub complete: BTreeSet<String>,
     /// The frames that the learner may see so far. Before a run, only its opening frame.
-    pub show: Show,
+    #[serde(rename = "show")]
+    pub animation: Animation,
     pub run: Option<OpenRun>,
     /// Whether the selected puzzle shows a solution, and not the learner's own moves.
     pub shows_solution: bool,
-    /// The code of the scene's test, if it is about one. Each statement has the index of the beat that it brings about.
+    /// The code of the scene's test, if it is about one. Each statement has the index of the sync point that it brings about.
     pub statements: Vec<(usize, String)>,
     /// The test that the learner is building. Only in the scene for it.
     pub test: Option<TestForm>,
@@ -185,7 +186,7 @@ pub struct LearnerState {
     /// The scenario that the learner ran last in the editor.
     pub own: Option<EditorRun>,
     /// The measured costs of each strategy. Empty unless a matrix activity is selected.
-    pub costs: Vec<(String, Cost)>,
+    pub costs: Vec<(String, StrategyCost)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -210,7 +211,7 @@ pub struct Hints {
 pub struct StoredResult {
     /// The id of the run that produced the result.
     pub run: String,
-    pub result: RunResult,
+    pub result: SceneResult,
 }
 
 /// The runs that the page shows.
@@ -221,7 +222,7 @@ pub struct OpenRun {
     /// The scenario name of the first run.
     #[serde(rename = "stage")]
     pub script: String,
-    /// The id of each run, in the order of the show's reels.
+    /// The id of each run, in the order of the animation's tracks.
     pub runs: Vec<String>,
     pub status: RunStatus,
 }
@@ -234,7 +235,7 @@ pub struct TestForm {
     pub gap: RadioGroup,
     pub promise: RadioGroup,
     /// The listing of the broken lock.
-    pub lines: Vec<Line>,
+    pub lines: Vec<ListingLine>,
     /// For each choice of `gap`, the line below it. `None` stands for the end of the listing.
     pub below: Vec<Option<Anchor>>,
     /// The test as a scenario file.
@@ -319,7 +320,10 @@ impl SceneData {
 
     /// Whether the learner decides what happens on the stage.
     pub fn is_hands_on(&self) -> bool {
-        self.puzzle().is_some() || self.strike.is_some() || self.picture == Picture::Test || self.picture.has_switches()
+        self.puzzle().is_some()
+            || self.strike.is_some()
+            || self.picture == PictureKind::Test
+            || self.picture.has_switches()
     }
 }
 
@@ -347,7 +351,7 @@ impl LearnerState {
     }
 
     /// The stored result that the run with this id has produced, and the run's scenario name.
-    pub fn result_of(&self, run: &str) -> Option<(&String, &RunResult)> {
+    pub fn result_of(&self, run: &str) -> Option<(&String, &SceneResult)> {
         self.results.iter().find(|(_, stored)| stored.run == run).map(|(script, stored)| (script, &stored.result))
     }
 

@@ -4,9 +4,9 @@
 use leptos::prelude::*;
 
 use super::data::{Activity, LearnerState, SceneData, ScenePage, SceneRunData, ShortRouteLink};
-use crate::stage::player::{Pace, Player};
+use crate::stage::player::{AnimationPlayer, PlayMode};
 use crate::stage::remote::{Poll, Remote};
-use crate::stage::screening::RunStatus;
+use crate::stage::run_status::RunStatus;
 use crate::ui::client::http::Fields;
 
 /// The current phase of a scene, which determines what the learner does next.
@@ -44,7 +44,7 @@ impl ScenePhase {
 pub(crate) struct SceneState {
     page: StoredValue<ScenePage>,
     pub learner: RwSignal<LearnerState>,
-    pub player: Player,
+    pub player: AnimationPlayer,
     pub remote: Remote<LearnerState>,
 }
 
@@ -54,7 +54,7 @@ impl SceneState {
         SceneState {
             remote: Remote::new(&format!("/lesson/{}", page.step), &format!("/api/lesson/steps/{}", page.step)),
             page: StoredValue::new(page),
-            player: Player::new(std::mem::take(&mut learner.show), Pace::Reading),
+            player: AnimationPlayer::new(std::mem::take(&mut learner.animation), PlayMode::Reading),
             learner: RwSignal::new(learner),
         }
     }
@@ -149,21 +149,21 @@ impl SceneState {
         self.show(learner);
         let has = |field: &str| form.iter().any(|(name, _)| name == field);
         if has("watch") {
-            self.player.rewind(Pace::Reading);
+            self.player.rewind(PlayMode::Reading);
         } else if has("go_on") || has("skip") {
-            self.player.pace.set(Pace::Reading);
+            self.player.play_mode.set(PlayMode::Reading);
         }
     }
 
     pub(super) fn show(self, mut learner: LearnerState) {
         let runs = |learner: &LearnerState| learner.run.as_ref().map(|run| run.runs.clone());
         let is_other_run = runs(&learner) != runs(&self.learner.read_untracked());
-        self.player.update(std::mem::take(&mut learner.show));
+        self.player.update(std::mem::take(&mut learner.animation));
         if *self.learner.read_untracked() != learner {
             self.learner.set(learner);
         }
         if is_other_run {
-            self.player.rewind(Pace::Reading);
+            self.player.rewind(PlayMode::Reading);
             // A run that the learner has seen before opens at its result.
             if untrack(|| self.is_saved()) {
                 self.player.seek(usize::MAX);

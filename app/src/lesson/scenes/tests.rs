@@ -1,22 +1,22 @@
 //! Tests the phases of a lesson scene without a browser. The phase is derived from the run's status and from how far
 //! the player has come.
 
-use film::{Cut, Show};
+use film::{Animation, AnimationStep};
 use leptos::prelude::*;
 
 use super::data::*;
 use super::state::{ScenePhase, SceneState};
-use crate::stage::screening::RunStatus;
+use crate::stage::run_status::RunStatus;
 
-fn learner(cuts: usize, status: RunStatus) -> LearnerState {
+fn learner(steps: usize, status: RunStatus) -> LearnerState {
     let run = OpenRun { id: "r".to_owned(), script: "both".to_owned(), runs: vec!["r".to_owned()], status };
-    let show = Show { reels: Vec::new(), cuts: vec![Cut::default(); cuts] };
-    LearnerState { scene: "two".to_owned(), show, run: Some(run), ..LearnerState::default() }
+    let animation = Animation { tracks: Vec::new(), steps: vec![AnimationStep::default(); steps] };
+    LearnerState { scene: "two".to_owned(), animation, run: Some(run), ..LearnerState::default() }
 }
 
-fn saved(cuts: usize) -> LearnerState {
+fn saved(steps: usize) -> LearnerState {
     let result = StoredResult { run: "r".to_owned(), ..StoredResult::default() };
-    LearnerState { results: [("both".to_owned(), result)].into(), ..learner(cuts, RunStatus::Ended) }
+    LearnerState { results: [("both".to_owned(), result)].into(), ..learner(steps, RunStatus::Ended) }
 }
 
 fn state() -> SceneState {

@@ -1,8 +1,10 @@
 //! Reads the page's address, and makes the page's data from it and from the runs.
 
 use course::lesson::times::duration::{self, words};
-use course::lesson::times::{Case, Field, Findings, Form, Plan, Problem, Suggestion, Times, code, interval_late_ms};
-use film::timeline::{Sign, Timeline};
+use course::lesson::times::{
+    FieldProblem, Findings, RunPlan, Suggestion, Times, TimesCase, TimesField, TimesForm, code, interval_late_ms,
+};
+use film::timeline::{MarkKind, Timeline};
 
 use super::data::{FieldData, LockCode, TimesFinding, TimesPage, TimesRun, TimesRunResult, TimesRunStatus};
 use super::{PATH, labels};
@@ -13,8 +15,8 @@ const DAY_MS: u64 = 86_400_000;
 /// What an address asks for. A value that it leaves out is the default one.
 #[derive(Clone, Debug)]
 pub struct TimesRequest {
-    form: Form,
-    times: Result<Times, Vec<Problem>>,
+    form: TimesForm,
+    times: Result<Times, Vec<FieldProblem>>,
     is_filled_in: bool,
     /// Whether the page gives the reasons for the lock times.
     is_suggested: bool,
@@ -35,8 +37,8 @@ pub enum WaitFor {
 impl TimesRequest {
     pub fn new(query: &[(String, String)]) -> TimesRequest {
         let value = |name: &str| query.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str());
-        let mut form = Form::from(Times::default());
-        for field in Field::ALL {
+        let mut form = TimesForm::from(Times::default());
+        for field in TimesField::ALL {
             value(field.name()).inspect(|text| form.set(field, text));
         }
         form.is_renewed =
@@ -46,7 +48,7 @@ impl TimesRequest {
         match (value("fill"), form.read_job(), interval_late(&form)) {
             (Some("suggestion"), Ok(job), _) => form = Suggestion::for_job(job).times.into(),
             (Some("suggestion"), Err(problems), _) => times = Err(problems),
-            (Some("late"), _, Some(late)) => form.set(Field::Late, &late),
+            (Some("late"), _, Some(late)) => form.set(TimesField::Late, &late),
             _ => {}
         }
         let is_filled_in = form != typed;
@@ -61,8 +63,8 @@ impl TimesRequest {
     }
 
     /// Empty if a field has a problem.
-    pub fn plans(&self) -> Vec<Plan> {
-        self.times.iter().flat_map(|times| Case::ALL.map(|case| Plan::new(case, *times))).collect()
+    pub fn plans(&self) -> Vec<RunPlan> {
+        self.times.iter().flat_map(|times| TimesCase::ALL.map(|case| RunPlan::new(case, *times))).collect()
     }
 
     /// Takes one status for each of the [`TimesRequest::plans`].
@@ -70,7 +72,7 @@ impl TimesRequest {
         let times = self.times.as_ref().ok();
         let suggestion = times.filter(|_| self.is_suggested).map(|times| Suggestion::for_job(*times));
         let suggestion = suggestion.filter(|suggestion| Some(&suggestion.times) == times);
-        let run = |(plan, status): (Plan, TimesRunStatus)| TimesRun {
+        let run = |(plan, status): (RunPlan, TimesRunStatus)| TimesRun {
             name: plan.case.name().to_owned(),
             title: plan.case.title(&plan.times),
             status,
@@ -81,7 +83,7 @@ impl TimesRequest {
         };
         TimesPage {
             query: query(&self.form) + if suggestion.is_some() { "&suggested=yes" } else { "" },
-            fields: Field::ALL.map(|field| self.field(field)).into(),
+            fields: TimesField::ALL.map(|field| self.field(field)).into(),
             is_renewed: self.form.is_renewed,
             is_filled_in: self.is_filled_in,
             interval_late: interval_late(&self.form),
@@ -100,9 +102,9 @@ impl TimesRequest {
         }
     }
 
-    fn field(&self, field: Field) -> FieldData {
+    fn field(&self, field: TimesField) -> FieldData {
         let text = self.form.text(field);
-        let stops_ms = field.stops_ms();
+        let slider_values_ms = field.slider_values_ms();
         let ms = duration::read(text).unwrap_or_default();
         let problem = self.times.as_ref().err().and_then(|all| all.iter().find(|problem| problem.field == field));
         FieldData {
@@ -111,14 +113,16 @@ impl TimesRequest {
             hint: field.hint().map(str::to_owned),
             text: field.read(text).map_or_else(|_| text.to_owned(), words),
             problem: problem.map(|problem| problem.text.clone()),
-            stop: (0..stops_ms.len()).min_by_key(|stop| stops_ms[*stop].abs_diff(ms)).unwrap_or_default(),
-            stops: stops_ms.into_iter().map(words).collect(),
+            stop: (0..slider_values_ms.len())
+                .min_by_key(|stop| slider_values_ms[*stop].abs_diff(ms))
+                .unwrap_or_default(),
+            stops: slider_values_ms.into_iter().map(words).collect(),
         }
     }
 }
 
-fn interval_late(form: &Form) -> Option<String> {
-    Field::Period.read(form.text(Field::Period)).ok().map(|period_ms| words(interval_late_ms(period_ms)))
+fn interval_late(form: &TimesForm) -> Option<String> {
+    TimesField::Period.read(form.text(TimesField::Period)).ok().map(|period_ms| words(interval_late_ms(period_ms)))
 }
 
 pub(crate) fn address(times: Times) -> String {
@@ -126,9 +130,9 @@ pub(crate) fn address(times: Times) -> String {
 }
 
 /// A value that can be read is written in its short form, and any other as it was typed.
-fn query(form: &Form) -> String {
+fn query(form: &TimesForm) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());
-    for field in Field::ALL {
+    for field in TimesField::ALL {
         let text = form.text(field);
         query.append_pair(field.name(), &field.read(text).map_or_else(|_| text.to_owned(), duration::for_shedlock));
     }
@@ -138,9 +142,9 @@ fn query(form: &Form) -> String {
     query.finish()
 }
 
-pub fn measured(plan: &Plan, findings: Findings, mut timeline: Timeline) -> TimesRunResult {
+pub fn measured(plan: &RunPlan, findings: Findings, mut timeline: Timeline) -> TimesRunResult {
     let is_harmless = findings == Findings::default();
-    let outlasts_lock = timeline.marks.iter().any(|mark| mark.sign == Sign::Unlocked);
+    let outlasts_lock = timeline.marks.iter().any(|mark| mark.kind == MarkKind::Unlocked);
     let all = [
         (is_harmless && !outlasts_lock, TimesFinding::EveryTickOnce),
         (outlasts_lock && !findings.overlaps, TimesFinding::OutlastsLock),

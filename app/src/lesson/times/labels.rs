@@ -1,7 +1,7 @@
 //! Fits the labels of a timeline to this page, which is about the lock's times and may show many ticks.
 
 use course::lesson::times::Findings;
-use film::timeline::{Lane, Sign, Timeline};
+use film::timeline::{Lane, MarkKind, Timeline};
 
 pub(super) fn adapt(timeline: &mut Timeline, findings: Findings) {
     name_first_tick(timeline);
@@ -22,10 +22,10 @@ fn name_first_tick(timeline: &mut Timeline) {
 /// A short lease is only as wide as its words. A label before the late replica's skip would push that beyond the
 /// lease's end, so it is left to the run's title.
 fn keep_skips_within_leases(timeline: &mut Timeline) {
-    let has = |sign| timeline.marks.iter().any(|mark| mark.sign == sign);
-    if has(Sign::Late) && has(Sign::Skip) {
-        timeline.marks.retain(|mark| mark.sign != Sign::Late);
-        for hold in timeline.marks.iter_mut().filter(|mark| mark.sign == Sign::Hold) {
+    let has = |kind| timeline.marks.iter().any(|mark| mark.kind == kind);
+    if has(MarkKind::Late) && has(MarkKind::Skip) {
+        timeline.marks.retain(|mark| mark.kind != MarkKind::Late);
+        for hold in timeline.marks.iter_mut().filter(|mark| mark.kind == MarkKind::Hold) {
             hold.words.retain(|words| words.contains(' '));
         }
     }
@@ -36,9 +36,9 @@ fn keep_skips_within_leases(timeline: &mut Timeline) {
 fn name_minimums(timeline: &mut Timeline) {
     let mut is_kept = false;
     timeline.marks.retain_mut(|mark| {
-        let is_note = mark.lane == Lane::Lock && mark.sign == Sign::Note;
+        let is_note = mark.lane == Lane::Lock && mark.kind == MarkKind::Note;
         is_kept |= is_note;
-        if mark.sign == Sign::Expiry && std::mem::take(&mut is_kept) {
+        if mark.kind == MarkKind::Expiry && std::mem::take(&mut is_kept) {
             mark.words = ["lockAtLeastFor ends", "minimum ends", "ends"].map(str::to_owned).into();
         }
         !is_note
@@ -47,7 +47,7 @@ fn name_minimums(timeline: &mut Timeline) {
 
 /// The first skipped tick speaks for all, because a label for each would bury the picture.
 fn name_skipped_ticks(timeline: &mut Timeline, findings: Findings) {
-    let unpaid = timeline.marks.iter().filter(|mark| mark.sign == Sign::Unpaid);
+    let unpaid = timeline.marks.iter().filter(|mark| mark.kind == MarkKind::Unpaid);
     let skipped: Vec<usize> = unpaid.map(|mark| mark.item).skip(findings.is_first_lost.into()).collect();
     let count = findings.skipped;
     let words = match count {

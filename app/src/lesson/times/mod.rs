@@ -21,7 +21,7 @@ mod runs;
 use leptos::prelude::*;
 
 use self::data::{TimesPage, TimesRunStatus};
-use crate::ui::client::http::{self, Body, Notice};
+use crate::ui::client::http::{self, Notice, RequestBody};
 use crate::ui::{client, reactive};
 
 pub const PATH: &str = "/lesson/times";
@@ -50,7 +50,7 @@ impl State {
             client::sleep(SETTLE_MS).await;
             let mut query = Some(query);
             while let Some(asked) = query.filter(|_| self.changes.get_value() == change) {
-                let answer = http::json("GET", &format!("/api{PATH}?{asked}"), Body::Empty).await;
+                let answer = http::json("GET", &format!("/api{PATH}?{asked}"), RequestBody::Empty).await;
                 query = (self.changes.get_value() == change).then(|| self.receive(answer)).flatten();
             }
         });

@@ -6,7 +6,7 @@ use leptos::prelude::*;
 use super::{cell, lock_title};
 use crate::matrix::state::MatrixState;
 use crate::matrix::{CellState, MatrixPage, MatrixQuery, ShownCell, selection};
-use crate::stage::screening::RunStatus;
+use crate::stage::run_status::RunStatus;
 use crate::ui::icons::Icon;
 use crate::ui::reactive;
 

@@ -8,23 +8,23 @@ use crate::matrix::state::MatrixState;
 use crate::matrix::{CellState, MatrixQuery, RowHeading, RowKind};
 use crate::stage::ViewChoice;
 use crate::stage::controls::Controls;
-use crate::stage::player::{Pace, Player};
-use crate::timeline::comparison::{Run, comparison};
+use crate::stage::player::{AnimationPlayer, PlayMode};
+use crate::timeline::comparison::{RunDescription, comparison};
 use crate::ui::icons::Icon;
 use crate::ui::{client, reactive, rebuilt};
 
 pub(super) fn race(state: MatrixState) -> AnyView {
-    let show = state.select(|page| page.race.as_ref().map(|race| race.show.clone()).unwrap_or_default());
-    let player = Player::new(show.get_untracked(), Pace::Paused);
+    let animation = state.select(|page| page.race.as_ref().map(|race| race.animation.clone()).unwrap_or_default());
+    let player = AnimationPlayer::new(animation.get_untracked(), PlayMode::Paused);
     Effect::new(move |_| untrack(|| player.start()));
     Effect::new(move |_| {
-        player.update(show.get());
-        player.rewind(if client::prefers_reduced_motion() { Pace::Skipping } else { Pace::Reading });
+        player.update(animation.get());
+        player.rewind(if client::prefers_reduced_motion() { PlayMode::Skipping } else { PlayMode::Reading });
     });
     let run = state.select(|page| page.cell((0, 0))?.shown_result()?.run.clone());
     let view = ViewChoice::new(player);
     let runs = move |strategies: Vec<String>| {
-        let run = |(reel, name): (usize, &String)| run_of_lock(state, reel, name);
+        let run = |(track, name): (usize, &String)| run_of_lock(state, track, name);
         comparison(player, view, RwSignal::new(None), strategies.iter().enumerate().map(run).collect())
     };
     view! {
@@ -43,8 +43,8 @@ pub(super) fn race(state: MatrixState) -> AnyView {
     .into_any()
 }
 
-fn run_of_lock(state: MatrixState, reel: usize, strategy: &str) -> Run {
-    let shown = state.select(move |page| page.cell((0, reel)).cloned().unwrap_or_default());
+fn run_of_lock(state: MatrixState, track: usize, strategy: &str) -> RunDescription {
+    let shown = state.select(move |page| page.cell((0, track)).cloned().unwrap_or_default());
     let takes_guesses = state.select(|page| page.rows.iter().all(|row| row.heading.kind != RowKind::Run));
     let status = move || {
         let shown = shown.get();
@@ -68,7 +68,7 @@ fn run_of_lock(state: MatrixState, reel: usize, strategy: &str) -> Run {
     let result = view! {
         <div class="mx-status mx-next" data-focus-fallback=move || shown.read().name.id()>{reactive(status)}</div>
     };
-    Run {
+    RunDescription {
         title: lock_title(strategy),
         why: (reactive(why), reactive(alone)).into_any(),
         result: result.into_any(),

@@ -5,7 +5,7 @@ mod caption_line;
 mod goal;
 mod state;
 
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 use film::timeline::Alignment;
 use leptos::prelude::*;
 
@@ -80,7 +80,8 @@ fn connect(board: PuzzleBoard, hooks: BoardHooks) {
         let view = board.stage.view;
         view.kind.set(if shows_machine.get() { MachineKind::Strategy } else { MachineKind::Task });
         // A puzzle about single nodes needs their wires.
-        view.chosen.set((shows_machine.get() && !board.stage.offers(Tool::RestartNode)).then_some(StageView::Machine));
+        view.chosen
+            .set((shows_machine.get() && !board.stage.offers(PuzzleTool::RestartNode)).then_some(StageView::Machine));
     });
     let is_solved = memo(move || board.shown.read().is_won());
     Effect::new(move |_| {

@@ -2,7 +2,7 @@
 
 use domain::action::{Action, Direction};
 use domain::strategy::Anchor;
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 use leptos::prelude::*;
 
 use super::button::{Appearance, appearance, button, when};
@@ -36,7 +36,7 @@ pub(super) fn control_slots(state: ViewState) -> ControlSlots {
         node: Some(Callback::new(move |node| of_node(state, node))),
         compact: Some(Callback::new(move |name| more(state, "btn btn-quiet lab-more", MenuTarget::Replica(name)))),
         add: Some(Callback::new(add)),
-        wire: state.offers(Tool::Menus).then(|| Callback::new(wire)),
+        wire: state.offers(PuzzleTool::Menus).then(|| Callback::new(wire)),
     }
 }
 
@@ -113,8 +113,14 @@ fn of_replica(state: ViewState, name: String) -> AnyView {
         of_card(controls::crash_or_start),
     );
     let step = when(move || state.is_by_hand.get(), move || step_button(state, name));
-    let lose = state.offers(Tool::LoseMessage).then(|| lose_buttons(state, name));
-    (step, lose, state.offers(Tool::Pause).then_some(pause), state.offers(Tool::Crash).then_some(crash), menu)
+    let lose = state.offers(PuzzleTool::LoseMessage).then(|| lose_buttons(state, name));
+    (
+        step,
+        lose,
+        state.offers(PuzzleTool::Pause).then_some(pause),
+        state.offers(PuzzleTool::Crash).then_some(crash),
+        menu,
+    )
         .into_any()
 }
 
@@ -134,7 +140,7 @@ fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
 }
 
 fn of_node(state: ViewState, node: u8) -> AnyView {
-    if !state.offers(Tool::RestartNode) {
+    if !state.offers(PuzzleTool::RestartNode) {
         return more(state, "btn btn-quiet lab-more", MenuTarget::Node(node));
     }
     view! {
@@ -175,12 +181,12 @@ fn of_store(state: ViewState) -> AnyView {
     let pass =
         move || control_button(state, "lab-lease", || appearance("ff", "Let the lease run out"), controls::pass_lease);
     let has_lease = move || state.player.animation.read().tracks.iter().any(|track| track.config.has_lease);
-    (state.offers(Tool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", MenuTarget::Store))
+    (state.offers(PuzzleTool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", MenuTarget::Store))
         .into_any()
 }
 
 fn more(state: ViewState, class: &'static str, target: MenuTarget) -> AnyView {
-    if !state.offers(Tool::Menus) {
+    if !state.offers(PuzzleTool::Menus) {
         return ().into_any();
     }
     let label = format!("{}: more", state.peek(|run| target.title(run)));

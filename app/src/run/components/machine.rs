@@ -2,7 +2,7 @@
 //! a horizontal diagram, a vertical diagram and a list.
 
 use domain::event::Event;
-use domain::strategy::{self, Info, label_in_words};
+use domain::strategy::{self, StrategyInfo, label_in_words};
 use leptos::prelude::*;
 
 use super::event_link::EventLink;
@@ -48,7 +48,7 @@ pub(super) fn positions(state: ViewState) -> Memo<Positions> {
 #[component]
 pub(super) fn StateMachine(positions: Memo<Positions>, selected: RwSignal<Option<String>>) -> impl IntoView {
     let strategy = memo(move || positions.read().strategy);
-    let machine = move |info: &'static Info| {
+    let machine = move |info: &'static StrategyInfo| {
         let items = info.transitions.iter().map(|&transition| view! { <TransitionItem transition positions /> });
         view! {
             <ReplicaBar positions selected />
@@ -106,7 +106,7 @@ fn ReplicaBar(positions: Memo<Positions>, selected: RwSignal<Option<String>>) ->
 /// Draws the diagram in two layers. The bottom layer has every transition in grey. The top layer highlights taken and
 /// hovered transitions, so grey lines never cover them.
 #[component]
-fn Diagram(info: &'static Info, orientation: Orientation, positions: Memo<Positions>) -> impl IntoView {
+fn Diagram(info: &'static StrategyInfo, orientation: Orientation, positions: Memo<Positions>) -> impl IntoView {
     let MachineDrawing { width, height, arrows, states } = MachineDrawing::new(info.transitions, orientation);
     let lines: String = arrows.iter().map(|arrow| arrow.line.as_str()).collect();
     let heads: String = arrows.iter().map(|arrow| arrow.head.as_str()).collect();

@@ -1,7 +1,7 @@
 //! Notices: a refused action, a problem in the run, a lost connection, the end of a run. Each says what happened and
 //! what to do. Notices are overlays, so they do not shift the layout.
 
-use domain::event::{Blame, Closing, EndReason};
+use domain::event::{Blame, CloseReason, EndReason};
 use domain::ids::Slot;
 use domain::outcome::TickOutcome;
 use leptos::prelude::*;
@@ -99,7 +99,7 @@ fn end_notice(state: ViewState, why: EndReason, is_shown: RwSignal<bool>) -> Opt
         ),
         (EndReason::Closed | EndReason::Interrupted, true) => {
             let cause =
-                if why == EndReason::Closed { state.peek(|run| run.closing) } else { Some(Closing::ServerStopped) };
+                if why == EndReason::Closed { state.peek(|run| run.closing) } else { Some(CloseReason::ServerStopped) };
             let (title, detail) = closing_words(cause);
             (title, detail, Some("/lab".to_owned()))
         }
@@ -125,20 +125,20 @@ fn end_notice(state: ViewState, why: EndReason, is_shown: RwSignal<bool>) -> Opt
     Some(notice.into_any())
 }
 
-fn closing_words(cause: Option<Closing>) -> (&'static str, &'static str) {
+fn closing_words(cause: Option<CloseReason>) -> (&'static str, &'static str) {
     const STORED: &str = "You can find it under Runs. “Go on” starts a new one with the same set-up.";
     match cause {
-        Some(Closing::EndedByOwner) => ("You have ended this run", STORED),
-        Some(Closing::Replaced) => (
+        Some(CloseReason::EndedByOwner) => ("You have ended this run", STORED),
+        Some(CloseReason::Replaced) => (
             "You have started a new run in another tab",
             "You can have only one lab at a time. “Go on” shows the new run here.",
         ),
-        Some(Closing::Idle) => (
+        Some(CloseReason::Idle) => (
             "This run was closed because it was idle",
             "You can find it under Runs. “Go on” brings back the moves that you made by hand.",
         ),
-        Some(Closing::ServerStopped) => ("This run ended when the server was stopped", STORED),
-        Some(Closing::StoresLost) => ("This run was closed because its stores could not be started again", STORED),
+        Some(CloseReason::ServerStopped) => ("This run ended when the server was stopped", STORED),
+        Some(CloseReason::StoresLost) => ("This run was closed because its stores could not be started again", STORED),
         None => ("This run was closed", STORED),
     }
 }

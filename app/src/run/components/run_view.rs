@@ -10,6 +10,8 @@ use super::{animation_loop, controls, heading, incidents, keys, menu, setup, str
 use crate::run::data::RunPage;
 use crate::stage::Stage;
 use crate::timeline::{TimelineControl, below_stage, of_tracks};
+#[cfg(feature = "ssr")]
+use crate::ui::frame::IslandRoot;
 use crate::ui::memo;
 
 #[cfg(feature = "ssr")]
@@ -23,16 +25,9 @@ pub(crate) fn main(page: RunPage) -> AnyView {
     view! { <main id="main"><IslandRoot id="run"><RunView page /></IslandRoot></main> }.into_any()
 }
 
-/// Hydrate the run view, if this page has one.
-#[cfg(feature = "hydrate")]
-pub fn hydrate() {
-    use wasm_bindgen::JsCast;
-    let Some(root) = document().get_element_by_id(ROOT).and_then(|root| root.dyn_into().ok()) else { return };
-    let page = crate::run::data::embedded().expect("the HTML and the WebAssembly should have the same version");
-    leptos::mount::hydrate_from(root, move || run_view(page)).forget();
-}
-
-fn run_view(mut page: RunPage) -> AnyView {
+#[island]
+fn RunView(page: RunPage) -> impl IntoView {
+    let mut page = page;
     let Ok(initial_frame) = serde_json::from_str(&page.initial_frame) else {
         return "This run cannot be drawn.".into_any();
     };

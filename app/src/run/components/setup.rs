@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use domain::lack::Lack;
+use domain::capability::MissingCapability;
 use domain::setup::{Gated, Handler, Setup, SetupChange};
 use domain::strategy::FIRST_VIEW;
 use film::{lock_title, strategy_title};
@@ -60,7 +60,7 @@ fn segment(state: ViewState, title: &str, field: [&str; 2], start: Start, is_cho
             value=value
             aria-pressed=move || is_chosen.get().to_string()
             aria-disabled=lack.is_some().then_some("true")
-            title=lack.map(Lack::text)
+            title=lack.map(MissingCapability::text)
             on:click=choose
         >
             {title.to_owned()}

@@ -11,11 +11,11 @@
 
 use std::pin::Pin;
 
+use domain::capability::MissingCapabilities;
 use domain::event::Event;
-use domain::lack::Lacks;
 use domain::outcome::TickResult;
 use domain::setup::Setup;
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 use film::{Animation, Film, Focus};
 use leptos::prelude::*;
 
@@ -70,7 +70,7 @@ pub(super) struct ViewState {
     /// Whether the user may send actions to the run.
     pub owner: bool,
     pub can_rename: bool,
-    pub lacks: StoredValue<Lacks>,
+    pub lacks: StoredValue<MissingCapabilities>,
     pub subject: StoredValue<Subject>,
     /// The run's state after its latest event. Finished runs use this field too.
     live: RwSignal<RunProjection>,
@@ -170,18 +170,18 @@ impl ViewState {
             initial_frame: String::new(),
             previous_run: None,
             has_successor: false,
-            lacks: Lacks::default(),
+            lacks: MissingCapabilities::default(),
         };
         let initial_frame =
             InitialFrame { focus: Focus::Job(String::new()), animation: Animation::default(), outcome_line: None };
         ViewState { puzzle: Some(puzzle), ..ViewState::new(page, initial_frame) }
     }
 
-    pub(super) fn offers(self, tool: Tool) -> bool {
+    pub(super) fn offers(self, tool: PuzzleTool) -> bool {
         match self.puzzle {
             Some(puzzle) => puzzle.latest.read_untracked().tools.contains(&tool),
             // The lab has these faults in its menus.
-            None => !matches!(tool, Tool::LoseMessage | Tool::RestartNode),
+            None => !matches!(tool, PuzzleTool::LoseMessage | PuzzleTool::RestartNode),
         }
     }
 

@@ -1,13 +1,13 @@
 //! Reads the heading of a run from its log.
 
 use course::homework::your_lock;
-use course::homework::your_lock::judge::{Finding, judge};
-use course::lesson::advice::recipe::Form;
+use course::homework::your_lock::judge::{NightJudgement, judge};
+use course::lesson::advice::recipe::RecipeVariant;
 use domain::event::{Event, Kind, RunKind};
 use domain::grading::Night;
 use lock_rules::transcript::Transcript;
 use scheduler_rules::history::History;
-use scheduler_rules::verdict::Verdict;
+use scheduler_rules::verdict::AppVerdict;
 
 use super::{BreachSummary, NightFinding, RunHeading, Subject};
 use crate::homework::forms::duration_label;
@@ -45,7 +45,7 @@ impl RunHeading {
         if !night.is_graded() {
             facts.push(pair("Bank’s check", &words::checks(&setup.guard)));
         }
-        let Finding { is_passed, what, causes, at, .. } = judge(night, setup, log, run.verdict());
+        let NightJudgement { is_passed, what, causes, at, .. } = judge(night, setup, log, run.verdict());
         RunHeading {
             facts,
             subject: Subject::Night(NightFinding { night, is_passed, what, why: causes.join(" "), at }),
@@ -54,7 +54,7 @@ impl RunHeading {
     }
 
     fn of_application(self, log: &[Event], run: &RunProjection, history: &History) -> RunHeading {
-        let verdict = Verdict::of(history);
+        let verdict = AppVerdict::of(history);
         let check = if verdict.sends_idempotency_key { "Idempotency key" } else { "None: no key was sent" };
         let name = run.setup.strategy.variant.as_deref().unwrap_or_default();
         let mut facts = vec![
@@ -65,7 +65,7 @@ impl RunHeading {
         let back = match log.first().map(|first| &first.kind) {
             Some(Kind::Began { tag: Some(tag), .. }) if tag == scheduler_rules::gallery::TAG => {
                 facts.push(pair("Commands and output", "Kept only around the worst strike"));
-                match Form::all().any(|form| form.name() == name) {
+                match RecipeVariant::all().any(|form| form.name() == name) {
                     true => pair("/lesson/guide", "Your own job"),
                     false => pair(&format!("/systems?cell={name}/{}", history.trial.name()), "All schedulers"),
                 }

@@ -1,17 +1,22 @@
 //! Says in a few words what a fault did to an application, for the strip of its ticks.
 
-use domain::application::{Phase, Strike, Trial};
+use domain::application::{AppPhase, Strike, Trial};
 use domain::event::{Event, Kind};
 use scheduler_rules::history::History;
-use scheduler_rules::verdict::{Struck, Verdict};
+use scheduler_rules::verdict::{AppVerdict, StrikeResult};
 
 use crate::run::state::RunProjection;
 
 /// The planned time of each tick that was struck, with its label.
-pub(super) fn labels(log: &[Event], run: &RunProjection, history: &History, verdict: &Verdict) -> Vec<(i64, String)> {
+pub(super) fn labels(
+    log: &[Event],
+    run: &RunProjection,
+    history: &History,
+    verdict: &AppVerdict,
+) -> Vec<(i64, String)> {
     let ticks = || verdict.ticks.iter().map(|tick| tick.slot.fire_ms);
     // The tick of a strike is an estimate if the job does not follow the clock.
-    let of_strike = |struck: &Struck| {
+    let of_strike = |struck: &StrikeResult| {
         let aim_ms = struck.tick_ms?;
         let nearest = ticks().min_by_key(|ms| ms.abs_diff(aim_ms));
         let tick = nearest.filter(|ms| ms.abs_diff(aim_ms) < history.profile.period_ms().unsigned_abs())?;
@@ -31,11 +36,11 @@ pub(super) fn labels(log: &[Event], run: &RunProjection, history: &History, verd
 fn label(trial: Trial, strike: &Strike, replica: Option<&str>) -> Option<String> {
     let name = replica.unwrap_or("a replica");
     Some(match (trial, strike) {
-        (Trial::Healthy, _) | (_, Strike::Rehearsal { phase: Phase::Tick }) => return None,
-        (Trial::KillInJob | Trial::KillAfterEffect, _) | (_, Strike::Rehearsal { phase: Phase::Takeover }) => {
+        (Trial::Healthy, _) | (_, Strike::BaselineRun { phase: AppPhase::Tick }) => return None,
+        (Trial::KillInJob | Trial::KillAfterEffect, _) | (_, Strike::BaselineRun { phase: AppPhase::Takeover }) => {
             format!("{name} crashes")
         }
-        (Trial::RollingRestart, _) | (_, Strike::Rehearsal { phase: Phase::Start }) => format!("{name} restarts"),
+        (Trial::RollingRestart, _) | (_, Strike::BaselineRun { phase: AppPhase::Start }) => format!("{name} restarts"),
         (Trial::Pause, _) => format!("{name} is paused"),
         (Trial::Cut, _) => format!("{name} is cut off"),
         (Trial::SlowStart, _) => format!("{name} starts late"),

@@ -1,7 +1,7 @@
 //! Decides what the state machine diagram highlights: each replica's current state, and the selected replica's path.
 
 use domain::event::ProcessState;
-use domain::strategy::{self, Info, Variant};
+use domain::strategy::{self, StrategyInfo, Variant};
 
 use super::graph::END;
 use super::trace::{AttemptPath, MachineTrace, TakenTransition};
@@ -24,7 +24,7 @@ impl Positions {
         Positions { selected: selected.unwrap_or_default().to_owned(), strategy, trace }
     }
 
-    fn info(&self) -> Option<&'static Info> {
+    fn info(&self) -> Option<&'static StrategyInfo> {
         strategy::info(self.strategy?)
     }
 

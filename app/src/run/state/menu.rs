@@ -6,7 +6,7 @@
 use domain::action::{Action, Drain, Fire, Milestone};
 use domain::ids::Endpoint;
 use domain::situation::Status;
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 use film::endpoint_title;
 
 use super::RunProjection;
@@ -121,10 +121,10 @@ impl MenuTarget {
 }
 
 /// The entries that a puzzle with these tools keeps.
-pub fn allowed(entries: Vec<MenuItem>, tools: &[Tool]) -> Vec<MenuItem> {
+pub fn allowed(entries: Vec<MenuItem>, tools: &[PuzzleTool]) -> Vec<MenuItem> {
     let keep = |mut entry: MenuItem| {
         let is_kept = match &mut entry.kind {
-            MenuItemKind::Action(action) => Tool::any_allows(tools, action.name()),
+            MenuItemKind::Action(action) => PuzzleTool::any_allows(tools, action.name()),
             MenuItemKind::Submenu(entries) => {
                 *entries = allowed(std::mem::take(entries), tools);
                 !entries.is_empty()

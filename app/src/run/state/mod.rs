@@ -21,14 +21,14 @@ use std::sync::OnceLock;
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-use domain::event::{Closing, EndReason, Event, Problem, Schedule};
+use domain::event::{CloseReason, EndReason, Event, Problem, Schedule};
 use domain::ids::{Endpoint, LockName, Slot};
 use domain::incident::Incident;
 use domain::judge::{Judge, Verdict};
 use domain::machine::LockState;
 use domain::setup::{Gated, Setup};
 use domain::situation::Situation;
-use domain::strategy::Info;
+use domain::strategy::StrategyInfo;
 
 pub mod command_log;
 pub mod controls;
@@ -100,7 +100,7 @@ pub struct RunProjection {
     /// Why the run ended. `None` while it is in progress.
     pub ended: Option<EndReason>,
     is_broken_off: bool,
-    pub closing: Option<Closing>,
+    pub closing: Option<CloseReason>,
 }
 
 impl RunProjection {
@@ -136,7 +136,7 @@ impl RunProjection {
     }
 
     /// The description of the strategy, or `None` if this build does not contain it.
-    pub fn strategy(&self) -> Option<Info> {
+    pub fn strategy(&self) -> Option<StrategyInfo> {
         self.setup.info(&self.setup.strategy)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use course::homework::schedule::ExerciseSettings;
+use course::homework::test_case::ExerciseSettings;
 use domain::action::{Action, Wait};
 use domain::event::{Event, Kind, Reply, RunKind, Source};
 use domain::ids::Endpoint;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use course::homework::schedule::ExerciseSettings;
 use course::homework::sql::plain_text;
+use course::homework::test_case::ExerciseSettings;
 use course::homework::trace::relative_time;
 use domain::ids::Endpoint;
 use serde_json::Value;

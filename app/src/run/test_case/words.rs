@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use course::homework::schedule::ExerciseSettings;
 use course::homework::sql::{LOOK, WRITE, plain_text};
+use course::homework::test_case::ExerciseSettings;
 use course::homework::trace;
 use domain::action::{Action, Wait};
 use domain::event::{Param, Reply};

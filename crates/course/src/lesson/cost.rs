@@ -1,7 +1,7 @@
 //! What a strategy costs in one run: the time to get the lock, the number of store commands, and the time until another
 //! replica takes over from a dead holder. All values are measured in the event log.
 
-use film::Cost;
+use film::StrategyCost;
 
 use domain::event::CommandName;
 
@@ -10,13 +10,13 @@ use super::record::{AttemptRecord, RunRecord};
 /// Commands that only serve the lab's own bookkeeping. They do not count towards a strategy's cost.
 const BOOKKEEPING_COMMANDS: [CommandName; 1] = [CommandName::Audit];
 
-pub fn cost_of(record: &RunRecord) -> Cost {
+pub fn cost_of(record: &RunRecord) -> StrategyCost {
     let sent = record.attempts.values().flat_map(|attempt| attempt.commands.values());
     let sent = sent
         .filter(|one| one.sent.is_some() && !one.name.is_some_and(|name| BOOKKEEPING_COMMANDS.contains(&name)))
         .count();
     let slots = record.slots().len();
-    Cost {
+    StrategyCost {
         grant_us: record.attempts.values().filter_map(grant_us).min(),
         commands: (sent as u64).checked_div(slots as u64).filter(|_| sent > 0),
         takeover_ms: record.verdict().takeover_with_skips_ms.iter().flatten().max().copied(),
@@ -49,26 +49,26 @@ mod tests {
     use super::*;
     use crate::lesson::test_log::*;
 
-    fn cost(log: &Log) -> Cost {
+    fn cost(log: &Log) -> StrategyCost {
         cost_of(&RunRecord::of(&log.events))
     }
 
     #[test]
     fn grant_time_starts_at_the_command_that_got_the_lock() {
         let mut log = Log::new("", Setup { strategy: "redis-set-nx".into(), ..Setup::default() });
-        assert_eq!(cost(&log), Cost::default());
+        assert_eq!(cost(&log), StrategyCost::default());
         log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Redis(Param::Null));
         assert_eq!(cost(&log).grant_us, None, "the lock was refused");
         log.command(30, "A.1.1", "acquire", Reply::Redis(Param::Text("OK".to_owned())));
         log.granted(33, "A.1.1", &[Endpoint::Redis(1)]).command(50, "A.1.1", "release", Reply::Redis(Param::Int(1)));
         log.command(51, "A.1.1", "audit", Reply::Rows { affected: 1, row: Vec::new() });
-        assert_eq!(cost(&log), Cost { grant_us: Some(3000), commands: Some(3), takeover_ms: None });
+        assert_eq!(cost(&log), StrategyCost { grant_us: Some(3000), commands: Some(3), takeover_ms: None });
     }
 
     #[test]
     fn combining_two_runs_keeps_the_quicker_grant() {
-        let one = Cost { grant_us: Some(5), commands: Some(2), takeover_ms: None };
-        let other = Cost { grant_us: Some(4), commands: Some(9), takeover_ms: Some(7) };
-        assert_eq!(one.or(other), Cost { grant_us: Some(4), commands: Some(2), takeover_ms: Some(7) });
+        let one = StrategyCost { grant_us: Some(5), commands: Some(2), takeover_ms: None };
+        let other = StrategyCost { grant_us: Some(4), commands: Some(9), takeover_ms: Some(7) };
+        assert_eq!(one.or(other), StrategyCost { grant_us: Some(4), commands: Some(2), takeover_ms: Some(7) });
     }
 }

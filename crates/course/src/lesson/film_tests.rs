@@ -1,6 +1,6 @@
 //! Tests of what a scene concludes from a run and its film.
 
-use film::{Beat, Change, Film, Moment, Show};
+use film::{Animation, Film, FrameChange, SyncMoment, SyncPoint};
 
 use crate::lesson::scene::{self, ExpectedEnding};
 use crate::lesson::test_log::*;
@@ -52,22 +52,22 @@ fn results_and_endings_count_the_payments_of_a_tick() {
 
 #[test]
 fn a_scene_begins_at_its_beat_and_waits_for_it() {
-    let beat = Beat {
-        moment: Moment::Due,
+    let sync_point = SyncPoint {
+        moment: SyncMoment::Due,
         replica: "B".to_owned(),
         caption: "A has paid.".to_owned(),
         code: Vec::new(),
         run: None,
     };
     let whole = film(&in_turn(EffectAnswer::Accepted));
-    let show = Show::starting_at(whole.clone(), &beat);
-    assert_eq!(show.cuts[1].caption, beat.caption);
-    assert!(show.frame(0, 1).unwrap().shows(Change::Due, "B"));
-    assert_eq!(show.cuts.last(), Show::of(whole).cuts.last());
+    let animation = Animation::starting_at(whole.clone(), &sync_point);
+    assert_eq!(animation.steps[1].caption, sync_point.caption);
+    assert!(animation.frame(0, 1).unwrap().shows(FrameChange::Due, "B"));
+    assert_eq!(animation.steps.last(), Animation::of(whole).steps.last());
 
     let mut log = under("none");
     pays(&mut log, 10, "A.1.1", EffectAnswer::Accepted);
-    assert_eq!(Show::starting_at(film(&log), &beat).cuts.len(), 1, "B may still get the tick");
+    assert_eq!(Animation::starting_at(film(&log), &sync_point).steps.len(), 1, "B may still get the tick");
     log.closed(600);
-    assert_eq!(Show::starting_at(film(&log), &beat), Show::of(film(&log)));
+    assert_eq!(Animation::starting_at(film(&log), &sync_point), Animation::of(film(&log)));
 }

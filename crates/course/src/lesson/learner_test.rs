@@ -1,7 +1,7 @@
 //! The test that the learner builds in step 7: a fault between two lines of the listing, and an assertion that must
 //! hold. It becomes a scenario file, which runs under a broken lock and under the lock that it was made from.
 
-mod beats;
+mod sync_points;
 
 use domain::judge::{Finding, Verdict};
 use domain::strategy::Anchor;

@@ -3,7 +3,7 @@
 //! A script moves each replica when its time has come. One long skip would let A finish before B has retried.
 
 use film::lease_choice::{LEASE_MINUTES, TAKEOVER_MINUTES};
-use film::{Film, RunResult};
+use film::{Film, SceneResult};
 
 use super::RunRecord;
 use super::scene::{self, ExpectedEnding};
@@ -150,14 +150,14 @@ fn pass_time(ms: u64) -> String {
 }
 
 /// Sums up the slow night by its payments, and the crash by the time until B took over.
-pub(super) fn result(film: &Film, record: &RunRecord) -> RunResult {
+pub(super) fn result(film: &Film, record: &RunRecord) -> SceneResult {
     let payments = scene::payments(film, record);
     let is_crash = LeaseRun::of_script(record.script()).is_some_and(|run| run.night == LeaseNight::Crash);
     let Some(ms) = scene::takeover_ms(film).filter(|_| is_crash) else { return payments };
-    RunResult {
+    SceneResult {
         words: format!("B waited {} min", (ms + MINUTE_MS / 2) / MINUTE_MS),
         note: payments.words,
         is_harm: ExpectedEnding::TakenOverAfter(TAKEOVER_MINUTES).holds(film, record),
-        ..RunResult::default()
+        ..SceneResult::default()
     }
 }

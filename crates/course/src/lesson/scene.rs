@@ -3,7 +3,7 @@
 //! A `:::scene` block in the step's `text.md` defines the texts and runs.
 
 use domain::outcome::TickOutcome;
-use film::{Film, Frame, Part, Picture, RunResult, Tally};
+use film::{Film, Frame, PictureKind, SceneResult, StageElement, Tally};
 
 use super::RunRecord;
 
@@ -14,20 +14,20 @@ pub struct Scene {
     /// Where the scene stops until the learner has answered or skipped a question, or has made a move.
     pub stop: Option<QuestionStop>,
     /// Summarizes a run for the scene's tab.
-    pub result: fn(&Film, &RunRecord) -> RunResult,
+    pub result: fn(&Film, &RunRecord) -> SceneResult,
     /// Takes the place of the last caption, if the scene is about something that was measured.
     pub measurement: Option<fn(&RunRecord) -> String>,
     /// The marks that the scene's runs prove, each as `task/subgoal`.
     pub proves: &'static [&'static str],
     /// If the learner chooses the run: for each mark, how the runs of a setting must end to prove it.
     pub goals: &'static [&'static [ExpectedEnding]],
-    pub picture: Picture,
+    pub picture: PictureKind,
 }
 
 impl Scene {
     /// Creates a scripted scene that plays without stopping and reports how often each tick was paid.
     pub const fn new(id: &'static str, proves: &'static [&'static str]) -> Scene {
-        Scene { id, stop: None, result: payments, measurement: None, proves, goals: &[], picture: Picture::Stages }
+        Scene { id, stop: None, result: payments, measurement: None, proves, goals: &[], picture: PictureKind::Stages }
     }
 
     /// The task and the subgoal of each mark that the scene proves.
@@ -45,7 +45,7 @@ impl Scene {
     }
 
     /// Stops at the first frame of the scene's first run for which `at` is true.
-    pub const fn stops(self, at: fn(&Frame) -> bool, look: Part) -> Scene {
+    pub const fn stops(self, at: fn(&Frame) -> bool, look: StageElement) -> Scene {
         Scene { stop: Some(QuestionStop { run: 0, at, look }), ..self }
     }
 }
@@ -57,7 +57,7 @@ pub struct QuestionStop {
     /// The index of the run that the question is about.
     pub run: usize,
     pub at: fn(&Frame) -> bool,
-    pub look: Part,
+    pub look: StageElement,
 }
 
 /// How a run must end for the text about it to be true. On a busy machine a lease can run out too early, and such a run
@@ -133,9 +133,9 @@ pub(super) fn takeover_ms(film: &Film) -> Option<u64> {
 }
 
 /// Summarizes a run by the outcome of its worst tick.
-pub fn payments(_: &Film, record: &RunRecord) -> RunResult {
-    let Some(summary) = record.verdict().summary() else { return RunResult::default() };
-    RunResult {
+pub fn payments(_: &Film, record: &RunRecord) -> SceneResult {
+    let Some(summary) = record.verdict().summary() else { return SceneResult::default() };
+    SceneResult {
         words: summary.outcome.counted(summary.times.unwrap_or_default()).to_lowercase(),
         note: summary.details().join(", "),
         is_harm: !summary.outcome.is_good(),
@@ -145,8 +145,8 @@ pub fn payments(_: &Film, record: &RunRecord) -> RunResult {
 }
 
 /// Like [`payments`], with what the last tick has cost.
-pub fn costs(film: &Film, record: &RunRecord) -> RunResult {
-    RunResult { tally: tally(film), ..payments(film, record) }
+pub fn costs(film: &Film, record: &RunRecord) -> SceneResult {
+    SceneResult { tally: tally(film), ..payments(film, record) }
 }
 
 fn tally(film: &Film) -> Option<Tally> {
@@ -154,12 +154,12 @@ fn tally(film: &Film) -> Option<Tally> {
 }
 
 /// Summarizes a run that ends before anybody pays, by who was running the job.
-pub fn entries(film: &Film, _: &RunRecord) -> RunResult {
+pub fn entries(film: &Film, _: &RunRecord) -> SceneResult {
     let last = film.frames.last().map_or(&[][..], |frame| &frame.replicas);
     let words = match last.iter().filter(|replica| replica.is_running).collect::<Vec<_>>()[..] {
         [] => "nobody running".to_owned(),
         [one] => format!("only {} running", one.name),
         _ => "both running".to_owned(),
     };
-    RunResult { words, note: String::new(), is_harm: film.has_overlap(), ..RunResult::default() }
+    SceneResult { words, note: String::new(), is_harm: film.has_overlap(), ..SceneResult::default() }
 }

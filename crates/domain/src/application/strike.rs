@@ -73,7 +73,7 @@ impl fmt::Display for Strike {
             Strike::RestartAtTick => f.write_str("with a stop and a start just before a tick"),
             Strike::Flush => f.write_str("with a flush and no outage"),
             Strike::LateRetry => f.write_str("so late that the retry falls into the next period"),
-            Strike::BaselineRun { phase } => write!(f, "in a rehearsal of {phase}"),
+            Strike::BaselineRun { phase } => write!(f, "in a baseline run of {phase}"),
             Strike::LateInInterval => f.write_str("late in an interval"),
             Strike::Request { text, is_after_job: true, .. } => write!(f, "at the request `{text}` after the job"),
             Strike::Request { phase, text, .. } => write!(f, "at the request `{text}` of {phase}"),

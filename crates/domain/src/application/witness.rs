@@ -98,7 +98,7 @@ impl fmt::Display for DesignTrait {
             DesignTrait::NoRetry => "no retry came within `recover_s`",
             DesignTrait::CancelsJob => "the application ended the job before the next tick was due",
             DesignTrait::NoConnection => "the replica had no connection open between two ticks",
-            DesignTrait::OneOffRequest => "a request of the rehearsal was not sent again",
+            DesignTrait::OneOffRequest => "a request of the baseline run was not sent again",
         })
     }
 }

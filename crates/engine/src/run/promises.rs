@@ -15,9 +15,9 @@ pub(super) fn check(promises: &[Promise], events: &[Event]) -> Vec<ExpectationRe
     let warning = warning::all(&transcript).into_iter().next();
     let check = |promise: &Promise| {
         let broken = verdict.breaches.iter().filter(|breach| breach.symptom.promise() == *promise);
-        let breach = broken.min_by_key(|breach| !breach.counts());
+        let breach = broken.min_by_key(|breach| !breach.is_conclusive());
         let doubt = match breach {
-            Some(breach) if !breach.counts() => Some("the machine was too slow for this run"),
+            Some(breach) if !breach.is_conclusive() => Some("the machine was too slow for this run"),
             None if transcript.is_cut_short => Some("a step that the rules do not know, such as a fault of the store"),
             None if !transcript.has_calls() => Some("no `call` step"),
             None if verdict.ends_in_doubt && *promise == Promise::Freed => Some(

@@ -1,6 +1,6 @@
 //! Makes frames from the faults that only an application's run has.
 
-use domain::application::{BankError, Note, Strike, Trial};
+use domain::application::{BankErrorTiming, Note, Strike, Trial};
 use domain::event::Fault;
 use domain::ids::Endpoint;
 
@@ -48,10 +48,10 @@ impl FilmBuilder {
         }
     }
 
-    fn fail_payment(&mut self, name: &str, error: BankError) {
+    fn fail_payment(&mut self, name: &str, error: BankErrorTiming) {
         let app_fault = match error {
-            BankError::BeforePaying => AppFault::BankFails,
-            BankError::AfterPaying => AppFault::BankPaysAndFails,
+            BankErrorTiming::BeforePaying => AppFault::BankFails,
+            BankErrorTiming::AfterPaying => AppFault::BankPaysAndFails,
         };
         // The replica never hears that its payment was accepted.
         if app_fault == AppFault::BankPaysAndFails

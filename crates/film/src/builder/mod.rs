@@ -24,7 +24,7 @@ use domain::action::Call;
 use domain::application::Trial;
 use domain::event::{Event, Kind, LoggedWhy, ProcessName, Why};
 use domain::ids::{AttemptId, LockName, Slot};
-use domain::log_model::{Attempt, Processes};
+use domain::log_model::{Attempt, ProcessRecords};
 use domain::machine::Outcome;
 use domain::outcome::{Summary, TickOutcome, TickResult};
 use domain::strategy::Commands;
@@ -55,7 +55,7 @@ pub(crate) struct FilmBuilder {
     /// `false` during the lead-in, which makes no frames.
     is_recording: bool,
     attempts: BTreeMap<AttemptId, Attempt>,
-    processes: Processes,
+    processes: ProcessRecords,
     /// The attempt that each replica's card shows.
     shown_attempts: BTreeMap<String, AttemptId>,
     /// The attempts of a fleet that find the lock taken.
@@ -129,7 +129,7 @@ impl FilmBuilder {
             focus,
             is_recording: false,
             attempts: BTreeMap::new(),
-            processes: Processes::default(),
+            processes: ProcessRecords::default(),
             shown_attempts: BTreeMap::new(),
             skipped_attempts: skipped_attempts(excerpt),
             requests: BTreeMap::new(),

@@ -130,7 +130,7 @@ impl<'a, S: Strategy> Replay<'a, S> {
             return input;
         }
         self.now = self.now.max(timer.expect("the machine waits for something"));
-        Input::Tick
+        Input::Timer
     }
 
     fn feed(&mut self, input: Input) {

@@ -10,9 +10,9 @@ use engine::arena::embedded::POSTGRES;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::stores::cluster::{Cluster, PostgresLauncher};
-use engine::stores::programs::Postgres;
+use engine::stores::programs::PostgresPrograms;
 use engine::stores::template::{Template, TemplateRecipe};
-use engine::stores::{StoreError, memory};
+use engine::stores::{StoreStartError, memory};
 use engine::warden::Process;
 use engine::warden::limits::ResourceLimits;
 use nix::sys::signal::Signal;
@@ -93,7 +93,7 @@ const FILL: &str = include_str!("sandbox.sql");
 
 /// Prepares the template. Each database consists of some 300 files that are copied for every submission, so the
 /// template keeps only one database.
-async fn fill(cluster: &Cluster) -> Result<(), StoreError> {
+async fn fill(cluster: &Cluster) -> Result<(), StoreStartError> {
     let mut admin = cluster.superuser("template1").connect().await?;
     sqlx::raw_sql(AssertSqlSafe(format!("alter database postgres rename to {DATABASE}"))).execute(&mut admin).await?;
     admin.close().await?;
@@ -121,7 +121,7 @@ impl SandboxFactory {
     /// Locates the Postgres binaries, and creates the template cluster if it is missing.
     pub async fn open(lab: &Lab) -> Result<SandboxFactory, LabError> {
         // Submissions never run on an external database server, so grading always needs a local Postgres installation.
-        let postgres = Postgres::find()?;
+        let postgres = PostgresPrograms::find()?;
         let recipe = recipe(postgres.postgres.version);
         let (warden, user) = (lab.warden().clone(), lab.store_user().cloned());
         let launcher = PostgresLauncher { warden, postgres, user, limits: ResourceLimits::default() };

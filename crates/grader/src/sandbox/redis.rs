@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use course::homework::lua::RedisResponse;
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::stores::programs::{self, Program};
+use engine::stores::programs::{self, InstalledProgram};
 use engine::stores::redis_node::{connect, unix};
 use engine::stores::redis_sandbox::{self, LEARNER, LIMITS, REDIS_7};
-use engine::stores::{StoreError, environment, log_file, log_tail};
+use engine::stores::{StoreStartError, environment, log_file, log_tail};
 use engine::warden::{Io, Process, Spawn};
 use redis::aio::MultiplexedConnection;
 use redis::{IntoConnectionInfo, RedisConnectionInfo};
@@ -37,7 +37,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The Redis binary that all sandboxes use. Located once per lab.
 #[derive(Clone, Debug)]
 pub struct SandboxFactory {
-    redis: Program,
+    redis: InstalledProgram,
 }
 
 impl SandboxFactory {
@@ -110,10 +110,10 @@ impl RedisSandbox {
             }
             let what = "the sandbox's Redis".to_owned();
             if let Some(exit) = process.exit() {
-                break Err(StoreError::Died { what, exit: exit.to_string(), log: log_tail(&log) }.into());
+                break Err(StoreStartError::Died { what, exit: exit.to_string(), log: log_tail(&log) }.into());
             }
             if Instant::now() > until {
-                break Err(StoreError::Silent { what, limit: START_LIMIT, log: log_tail(&log) }.into());
+                break Err(StoreStartError::Silent { what, limit: START_LIMIT, log: log_tail(&log) }.into());
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         };

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use course::homework::lua::RedisResponse;
 use engine::stores::redis_sandbox::with_prelude;
-use engine::wire::redis::{Item, item, value};
-use engine::wire::{Cursor, Unreadable, text};
+use engine::wire::redis::{RespItem, item, value};
+use engine::wire::{Cursor, ParseError, text};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
@@ -46,7 +46,7 @@ impl RespConnection {
     async fn exchange(
         &mut self,
         command: &[&[u8]],
-        mut parse: impl FnMut(&mut Cursor) -> Result<RedisResponse, Unreadable>,
+        mut parse: impl FnMut(&mut Cursor) -> Result<RedisResponse, ParseError>,
     ) -> RedisResponse {
         if self.stream.write_all(&redis::Cmd::new().arg(command).get_packed_command()).await.is_err() {
             return RedisResponse::Closed;
@@ -63,9 +63,9 @@ impl RespConnection {
                         RedisResponse::Other("more than one answer".to_owned())
                     };
                 }
-                Err(Unreadable::Invalid) => return RedisResponse::Other("invalid protocol".to_owned()),
-                Err(Unreadable::Incomplete) if self.bytes.len() > MAX_BYTES => return RedisResponse::TooLong,
-                Err(Unreadable::Incomplete) => {}
+                Err(ParseError::Invalid) => return RedisResponse::Other("invalid protocol".to_owned()),
+                Err(ParseError::Incomplete) if self.bytes.len() > MAX_BYTES => return RedisResponse::TooLong,
+                Err(ParseError::Incomplete) => {}
             }
             if !matches!(self.stream.read_buf(&mut self.bytes).await, Ok(1..)) {
                 return RedisResponse::Closed;
@@ -75,12 +75,12 @@ impl RespConnection {
 }
 
 /// Parses the response of `traced.lua`.
-fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<RedisResponse, Unreadable> {
-    let Item::List(length) = item(&mut Cursor(input.0))? else { return parse(input) };
+fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<RedisResponse, ParseError> {
+    let RespItem::List(length) = item(&mut Cursor(input.0))? else { return parse(input) };
     item(input)?;
     let mut notes = Vec::new();
     value(input, |item| {
-        if let Item::Text(note) = item {
+        if let RespItem::Text(note) = item {
             notes.push(note);
         }
     })?;
@@ -90,17 +90,17 @@ fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<RedisRespon
 }
 
 /// Parses the first response in `input`.
-fn parse(input: &mut Cursor) -> Result<RedisResponse, Unreadable> {
+fn parse(input: &mut Cursor) -> Result<RedisResponse, ParseError> {
     let mut first = None;
     value(input, |item| _ = first.get_or_insert(item))?;
-    Ok(match first.ok_or(Unreadable::Invalid)? {
-        Item::Int(number) => RedisResponse::Int(number),
-        Item::Nil => RedisResponse::Nil,
-        Item::Text(bytes) => RedisResponse::Text(bytes.to_vec()),
-        Item::Error(bytes) => RedisResponse::Error(text(bytes)),
-        Item::Other(bytes) => RedisResponse::Other(text(bytes)),
-        Item::List(length) => RedisResponse::Other(format!("a list of {length}")),
-        Item::Map(length) => RedisResponse::Other(format!("a map of {length}")),
+    Ok(match first.ok_or(ParseError::Invalid)? {
+        RespItem::Int(number) => RedisResponse::Int(number),
+        RespItem::Nil => RedisResponse::Nil,
+        RespItem::Text(bytes) => RedisResponse::Text(bytes.to_vec()),
+        RespItem::Error(bytes) => RedisResponse::Error(text(bytes)),
+        RespItem::Other(bytes) => RedisResponse::Other(text(bytes)),
+        RespItem::List(length) => RedisResponse::Other(format!("a list of {length}")),
+        RespItem::Map(length) => RedisResponse::Other(format!("a map of {length}")),
     })
 }
 
@@ -108,7 +108,7 @@ fn parse(input: &mut Cursor) -> Result<RedisResponse, Unreadable> {
 mod tests {
     use super::*;
 
-    fn parsed(bytes: &[u8]) -> Result<RedisResponse, Unreadable> {
+    fn parsed(bytes: &[u8]) -> Result<RedisResponse, ParseError> {
         parse(&mut Cursor(bytes))
     }
 
@@ -119,8 +119,8 @@ mod tests {
         assert_eq!(parsed(b"$3\r\na\r\n\r\n"), Ok(RedisResponse::Text(b"a\r\n".to_vec())));
         assert_eq!(parsed(b"-ERR no\r\n"), Ok(RedisResponse::Error("ERR no".to_owned())));
         assert_eq!(parsed(b"*2\r\n:1\r\n$1\r\nx\r\n"), Ok(RedisResponse::Other("a list of 2".to_owned())));
-        assert_eq!(parsed(b"$3\r\nab"), Err(Unreadable::Incomplete));
-        assert_eq!(parsed(b"x\r\n"), Err(Unreadable::Invalid));
+        assert_eq!(parsed(b"$3\r\nab"), Err(ParseError::Incomplete));
+        assert_eq!(parsed(b"x\r\n"), Err(ParseError::Invalid));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use engine::wire::postgres::{self, ServerError, encode, server_error};
-use engine::wire::{Cursor, Unreadable, text};
+use engine::wire::{Cursor, ParseError, text};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
@@ -200,9 +200,9 @@ impl PostgresSession {
         let mut input = Cursor(&self.bytes);
         loop {
             match postgres::message(&mut input, MAX_BYTES) {
-                Ok((b'Z' | b'G' | b'H' | b'W', _)) | Err(Unreadable::Invalid) => return true,
+                Ok((b'Z' | b'G' | b'H' | b'W', _)) | Err(ParseError::Invalid) => return true,
                 Ok(_) => {}
-                Err(Unreadable::Incomplete) => return false,
+                Err(ParseError::Incomplete) => return false,
             }
         }
     }
@@ -217,8 +217,8 @@ impl PostgresSession {
                     self.bytes.drain(..self.bytes.len() - input.0.len());
                     return Ok(message);
                 }
-                Err(Unreadable::Invalid) => return Err(self.close(PostgresResponse::TooLong)),
-                Err(Unreadable::Incomplete) => {}
+                Err(ParseError::Invalid) => return Err(self.close(PostgresResponse::TooLong)),
+                Err(ParseError::Incomplete) => {}
             }
             if self.is_closed || self.read().await.is_none() {
                 return Err(self.close(PostgresResponse::Closed));

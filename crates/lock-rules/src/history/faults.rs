@@ -1,7 +1,7 @@
 //! The faults of a walk. Each has four parts, which are drawn independently: the request that it meets, what the others
 //! do while it lasts, how it ends, and what its victim does next.
 
-use domain::action::{Action, Direction, Links, NodeAction, Request, StoreError};
+use domain::action::{Action, Direction, LinkSet, NodeAction, Request, StoreError};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
@@ -151,12 +151,12 @@ impl RandomWalk<'_> {
     }
 
     /// The victim's links: of several nodes, often only some.
-    fn links(&mut self, user: LockUser) -> Links {
+    fn links(&mut self, user: LockUser) -> LinkSet {
         let mut endpoint = self.settings.stores.to_vec();
         endpoint.shuffle(self.random);
         endpoint.truncate(self.one_of([1, 2, 3, 3, 5, 5]));
         endpoint.sort();
-        Links { replica: vec![user.replica.to_owned()], endpoint }
+        LinkSet { replica: vec![user.replica.to_owned()], endpoint }
     }
 
     /// Chooses a request of the call. Now and then it aims beyond the usual ones, at those of a first use or a retry.
@@ -173,7 +173,7 @@ impl RandomWalk<'_> {
         self.random.random_range(1..=most.clamp(1, 100) as u64)
     }
 
-    fn arm(&mut self, links: &Links, activity: VictimActivity, fault: RandomFault) {
+    fn arm(&mut self, links: &LinkSet, activity: VictimActivity, fault: RandomFault) {
         let nth = self.choose_request(activity);
         let what = self.one_of([Direction::Request, Direction::Reply]);
         let has_errors = self.settings.faults.iter().any(|(fault, _)| *fault == RandomFault::ErrorReply);
@@ -189,7 +189,7 @@ impl RandomWalk<'_> {
         }
     }
 
-    fn arm_error(&mut self, links: &Links, nth: u64) {
+    fn arm_error(&mut self, links: &LinkSet, nth: u64) {
         let error = StoreError::of(links.endpoint[0]).choose(self.random);
         self.steps.extend(error.map(|&error| Action::ErrorReply {
             links: links.clone(),
@@ -271,7 +271,7 @@ impl RandomWalk<'_> {
         }
     }
 
-    fn end(&mut self, user: LockUser, links: &Links, fault: RandomFault) {
+    fn end(&mut self, user: LockUser, links: &LinkSet, fault: RandomFault) {
         let reset = [Action::Cut(links.clone()), Action::Heal { links: links.clone(), drop: true }];
         match fault {
             RandomFault::Cut => return self.steps.push(Action::Heal { links: links.clone(), drop: false }),

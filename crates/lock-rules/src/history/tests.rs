@@ -2,14 +2,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use domain::action::{Action, Call, Request};
 use domain::ids::Endpoint;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 use scenario::Scenario;
 
 use super::HistorySession;
 use super::shrink::{Shrinker, starting_points};
 use crate::plan::{LEASE_MS, LeaseBehaviour, LockBaseline, RenewalMode, RequestCounts};
 
-fn baseline(profile: Profile) -> LockBaseline {
+fn baseline(profile: AdapterProfile) -> LockBaseline {
     LockBaseline {
         uses_cached_scripts: profile.uses.contains(&Endpoint::Redis(1)),
         profile,
@@ -21,11 +21,11 @@ fn baseline(profile: Profile) -> LockBaseline {
 
 fn capable(nodes: u8) -> LockBaseline {
     let uses = (1..=nodes).map(Endpoint::Redis).collect();
-    baseline(Profile { uses, can_cancel: true, several_locks: true, ..Profile::default() })
+    baseline(AdapterProfile { uses, can_cancel: true, several_locks: true, ..AdapterProfile::default() })
 }
 
 fn plain() -> LockBaseline {
-    baseline(Profile { uses: vec![Endpoint::Etcd], ..Profile::default() })
+    baseline(AdapterProfile { uses: vec![Endpoint::Etcd], ..AdapterProfile::default() })
 }
 
 fn histories(baseline: &LockBaseline, seed: u64, number: u64) -> Vec<Vec<Action>> {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::action::{Action, Links, Request, Wait};
+use domain::action::{Action, LinkSet, Request, Wait};
 
 use crate::script::replica_of;
 
@@ -13,8 +13,8 @@ struct ScriptedProcess<'a> {
     /// Whether a call may be unanswered.
     is_busy: bool,
     asked_for: BTreeSet<&'a Option<String>>,
-    cut: Option<&'a Links>,
-    armed: Option<&'a Links>,
+    cut: Option<&'a LinkSet>,
+    armed: Option<&'a LinkSet>,
 }
 
 impl<'a> ScriptedProcess<'a> {

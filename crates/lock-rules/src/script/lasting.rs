@@ -1,7 +1,7 @@
 //! Writes the steps of the runs in which a condition lasts. A's calls go on in the background wherever the condition
 //! may block them, so that each run has a fixed length.
 
-use domain::action::{Action, Links, Request, StoreError};
+use domain::action::{Action, LinkSet, Request, StoreError};
 use domain::ids::Endpoint;
 
 use super::{GIVE_UP_MS, LONG_LEASE_MS, PROBE_MS, ScriptBuilder};
@@ -10,11 +10,11 @@ use crate::plan::{LEASE_MS, RenewalMode};
 
 const LEASES: u64 = 10;
 
-fn links_of_a(endpoints: &[Endpoint]) -> Links {
-    Links { replica: vec!["A".to_owned()], endpoint: endpoints.to_vec() }
+fn links_of_a(endpoints: &[Endpoint]) -> LinkSet {
+    LinkSet { replica: vec!["A".to_owned()], endpoint: endpoints.to_vec() }
 }
 
-fn lasting_errors(links: &Links) -> Action {
+fn lasting_errors(links: &LinkSet) -> Action {
     Action::ErrorReply { links: links.clone(), error: StoreError::of(links.endpoint[0])[0], nth: None, lasts: true }
 }
 

@@ -1,9 +1,9 @@
 //! The rules and warnings for conditions that last, each beside the nearest log that it must accept.
 
-use domain::action::{Action, Links, Request, StoreError};
+use domain::action::{Action, LinkSet, Request, StoreError};
 use domain::event::{Fault, Kind, Source};
 use domain::ids::{At, Endpoint};
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 
 use super::log::*;
 use crate::judge::{LockOperation, LockSymptom};
@@ -11,8 +11,8 @@ use crate::lasting::LastingCondition;
 use crate::plan;
 use crate::warning::{self, WarningTopic};
 
-fn links() -> Links {
-    Links { replica: vec!["A".into()], endpoint: vec![NODE] }
+fn links() -> LinkSet {
+    LinkSet { replica: vec!["A".into()], endpoint: vec![NODE] }
 }
 
 fn failing(log: LogBuilder) -> LogBuilder {
@@ -124,7 +124,8 @@ fn a_traceback_is_a_warning_and_other_output_is_none() {
 #[test]
 fn a_condition_counts_as_tried_only_if_it_met_a_holder() {
     let baseline = holding(RENEWS).transcript();
-    let scripted_runs = plan::strikes(&Profile { uses: vec![NODE], ..Profile::default() }, [&baseline; 4]).unwrap();
+    let scripted_runs =
+        plan::strikes(&AdapterProfile { uses: vec![NODE], ..AdapterProfile::default() }, [&baseline; 4]).unwrap();
     let tried = |log: LogBuilder| {
         let transcript = log.transcript();
         Vec::from_iter(scripted_runs.iter().filter_map(|scripted_run| scripted_run.condition_in(&transcript)))

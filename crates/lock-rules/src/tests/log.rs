@@ -1,6 +1,6 @@
 //! Writes the logs that the tests judge.
 
-use domain::action::{Action, Direction, Links, Request, StoreError, Wait};
+use domain::action::{Action, Direction, LinkSet, Request, StoreError, Wait};
 use domain::event::{Event, Fault, Kind, ProcessName, Reply, Source, StoreCommand};
 use domain::ids::{At, CommandId, Endpoint};
 use domain::strategy::own::protocol::LOST;
@@ -117,7 +117,7 @@ impl LogBuilder {
     }
 
     pub fn heal(self, drop: bool) -> LogBuilder {
-        let links = Links { replica: vec!["A".into()], endpoint: vec![NODE] };
+        let links = LinkSet { replica: vec!["A".into()], endpoint: vec![NODE] };
         let what = Fault::Cut { replica: "A".into(), endpoint: NODE };
         self.step(Action::Heal { links, drop }).add(Source::Runner, Kind::FaultEnded { fault: 1, what })
     }

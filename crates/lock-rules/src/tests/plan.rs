@@ -3,7 +3,7 @@
 use domain::action::{Action, Request, Wait};
 use domain::ids::Endpoint;
 use domain::promise::Promise;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 use scenario::Scenario;
 
 use super::log::*;
@@ -31,8 +31,11 @@ fn every_planned_run_is_a_valid_scenario_file() {
         };
         let mut baseline = used(used(LogBuilder::default())).transcript();
         baseline.messages.iter_mut().for_each(|message| message.to = Endpoint::Redis(nodes));
-        let profile =
-            Profile { uses: (1..=nodes).map(Endpoint::Redis).collect(), can_cancel: true, ..Profile::default() };
+        let profile = AdapterProfile {
+            uses: (1..=nodes).map(Endpoint::Redis).collect(),
+            can_cancel: true,
+            ..AdapterProfile::default()
+        };
         let strikes = plan::strikes(&profile, [&baseline; 4]).unwrap();
         assert!(strikes.len() > 30, "{}", strikes.len());
         assert_eq!(
@@ -52,7 +55,8 @@ fn every_planned_run_is_a_valid_scenario_file() {
 #[test]
 fn a_library_that_renews_by_itself_must_report_a_loss_before_it_is_asked() {
     let baseline = holding(RENEWS).transcript();
-    let strikes = plan::strikes(&Profile { uses: vec![NODE], ..Profile::default() }, [&baseline; 4]).unwrap();
+    let strikes =
+        plan::strikes(&AdapterProfile { uses: vec![NODE], ..AdapterProfile::default() }, [&baseline; 4]).unwrap();
     let steps =
         strikes.iter().find(|scripted_run| scripted_run.title().contains("B had come and gone")).unwrap().steps();
     let asked = steps.iter().position(|step| matches!(step, Action::Call(call) if call.request == RENEW)).unwrap();
@@ -62,7 +66,7 @@ fn a_library_that_renews_by_itself_must_report_a_loss_before_it_is_asked() {
 #[test]
 fn a_lease_that_is_too_long_to_wait_for_is_refused() {
     let baseline = holding(r#"{"granted":true,"lease_ms":30000}"#).transcript();
-    assert_eq!(plan::strikes(&Profile::default(), [&baseline; 4]), Err(LeaseTooLong { lease_ms: 30_000 }));
+    assert_eq!(plan::strikes(&AdapterProfile::default(), [&baseline; 4]), Err(LeaseTooLong { lease_ms: 30_000 }));
 }
 
 /// The plan for a lock that can be renewed, and that answers with `renewing` if it is asked to renew by itself.
@@ -73,7 +77,7 @@ fn planned(renewing: &str) -> Vec<ScriptedRun> {
         LogBuilder::default().repeat(2, used).transcript()
     };
     let plain = baseline_of(GRANTED);
-    let profile = Profile { uses: vec![NODE], ..Profile::default() };
+    let profile = AdapterProfile { uses: vec![NODE], ..AdapterProfile::default() };
     plan::strikes(&profile, [&plain, &baseline_of(renewing), &plain, &plain]).unwrap()
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use domain::action::{Action, Direction, Links, Request};
+use domain::action::{Action, Direction, LinkSet, Request};
 use domain::event::{Fault, Kind, ProcessName, Source};
 use domain::ids::Endpoint;
 use domain::strategy::own::protocol::Loss;
@@ -121,7 +121,7 @@ impl Simulation {
         let is_sending = self.clients[client].call.is_some() && self.clients[client].wakes_ms <= now_ms;
         if let Some((node, _)) = self.clients[client].cut.take_if(|(_, until_ms)| *until_ms < now_ms) {
             let drop = self.one_in(4);
-            let links = Links { replica: vec![name.clone()], endpoint: vec![Endpoint::Redis(node)] };
+            let links = LinkSet { replica: vec![name.clone()], endpoint: vec![Endpoint::Redis(node)] };
             self.write(|log| {
                 log.step(Action::Heal { links, drop }).add(Source::Runner, Kind::FaultEnded { fault, what: cut(node) })
             });

@@ -46,7 +46,7 @@ fn moments_ms(log: &[&Event], history: &History) -> Vec<i64> {
     let verdict = AppVerdict::of(history);
     let tick = verdict.worst_tick.or(verdict.ticks.first().map(|tick| tick.slot.fire_ms)).unwrap_or(history.now_ms);
     let mut moments = vec![tick];
-    for job in history.jobs().iter().filter(|job| job.tick == tick) {
+    for job in history.jobs().iter().filter(|job| job.tick_ms == tick) {
         moments.extend(job.paid_ms.iter().copied().chain(job.ended_ms).chain([job.began_ms]));
     }
     let period_ms = history.profile.period_ms();

@@ -1,12 +1,13 @@
 //! One execution of the job, as the bank has seen it.
 
-use domain::application::Naming;
+use domain::application::TickNaming;
 use domain::ids::{AttemptId, Slot};
 
 #[derive(Clone, Debug)]
 pub struct JobExecution<'a> {
     pub replica: &'a str,
-    pub tick: i64,
+    /// The planned time of the tick that it ran for.
+    pub tick_ms: i64,
     /// The item that it named when it began.
     pub item: Option<&'a str>,
     pub began_ms: i64,
@@ -17,14 +18,15 @@ pub struct JobExecution<'a> {
     pub is_refused: bool,
     /// Whether it has paid, and called `/end`.
     pub is_complete: bool,
-    pub naming: Naming,
+    pub naming: TickNaming,
     pub has_idempotency_key: bool,
     /// Equal for equal idempotency keys.
     pub(crate) key_number: Option<usize>,
     /// The number of the event with which it began.
     pub(crate) seq: u64,
     pub(crate) attempt: &'a AttemptId,
-    pub(crate) slot: &'a Slot,
+    /// Equal for executions that do the same work.
+    pub(crate) tick_and_item: &'a Slot,
 }
 
 impl JobExecution<'_> {
@@ -35,8 +37,8 @@ impl JobExecution<'_> {
     /// How long before its planned time it began. It is negative for a job that began after it.
     pub(crate) fn early_ms(&self) -> i64 {
         match self.naming {
-            Naming::Slot { given_ms } => given_ms - self.began_ms,
-            Naming::Key | Naming::Arrival => self.tick - self.began_ms,
+            TickNaming::Slot { given_ms } => given_ms - self.began_ms,
+            TickNaming::Key | TickNaming::Arrival => self.tick_ms - self.began_ms,
         }
     }
 

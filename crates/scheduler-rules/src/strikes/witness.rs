@@ -10,7 +10,7 @@
 
 mod race;
 
-use domain::application::{Design, Naming, Situation, Target, Witness};
+use domain::application::{DesignTrait, IntendedSituation, TargetStatus, TickNaming, Witness};
 use domain::event::{Fault, ProcessName};
 
 use super::{EARLY_MS, JobFailure, StrikePlan, StrikeTry};
@@ -21,9 +21,9 @@ use crate::load;
 pub fn of(history: &History, planned: StrikePlan, strike_try: StrikeTry) -> Option<Witness> {
     let context = StrikeContext { history, strike: history.strikes.last()?, jobs: history.jobs(), strike_try };
     Some(match planned {
-        StrikePlan::JobFailure(_) if context.has_unnamed_retry() => Witness::Missed(Situation::NamedRetry),
+        StrikePlan::JobFailure(_) if context.has_unnamed_retry() => Witness::Missed(IntendedSituation::NamedRetry),
         StrikePlan::JobFailure(JobFailure::ErrorBeforePaying | JobFailure::ErrorAfterPaying) => {
-            seen_if(history.bank_failed_ms >= Some(context.strike.at_ms), Situation::BankFailed)
+            seen_if(history.bank_failed_ms >= Some(context.strike.at_ms), IntendedSituation::BankFailed)
         }
         StrikePlan::JobFailure(JobFailure::KillBeforePaying | JobFailure::KillAfterPaying)
         | StrikePlan::OutageInJob(_)
@@ -37,7 +37,7 @@ pub fn of(history: &History, planned: StrikePlan, strike_try: StrikeTry) -> Opti
         | StrikePlan::AllDown
         | StrikePlan::StoreAcrossTick(_) => context.across_tick(),
         StrikePlan::RestartAtTick(..) => {
-            seen_if(context.faults().any(|span| span.asked_ms <= context.strike.tick_ms), Situation::BeforeTick)
+            seen_if(context.faults().any(|span| span.asked_ms <= context.strike.tick_ms), IntendedSituation::BeforeTick)
         }
         StrikePlan::LateRollingRestart => context.late_in_interval(),
         StrikePlan::SlowStart => context.tick_during_start(),
@@ -45,41 +45,43 @@ pub fn of(history: &History, planned: StrikePlan, strike_try: StrikeTry) -> Opti
         StrikePlan::LateTimer(_) => context.late_timer(),
         StrikePlan::Race { .. } => race::witness(&context),
         StrikePlan::ResetConnections(_) => match context.strike.target {
-            Some(Target::Absent) => Witness::RuledOut(Design::NoConnection),
-            target => seen_if(target == Some(Target::Struck), Situation::ConnectionOpen),
+            Some(TargetStatus::Absent) => Witness::RuledOut(DesignTrait::NoConnection),
+            target => seen_if(target == Some(TargetStatus::Struck), IntendedSituation::ConnectionOpen),
         },
         StrikePlan::SingleRequests => match context.strike.target {
-            Some(Target::Absent) if strike_try != StrikeTry::First => Witness::RuledOut(Design::OneOffRequest),
-            target => seen_if(target == Some(Target::Struck), Situation::RequestStruck),
+            Some(TargetStatus::Absent) if strike_try != StrikeTry::First => {
+                Witness::RuledOut(DesignTrait::OneOffRequest)
+            }
+            target => seen_if(target == Some(TargetStatus::Struck), IntendedSituation::RequestStruck),
         },
     })
 }
 
 /// What the user can change so that a strike brings this about.
-pub(crate) fn remedy(history: &History, strike: &LoggedStrike, situation: Situation) -> &'static str {
-    let has_given_up = history.jobs().iter().any(|job| job.tick == strike.tick_ms && !job.is_complete);
+pub(crate) fn remedy(history: &History, strike: &LoggedStrike, situation: IntendedSituation) -> &'static str {
+    let has_given_up = history.jobs().iter().any(|job| job.tick_ms == strike.tick_ms && !job.is_complete);
     match situation {
-        Situation::InJob | Situation::BankFailed if has_given_up => {
+        IntendedSituation::InJob | IntendedSituation::BankFailed if has_given_up => {
             "Remove any timeout from the job's request, so that the bank can hold it."
         }
-        Situation::InJob
-        | Situation::BankFailed
-        | Situation::LongJob
-        | Situation::AcrossTick
-        | Situation::BeforeTick
-        | Situation::TickDuringStart
-        | Situation::LateRetry
-        | Situation::ConnectionOpen => "Lengthen the job's period and `period_s`, or test on an idle machine.",
-        Situation::LateInInterval => "Check that `period_s` is the time between two runs.",
-        Situation::NamedRetry => "Send `slot` or `key`, so that such a retry can be told from the next tick.",
-        Situation::JobFinished | Situation::LockReleased => {
+        IntendedSituation::InJob
+        | IntendedSituation::BankFailed
+        | IntendedSituation::LongJob
+        | IntendedSituation::AcrossTick
+        | IntendedSituation::BeforeTick
+        | IntendedSituation::TickDuringStart
+        | IntendedSituation::LateRetry
+        | IntendedSituation::ConnectionOpen => "Lengthen the job's period and `period_s`, or test on an idle machine.",
+        IntendedSituation::LateInInterval => "Check that `period_s` is the time between two runs.",
+        IntendedSituation::NamedRetry => "Send `slot` or `key`, so that such a retry can be told from the next tick.",
+        IntendedSituation::JobFinished | IntendedSituation::LockReleased => {
             "Lengthen the job's period and `period_s`, so that a tick is done within half of it."
         }
-        Situation::BothRead => {
+        IntendedSituation::BothRead => {
             "Remove any delay that keeps the replicas' timers apart. If they poll, let them poll more often. In \
              Quartz, lower `idleWaitTime` to 2 s."
         }
-        Situation::RequestStruck => {
+        IntendedSituation::RequestStruck => {
             "If that request comes only now and then, send it more often, or raise `recover_s`."
         }
     }
@@ -87,7 +89,7 @@ pub(crate) fn remedy(history: &History, strike: &LoggedStrike, situation: Situat
 
 /// When the last job of a tick has ended, and whose it was. `None` if none has begun, or one is still running.
 pub fn finished(history: &History, tick_ms: i64) -> Option<(i64, &str)> {
-    let jobs = history.jobs().into_iter().filter(|job| job.tick == tick_ms);
+    let jobs = history.jobs().into_iter().filter(|job| job.tick_ms == tick_ms);
     let ends: Option<Vec<_>> = jobs.map(|job| Some((job.ended_ms?, job.replica))).collect();
     ends?.into_iter().max()
 }
@@ -104,13 +106,13 @@ pub fn released_ms(history: &History, replica: &str, tick_ms: i64, ended_ms: i64
 /// How long after its tick the job began while nothing disturbed it.
 pub fn usual_delay_ms(history: &History) -> i64 {
     let struck_ms = history.strikes.first().map_or(i64::MAX, |strike| strike.at_ms);
-    history.jobs().iter().rfind(|job| job.began_ms < struck_ms).map_or(0, |job| job.began_ms - job.tick)
+    history.jobs().iter().rfind(|job| job.began_ms < struck_ms).map_or(0, |job| job.began_ms - job.tick_ms)
 }
 
 /// When a job began that took up this tick, or an item of it, again.
 pub fn retries_ms(history: &History, tick_ms: i64) -> Vec<i64> {
     let mut jobs = history.jobs();
-    jobs.retain(|job| job.tick == tick_ms);
+    jobs.retain(|job| job.tick_ms == tick_ms);
     let work_ms = history.profile.work_ms();
     let follows = |job: &JobExecution, earlier: &JobExecution| {
         // Another replica's timer is only a moment behind.
@@ -121,7 +123,7 @@ pub fn retries_ms(history: &History, tick_ms: i64) -> Vec<i64> {
     jobs.iter().filter(|job| jobs.iter().any(|earlier| follows(job, earlier))).map(|job| job.began_ms).collect()
 }
 
-fn seen_if(holds: bool, situation: Situation) -> Witness {
+fn seen_if(holds: bool, situation: IntendedSituation) -> Witness {
     if holds { Witness::Seen(situation) } else { Witness::Missed(situation) }
 }
 
@@ -138,7 +140,7 @@ impl StrikeContext<'_> {
     }
 
     fn jobs_of_tick(&self) -> impl Iterator<Item = &JobExecution<'_>> {
-        self.jobs.iter().filter(|job| job.tick == self.strike.tick_ms)
+        self.jobs.iter().filter(|job| job.tick_ms == self.strike.tick_ms)
     }
 
     fn next_tick_ms(&self) -> i64 {
@@ -153,7 +155,10 @@ impl StrikeContext<'_> {
     }
 
     fn in_job(&self, fault_ms: Option<i64>) -> Witness {
-        seen_if(fault_ms.is_some_and(|ms| ms >= self.strike.at_ms && self.is_struck_job_running(ms)), Situation::InJob)
+        seen_if(
+            fault_ms.is_some_and(|ms| ms >= self.strike.at_ms && self.is_struck_job_running(ms)),
+            IntendedSituation::InJob,
+        )
     }
 
     fn across_tick(&self) -> Witness {
@@ -163,64 +168,64 @@ impl StrikeContext<'_> {
             let from_ms = if is_instant { span.asked_ms } else { span.done_ms };
             (from_ms..span.until_ms).contains(&self.strike.tick_ms)
         };
-        seen_if(self.faults().next().is_some() && self.faults().all(covers), Situation::AcrossTick)
+        seen_if(self.faults().next().is_some() && self.faults().all(covers), IntendedSituation::AcrossTick)
     }
 
     fn late_in_interval(&self) -> Witness {
-        let Some(span) = self.faults().next() else { return Witness::Missed(Situation::LateInInterval) };
+        let Some(span) = self.faults().next() else { return Witness::Missed(IntendedSituation::LateInInterval) };
         let least_ms = self.history.profile.period_ms() * 3 / 4;
         let last = self.jobs.iter().rfind(|job| job.began_ms <= span.asked_ms);
-        seen_if(last.is_some_and(|job| span.asked_ms - job.tick >= least_ms), Situation::LateInInterval)
+        seen_if(last.is_some_and(|job| span.asked_ms - job.tick_ms >= least_ms), IntendedSituation::LateInInterval)
     }
 
     fn tick_during_start(&self) -> Witness {
         let has_job = |span: &FaultPeriod| {
             self.jobs.iter().any(|job| job.is_complete && (span.done_ms..span.until_ms).contains(&job.began_ms))
         };
-        seen_if(self.faults().any(has_job), Situation::TickDuringStart)
+        seen_if(self.faults().any(has_job), IntendedSituation::TickDuringStart)
     }
 
     fn long_job(&self) -> Witness {
         if self.is_struck_job_running(self.next_tick_ms()) {
-            Witness::Seen(Situation::LongJob)
+            Witness::Seen(IntendedSituation::LongJob)
         } else if self.jobs_of_tick().any(|job| !job.is_complete) {
-            Witness::RuledOut(Design::CancelsJob)
+            Witness::RuledOut(DesignTrait::CancelsJob)
         } else {
-            Witness::Missed(Situation::LongJob)
+            Witness::Missed(IntendedSituation::LongJob)
         }
     }
 
     /// Such a job relies on its idempotency key, but its retry cannot be pushed into the next period.
     fn has_unnamed_retry(&self) -> bool {
-        let relies_on_key = self.jobs_of_tick().any(|job| job.naming == Naming::Arrival && job.has_idempotency_key);
+        let relies_on_key = self.jobs_of_tick().any(|job| job.naming == TickNaming::Arrival && job.has_idempotency_key);
         self.history.profile.is_aligned && relies_on_key && !retries_ms(self.history, self.strike.tick_ms).is_empty()
     }
 
     fn late_retry(&self) -> Witness {
         match retries_ms(self.history, self.strike.tick_ms).last() {
-            None => Witness::RuledOut(Design::NoRetry),
-            Some(began_ms) => seen_if(*began_ms >= self.next_tick_ms() - EARLY_MS, Situation::LateRetry),
+            None => Witness::RuledOut(DesignTrait::NoRetry),
+            Some(began_ms) => seen_if(*began_ms >= self.next_tick_ms() - EARLY_MS, IntendedSituation::LateRetry),
         }
     }
 
     fn late_timer(&self) -> Witness {
         let history = self.history;
         let tick_ms = self.strike.tick_ms;
-        let Some(timer) = history.late_timers.last() else { return Witness::Missed(Situation::JobFinished) };
+        let Some(timer) = history.late_timers.last() else { return Witness::Missed(IntendedSituation::JobFinished) };
         let woke_ms = tick_ms + timer.late_ms;
         let Some(job) = self.jobs_of_tick().filter(|job| job.began_ms < woke_ms).last() else {
             let had_time = self.strike_try != StrikeTry::First && usual_delay_ms(history) < timer.late_ms;
             if had_time && load::starvation(history, tick_ms, woke_ms).is_none() {
-                return Witness::RuledOut(Design::NoRival);
+                return Witness::RuledOut(DesignTrait::NoRival);
             }
-            return Witness::Missed(Situation::JobFinished);
+            return Witness::Missed(IntendedSituation::JobFinished);
         };
         let Some(ended_ms) = job.ended_ms.filter(|_| timer.is_after_job) else {
-            return Witness::Missed(Situation::JobFinished);
+            return Witness::Missed(IntendedSituation::JobFinished);
         };
         if released_ms(history, job.replica, tick_ms, ended_ms) >= Some(woke_ms) {
-            return Witness::Missed(Situation::LockReleased);
+            return Witness::Missed(IntendedSituation::LockReleased);
         }
-        Witness::Seen(Situation::JobFinished)
+        Witness::Seen(IntendedSituation::JobFinished)
     }
 }

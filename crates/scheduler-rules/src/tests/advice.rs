@@ -1,6 +1,6 @@
 //! Each piece of advice has a log that shows its cause, and a similar one that does not.
 
-use domain::application::Section;
+use domain::application::ReportSection;
 
 use super::*;
 use crate::advice::remedy;
@@ -162,7 +162,7 @@ fn a_repeat_is_explained_by_what_came_between_its_jobs() {
 #[test]
 fn an_idempotency_key_is_recommended_only_if_the_repeat_would_have_the_same_key() {
     let again = |naming| named(Trial::Pause, &[]).named(naming).job("A", 20.0, 25.0..26.0, JobEnd::Pays).clone();
-    let shifted: fn(i64) -> Naming = |ms| planned(ms + 100);
+    let shifted: fn(i64) -> TickNaming = |ms| planned(ms + 100);
     assert_advice("different planned times", |is| again(if is { shifted } else { planned }));
     assert!(advice_text(Trial::Pause, &again(planned)).contains("would have let the bank ignore"));
     assert!(!advice_text(Trial::Pause, &again(shifted)).contains("would have let the bank ignore"));
@@ -221,14 +221,16 @@ fn repeats_are_endless_only_if_they_last_to_the_end() {
     assert_eq!(always[&Trial::Pause].causes, [].into());
     assert_eq!(
         [true, false].map(|is| with(is).verdict().section(Trial::KillAfterEffect)),
-        [Section::Lasting, Section::Design]
+        [ReportSection::Lasting, ReportSection::Design]
     );
     assert_eq!([true, false].map(|is| with(is).until(82.0).has_recovered(ms(82.0))), [false, true]);
 }
 
 #[test]
 fn repeats_that_begin_with_the_second_replica_are_not_blamed_on_its_slow_start() {
-    for (trial, section) in [(Trial::KillAfterEffect, Section::Lasting), (Trial::SlowStart, Section::Design)] {
+    for (trial, section) in
+        [(Trial::KillAfterEffect, ReportSection::Lasting), (Trial::SlowStart, ReportSection::Design)]
+    {
         assert_eq!(
             named(trial, &[]).strike(20.0, Strike::InJob, "A").on_time(&TICKS).verdict().section(trial),
             section
@@ -244,8 +246,8 @@ fn broken_off(trial: Trial) -> LogBuilder {
 fn sigterm_is_blamed_only_for_the_job_of_the_replica_that_got_it() {
     let with = |is| broken_off(Trial::RollingRestart).fault(20.1..21.0, sigterm(if is { "A" } else { "B" })).clone();
     assert_advice("On SIGTERM, stop taking", with);
-    assert_advice("does not reach", |is| with(is).mishap(Mishap::SigtermNotPassedOn, "").clone());
-    assert_advice("goes on after SIGTERM", |is| with(is).mishap(Mishap::IgnoredSigterm, "").clone());
+    assert_advice("does not reach", |is| with(is).app_problem(AppProblem::SigtermNotPassedOn, "").clone());
+    assert_advice("goes on after SIGTERM", |is| with(is).app_problem(AppProblem::IgnoredSigterm, "").clone());
 }
 
 #[test]
@@ -255,7 +257,7 @@ fn a_lost_tick_is_explained_by_its_jobs_and_items() {
     });
     assert_advice("had the same idempotency key", |is| {
         let job_end = if is { JobEnd::Refused } else { JobEnd::Cancelled };
-        named(Trial::Pause, &[20.0]).job("A", 20.0, 20.0..21.0, job_end).mishap(Mishap::KeyReused, "").clone()
+        named(Trial::Pause, &[20.0]).job("A", 20.0, 20.0..21.0, job_end).app_problem(AppProblem::KeyReused, "").clone()
     });
     assert_advice("exactly as the job sends", |is| {
         with_items(if is { &["a", "B"] } else { &["a", "b"] }, &[], &[20.0])

@@ -14,7 +14,7 @@ fn an_application_that_never_completes_a_job_is_told_why() {
     let started = || LogBuilder::started(PROFILE, Trial::Healthy);
     let up = || LogBuilder::up(PROFILE, Trial::Healthy);
     assert_flaw(&started().until(70.0), "A and B neither talked to a store");
-    assert_flaw(&started().mishap(Mishap::Exited, "A exited.").until(9.0), "does not start");
+    assert_flaw(&started().app_problem(AppProblem::Exited, "A exited.").until(9.0), "does not start");
     assert_flaw(&up().until(40.0), "never calls the job");
     assert_flaw(&up().on_time(&[10.0]).until(10.5), "must follow");
     assert_flaw(&up().job("A", 0.0, 20.0..21.0, JobEnd::Pays).until(40.0), "in the past");
@@ -82,7 +82,7 @@ fn a_replica_in_another_time_zone_is_a_flaw() {
 
 #[test]
 fn a_constant_key_is_a_flaw() {
-    let mut log = LogBuilder::up(PROFILE, Trial::Healthy).named(|_| Naming::Key);
+    let mut log = LogBuilder::up(PROFILE, Trial::Healthy).named(|_| TickNaming::Key);
     for at_s in [10.0, 20.0, 30.0] {
         log.job("A", 10.0, at_s..at_s + 1.0, JobEnd::Pays);
     }

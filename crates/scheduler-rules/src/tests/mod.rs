@@ -16,7 +16,9 @@ use std::num::NonZeroU16;
 use std::ops::Range;
 
 use domain::action::Direction;
-use domain::application::{BankError, Mishap, Naming, Note, Profile, SCHEDULE, Store, StoreSet, Strike, Trial};
+use domain::application::{
+    AppProblem, BankErrorTiming, Note, Profile, SCHEDULE, Store, StoreSet, Strike, TickNaming, Trial,
+};
 use domain::catalog::Schedule;
 use domain::event::{EffectAnswer, EndReason, Fault, Kind, ProcessName, ProcessState, Source, Why};
 use domain::guard::Guard;
@@ -66,7 +68,7 @@ struct LogBuilder {
     /// The items that are due at every tick.
     due: &'static [&'static str],
     /// How the next jobs name their tick, given its time.
-    naming: fn(i64) -> Naming,
+    naming: fn(i64) -> TickNaming,
 }
 
 fn ms(at_s: f64) -> i64 {
@@ -77,8 +79,8 @@ fn slot(tick_s: f64) -> Slot {
     Slot { schedule: SCHEDULE.to_owned(), fire_ms: ms(tick_s) }
 }
 
-fn planned(given_ms: i64) -> Naming {
-    Naming::Slot { given_ms }
+fn planned(given_ms: i64) -> TickNaming {
+    TickNaming::Slot { given_ms }
 }
 
 fn replica(name: &str) -> Source {
@@ -96,7 +98,7 @@ impl LogBuilder {
             restarted: None,
             item: None,
             due: &[],
-            naming: |_| Naming::Arrival,
+            naming: |_| TickNaming::Arrival,
         };
         log.note(0.0, Note::Trial { trial }).note(0.0, Note::Rules { version: RULES });
         for name in ["A", "B"] {
@@ -107,7 +109,7 @@ impl LogBuilder {
         log
     }
 
-    fn named(mut self, naming: fn(i64) -> Naming) -> LogBuilder {
+    fn named(mut self, naming: fn(i64) -> TickNaming) -> LogBuilder {
         self.naming = naming;
         self
     }
@@ -130,8 +132,8 @@ impl LogBuilder {
         self
     }
 
-    fn mishap(&mut self, mishap: Mishap, text: &str) -> &mut LogBuilder {
-        self.note(2.0, Note::Mishap { mishap, text: text.to_owned() })
+    fn app_problem(&mut self, app_problem: AppProblem, text: &str) -> &mut LogBuilder {
+        self.note(2.0, Note::AppProblem { app_problem, text: text.to_owned() })
     }
 
     fn on_time(&mut self, ticks_s: &[f64]) -> &mut LogBuilder {
@@ -267,7 +269,7 @@ impl LogBuilder {
 
     fn bank_fails(&mut self, at_s: f64) -> &mut LogBuilder {
         let attempt = AttemptId { replica: "A".to_owned(), incarnation: 1, n: self.jobs };
-        self.note(at_s, Note::BankFailed { attempt, error: BankError::AfterPaying })
+        self.note(at_s, Note::BankFailed { attempt, error: BankErrorTiming::AfterPaying })
     }
 
     fn verdict(&self) -> AppVerdict {

@@ -1,6 +1,6 @@
 //! Several strikes, items and rows, and what the report says about them.
 
-use domain::application::{Phase, Strike, Untried};
+use domain::application::{AppPhase, Strike, UntriedReason};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 
@@ -34,16 +34,16 @@ fn a_repeat_is_blamed_on_the_strike_after_which_it_was_paid() {
 
 #[test]
 fn a_request_is_not_blamed_for_harm_that_the_baseline_has_too() {
-    let phase = Phase::Takeover;
+    let phase = AppPhase::Takeover;
     let with = |missing: &[f64]| {
         let mut log = without(Trial::RequestFails, missing);
         let request = Strike::Request { phase, text: "GET a".to_owned(), is_after_job: false };
-        log.strike(20.0, Strike::Rehearsal { phase }, "A").strike(50.0, request, "B").verdict()
+        log.strike(20.0, Strike::BaselineRun { phase }, "A").strike(50.0, request, "B").verdict()
     };
     assert_eq!(with(&[50.0]).summary(), "skipped");
     assert!(with(&[20.0, 50.0]).is_good());
     assert_report_has(Trial::RequestFails, with(&[20.0, 50.0]), &["but a plain restart or kill did"]);
-    let only_baseline = without(Trial::RequestFails, &[]).strike(20.0, Strike::Rehearsal { phase }, "A").verdict();
+    let only_baseline = without(Trial::RequestFails, &[]).strike(20.0, Strike::BaselineRun { phase }, "A").verdict();
     assert!(only_baseline.has(FindingKind::Inconclusive));
 }
 
@@ -71,9 +71,10 @@ fn a_report_says_what_was_not_tried() {
     assert_report_has(Trial::LateTimer, verdict, &["paid once (timer 1.2 s late)", "more than 1.2 s was not tried"]);
 
     let verdict =
-        without(Trial::Cut, &[]).note(70.0, Note::Untried { strikes: 2, why: Untried::NotRecovered }).verdict();
+        without(Trial::Cut, &[]).note(70.0, Note::Untried { strikes: 2, why: UntriedReason::NotRecovered }).verdict();
     assert_report_has(Trial::Cut, verdict, &["inconclusive", "had not recovered", "Raise `recover_s`"]);
-    let verdict = without(Trial::Cut, &[]).note(70.0, Note::Untried { strikes: 2, why: Untried::OverCap }).verdict();
+    let verdict =
+        without(Trial::Cut, &[]).note(70.0, Note::Untried { strikes: 2, why: UntriedReason::OverCap }).verdict();
     assert_report_has(Trial::Cut, verdict, &["(2 strikes left out)", "strikes of cut were left out"]);
 
     let verdict = without(Trial::Cut, &[]).job("B", 10.0, 10.0..11.0, JobEnd::Pays).verdict();

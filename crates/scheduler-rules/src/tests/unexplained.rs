@@ -1,6 +1,6 @@
 //! Without a cause, the report states what it saw, and prescribes nothing.
 
-use domain::application::{Phase, Target};
+use domain::application::{AppPhase, TargetStatus};
 
 use super::advice::advice_text;
 use super::releases::{ADVISORY, KEY, blocked, overlap};
@@ -27,9 +27,10 @@ fn the_diagnose_link_is_prefilled_with_what_the_run_has_shown() {
 fn the_request_that_was_struck_is_quoted_whole_however_many_others_there_are() {
     let struck = format!("select claim({}) -- job", "'a long argument', ".repeat(20));
     let mut log = named(Trial::RequestFails, &TICKS);
-    let strike = Strike::Request { phase: Phase::Tick, text: "select claim(?, ?…".to_owned(), is_after_job: false };
+    let strike =
+        Strike::Request { phase: AppPhase::Tick, text: "select claim(?, ?…".to_owned(), is_after_job: false };
     log.strike(20.0, strike, "A").request(20.0, "A", &struck).request(20.0, "B", &struck).reply("f");
-    log.note(20.01, Note::Target { target: Target::Struck }).request(80.0, "B", &struck).reply("f");
+    log.note(20.01, Note::Target { target: TargetStatus::Struck }).request(80.0, "B", &struck).reply("f");
     for name in 'a'..='z' {
         log.request(15.0, "B", &format!("GET {name}")).reply("1");
     }

@@ -1,7 +1,7 @@
 //! A strike counts only with its witness, and a late or missed tick only without load.
 
 use domain::application::Witness::{Missed, RuledOut, Seen};
-use domain::application::{Design, Situation, Target, Witness};
+use domain::application::{DesignTrait, IntendedSituation, TargetStatus, Witness};
 use domain::event::{Blame, Problem};
 use domain::outcome::TickOutcome;
 
@@ -29,36 +29,48 @@ fn struck(strike: Strike, job_s: Range<f64>) -> LogBuilder {
 #[test]
 fn a_fault_that_comes_too_late_or_ends_too_early_has_missed() {
     for (planned, strike, situation, hit, miss) in [
-        (StrikePlan::OutageInJob(ReplicaOutage::Paused), Strike::InJob, Situation::InJob, 20.5..25.0, 21.5..25.0),
+        (
+            StrikePlan::OutageInJob(ReplicaOutage::Paused),
+            Strike::InJob,
+            IntendedSituation::InJob,
+            20.5..25.0,
+            21.5..25.0,
+        ),
         (
             StrikePlan::StoreAcrossTick(Endpoint::Postgres),
             Strike::AcrossTick,
-            Situation::AcrossTick,
+            IntendedSituation::AcrossTick,
             19.5..23.0,
             20.1..23.0,
         ),
-        (StrikePlan::AllDown, Strike::AcrossTick, Situation::AcrossTick, 19.5..23.0, 19.5..19.9),
+        (StrikePlan::AllDown, Strike::AcrossTick, IntendedSituation::AcrossTick, 19.5..23.0, 19.5..19.9),
         (
             StrikePlan::RestartAtTick(0, BeforeTick::ComesUp),
             Strike::RestartAtTick,
-            Situation::BeforeTick,
+            IntendedSituation::BeforeTick,
             19.9..23.0,
             20.1..23.0,
         ),
-        (StrikePlan::LateRollingRestart, Strike::LateInInterval, Situation::LateInInterval, 19.0..19.5, 20.5..21.0),
-        (StrikePlan::SlowStart, Strike::AcrossTick, Situation::TickDuringStart, 19.0..25.0, 22.0..25.0),
+        (
+            StrikePlan::LateRollingRestart,
+            Strike::LateInInterval,
+            IntendedSituation::LateInInterval,
+            19.0..19.5,
+            20.5..21.0,
+        ),
+        (StrikePlan::SlowStart, Strike::AcrossTick, IntendedSituation::TickDuringStart, 19.0..25.0, 22.0..25.0),
     ] {
         let with = |span| struck(strike.clone(), 20.0..21.0).fault(span, pause("A")).witness(planned, StrikeTry::First);
         assert_eq!([hit, miss].map(with), [Seen(situation), Missed(situation)]);
     }
     let long = |until_s| struck(Strike::InJob, 20.0..until_s).witness(StrikePlan::LongJob, StrikeTry::First);
-    assert_eq!([45.0, 25.0].map(long), [Seen(Situation::LongJob), Missed(Situation::LongJob)]);
+    assert_eq!([45.0, 25.0].map(long), [Seen(IntendedSituation::LongJob), Missed(IntendedSituation::LongJob)]);
     let failed = |at_s| {
         struck(Strike::InJob, 20.0..21.0)
             .bank_fails(at_s)
             .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying), StrikeTry::First)
     };
-    assert_eq!([21.0, 11.0].map(failed), [Seen(Situation::BankFailed), Missed(Situation::BankFailed)]);
+    assert_eq!([21.0, 11.0].map(failed), [Seen(IntendedSituation::BankFailed), Missed(IntendedSituation::BankFailed)]);
 }
 
 #[test]
@@ -70,11 +82,11 @@ fn a_late_timer_must_wake_after_the_job_and_its_release() {
             .note(22.5, late)
             .witness(StrikePlan::LateTimer(1), nth)
     };
-    assert_eq!(with(20.0..21.0, 21.0, StrikeTry::First), Seen(Situation::JobFinished));
-    assert_eq!(with(20.0..21.0, 23.0, StrikeTry::First), Missed(Situation::LockReleased));
-    assert_eq!(with(22.0..23.0, 23.0, StrikeTry::Second), Missed(Situation::JobFinished));
-    assert_eq!(with(22.6..23.0, 23.0, StrikeTry::First), Missed(Situation::JobFinished));
-    assert_eq!(with(22.6..23.0, 23.0, StrikeTry::Second), RuledOut(Design::NoRival));
+    assert_eq!(with(20.0..21.0, 21.0, StrikeTry::First), Seen(IntendedSituation::JobFinished));
+    assert_eq!(with(20.0..21.0, 23.0, StrikeTry::First), Missed(IntendedSituation::LockReleased));
+    assert_eq!(with(22.0..23.0, 23.0, StrikeTry::Second), Missed(IntendedSituation::JobFinished));
+    assert_eq!(with(22.6..23.0, 23.0, StrikeTry::First), Missed(IntendedSituation::JobFinished));
+    assert_eq!(with(22.6..23.0, 23.0, StrikeTry::Second), RuledOut(DesignTrait::NoRival));
 }
 
 #[test]
@@ -85,10 +97,10 @@ fn a_rival_must_read_before_the_winner_writes() {
         log.request(20.0, "A", "PING").request(20.0, "B", "PING");
         log.request(at_s, "B", request).witness(StrikePlan::Race { first: 0 }, nth)
     };
-    assert_eq!(with(20.5, "GET ran:20", StrikeTry::First), Seen(Situation::BothRead));
-    assert_eq!(with(23.0, "GET ran:20", StrikeTry::Last), Missed(Situation::BothRead));
-    assert_eq!(with(20.5, "GET leader", StrikeTry::First), Missed(Situation::BothRead));
-    assert_eq!(with(20.5, "GET leader", StrikeTry::Last), RuledOut(Design::NoRival));
+    assert_eq!(with(20.5, "GET ran:20", StrikeTry::First), Seen(IntendedSituation::BothRead));
+    assert_eq!(with(23.0, "GET ran:20", StrikeTry::Last), Missed(IntendedSituation::BothRead));
+    assert_eq!(with(20.5, "GET leader", StrikeTry::First), Missed(IntendedSituation::BothRead));
+    assert_eq!(with(20.5, "GET leader", StrikeTry::Last), RuledOut(DesignTrait::NoRival));
 }
 
 #[test]
@@ -102,10 +114,10 @@ fn a_late_read_is_excused_only_behind_a_lock_for_which_both_asked() {
         log.request(20.3, "A", "GET ran:20").request(20.4, "A", "SET ran:20 1").fault(20.4..21.2, hold("A"));
         log.request(23.0, "B", "GET ran:20").witness(StrikePlan::Race { first: 0 }, StrikeTry::Last)
     };
-    assert_eq!(with("SET lock x NX", true), Seen(Situation::BothRead));
-    assert_eq!(with("GET config", false), Missed(Situation::BothRead));
+    assert_eq!(with("SET lock x NX", true), Seen(IntendedSituation::BothRead));
+    assert_eq!(with("GET config", false), Missed(IntendedSituation::BothRead));
     for heartbeat in ["SET alive 1 EX 30", "setex alive 30 1", "HSET workers pod 1", "ZADD workers 20 pod"] {
-        assert_eq!(with(heartbeat, true), Missed(Situation::BothRead), "{heartbeat}");
+        assert_eq!(with(heartbeat, true), Missed(IntendedSituation::BothRead), "{heartbeat}");
     }
 }
 
@@ -120,9 +132,9 @@ fn simultaneous_heartbeats_do_not_count_as_a_race_for_the_tick() {
         }
         log.witness(StrikePlan::Race { first: 0 }, StrikeTry::Second)
     };
-    assert_eq!(with("SET ran:20 1 NX", true), RuledOut(Design::OneCommand));
-    assert_eq!(with("INCR ran:20", true), RuledOut(Design::OneCommand));
-    assert_eq!(with("GET alive", false), Missed(Situation::BothRead));
+    assert_eq!(with("SET ran:20 1 NX", true), RuledOut(DesignTrait::OneCommand));
+    assert_eq!(with("INCR ran:20", true), RuledOut(DesignTrait::OneCommand));
+    assert_eq!(with("GET alive", false), Missed(IntendedSituation::BothRead));
 }
 
 #[test]
@@ -135,20 +147,20 @@ fn an_application_passes_if_its_design_rules_out_the_situation() {
         }
         [StrikeTry::First, StrikeTry::Second].map(|nth| log.witness(StrikePlan::Race { first: 0 }, nth))
     };
-    assert_eq!(race("GET leader", false), [Missed(Situation::BothRead), RuledOut(Design::NoWrite)]);
-    assert_eq!(race("SET ran:20 x NX", true), [Missed(Situation::BothRead), RuledOut(Design::OneCommand)]);
+    assert_eq!(race("GET leader", false), [Missed(IntendedSituation::BothRead), RuledOut(DesignTrait::NoWrite)]);
+    assert_eq!(race("SET ran:20 x NX", true), [Missed(IntendedSituation::BothRead), RuledOut(DesignTrait::OneCommand)]);
 
     let mut cancelled = named(Trial::LongJob, &[20.0]);
     cancelled.strike(20.0, Strike::InJob, "A").job("A", 20.0, 20.0..25.0, JobEnd::Cancelled);
-    assert_eq!(cancelled.witness(StrikePlan::LongJob, StrikeTry::First), RuledOut(Design::CancelsJob));
+    assert_eq!(cancelled.witness(StrikePlan::LongJob, StrikeTry::First), RuledOut(DesignTrait::CancelsJob));
 
     let reset = |target| {
         struck(Strike::AcrossTick, 20.0..21.0)
             .note(25.0, Note::Target { target })
             .witness(StrikePlan::ResetConnections(0), StrikeTry::First)
     };
-    let wanted = [Seen(Situation::ConnectionOpen), RuledOut(Design::NoConnection)];
-    assert_eq!([Target::Struck, Target::Absent].map(reset), wanted);
+    let wanted = [Seen(IntendedSituation::ConnectionOpen), RuledOut(DesignTrait::NoConnection)];
+    assert_eq!([TargetStatus::Struck, TargetStatus::Absent].map(reset), wanted);
 }
 
 #[test]
@@ -158,8 +170,8 @@ fn a_retry_that_relies_on_its_key_must_name_its_tick() {
         log.job("B", 20.0, 24.0..25.0, JobEnd::Refused)
             .witness(StrikePlan::JobFailure(JobFailure::ErrorAfterPaying), StrikeTry::First)
     };
-    assert_eq!(with(without(Trial::BankErrorAfterPaying, &[20.0])), Missed(Situation::NamedRetry));
-    assert_eq!(with(named(Trial::BankErrorAfterPaying, &[20.0])), Seen(Situation::BankFailed));
+    assert_eq!(with(without(Trial::BankErrorAfterPaying, &[20.0])), Missed(IntendedSituation::NamedRetry));
+    assert_eq!(with(named(Trial::BankErrorAfterPaying, &[20.0])), Seen(IntendedSituation::BankFailed));
 }
 
 #[test]
@@ -170,7 +182,7 @@ fn a_timeout_is_blamed_for_a_miss_only_if_the_job_gave_up() {
             log.job("B", 20.0, 20.0..20.5, JobEnd::Cancelled);
         }
         let history = log.strike(20.0, Strike::InJob, "B").until(82.0);
-        witness::remedy(&history, &history.strikes[0], Situation::InJob).contains("timeout")
+        witness::remedy(&history, &history.strikes[0], IntendedSituation::InJob).contains("timeout")
     };
     assert_eq!([true, false].map(blames_timeout), [true, false]);
 }
@@ -185,7 +197,7 @@ fn a_late_retry_must_begin_in_the_next_period() {
     };
     assert_eq!(
         [31.0, 25.0, 99.0].map(with),
-        [Seen(Situation::LateRetry), Missed(Situation::LateRetry), RuledOut(Design::NoRetry)]
+        [Seen(IntendedSituation::LateRetry), Missed(IntendedSituation::LateRetry), RuledOut(DesignTrait::NoRetry)]
     );
 }
 
@@ -196,13 +208,17 @@ fn a_write_that_was_not_sent_has_not_been_tried() {
             .note(25.0, Note::Target { target })
             .witness(StrikePlan::SingleRequests, StrikeTry::Second)
     };
-    let wanted = [Seen(Situation::RequestStruck), Missed(Situation::RequestStruck), RuledOut(Design::OneOffRequest)];
-    assert_eq!([Target::Struck, Target::Overdue, Target::Absent].map(with), wanted);
+    let wanted = [
+        Seen(IntendedSituation::RequestStruck),
+        Missed(IntendedSituation::RequestStruck),
+        RuledOut(DesignTrait::OneOffRequest),
+    ];
+    assert_eq!([TargetStatus::Struck, TargetStatus::Overdue, TargetStatus::Absent].map(with), wanted);
 }
 
 #[test]
 fn only_a_good_result_needs_its_witness() {
-    let miss = Missed(Situation::JobFinished);
+    let miss = Missed(IntendedSituation::JobFinished);
     let with = |witness, missing: &[f64]| {
         let mut log = without(Trial::LateTimer, missing);
         log.strike(20.0, Strike::AcrossTick, "A").note(32.0, Note::Witnessed { witness: miss, is_tried_again: true });
@@ -210,8 +226,8 @@ fn only_a_good_result_needs_its_witness() {
             .note(52.0, Note::Witnessed { witness, is_tried_again: false })
             .verdict()
     };
-    assert_eq!(with(Seen(Situation::JobFinished), &[]).label(), "paid once");
-    assert_report_has(Trial::LateTimer, with(RuledOut(Design::NoRival), &[]), &["paid once", "no other competed"]);
+    assert_eq!(with(Seen(IntendedSituation::JobFinished), &[]).label(), "paid once");
+    assert_report_has(Trial::LateTimer, with(RuledOut(DesignTrait::NoRival), &[]), &["paid once", "no other competed"]);
     assert_report_has(Trial::LateTimer, with(miss, &[]), &["inconclusive", "Lengthen the job's period"]);
     assert_eq!(with(miss, &[40.0]).result(), AppRunResult::Failed(TickOutcome::Never));
 }
@@ -270,7 +286,7 @@ fn a_double_payment_still_counts_if_the_lab_fails_in_a_later_strike() {
 
 #[test]
 fn a_tick_that_is_dropped_because_the_lab_stopped_all_replicas_is_no_lost_race() {
-    for witness in [Missed(Situation::BothRead), Seen(Situation::BothRead)] {
+    for witness in [Missed(IntendedSituation::BothRead), Seen(IntendedSituation::BothRead)] {
         let with = |fault| {
             without(Trial::Race, &[40.0])
                 .strike(40.0, Strike::AcrossTick, "A")
@@ -302,8 +318,9 @@ fn heartbeats_alone_witness_no_race_in_any_try() {
         [StrikeTry::First, StrikeTry::Second, StrikeTry::Last]
             .map(|nth| log.witness(StrikePlan::Race { first: 0 }, nth))
     };
-    let unseen = [Missed(Situation::BothRead), Missed(Situation::BothRead), RuledOut(Design::NoRival)];
+    let unseen =
+        [Missed(IntendedSituation::BothRead), Missed(IntendedSituation::BothRead), RuledOut(DesignTrait::NoRival)];
     assert_eq!(with("SET alive 1", ["OK"; 2]), unseen);
     assert_eq!(with("update pods set seen = now()", ["UPDATE 1"; 2]), unseen);
-    assert_eq!(with("update locks set owner = $1", ["UPDATE 1", "UPDATE 0"]), [Seen(Situation::BothRead); 3]);
+    assert_eq!(with("update locks set owner = $1", ["UPDATE 1", "UPDATE 0"]), [Seen(IntendedSituation::BothRead); 3]);
 }

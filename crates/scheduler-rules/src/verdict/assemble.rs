@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::application::{Design, Naming, Trial, Untried, Witness};
+use domain::application::{DesignTrait, TickNaming, Trial, UntriedReason, Witness};
 use domain::event::Fault;
 use domain::item;
 use domain::lock_request::LockKind;
@@ -79,7 +79,7 @@ pub(super) fn verdict(run: &JudgedRun) -> AppVerdict {
         skipped: count_ticks(blame.findings.iter().filter(|finding| finding.kind == FindingKind::Skipped)),
         refused: run.ignored().count(),
         sends_idempotency_key: run.jobs.iter().any(|job| job.has_idempotency_key),
-        is_by_arrival: run.jobs.iter().any(|job| job.naming == Naming::Arrival),
+        is_by_arrival: run.jobs.iter().any(|job| job.naming == TickNaming::Arrival),
         pays_by_rows: history.pays_by_rows(),
         repeated_during_start: run.repeated_during_start(),
         is_under_load: blame.load.is_some(),
@@ -177,7 +177,7 @@ fn inconclusive_verdict(history: &History, blame: &StrikeBlame) -> Option<AppVer
             clock(tick_ms)
         )));
     }
-    if history.untried.iter().any(|(_, why)| *why == Untried::NotRecovered) {
+    if history.untried.iter().any(|(_, why)| *why == UntriedReason::NotRecovered) {
         return Some(AppVerdict::inconclusive(
             "No tick came to harm, but the job was not back on time for the next strike. Raise `recover_s`, or lengthen \
              the job's period and `period_s`.",
@@ -194,7 +194,7 @@ fn witnesses(history: &History, verdict: &AppVerdict) -> Vec<String> {
     let is_retried = verdict.refused > 0
         || history.strikes.iter().any(|strike| !witness::retries_ms(history, strike.tick_ms).is_empty());
     if invites_retry && !is_retried && !all.is_empty() {
-        all.push(Witness::RuledOut(Design::NoRetry));
+        all.push(Witness::RuledOut(DesignTrait::NoRetry));
     }
     let mut sentences = Vec::new();
     for witness in all {

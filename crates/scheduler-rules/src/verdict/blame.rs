@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use domain::application::{Phase, Strike, Trial};
+use domain::application::{AppPhase, Strike, Trial};
 use domain::event::Fault;
 use domain::outcome::TickOutcome;
 
@@ -47,8 +47,8 @@ impl<'a> StrikeBlame<'a> {
         let mut seen_in_baseline = Vec::new();
         for finding in &all {
             // An undisturbed tick excuses nothing: what goes wrong there goes wrong without any fault.
-            if let Some(Strike::Rehearsal { phase }) = blame.kind_of_strike(finding)
-                && *phase != Phase::Tick
+            if let Some(Strike::BaselineRun { phase }) = blame.kind_of_strike(finding)
+                && *phase != AppPhase::Tick
                 && !matches!(finding.kind, FindingKind::Stopped | FindingKind::Gone)
             {
                 seen_in_baseline.push((*phase, finding.kind));
@@ -62,7 +62,7 @@ impl<'a> StrikeBlame<'a> {
                 _ if finding.kind == FindingKind::Skipped && blame.were_stopped_for_race(finding.tick_ms) => {
                     blame.dropped_in_race_ms = Some(finding.tick_ms);
                 }
-                Some(Strike::Rehearsal { phase } | Strike::Request { phase, .. })
+                Some(Strike::BaselineRun { phase } | Strike::Request { phase, .. })
                     if seen_in_baseline.contains(&(*phase, finding.kind)) =>
                 {
                     blame.also_in_baseline.push(finding);
@@ -78,7 +78,7 @@ impl<'a> StrikeBlame<'a> {
         let history = self.run.history;
         let mut pauses = history.faults.values().filter(|span| matches!(span.what, Fault::Pause { .. }));
         history.trial == Trial::Race
-            && self.run.jobs.iter().all(|job| job.tick != tick_ms)
+            && self.run.jobs.iter().all(|job| job.tick_ms != tick_ms)
             && pauses.any(|span| span.overlaps(tick_ms, tick_ms))
     }
 
@@ -138,7 +138,7 @@ impl<'a> StrikeBlame<'a> {
         let mut results = Vec::new();
         for index in 0..strikes.len().max(1) {
             let struck = self.judge(index);
-            let is_baseline = matches!(struck.strike, Some(Strike::Rehearsal { .. }));
+            let is_baseline = matches!(struck.strike, Some(Strike::BaselineRun { .. }));
             let is_replaced = strikes.get(index).is_some_and(|strike| strike.is_tried_again);
             if struck.outcome != TickOutcome::Once || !(is_baseline || is_replaced) {
                 results.push(struck);

@@ -53,17 +53,17 @@ impl<'a> JudgedRun<'a> {
         let jobs = history.jobs();
         let mut seen = BTreeSet::new();
         let firsts: Vec<&JobExecution> =
-            jobs.iter().filter(|job| seen.insert(job.tick) && job.began_ms >= judging_began_ms).collect();
-        let first_tick_ms = firsts.iter().map(|job| job.tick).min();
+            jobs.iter().filter(|job| seen.insert(job.tick_ms) && job.began_ms >= judging_began_ms).collect();
+        let first_tick_ms = firsts.iter().map(|job| job.tick_ms).min();
         let struck_ms = history.strikes.first().map(|strike| strike.at_ms);
         let disturbed_ms = struck_ms.into_iter().chain(firsts.first().map(|job| job.began_ms)).min();
         let judging_began_ms = disturbed_ms.filter(|_| history.trial != Trial::Healthy).unwrap_or(judging_began_ms);
 
         let new: BTreeSet<i64> =
-            jobs.iter().filter(|job| job.began_ms >= judging_began_ms).map(|job| job.tick).collect();
+            jobs.iter().filter(|job| job.began_ms >= judging_began_ms).map(|job| job.tick_ms).collect();
         // An unpaid tick does not count if the end of the run cut it short, if the schedule had stopped, or if it
         // still waits behind late ones.
-        let last_paid = jobs.iter().filter(|job| job.has_paid()).map(|job| job.tick).max();
+        let last_paid = jobs.iter().filter(|job| job.has_paid()).map(|job| job.tick_ms).max();
         let stopped_at = last_paid.filter(|_| history.has_stopped(history.now_ms) || history.runs_behind());
         let until_ms = stopped_at.unwrap_or(history.now_ms - history.profile.period_ms());
         let mut judged = history.judged();
@@ -158,7 +158,7 @@ impl<'a> JudgedRun<'a> {
     pub fn before_job_ms(&self, job: &JobExecution) -> RangeInclusive<i64> {
         // Without alignment, a tick may be dated by the job's own call.
         let early_ms = if self.history.profile.is_aligned { EARLY_MS } else { USUAL_DELAY_MS };
-        job.tick - early_ms..=job.began_ms
+        job.tick_ms - early_ms..=job.began_ms
     }
 
     /// The longest delay of a tick that was paid once. Time for which the bank held a job counts only if it made the
@@ -170,8 +170,8 @@ impl<'a> JudgedRun<'a> {
             let [payment] = &result.payments[..] else { continue };
             if result.outcome == Some(TickOutcome::Late) {
                 delays_ms.push(i64::try_from(payment.delay_ms).unwrap_or(i64::MAX));
-            } else if let Some(job) = self.jobs.iter().find(|job| job.tick == result.slot.fire_ms) {
-                delays_ms.push(job.began_ms - job.tick);
+            } else if let Some(job) = self.jobs.iter().find(|job| job.tick_ms == result.slot.fire_ms) {
+                delays_ms.push(job.began_ms - job.tick_ms);
             }
         }
         if !profile.is_aligned {
@@ -233,7 +233,7 @@ impl<'a> JudgedRun<'a> {
     fn begun_by(&self, slot: &Slot) -> Option<&JobExecution<'a>> {
         let item = item::of(slot);
         let item = item.filter(|_| self.jobs.iter().any(|job| job.item == item));
-        self.jobs.iter().find(|job| job.tick == slot.fire_ms && job.item == item)
+        self.jobs.iter().find(|job| job.tick_ms == slot.fire_ms && job.item == item)
     }
 
     fn unpaid(&self) -> impl Iterator<Item = TickFinding> {
@@ -302,12 +302,14 @@ impl<'a> JudgedRun<'a> {
         let ignored: BTreeSet<&Slot> = self.ignored().map(|refusal| &refusal.slot).collect();
         let unrepeated = self.results.iter().filter(|result| result.payments.len() < 2).map(|result| &result.slot);
         let unexplained: BTreeSet<&Slot> = unrepeated.filter(|slot| !ignored.contains(slot)).collect();
-        let pairs =
-            self.overlapping_jobs().filter(|(one, other)| one.slot == other.slot && unexplained.contains(one.slot));
+        let pairs = self
+            .overlapping_jobs()
+            .filter(|(one, other)| one.tick_and_item == other.tick_and_item && unexplained.contains(one.tick_and_item));
         let pairs = pairs.filter(|(one, other)| !one.shares_key_with(other));
         let findings = pairs.map(|(one, other)| {
-            let sentence = format!("{} and {} ran the {} at once.", one.replica, other.replica, tick_of(one.slot));
-            TickFinding { kind: FindingKind::Overlap, tick_ms: one.tick, at_ms: other.began_ms, sentence }
+            let sentence =
+                format!("{} and {} ran the {} at once.", one.replica, other.replica, tick_of(one.tick_and_item));
+            TickFinding { kind: FindingKind::Overlap, tick_ms: one.tick_ms, at_ms: other.began_ms, sentence }
         });
         findings.collect()
     }
@@ -317,7 +319,7 @@ impl<'a> JudgedRun<'a> {
         let pays_by_rows = self.history.pays_by_rows();
         let is_rolled_back = |job: &JobExecution| pays_by_rows && !job.has_paid();
         let mut pairs = self.overlapping_jobs().filter(|(one, other)| !is_rolled_back(one) && !is_rolled_back(other));
-        pairs.find(|(one, other)| one.tick != other.tick).filter(|_| self.history.trial == Trial::LongJob)
+        pairs.find(|(one, other)| one.tick_ms != other.tick_ms).filter(|_| self.history.trial == Trial::LongJob)
     }
 
     fn ticks_overlap(&self) -> Option<TickFinding> {
@@ -325,11 +327,11 @@ impl<'a> JudgedRun<'a> {
         let sentence = format!(
             "{} began the {} while {} was still running that of {}.",
             next.replica,
-            tick_of(next.slot),
+            tick_of(next.tick_and_item),
             long.replica,
-            clock(long.tick)
+            clock(long.tick_ms)
         );
-        Some(TickFinding { kind: FindingKind::Overlap, tick_ms: long.tick, at_ms: next.began_ms, sentence })
+        Some(TickFinding { kind: FindingKind::Overlap, tick_ms: long.tick_ms, at_ms: next.began_ms, sentence })
     }
 
     /// The latest comes first.

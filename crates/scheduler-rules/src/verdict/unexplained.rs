@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use domain::application::{Strike, Target};
+use domain::application::{Strike, TargetStatus};
 
 use super::FindingKind;
 use super::findings::{JudgedRun, TickFinding};
@@ -23,7 +23,7 @@ pub(super) fn facts(run: &JudgedRun, finding: &TickFinding, strike: Option<&Logg
         (second.began_ms, *run.before_job_ms(first).start()..=second.began_ms)
     } else {
         let due_ms = run.missed_from_ms(finding);
-        let last = run.jobs.iter().rfind(|job| job.began_ms < due_ms || job.tick == finding.tick_ms)?;
+        let last = run.jobs.iter().rfind(|job| job.began_ms < due_ms || job.tick_ms == finding.tick_ms)?;
         let is_stop = finding.kind == FindingKind::Stopped;
         facts.extend(is_stop.then(|| after_last_job(run, last)));
         let until_ms = if is_stop { history.now_ms } else { due_ms + history.profile.period_ms() };
@@ -56,7 +56,7 @@ fn line(alike: &[&StoreRequest]) -> String {
 
 /// Of the requests that the strike can have meant, it is the one that was answered last, or never.
 fn struck<'a>(run: &JudgedRun<'a>, strike: &LoggedStrike) -> Option<&'a StoreRequest> {
-    let (Strike::Request { text, .. }, Some(Target::Struck)) = (&strike.kind, strike.target) else { return None };
+    let (Strike::Request { text, .. }, Some(TargetStatus::Struck)) = (&strike.kind, strike.target) else { return None };
     let is_meant = |one: &&StoreRequest| {
         let is_script = [text, &one.text].iter().all(|text| text.to_ascii_uppercase().starts_with("EVAL"));
         is_script || one.pattern().text.starts_with(text.trim_end_matches('…'))

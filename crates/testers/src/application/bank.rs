@@ -22,7 +22,7 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
 use axum::middleware::map_response;
 use axum::response::{IntoResponse, Redirect, Response};
-use domain::application::{Mishap, Profile, Trial};
+use domain::application::{AppProblem, Profile, Trial};
 use domain::event::{EffectAnswer, Kind};
 use engine::clock::now_us;
 use engine::run::log::Recorder;
@@ -187,7 +187,7 @@ impl Drop for HangUpGuard<'_> {
                 "The job of {replica} hung up while it waited for the bank. The scheduler may have cancelled it. If the \
                  HTTP client has a timeout, remove that."
             );
-            state.mishap(Mishap::HungUp, text);
+            state.app_problem(AppProblem::HungUp, text);
         }
     }
 }
@@ -223,13 +223,13 @@ async fn handle(State(bank): State<Arc<AppBank>>, method: Method, uri: Uri, head
         CallError::TooMany(_) => StatusCode::TOO_MANY_REQUESTS,
         CallError::Slot { .. } | CallError::Request(_) => StatusCode::BAD_REQUEST,
     };
-    if let Some(mishap) = call_error.mishap() {
+    if let Some(app_problem) = call_error.app_problem() {
         let request = shortened(&format!("{method} {}", uri.path()), 100);
         let blame = match call_error {
             CallError::Slot { error: SlotError::InFuture(_), .. } | CallError::TooMany(_) => "",
             _ => "The application calls the job wrongly. ",
         };
-        bank.state.lock().mishap(mishap, format!("{blame}The bank refused {request}: {call_error}."));
+        bank.state.lock().app_problem(app_problem, format!("{blame}The bank refused {request}: {call_error}."));
     }
     (status, format!("{call_error}\n")).into_response()
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use domain::ids::Endpoint;
 use engine::adapter::shebang;
-use engine::protocol::adapter::{Addresses, Program, ROLE};
+use engine::protocol::adapter::{AdapterProgram, Addresses, ROLE};
 use engine::text::shortened;
 use engine::warden::limits::ResourceLimits;
 use engine::warden::{Io, Process, Spawn, Warden, WardenError};
@@ -82,7 +82,7 @@ fn filled_in(argument: &str, variables: &[(String, String)]) -> String {
 
 /// Adds a line to the `output` of a process that has failed, if that quotes an argument which a shell would have
 /// expanded. Such an argument cannot be refused, because Java and Spring expand some by themselves.
-pub(super) fn with_shell_hint(program: &Program, output: String) -> String {
+pub(super) fn with_shell_hint(program: &AdapterProgram, output: String) -> String {
     let needs_shell =
         |argument: &&String| (argument.contains(['*', '$']) || argument.starts_with("~/")) && !argument.contains(' ');
     match program.args.iter().filter(needs_shell).find(|argument| output.contains(*argument)) {
@@ -96,7 +96,7 @@ pub(super) fn with_shell_hint(program: &Program, output: String) -> String {
 
 pub(super) async fn launch(
     warden: &Warden,
-    program: &Program,
+    program: &AdapterProgram,
     variables: &[(String, String)],
 ) -> Result<(Process, ProcessOutput), LaunchError> {
     let command = &program.command;

@@ -50,9 +50,9 @@ use domain::event::{EndReason, Event, Kind};
 use domain::setup::{Gated, Setup};
 use engine::error::LabError;
 use engine::lab::Lab;
-use engine::protocol::adapter::Program;
-use engine::run::ActError;
-use engine::run::environment::{Environment, Plan};
+use engine::protocol::adapter::AdapterProgram;
+use engine::run::ActionError;
+use engine::run::environment::{Environment, RunSpec};
 use engine::run::log::new_run_id;
 use scheduler_rules::check;
 pub use scheduler_rules::concurrency::Forecast;
@@ -77,10 +77,10 @@ pub struct Application {
     /// The name that users see. Of ASCII, it has only letters, digits and `-`.
     pub name: String,
     pub profile: Profile,
-    pub setup: Option<Program>,
+    pub setup: Option<AdapterProgram>,
     /// A replica is one process of each.
-    pub run: Vec<Program>,
-    pub other_store: Option<StoreCommands<Program>>,
+    pub run: Vec<AdapterProgram>,
+    pub other_store: Option<StoreCommands<AdapterProgram>>,
     /// How long a replica may take to start.
     pub start_s: Option<u16>,
     /// The items that are due at every tick.
@@ -177,7 +177,7 @@ impl Application {
         RunEstimate { ms: self.profile.period_ms() + length.as_millis() as i64, restarts }
     }
 
-    fn plan(&self, trial: Trial) -> Plan {
+    fn plan(&self, trial: Trial) -> RunSpec {
         let every = format!("@every {}s", self.profile.period_s);
         let items = [None].into_iter().chain(self.items.iter().map(|item| Some(item.as_str())));
         let setup = Setup {
@@ -189,7 +189,7 @@ impl Application {
             application: Some(self.profile),
             ..Setup::default()
         };
-        Plan {
+        RunSpec {
             id: new_run_id(),
             name: trial.name().to_owned(),
             title: trial.title().to_owned(),
@@ -291,14 +291,14 @@ impl PreparedApplication {
         trial: Trial,
         priority: RunPriority,
         cancel: &CancellationToken,
-    ) -> Result<Vec<Arc<Event>>, ActError> {
+    ) -> Result<Vec<Arc<Event>>, ActionError> {
         let Some((entry, permit)) = cancel.run_until_cancelled(self.queue.enter(priority)).await else {
             return Ok(Vec::new());
         };
         self.waits.set(trial, WaitingFor::Stores);
-        let arena = Arc::new(Box::pin(self.stores.arena(&self.lab)).await.map_err(ActError::arena)?);
+        let arena = Arc::new(Box::pin(self.stores.arena(&self.lab)).await.map_err(ActionError::arena)?);
         let plan = self.application.plan(trial);
-        let env = Box::pin(Environment::around(arena, plan, self.lab.new_reservation(), BTreeMap::new())).await?;
+        let env = Box::pin(Environment::in_arena(arena, plan, self.lab.new_reservation(), BTreeMap::new())).await?;
         env.recorder.note(Kind::Application { note: Note::Trial { trial } });
         env.recorder.note(Kind::Application { note: Note::Rules { version: RULES } });
         let played = Box::pin(self.play_in(&env, trial, &entry, permit, cancel)).await;
@@ -313,7 +313,7 @@ impl PreparedApplication {
         entry: &AppQueueEntry<'_>,
         permit: CpuPermit,
         cancel: &CancellationToken,
-    ) -> Result<EndReason, ActError> {
+    ) -> Result<EndReason, ActionError> {
         let PreparedApplication { lab, application, queue, .. } = self;
         self.stores.start_redis(env).await?;
         let other_store = match &application.other_store {
@@ -321,7 +321,7 @@ impl PreparedApplication {
             None => None,
         };
         let (bank, _server) =
-            AppBank::start(env.recorder.clone(), application.profile, trial).await.map_err(ActError::lab)?;
+            AppBank::start(env.recorder.clone(), application.profile, trial).await.map_err(ActionError::lab)?;
         let warden = lab.warden().clone();
         let replicas = AppReplicas::new(
             env.clone(),
@@ -359,9 +359,9 @@ impl PreparedApplication {
 }
 
 /// Logs why a run cannot go on.
-fn note(env: &Environment, error: &ActError) -> EndReason {
+fn note(env: &Environment, error: &ActionError) -> EndReason {
     env.recorder.note(Kind::Trouble { problem: error.problem() });
-    if matches!(error, ActError::Inconclusive(_)) { EndReason::Inconclusive } else { EndReason::LabFailed }
+    if matches!(error, ActionError::Inconclusive(_)) { EndReason::Inconclusive } else { EndReason::LabFailed }
 }
 
 fn now_ms() -> i64 {

@@ -8,8 +8,8 @@ use std::time::Duration;
 use domain::event::{Blame, Kind, Problem, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 use engine::clock::now_us;
-use engine::protocol::adapter::Program;
-use engine::run::ActError;
+use engine::protocol::adapter::AdapterProgram;
+use engine::run::ActionError;
 use engine::run::log::Recorder;
 use engine::warden::{Exit, Process, Warden};
 use nix::sys::signal::Signal;
@@ -28,7 +28,7 @@ const POLL: Duration = Duration::from_millis(100);
 
 pub(super) struct OtherStore {
     warden: Warden,
-    program: Program,
+    program: AdapterProgram,
     folder: PathBuf,
     port: ReservedPort,
     recorder: Recorder,
@@ -46,7 +46,7 @@ struct StoreProcess {
 impl OtherStore {
     pub(super) fn new(
         warden: &Warden,
-        program: &Program,
+        program: &AdapterProgram,
         folder: &Path,
         recorder: Recorder,
     ) -> std::io::Result<OtherStore> {
@@ -84,10 +84,10 @@ impl OtherStore {
     }
 
     /// Like [`OtherStore::launch`], within a run.
-    pub(super) async fn start(&self) -> Result<(), ActError> {
+    pub(super) async fn start(&self) -> Result<(), ActionError> {
         self.launch().await.map_err(|error| match error {
-            LaunchError::Warden(error) => ActError::lab(error),
-            error => ActError::Inconclusive(format!("The application's store {error}")),
+            LaunchError::Warden(error) => ActionError::lab(error),
+            error => ActionError::Inconclusive(format!("The application's store {error}")),
         })
     }
 
@@ -128,9 +128,11 @@ impl OtherStore {
     }
 
     /// Like [`OtherStore::shut_down`], within a run. Returns when the store was asked to end, and when it was gone.
-    pub(super) async fn stop(&self) -> Result<(u64, u64), ActError> {
+    pub(super) async fn stop(&self) -> Result<(u64, u64), ActionError> {
         let asked_us = now_us();
-        self.shut_down().await.map_err(|error| ActError::Inconclusive(format!("The application's store {error}")))?;
+        self.shut_down()
+            .await
+            .map_err(|error| ActionError::Inconclusive(format!("The application's store {error}")))?;
         Ok((asked_us, now_us()))
     }
 

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use domain::application::{Mishap, Note, Profile};
+use domain::application::{AppProblem, Note, Profile};
 use domain::event::{Fault, Kind, ProcessName, ProcessState, Source};
 use engine::clock::now_us;
-use engine::protocol::adapter::Program;
-use engine::run::ActError;
+use engine::protocol::adapter::AdapterProgram;
+use engine::run::ActionError;
 use engine::run::environment::Environment;
 use engine::warden::{Exit, Process, Warden, processes};
 use futures_util::future::{join_all, try_join_all};
@@ -126,7 +126,10 @@ impl AppReplicas {
     }
 
     /// Starts the application's own store and these replicas. Returns one that has not come up, and what to tell the user.
-    pub(super) async fn start_first(self: &Arc<Self>, names: &[String]) -> Result<Option<(String, String)>, ActError> {
+    pub(super) async fn start_first(
+        self: &Arc<Self>,
+        names: &[String],
+    ) -> Result<Option<(String, String)>, ActionError> {
         if let Some(store) = &self.other_store {
             store.start().await?;
         }
@@ -148,7 +151,7 @@ impl AppReplicas {
         Ok(Some((name, format!("{why} {}", outputs.join("\n")))))
     }
 
-    pub(super) async fn start(self: &Arc<Self>, name: &str) -> Result<(), ActError> {
+    pub(super) async fn start(self: &Arc<Self>, name: &str) -> Result<(), ActionError> {
         self.begin_incarnation(name);
         for command in 0..self.application.run.len() {
             let Some(started) = self.launch(name, command).await? else { return Ok(()) };
@@ -173,24 +176,24 @@ impl AppReplicas {
         self.bank.state.lock().register_replica(name, replica.incarnation);
     }
 
-    fn variables(&self, name: &str) -> Result<Vec<(String, String)>, ActError> {
-        self.env.links.add(name).map_err(ActError::lab)?;
-        let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
+    fn variables(&self, name: &str) -> Result<Vec<(String, String)>, ActionError> {
+        self.env.links.add(name).map_err(ActionError::lab)?;
+        let ports = self.env.links.add_adapter_ports(name).map_err(ActionError::lab)?;
         let mut replicas = self.replicas.lock();
         let replica = replicas.entry(name.to_owned()).or_default();
-        let own = replica.port.take().map_or_else(ReservedPort::free, Ok).map_err(ActError::lab)?;
+        let own = replica.port.take().map_or_else(ReservedPort::free, Ok).map_err(ActionError::lab)?;
         Ok(launch::variables(name, ports, &self.bank.url(name), replica.port.insert(own)))
     }
 
     /// Starts one process. Returns `None` if the program cannot be started, which the log then says.
-    async fn launch(self: &Arc<Self>, name: &str, command: usize) -> Result<Option<Started>, ActError> {
+    async fn launch(self: &Arc<Self>, name: &str, command: usize) -> Result<Option<Started>, ActionError> {
         let variables = self.variables(name)?;
         let asked_us = now_us();
         let (process, output) = match launch::launch(&self.warden, &self.application.run[command], &variables).await {
             Ok(launched) => launched,
-            Err(LaunchError::Warden(error)) => return Err(ActError::lab(error)),
+            Err(LaunchError::Warden(error)) => return Err(ActionError::lab(error)),
             Err(error) => {
-                self.bank.state.lock().mishap(Mishap::CannotStart, format!("The application {error}"));
+                self.bank.state.lock().app_problem(AppProblem::CannotStart, format!("The application {error}"));
                 return Ok(None);
             }
         };
@@ -223,7 +226,7 @@ impl AppReplicas {
                 "The application floods its output. The log keeps {MAX_LINES} lines of a process, and \
                  {MAX_LINES_OF_RUN} of a run."
             );
-            self.bank.state.lock().mishap(Mishap::FloodsOutput, text);
+            self.bank.state.lock().app_problem(AppProblem::FloodsOutput, text);
         }
     }
 
@@ -237,9 +240,11 @@ impl AppReplicas {
                 self.end_incarnation(&name);
             }
             let last_lines = launch::with_shell_hint(&self.application.run[command], reader.await.unwrap_or_default());
-            let Program { command: program, .. } = &self.application.run[command];
+            let AdapterProgram { command: program, .. } = &self.application.run[command];
             let text = format!("The process `{program}` of {name} ended by itself, with {exit}. {last_lines}");
-            self.env.recorder.note(Kind::Application { note: Note::Mishap { mishap: Mishap::Exited, text } });
+            self.env
+                .recorder
+                .note(Kind::Application { note: Note::AppProblem { app_problem: AppProblem::Exited, text } });
             sleep(downtime(&self.application.profile)).await;
             if is_whole_replica {
                 self.begin_incarnation(&name);
@@ -266,7 +271,7 @@ impl AppReplicas {
                 tokio::task::spawn_blocking(move || processes::recent_descendants(pid, COUNT_INTERVAL / 2).len());
             if count.await.unwrap_or(0) > MAX_DESCENDANTS {
                 let text = format!("{name} forked more than {MAX_DESCENDANTS} processes, so the lab killed it.");
-                self.bank.state.lock().mishap(Mishap::Forks, text);
+                self.bank.state.lock().app_problem(AppProblem::Forks, text);
                 _ = process.kill().await;
             }
         }
@@ -293,20 +298,20 @@ impl AppReplicas {
         self.processes(name).iter().map(Process::pid).collect()
     }
 
-    pub(super) async fn kill(&self, name: &str) -> Result<(), ActError> {
+    pub(super) async fn kill(&self, name: &str) -> Result<(), ActionError> {
         let processes = self.stop_supervising(name);
         self.bank.state.lock().remove_replica(name);
         // Stop them all first, so that none can react to the death of another.
         join_all(processes.iter().map(Process::stop)).await;
         for process in &processes {
-            process.kill().await.map_err(ActError::lab)?;
+            process.kill().await.map_err(ActionError::lab)?;
         }
         self.end_incarnation(name);
         Ok(())
     }
 
     /// Sends SIGTERM, waits until the replica has ended, and kills it after the grace time.
-    pub(super) async fn terminate(&self, name: &str) -> Result<(), ActError> {
+    pub(super) async fn terminate(&self, name: &str) -> Result<(), ActionError> {
         let processes = self.stop_supervising(name);
         try_join_all(processes.iter().map(|process| self.terminate_one(name, process))).await?;
         self.end_incarnation(name);
@@ -314,38 +319,38 @@ impl AppReplicas {
     }
 
     /// As in a container, only the started process gets the signal, and its descendants die with it.
-    async fn terminate_one(&self, name: &str, process: &Process) -> Result<(), ActError> {
+    async fn terminate_one(&self, name: &str, process: &Process) -> Result<(), ActionError> {
         let awaiting = probe::inspect(vec![process.pid()], ProcessTree::awaiting_sigterm).await;
-        let exit = process.end(Signal::SIGTERM, GRACE).await.map_err(ActError::lab)?;
+        let exit = process.end(Signal::SIGTERM, GRACE).await.map_err(ActionError::lab)?;
         if exit == Exit::Signal(Signal::SIGKILL as i32) {
             let text = format!("{name} was still running {} s after SIGTERM, and was killed.", GRACE.as_secs());
-            self.bank.state.lock().mishap(Mishap::IgnoredSigterm, text);
+            self.bank.state.lock().app_problem(AppProblem::IgnoredSigterm, text);
         } else if let Some((_, child)) = awaiting.iter().find(|(pid, _)| self.warden.was_orphaned(*pid))
-            && let Some(Program { command: launcher, .. }) = self.program_of(name, process)
+            && let Some(AdapterProgram { command: launcher, .. }) = self.program_of(name, process)
         {
             let text = format!(
                 "SIGTERM went to `{launcher}` and did not reach `{child}`, or `{launcher}` did not wait for it. So \
                  `{child}` was killed, as it would be in a container. Start `{child}` directly, or with `exec` in a \
                  script, both in `run` and in production."
             );
-            self.bank.state.lock().mishap(Mishap::SigtermNotPassedOn, text);
+            self.bank.state.lock().app_problem(AppProblem::SigtermNotPassedOn, text);
         }
         Ok(())
     }
 
-    fn program_of(&self, name: &str, process: &Process) -> Option<&Program> {
+    fn program_of(&self, name: &str, process: &Process) -> Option<&AdapterProgram> {
         let replicas = self.replicas.lock();
         let (command, _) = replicas.get(name)?.processes.iter().find(|(_, own)| own.pid() == process.pid())?;
         self.application.run.get(*command)
     }
 
-    pub(super) async fn pause(&self, name: &str) -> Result<(), ActError> {
+    pub(super) async fn pause(&self, name: &str) -> Result<(), ActionError> {
         let asked_us = now_us();
         for process in self.processes(name) {
             process
                 .stop()
                 .await
-                .map_err(|error| ActError::Inconclusive(format!("{name} could not be paused: {error}.")))?;
+                .map_err(|error| ActionError::Inconclusive(format!("{name} could not be paused: {error}.")))?;
         }
         self.record(name, ProcessState::Stopped, asked_us);
         self.env.begin_fault(Fault::Pause { process: ProcessName::Replica(name.to_owned()) }, asked_us, Some(now_us()));

@@ -4,7 +4,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use domain::application::Mishap;
+use domain::application::AppProblem;
 use engine::run::environment::Environment;
 use scheduler_rules::check;
 use scheduler_rules::concurrency::{Concurrency, MachineResources, ResourceNeeds};
@@ -70,7 +70,7 @@ impl ResourceMonitor<'_> {
             let has_seen_enough = monotonic_ms() - judging_began_ms > self.application.profile.period_ms() * 3 / 2;
             if has_seen_enough {
                 let text = check::shares_something(&self.application.profile);
-                self.bank.state.lock().mishap(Mishap::SharesSomething, text);
+                self.bank.state.lock().app_problem(AppProblem::SharesSomething, text);
             }
         }
         if self.queue.concurrency().is_none() {
@@ -89,7 +89,10 @@ impl ResourceMonitor<'_> {
                     has_session = true;
                 } else if !job_url.port_u16().is_some_and(is_at) {
                     self.seen.shares_state |= !WEB_PORTS.contains(&peer.port());
-                    self.bank.state.lock().mishap(Mishap::OutsideConnection, check::outside_connection(&name, peer));
+                    self.bank
+                        .state
+                        .lock()
+                        .app_problem(AppProblem::OutsideConnection, check::outside_connection(&name, peer));
                 }
             }
         }

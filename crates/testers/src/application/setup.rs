@@ -11,11 +11,11 @@ use engine::arena::Arena;
 use engine::error::LabError;
 use engine::lab::Lab;
 use engine::link::{Links, Upstream};
-use engine::protocol::adapter::{Program, ROLE};
-use engine::run::ActError;
+use engine::protocol::adapter::{AdapterProgram, ROLE};
+use engine::run::ActionError;
 use engine::run::environment::Environment;
 use engine::run::log::Recorder;
-use engine::starts::Urgency;
+use engine::starts::StartPriority;
 use engine::stores::template::copy_tree;
 use engine::stores::{at, private_folder};
 use sqlx::{AssertSqlSafe, ConnectOptions};
@@ -78,12 +78,17 @@ impl PreparedStores {
     }
 
     /// Gives a run its copy of the application's own store, behind its links. The store is not started yet.
-    pub(super) async fn copy_other(&self, lab: &Lab, env: &Environment, run: &Program) -> Result<OtherStore, ActError> {
+    pub(super) async fn copy_other(
+        &self,
+        lab: &Lab,
+        env: &Environment,
+        run: &AdapterProgram,
+    ) -> Result<OtherStore, ActionError> {
         let from = self.folder.join(OTHER);
         let to = lab.new_folder();
-        let store = OtherStore::new(lab.warden(), run, &to, env.recorder.clone()).map_err(ActError::lab)?;
+        let store = OtherStore::new(lab.warden(), run, &to, env.recorder.clone()).map_err(ActionError::lab)?;
         let copied = tokio::task::spawn_blocking(move || copy_tree(&from, &to, None)).await;
-        copied.map_err(ActError::lab)?.map_err(ActError::lab)?;
+        copied.map_err(ActionError::lab)?.map_err(ActionError::lab)?;
         env.links.set_upstream(Endpoint::Other, store.address().into());
         Ok(store)
     }
@@ -95,21 +100,21 @@ impl PreparedStores {
     }
 
     pub(super) async fn arena(&self, lab: &Lab) -> Result<Arena, LabError> {
-        let _permit = lab.starts.turn(Urgency::Background).await;
+        let _permit = lab.starts.acquire(StartPriority::Background).await;
         lab.arena_from(&self.folder).await
     }
 
     /// Starts the run's Redis with the data of `setup`. The observer does not follow its keys, as they could fill the
     /// log.
-    pub(super) async fn start_redis(&self, env: &Environment) -> Result<(), ActError> {
-        let dump = dump_of(&env.arena).map_err(ActError::lab)?;
+    pub(super) async fn start_redis(&self, env: &Environment) -> Result<(), ActionError> {
+        let dump = dump_of(&env.arena).map_err(ActionError::lab)?;
         // Unlike `fs::copy`, this creates a file that the store's user may read.
         let copy = |to: &Path| fs::write(to, fs::read(self.folder.join(DUMP))?).and_then(|()| make_readable(to));
-        copy(&dump).map_err(ActError::lab)?;
-        env.arena.start_node(1).await.map_err(ActError::lab)?;
+        copy(&dump).map_err(ActionError::lab)?;
+        env.arena.start_node(1).await.map_err(ActionError::lab)?;
         env.stores.record_start(Endpoint::Redis(1)).await;
         // Without the file, the node comes back empty after a kill.
-        fs::remove_file(dump).map_err(ActError::lab)
+        fs::remove_file(dump).map_err(ActionError::lab)
     }
 }
 
@@ -154,7 +159,7 @@ fn failure_of(key: &str) -> impl Fn(LaunchError) -> PrepareError {
     }
 }
 
-async fn run(lab: &Lab, arena: &Arena, other: Option<&OtherStore>, setup: &Program) -> Result<(), PrepareError> {
+async fn run(lab: &Lab, arena: &Arena, other: Option<&OtherStore>, setup: &AdapterProgram) -> Result<(), PrepareError> {
     // There is no bank yet, so its link refuses every connection.
     let upstream = |endpoint| arena.upstream(endpoint).unwrap_or(Upstream::Unix(PathBuf::new()));
     let links = Links::start(upstream, mpsc::unbounded_channel().0).map_err(failed)?;
@@ -167,7 +172,7 @@ async fn run(lab: &Lab, arena: &Arena, other: Option<&OtherStore>, setup: &Progr
     run_to_end(lab, setup, &launch::variables(NAME, ports, &job_url, &own)).await.map_err(failure_of(NAME))
 }
 
-async fn run_to_end(lab: &Lab, program: &Program, variables: &[(String, String)]) -> Result<(), LaunchError> {
+async fn run_to_end(lab: &Lab, program: &AdapterProgram, variables: &[(String, String)]) -> Result<(), LaunchError> {
     let (process, output) = launch::launch(lab.warden(), program, variables).await?;
     let ended = async {
         let exit = timeout(LIMIT, process.exited()).await;

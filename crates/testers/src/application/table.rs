@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use engine::protocol::adapter::ROLE;
-use engine::run::ActError;
+use engine::run::ActionError;
 use engine::run::environment::Environment;
 use sqlx::{AssertSqlSafe, ConnectOptions, PgConnection};
 use tokio::time::{sleep, timeout};
@@ -46,16 +46,17 @@ impl AppBank {
     }
 
     /// Makes the log agree with the rows on the final primary.
-    pub(super) async fn read_table_finally(&self, env: &Environment) -> Result<(), ActError> {
+    pub(super) async fn read_table_finally(&self, env: &Environment) -> Result<(), ActionError> {
         let is_used = self.state.lock().uses_table();
         if is_used { self.read_table(env, &mut None).await } else { Ok(()) }
     }
 
-    async fn read_table(&self, env: &Environment, connection: &mut Option<PgConnection>) -> Result<(), ActError> {
+    async fn read_table(&self, env: &Environment, connection: &mut Option<PgConnection>) -> Result<(), ActionError> {
         // An older reading that came after a newer one would look like lost rows.
         let _reading = self.reading.lock().await;
-        let silent = |_| ActError::Inconclusive("Postgres did not answer when the lab read aegis.payments.".to_owned());
-        let rows = timeout(READ_LIMIT, select(env, connection)).await.map_err(silent)?.map_err(ActError::lab)?;
+        let silent =
+            |_| ActionError::Inconclusive("Postgres did not answer when the lab read aegis.payments.".to_owned());
+        let rows = timeout(READ_LIMIT, select(env, connection)).await.map_err(silent)?.map_err(ActionError::lab)?;
         self.state.lock().settle_rows(rows);
         Ok(())
     }

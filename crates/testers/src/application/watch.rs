@@ -6,7 +6,7 @@ use std::time::Duration;
 use domain::application::{Profile, SCHEDULE};
 use domain::event::Kind;
 use domain::ids::Slot;
-use engine::run::ActError;
+use engine::run::ActionError;
 use engine::run::log::{Log, Recorder};
 use parking_lot::Mutex;
 use scheduler_rules::history::History;
@@ -27,11 +27,11 @@ pub(super) struct LogWatcher {
 }
 
 impl LogWatcher {
-    pub(super) fn new(recorder: Recorder) -> Result<LogWatcher, ActError> {
+    pub(super) fn new(recorder: Recorder) -> Result<LogWatcher, ActionError> {
         let log = recorder.log();
         let events = log.after(0);
         let history = History::of(events.iter().map(|event| &**event));
-        let history = history.ok_or_else(|| ActError::lab("this is not the run of an application"))?;
+        let history = history.ok_or_else(|| ActionError::lab("this is not the run of an application"))?;
         Ok(LogWatcher { recorder, log, read: Mutex::new((history, events.len() as u64)) })
     }
 
@@ -66,7 +66,7 @@ impl LogWatcher {
     }
 
     /// Logs each tick that is due from now on. Returns only if the machine is too slow.
-    pub(super) async fn log_due_ticks(&self, profile: &Profile) -> ActError {
+    pub(super) async fn log_due_ticks(&self, profile: &Profile) -> ActionError {
         let mut newest = ticks::latest(profile, now_ms());
         loop {
             let due = Instant::now() + POLL_INTERVAL;
@@ -74,7 +74,7 @@ impl LogWatcher {
             let late = due.elapsed();
             if late >= TOO_LATE {
                 let ms = late.as_millis();
-                return ActError::Inconclusive(format!(
+                return ActionError::Inconclusive(format!(
                     "The machine was too slow: a timer of the lab was {ms} ms late."
                 ));
             }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use domain::action::Action;
-use engine::run::runner::Outcome;
+use engine::run::runner::RunOutcome;
 use futures_util::future::join_all;
 use lock_rules::history::shrink::{self, Shrinker};
 use lock_rules::transcript::FaultKind;
@@ -207,7 +207,7 @@ impl CauseConfirmation<'_> {
     /// Plays `run_script` several times. The result has a replay that shows the cause, or else the run `seen`.
     async fn replay(&self, run_script: RunScript, seen: &FailingRun) -> Replayed {
         let mut played = join_all((0..TRIES).map(|_| self.tester.play(run_script.clone()))).await;
-        played.retain(|played| played.outcome != Outcome::Interrupted);
+        played.retain(|played| played.outcome != RunOutcome::Interrupted);
         let tries = played.len();
         let mut shown: Vec<FailingRun> = played.into_iter().filter_map(|played| self.shown_by(played)).collect();
         let replays = Replays { tries, reproduced: shown.len() };

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use domain::action::Action;
 use domain::event::EndReason;
 use engine::run::environment::Environment;
-use engine::run::runner::{self, Outcome};
-use engine::run::{ActError, actions};
+use engine::run::runner::{self, RunOutcome};
+use engine::run::{ActionError, actions};
 use futures_util::future::join_all;
 use lock_rules::history::{self, HistorySession};
 use lock_rules::judge;
@@ -49,7 +49,7 @@ pub(super) async fn play(tester: &Tester<'_>, baseline: &LockBaseline) {
 }
 
 impl HistorySearch<'_> {
-    async fn worker(&self) -> Result<(), ActError> {
+    async fn worker(&self) -> Result<(), ActionError> {
         let tester = self.tester;
         let mut latest_start = RAMP_UP.min(tester.options.budget / 2);
         let mut failures = 0;
@@ -69,8 +69,8 @@ impl HistorySearch<'_> {
             latest_start = tester.options.budget.saturating_sub(2 * asked.elapsed());
             let result = match opened {
                 Ok(env) => Box::pin(self.session(env, session, first)).await,
-                Err(Outcome::LabFailed(why) | Outcome::BadScenario(why) | Outcome::NotApplicable(why)) => {
-                    Err(ActError::Lab(why))
+                Err(RunOutcome::LabFailed(why) | RunOutcome::BadScenario(why) | RunOutcome::NotApplicable(why)) => {
+                    Err(ActionError::Lab(why))
                 }
                 Err(_) => Ok(()),
             };
@@ -82,7 +82,12 @@ impl HistorySearch<'_> {
         }
     }
 
-    async fn session(&self, env: Environment, mut session: HistorySession, first: Vec<Action>) -> Result<(), ActError> {
+    async fn session(
+        &self,
+        env: Environment,
+        mut session: HistorySession,
+        first: Vec<Action>,
+    ) -> Result<(), ActionError> {
         let played = self.tester.cancel.run_until_cancelled(self.histories(&env, &mut session, first)).await;
         let why = match played {
             Some(Ok(())) => EndReason::Done,
@@ -92,7 +97,7 @@ impl HistorySearch<'_> {
         env.end(why).await;
         let events = env.recorder.log().after(0);
         if let Some(why) = engine::run::lab_failure::find(events.iter().map(Arc::as_ref)) {
-            return Err(ActError::lab(why));
+            return Err(ActionError::lab(why));
         }
         let transcript = Transcript::of(events.iter().map(Arc::as_ref));
         self.tester.count(&transcript);
@@ -107,7 +112,7 @@ impl HistorySearch<'_> {
         env: &Environment,
         session: &mut HistorySession,
         first: Vec<Action>,
-    ) -> Result<(), ActError> {
+    ) -> Result<(), ActionError> {
         let mut step_count = 0;
         let mut next = Some(first);
         while let Some(steps) = next {
@@ -133,7 +138,7 @@ impl HistorySearch<'_> {
     }
 }
 
-async fn play_steps(env: &Environment, steps: &[Action], step_count: &mut u32) -> Result<(), ActError> {
+async fn play_steps(env: &Environment, steps: &[Action], step_count: &mut u32) -> Result<(), ActionError> {
     for action in steps {
         *step_count += 1;
         actions::step(env, *step_count, action).await?;
@@ -143,11 +148,11 @@ async fn play_steps(env: &Environment, steps: &[Action], step_count: &mut u32) -
 
 /// The processes to restart before the next history, or `None` if the session is over. All workers share one task, so
 /// the log is judged on another thread, where it cannot make their steps late.
-async fn review(env: &Environment) -> Result<Option<Vec<&'static str>>, ActError> {
+async fn review(env: &Environment) -> Result<Option<Vec<&'static str>>, ActionError> {
     let events = env.recorder.log().after(0);
     let review = move || {
         let transcript = Transcript::of(events.iter().map(Arc::as_ref));
         history::failing(&transcript).filter(|_| judge::first_breach(&transcript).is_none())
     };
-    spawn_blocking(review).await.map_err(ActError::lab)
+    spawn_blocking(review).await.map_err(ActionError::lab)
 }

@@ -1,7 +1,7 @@
 //! Plays the scripted runs of the lock test, many at once: first the baseline runs, which have no faults, and then the
 //! runs with strikes. An inconclusive run is tried again, with fewer other runs beside it.
 
-use engine::run::runner::Outcome;
+use engine::run::runner::RunOutcome;
 use futures_util::{StreamExt, stream};
 use lock_rules::plan::{self, ScriptedRun};
 use lock_rules::transcript::Transcript;
@@ -67,7 +67,7 @@ async fn play_with_retries(
         let play_one = |index: usize| async move { (index, tester.play(RunScript::Strike(runs[index].clone())).await) };
         let mut playing = stream::iter(pending).map(play_one).buffer_unordered(runs_at_once);
         while let Some((index, played)) = playing.next().await {
-            if played.outcome != Outcome::Interrupted {
+            if played.outcome != RunOutcome::Interrupted {
                 tester.count(&played.transcript);
                 outcomes[index] = conclusive_transcript(&runs[index], played);
                 finished += 1;
@@ -94,14 +94,14 @@ fn conclusive_transcript(run: &ScriptedRun, played: PlayedRun) -> Result<Transcr
     let PlayedRun { outcome, transcript, failing_run } = played;
     let shows_breach = failing_run.is_some_and(|failing_run| failing_run.breach.is_conclusive());
     match outcome {
-        Outcome::Interrupted => Err(Inconclusive::NotPlayed),
-        Outcome::BadScenario(why) | Outcome::NotApplicable(why) | Outcome::LabFailed(why) => {
+        RunOutcome::Interrupted => Err(Inconclusive::NotPlayed),
+        RunOutcome::BadScenario(why) | RunOutcome::NotApplicable(why) | RunOutcome::LabFailed(why) => {
             Err(Inconclusive::RunFailed(why))
         }
         _ if shows_breach => Ok(transcript),
         _ if transcript.was_too_slow() => Err(Inconclusive::MachineTooSlow),
         _ if run.has_missed(&transcript) => Err(Inconclusive::StrikeMissed),
-        Outcome::Inconclusive(why) => Err(Inconclusive::RunFailed(why)),
-        Outcome::Held | Outcome::Failed => Ok(transcript),
+        RunOutcome::Inconclusive(why) => Err(Inconclusive::RunFailed(why)),
+        RunOutcome::Held | RunOutcome::Failed => Ok(transcript),
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use domain::event::Event;
 use engine::lab::Lab;
 use engine::own::OwnLock;
-use engine::run::runner::{Outcome, run_paced};
+use engine::run::runner::{RunOutcome, run_paced};
 use lock_rules::history;
 use lock_rules::judge;
 use lock_rules::transcript::Transcript;
@@ -46,7 +46,7 @@ pub(super) struct Tester<'a> {
 }
 
 pub(super) struct PlayedRun {
-    pub outcome: Outcome,
+    pub outcome: RunOutcome,
     pub transcript: Transcript,
     pub failing_run: Option<FailingRun>,
 }

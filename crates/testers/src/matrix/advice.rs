@@ -7,7 +7,7 @@ use domain::ids::Endpoint;
 use domain::incident::Incident;
 use domain::matrix::{Advice, Coverage, Figures, Gap};
 use domain::setup::Setup;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 use domain::strategy::own::protocol::AdapterReply;
 
 const REPAIR: &str =
@@ -46,7 +46,7 @@ const FIND_THE_BUG: &str =
     "Look for a bug in the lock itself: `aegis lock test` strikes at each of its store requests.";
 
 /// The built-in strategy that keeps its lock in the same way.
-fn counterpart(profile: &Profile) -> &'static str {
+fn counterpart(profile: &AdapterProfile) -> &'static str {
     match profile.info().uses {
         [Endpoint::Redis(_)] => "redis-set-nx",
         [Endpoint::Redis(_), ..] => "redlock",
@@ -57,7 +57,7 @@ fn counterpart(profile: &Profile) -> &'static str {
     }
 }
 
-fn gap(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile) -> Option<Gap> {
+fn gap(fault: &str, setup: &Setup, figures: &Figures, profile: &AdapterProfile) -> Option<Gap> {
     let guard = setup.guard.first().copied();
     let is_shared = match Incident::named(fault) {
         Some(incident) => {
@@ -70,7 +70,13 @@ fn gap(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile) -> Opti
     Some(if is_shared { Gap::EveryLockOfThisKind } else { Gap::OnlyThisLock })
 }
 
-pub fn explain(fault: &str, setup: &Setup, figures: &Figures, profile: &Profile, events: &[Arc<Event>]) -> Advice {
+pub fn explain(
+    fault: &str,
+    setup: &Setup,
+    figures: &Figures,
+    profile: &AdapterProfile,
+    events: &[Arc<Event>],
+) -> Advice {
     let gap = gap(fault, setup, figures, profile).filter(|_| !super::own::failed_without_fault(events));
     let expired = LoggedWhy::from(Why::ExpiredBeforeEntering);
     let waited_in_vain = events.iter().any(
@@ -146,7 +152,8 @@ mod tests {
             recorder.note(Kind::AdapterFailed { name: hanging.to_owned(), hangs: true, text: String::new() });
             let figures = Figures { effects_per_slot: 2, ..Figures::default() };
             let events = recorder.log().after(0);
-            let advice = explain("lost-reply-to-release", &Setup::default(), &figures, &Profile::default(), &events);
+            let advice =
+                explain("lost-reply-to-release", &Setup::default(), &figures, &AdapterProfile::default(), &events);
             assert_eq!(advice.remedy, remedy);
         }
     }

@@ -7,7 +7,7 @@
 use domain::ids::Endpoint;
 use domain::incident::Incident;
 use domain::setup::{Setup, StrategyName};
-use domain::strategy::{Info, LockAt};
+use domain::strategy::{LockAt, StrategyInfo};
 use scenario::{Problem, Scenario};
 
 use super::precondition::Precondition::{
@@ -41,7 +41,7 @@ pub enum LockLocation {
 }
 
 impl LockLocation {
-    pub fn of(info: &Info) -> LockLocation {
+    pub fn of(info: &StrategyInfo) -> LockLocation {
         match info.lock_at {
             LockAt::Nowhere => LockLocation::Nowhere,
             LockAt::Keys { nodes: 1, .. } | LockAt::Queue => LockLocation::OneNode,
@@ -109,13 +109,13 @@ pub struct MatrixFault {
 }
 
 /// Whether the strategy's lock has no lease and relies on another timeout, such as that of an idle transaction.
-pub fn has_own_limit(info: &Info) -> bool {
+pub fn has_own_limit(info: &StrategyInfo) -> bool {
     !info.has_lease && LockLocation::of(info) != LockLocation::Nowhere
 }
 
 impl MatrixFault {
     /// Whether the fault can happen to a strategy.
-    pub fn concerns(&self, info: &Info) -> bool {
+    pub fn concerns(&self, info: &StrategyInfo) -> bool {
         let location = LockLocation::of(info);
         match self.incident {
             Some(Incident::StoreFailsOver) if COORDINATORS.contains(&location) => false,
@@ -131,7 +131,7 @@ impl MatrixFault {
 
     /// Parses the fault's scripts for a strategy, or for one of its variants. The lock must withstand all of them.
     /// Returns none if the fault does not concern that strategy, or is an incident.
-    pub fn scripts(&self, info: &Info, variant: Option<&str>) -> Vec<Result<Scenario, Vec<Problem>>> {
+    pub fn scripts(&self, info: &StrategyInfo, variant: Option<&str>) -> Vec<Result<Scenario, Vec<Problem>>> {
         let location = LockLocation::of(info);
         let Some(usual) = self.usual_script(location) else { return Vec::new() };
         let usual = self.with_delayed_restart.as_ref().filter(|_| delays_restarts(info, variant)).unwrap_or(usual);
@@ -141,12 +141,12 @@ impl MatrixFault {
 
     /// Parses the variant of the script in which the fault lasts longer. It measures how long a lock without a lease is
     /// held before it times out. Returns `None` if the strategy has a lease or the fault cannot be prolonged.
-    pub fn longer_script(&self, info: &Info) -> Option<Result<Scenario, Vec<Problem>>> {
+    pub fn longer_script(&self, info: &StrategyInfo) -> Option<Result<Scenario, Vec<Problem>>> {
         self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
     }
 }
 
-fn delays_restarts(info: &Info, variant: Option<&str>) -> bool {
+fn delays_restarts(info: &StrategyInfo, variant: Option<&str>) -> bool {
     let strategy = StrategyName { strategy: info.name.to_owned(), variant: variant.map(str::to_owned) };
     domain::setup::restart_delay_ms(&Setup { strategy, ..Setup::default() }) > 0
 }
@@ -409,14 +409,14 @@ pub fn find(name: &str) -> Option<&'static MatrixFault> {
 #[cfg(test)]
 mod tests {
     use domain::ids::Endpoint::{Etcd, Postgres, Redis, ZooKeeper};
-    use domain::strategy::own::Profile;
+    use domain::strategy::own::AdapterProfile;
 
     use super::*;
 
     #[test]
     fn faults_strike_the_store_that_an_own_lock_uses() {
         for store in [Postgres, Etcd, ZooKeeper, Redis(1)] {
-            let info = Profile { uses: vec![store], ..Profile::default() }.info();
+            let info = AdapterProfile { uses: vec![store], ..AdapterProfile::default() }.info();
             assert_eq!(LockLocation::of(&info).endpoint(), store.to_string());
         }
     }
@@ -425,7 +425,7 @@ mod tests {
     fn every_script_is_valid_for_every_lock_and_named_after_its_fault() {
         let stores =
             [vec![Postgres], vec![Etcd], vec![ZooKeeper], vec![Redis(1)], domain::strategy::redlock::NODES.to_vec()];
-        let own = stores.map(|uses| Profile { uses, ..Profile::default() }.info());
+        let own = stores.map(|uses| AdapterProfile { uses, ..AdapterProfile::default() }.info());
         for fault in ALL {
             for info in domain::strategy::ALL.iter().copied().chain(&own) {
                 let variants = info.variants.iter().map(|variant| Some(variant.name));

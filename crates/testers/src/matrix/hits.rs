@@ -108,7 +108,7 @@ impl HitsReader {
             if !self.hits.faults.contains(&text) {
                 self.hits.faults.push(text);
             }
-            let part = self.roles.part(name, None).filter(|(_, part)| part.held_us().is_some());
+            let part = self.roles.active_attempt(name, None).filter(|(_, part)| part.held_us().is_some());
             if matches!(action, Action::Pause(_) | Action::Kill(_)) {
                 self.targets.extend(part.map(|(attempt, _)| attempt.clone()));
             }

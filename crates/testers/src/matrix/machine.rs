@@ -60,7 +60,7 @@ fn disturbed_replicas(events: &[Arc<Event>]) -> Option<BTreeSet<&str>> {
 
 #[cfg(test)]
 mod tests {
-    use domain::action::{Action, Links};
+    use domain::action::{Action, LinkSet};
     use domain::event::{CommandName, Source};
     use domain::ids::{AttemptId, Endpoint};
 
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn disturbed_command_without_an_answer_is_a_result() {
-        let cut = did(Action::Cut(Links { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Postgres] }));
+        let cut = did(Action::Cut(LinkSet { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Postgres] }));
         assert_eq!(too_busy(&[cut.clone(), timed_out("A")], &missed(), None), None);
         assert!(too_busy(&[cut, timed_out("B")], &missed(), None).is_some());
         let store = did(Action::Failover(Endpoint::Redis(1)));

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use domain::action::{Action, NodeAction, PostgresAction};
 use domain::event::{Event, Kind, Reply};
 use domain::guard::Guard;
-use domain::strategy::Info;
-use domain::strategy::own::{INFO, Profile};
+use domain::strategy::StrategyInfo;
+use domain::strategy::own::{AdapterProfile, INFO};
 use scenario::{Scenario, Step};
 
 use super::faults::{LockLocation, script};
@@ -17,7 +17,7 @@ const EXTRA_LIMIT_MS: u64 = 20_000;
 
 /// Returns the scripts that replace a fault's usual one, if `info` describes a user-supplied lock. The lock must
 /// withstand all of them.
-pub(super) fn scripts(fault: &str, info: &Info) -> Option<&'static [&'static str]> {
+pub(super) fn scripts(fault: &str, info: &StrategyInfo) -> Option<&'static [&'static str]> {
     let is_quorum = LockLocation::of(info) == LockLocation::Quorum;
     Some(match fault {
         _ if info.name != INFO.name => return None,
@@ -37,7 +37,7 @@ pub(super) fn scripts(fault: &str, info: &Info) -> Option<&'static [&'static str
 }
 
 /// Why the lab cannot measure a user-supplied lock with this scenario, or `None` if it can.
-pub(super) fn obstacle(scenario: &Scenario, profile: &Profile) -> Option<&'static str> {
+pub(super) fn obstacle(scenario: &Scenario, profile: &AdapterProfile) -> Option<&'static str> {
     if scenario.setup.guard.iter().copied().any(Guard::needs_epoch) && !profile.has_fence {
         return Some("this check needs fencing tokens, but the adapter reports no fence");
     }

@@ -8,7 +8,7 @@ use domain::setup::StrategyName;
 use engine::lab::Lab;
 use engine::own::OwnLock;
 use engine::run::adapters;
-use engine::run::runner::{Finished, Outcome, run_cancellable, script_hash};
+use engine::run::runner::{Finished, RunOutcome, run_cancellable, script_hash};
 use scenario::Scenario;
 use tokio_util::sync::CancellationToken;
 
@@ -244,18 +244,18 @@ impl MatrixTrial {
         let mut figures =
             Figures { adapter_failures: adapters::failures(&finished.events), ..Figures::of(&finished.verdict) };
         let (coverage, why) = match finished.outcome {
-            Outcome::Held if own::was_only_slow(&finished.events) => {
+            RunOutcome::Held if own::was_only_slow(&finished.events) => {
                 let why =
                     "the adapter answered too late, although no fault was active; if the machine is busy, use --jobs 1";
                 (Coverage::Inconclusive, Some(why.to_owned()))
             }
-            Outcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
-            Outcome::Held | Outcome::Failed => self.judged(&finished, &figures, preconditions),
-            Outcome::Inconclusive(why) => (Coverage::Inconclusive, Some(why)),
-            Outcome::NotApplicable(why) => (Coverage::NotApplicable, Some(why)),
-            Outcome::BadScenario(why) => return Err(CellError::Script { script, strategy, why }),
-            Outcome::Interrupted => return Err(CellError::Interrupted),
-            Outcome::LabFailed(why) => return Err(CellError::Lab { script, strategy, why }),
+            RunOutcome::Held if own::failed_without_fault(&finished.events) => (Coverage::NotCovered, None),
+            RunOutcome::Held | RunOutcome::Failed => self.judged(&finished, &figures, preconditions),
+            RunOutcome::Inconclusive(why) => (Coverage::Inconclusive, Some(why)),
+            RunOutcome::NotApplicable(why) => (Coverage::NotApplicable, Some(why)),
+            RunOutcome::BadScenario(why) => return Err(CellError::Script { script, strategy, why }),
+            RunOutcome::Interrupted => return Err(CellError::Interrupted),
+            RunOutcome::LabFailed(why) => return Err(CellError::Lab { script, strategy, why }),
         };
         if let (Some(lock), Some(fault), Coverage::NotCovered) = (&self.own, faults::find(&script), coverage) {
             figures.advice =

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use course::lesson::advice::recipe::Form;
+use course::lesson::advice::recipe::RecipeVariant;
 use engine::output;
 use include_dir::{Dir, File};
 
@@ -32,12 +32,12 @@ pub(super) fn gallery() -> Vec<Example> {
 }
 
 pub(super) fn recipes() -> Vec<Example> {
-    let example = |form: Form| Example {
+    let example = |form: RecipeVariant| Example {
         name: form.name(),
         files: form.files().into_iter().map(|file| (file.path.into(), file.text.into())).collect(),
         digest: Some(recorded::digest(form)),
     };
-    Form::all().map(example).collect()
+    RecipeVariant::all().map(example).collect()
 }
 
 pub(super) fn find(among: &[Example], name: &str) -> Result<Example, String> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::application::{Section, Trial};
+use domain::application::{ReportSection, Trial};
 use engine::output;
 use scheduler_rules::advice::{self, AppAdvice};
 use scheduler_rules::verdict::{AppRunResult, AppVerdict};
@@ -52,13 +52,13 @@ impl<'a> Report<'a> {
         AppAdvice::of(&self.verdicts, &self.application.profile, self.application.replicas, &self.lab_url)
     }
 
-    fn finished(&self, section: Section) -> impl Iterator<Item = (&Trial, &AppVerdict)> {
+    fn finished(&self, section: ReportSection) -> impl Iterator<Item = (&Trial, &AppVerdict)> {
         self.verdicts
             .iter()
             .filter(move |(trial, verdict)| !self.broken_off.contains(trial) && verdict.section(**trial) == section)
     }
 
-    fn table(&self, section: Section) -> Option<String> {
+    fn table(&self, section: ReportSection) -> Option<String> {
         let mut rows = vec![["fault", "result", "title"].map(str::to_owned).to_vec()];
         for (trial, verdict) in self.finished(section) {
             let required = if self.misses_requirement(*trial) { " (REQUIRED)" } else { "" };
@@ -105,7 +105,7 @@ impl<'a> Report<'a> {
     fn details(&self) -> Vec<String> {
         let mut said = BTreeSet::new();
         let mut lines = Vec::new();
-        for (trial, verdict) in Section::ALL.into_iter().flat_map(|section| self.finished(section)) {
+        for (trial, verdict) in ReportSection::ALL.into_iter().flat_map(|section| self.finished(section)) {
             lines.push(format!("{}: {}.", trial.name(), trial.detail()));
             lines.extend(verdict.sentences.iter().map(|sentence| format!("    {sentence}")));
             if verdict.first_cause.is_none() {
@@ -139,7 +139,7 @@ impl tester::TestReport for Report<'_> {
             lines.push(format!("The test was broken off. To run the rest: --faults {names}\n"));
         }
         lines.extend(self.missed_requirements());
-        lines.extend(Section::ALL.into_iter().filter_map(|section| self.table(section)));
+        lines.extend(ReportSection::ALL.into_iter().filter_map(|section| self.table(section)));
         if !advice.notes.is_empty() {
             lines.push(advice.notes.join("\n") + "\n");
         }
@@ -278,12 +278,13 @@ mod tests {
             (Trial::Healthy, FindingKind::Inconclusive),
         ];
         let text = report(&shell(), &rows).text();
-        let (answer, text) = text.split_at(text.find(Section::Lasting.title()).unwrap());
+        let (answer, text) = text.split_at(text.find(ReportSection::Lasting.title()).unwrap());
         assert!(
             answer.contains("passed 1 of 4 runs: race.\n\nThe most important finding is under connection-reset"),
             "{answer}"
         );
-        let parts = Section::ALL.iter().zip(rows).flat_map(|(section, (trial, _))| [section.title(), trial.name()]);
+        let parts =
+            ReportSection::ALL.iter().zip(rows).flat_map(|(section, (trial, _))| [section.title(), trial.name()]);
         assert!(parts.map(|part| text.find(part).unwrap()).is_sorted(), "{text}");
     }
 }

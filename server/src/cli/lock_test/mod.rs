@@ -21,7 +21,7 @@ use domain::promise::Promise;
 use engine::lab::{Lab, LabConfig};
 use engine::output;
 use engine::own::{self, OwnLock};
-use engine::protocol::adapter::Program;
+use engine::protocol::adapter::AdapterProgram;
 use engine::run::export::Export;
 use testers::lock_test::{
     self, DEFAULT_BUDGET_S, DEFAULT_SEED, LockFinding, LockTestResults, Options, RunSource, WarningRun,
@@ -102,7 +102,7 @@ pub fn main(args: Args) -> ExitCode {
 }
 
 impl Args {
-    fn read(&self) -> Result<(Program, Options), String> {
+    fn read(&self) -> Result<(AdapterProgram, Options), String> {
         self.check_dashes()?;
         let input = (self.program()?, self.options()?);
         self.tester.check()?;
@@ -138,7 +138,7 @@ impl Args {
         Ok(Options { jobs: self.tester.jobs, seed: self.seed, budget: Duration::from_secs(seconds), only })
     }
 
-    fn program(&self) -> Result<Program, String> {
+    fn program(&self) -> Result<AdapterProgram, String> {
         let Some(name) = &self.lock else { return lock_options::program(&self.command, Path::new(".")) };
         match name.split_once('=') {
             Some((_, command)) => Err(format!("write the command after two dashes: aegis lock test -- {command}")),
@@ -152,7 +152,7 @@ impl Args {
     }
 }
 
-async fn test(args: Args, program: Program, options: Options, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
+async fn test(args: Args, program: AdapterProgram, options: Options, lab: Arc<Lab>, cancel: CancellationToken) -> u8 {
     let name = args.lock.as_deref().unwrap_or(NAME);
     output::error("checking the protocol ...");
     let lock = match cancel.run_until_cancelled(super::lock::await_check(own::load_to_test(&lab, name, &program))).await

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use domain::promise::Promise;
 use domain::setup::StrategyName;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 use lock_rules::warning::LockWarning;
 use serde_json::Value;
 use testers::lock_test::{LockFinding, LockTestResults, Options, Replays};
@@ -28,7 +28,7 @@ use crate::cli::junit::JunitCase;
 use crate::cli::tester;
 
 pub(super) struct Report<'a> {
-    pub profile: &'a Profile,
+    pub profile: &'a AdapterProfile,
     pub strategy: StrategyName,
     /// The value of `--lock` that names this lock.
     pub lock_option: String,

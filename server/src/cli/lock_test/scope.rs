@@ -2,7 +2,7 @@
 
 use domain::action::StoreError;
 use domain::ids::Endpoint;
-use domain::strategy::own::Profile;
+use domain::strategy::own::AdapterProfile;
 use lock_rules::lasting::LastingCondition;
 use lock_rules::transcript::FaultKind;
 use testers::lock_test::{LockTestResults, Options, RunSource};
@@ -38,7 +38,7 @@ pub(super) fn tried(options: &Options, results: &LockTestResults) -> Vec<String>
     lines
 }
 
-pub(super) fn not_tried(profile: &Profile, options: &Options, results: &LockTestResults) -> Vec<String> {
+pub(super) fn not_tried(profile: &AdapterProfile, options: &Options, results: &LockTestResults) -> Vec<String> {
     let mut lines = Vec::new();
     if options.only == Some(RunSource::History) {
         lines.push("a scripted strike at each request".to_owned());
@@ -80,7 +80,7 @@ fn name_with_condition(kind: FaultKind) -> String {
     }
 }
 
-fn can_strike(kind: FaultKind, profile: &Profile) -> bool {
+fn can_strike(kind: FaultKind, profile: &AdapterProfile) -> bool {
     match kind {
         FaultKind::Cancel => profile.can_cancel,
         FaultKind::ErrorReply => profile.uses.iter().any(|store| !StoreError::of(*store).is_empty()),

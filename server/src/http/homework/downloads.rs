@@ -5,7 +5,7 @@ use std::io::{Cursor, Write};
 use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::IntoResponse;
-use course::homework::your_lock::answer::Lock;
+use course::homework::your_lock::answer::LockAnswer;
 use course::homework::your_lock::{program, take_home};
 use course::homework::{Exercise, Language, exercise};
 use zip::ZipWriter;
@@ -50,7 +50,7 @@ fn zip(answers: Vec<FinalAnswer>) -> ZipResult<Vec<u8>> {
         let folder = if answer.is_passed { "" } else { "not-passed/" };
         if answer.is_passed
             && exercise.language == Language::Lock
-            && let Ok(lock) = Lock::read(&answer.text)
+            && let Ok(lock) = LockAnswer::read(&answer.text)
         {
             for (name, content) in program::files(&lock) {
                 add(&mut zip, &format!("{}/{name}", exercise.slug), &content)?;

@@ -9,7 +9,7 @@ use app::homework::data::Grading;
 use course::homework::Exercise;
 use engine::error::LabError;
 use engine::lab::Lab;
-use grader::{Progress, SaveRun};
+use grader::{GradingProgress, SaveRun};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
@@ -20,7 +20,7 @@ use crate::control::submission::store_submission;
 pub struct Submissions {
     lab: Arc<Lab>,
     /// The exercise and progress of each submission that is being graded, keyed by learner id.
-    grading: Mutex<BTreeMap<String, (&'static Exercise, Progress)>>,
+    grading: Mutex<BTreeMap<String, (&'static Exercise, GradingProgress)>>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -74,7 +74,7 @@ impl Submissions {
     ) -> Result<JoinHandle<Result<(), RunArchiveError>>, SubmitError> {
         // Save the draft first, so that the text is not lost if another submission is still being graded.
         self.control().await?.save_draft(learner, exercise.slug, &text).await?;
-        let progress = Progress::of_learner(learner, save_run(archive.clone(), learner.to_owned()));
+        let progress = GradingProgress::of_learner(learner, save_run(archive.clone(), learner.to_owned()));
         match self.grading.lock().entry(learner.to_owned()) {
             Entry::Occupied(other) => return Err(SubmitError::UnderWay(other.get().0.title)),
             Entry::Vacant(place) => _ = place.insert((exercise, progress.clone())),

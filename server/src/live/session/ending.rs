@@ -1,6 +1,6 @@
 //! Ends a session, or a full segment of its log, and stores it as a run. Until then, a journal keeps the log on disk.
 
-use domain::event::{Closing, EndReason, Kind};
+use domain::event::{CloseReason, EndReason, Kind};
 use domain::setup::{Gated, Setup};
 use engine::run::journal::Journal;
 
@@ -28,12 +28,12 @@ impl LiveSession {
     }
 
     /// Like [`LiveSession::close`], and tells the pages why.
-    pub(in crate::live) async fn close_as(&self, cause: Closing) {
+    pub(in crate::live) async fn close_as(&self, cause: CloseReason) {
         self.end(EndReason::Closed, Some(cause)).await;
     }
 
     /// Like [`LiveSession::close`], but remembers the set-up, so that the owner's next lab session starts with it.
-    pub async fn suspend(&self, cause: Closing) {
+    pub async fn suspend(&self, cause: CloseReason) {
         if let Some(shared) = self.shared.upgrade().filter(|_| self.tag.is_none()) {
             let setup = self.chosen_setup();
             let previous = (self.id(), Setup { cron: setup.gated == Gated::No, ..setup });
@@ -46,10 +46,10 @@ impl LiveSession {
     pub(in crate::live) async fn close_for_restart(&self) {
         self.ending.cancel();
         let mut history = self.history.lock().await;
-        let opening = history.player.decisions.opening;
+        let opening = history.player.move_list.opening;
         history.should_store = opening == 0 || history.player.step as usize > opening;
         drop(history);
-        self.close_as(Closing::Replaced).await;
+        self.close_as(CloseReason::Replaced).await;
     }
 
     /// Ends a session that its owner has never seen, without storing it.
@@ -58,7 +58,7 @@ impl LiveSession {
         self.close().await;
     }
 
-    pub(in crate::live) async fn end(&self, why: EndReason, cause: Option<Closing>) {
+    pub(in crate::live) async fn end(&self, why: EndReason, cause: Option<CloseReason>) {
         self.ending.cancel();
         // Wait for the cancelled action to release the `history` mutex.
         let mut history = self.history.lock().await;

@@ -3,62 +3,62 @@
 //! A full shared Postgres has no room for new stores beside the old ones. The old ones are then closed first, and if the
 //! new ones fail, all moves are made once more.
 
-use domain::event::{Closing, EndReason, Kind};
+use domain::event::{CloseReason, EndReason, Kind};
 use domain::setup::{Gated, Setup};
-use engine::arena::budget::{Reservation, Room};
+use engine::arena::budget::{ReplacementOrder, Reservation};
 use engine::run::connections::reserve_new;
-use engine::run::decisions::{Cue, Decision, short_form};
-use engine::run::error::ActError;
+use engine::run::error::ActionError;
+use engine::run::move_list::{ListedMove, StartCondition, short_form};
 use engine::run::player::Player;
 
-use super::{DecisionSummary, LiveSession};
+use super::{LiveSession, MoveSummary};
 
 impl LiveSession {
     /// Undoes the latest move and returns a summary of the remaining moves.
-    pub async fn undo(&self) -> Result<DecisionSummary, ActError> {
+    pub async fn undo(&self) -> Result<MoveSummary, ActionError> {
         self.undo_actions(1).await
     }
 
     /// Undoes the latest `count` actions with a single replay. If that fails, the session stays as it is.
-    pub async fn undo_actions(&self, count: usize) -> Result<DecisionSummary, ActError> {
+    pub async fn undo_actions(&self, count: usize) -> Result<MoveSummary, ActionError> {
         self.note_activity();
         let mut history = self.history.lock().await;
         if self.is_over() {
-            return Err(ActError::Ended);
+            return Err(ActionError::Ended);
         }
         if self.setup().gated == Gated::No {
-            return Err(ActError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
+            return Err(ActionError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
         }
-        let decisions = history.player.decisions.clone();
+        let move_list = history.player.move_list.clone();
         let (undone, earlier) =
-            decisions.before(count).ok_or_else(|| ActError::bad_undo_count(decisions.undoable()))?;
-        let not_undone = |error: ActError| match error {
-            ActError::Lab(_) => error,
-            _ => ActError::NotUndone(error.to_string()),
+            move_list.before(count).ok_or_else(|| ActionError::bad_undo_count(move_list.undoable()))?;
+        let not_undone = |error: ActionError| match error {
+            ActionError::Lab(_) => error,
+            _ => ActionError::NotUndone(error.to_string()),
         };
         let (connections, room) = self.reserve_successor(&self.setup()).await.map_err(not_undone)?;
-        let present = if room == Room::Instead {
-            Some(self.close_stores(&mut history.player, Closing::StoresLost).await)
+        let present = if room == ReplacementOrder::OldRunEndsFirst {
+            Some(self.close_stores(&mut history.player, CloseReason::StoresLost).await)
         } else {
             None
         };
-        if let Err(error) = self.rebuild(&mut history.player, connections, earlier, &undone.cue).await {
+        if let Err(error) = self.rebuild(&mut history.player, connections, earlier, &undone.condition).await {
             if let Some(present) = present
                 && self.restore(&mut history.player, &present).await.is_err()
             {
                 drop(history);
-                self.suspend(Closing::StoresLost).await;
+                self.suspend(CloseReason::StoresLost).await;
             }
-            return Err(match decisions.inexact() {
-                _ if self.is_over() => ActError::Ended,
-                Some(why) if !matches!(error, ActError::Lab(_)) => {
-                    ActError::NotUndone(format!("{error}. {}", why.warning()))
+            return Err(match move_list.inexact() {
+                _ if self.is_over() => ActionError::Ended,
+                Some(why) if !matches!(error, ActionError::Lab(_)) => {
+                    ActionError::NotUndone(format!("{error}. {}", why.warning()))
                 }
                 _ => not_undone(error),
             });
         }
         history.undo_count += 1;
-        let summary = DecisionSummary::of(&history.player.decisions, Some(short_form(&undone.action)));
+        let summary = MoveSummary::of(&history.player.move_list, Some(short_form(&undone.action)));
         self.publish_summary(summary.clone());
         Ok(summary)
     }
@@ -66,47 +66,50 @@ impl LiveSession {
     /// Closes the stores for the start of another session. If that succeeds, the caller must close this one.
     pub(in crate::live) async fn close_stores_for<T>(
         &self,
-        start: impl Future<Output = Result<T, ActError>>,
-    ) -> Result<T, ActError> {
+        start: impl Future<Output = Result<T, ActionError>>,
+    ) -> Result<T, ActionError> {
         let mut history = self.history.lock().await;
         if self.is_over() || self.setup().gated == Gated::No {
             // What timers have done cannot be made again.
             drop(history);
-            self.suspend(Closing::Replaced).await;
+            self.suspend(CloseReason::Replaced).await;
             return start.await;
         }
-        let present = self.close_stores(&mut history.player, Closing::Replaced).await;
+        let present = self.close_stores(&mut history.player, CloseReason::Replaced).await;
         let started = start.await;
         if started.is_ok() {
             self.give_up();
         } else if self.restore(&mut history.player, &present).await.is_err() {
             drop(history);
-            self.suspend(Closing::StoresLost).await;
+            self.suspend(CloseReason::StoresLost).await;
         }
         started
     }
 
-    pub(in crate::live) async fn reserve_successor(&self, setup: &Setup) -> Result<(Reservation, Room), ActError> {
-        let shared = self.shared.upgrade().ok_or(ActError::Ended)?;
+    pub(in crate::live) async fn reserve_successor(
+        &self,
+        setup: &Setup,
+    ) -> Result<(Reservation, ReplacementOrder), ActionError> {
+        let shared = self.shared.upgrade().ok_or(ActionError::Ended)?;
         reserve_new(&shared.lab, setup, Some(&self.env().reservation)).await
     }
 
     /// Closes the stores without a trace in the log. Returns where the run stood. The log gets `cause` only if the
     /// session is given up.
-    async fn close_stores(&self, player: &mut Player, cause: Closing) -> Cue {
+    async fn close_stores(&self, player: &mut Player, cause: CloseReason) -> StartCondition {
         let env = self.env();
         player.record_time(&env);
-        let present = Cue::Recorded(player.present(&env));
+        let present = StartCondition::Recorded(player.current_state(&env));
         self.detached_log.lock().get_or_insert_with(|| env.recorder.detach());
         env.recorder.note(Kind::BrokenOff { cause: Some(cause) });
         env.end(EndReason::Closed).await;
         present
     }
 
-    async fn restore(&self, player: &mut Player, present: &Cue) -> Result<(), ActError> {
+    async fn restore(&self, player: &mut Player, present: &StartCondition) -> Result<(), ActionError> {
         let restored = async {
             let (connections, _) = self.reserve_successor(&self.setup()).await?;
-            self.rebuild(player, connections, &player.decisions.made.clone(), present).await
+            self.rebuild(player, connections, &player.move_list.moves.clone(), present).await
         };
         restored.await.inspect_err(|_| self.give_up())
     }
@@ -123,14 +126,14 @@ impl LiveSession {
         &self,
         player: &mut Player,
         connections: Reservation,
-        moves: &[Decision],
-        end: &Cue,
-    ) -> Result<(), ActError> {
-        let shared = self.shared.upgrade().ok_or(ActError::Ended)?;
+        moves: &[ListedMove],
+        end: &StartCondition,
+    ) -> Result<(), ActionError> {
+        let shared = self.shared.upgrade().ok_or(ActionError::Ended)?;
         let old = self.env();
-        let new = old.open_again(&shared.lab, player.decisions.from.clone(), connections).await?;
+        let new = old.open_again(&shared.lab, player.move_list.from.clone(), connections).await?;
         let repeated = self.ending.run_until_cancelled(Box::pin(player.repeat(&new, moves, end))).await;
-        match repeated.unwrap_or(Err(ActError::Ended)) {
+        match repeated.unwrap_or(Err(ActionError::Ended)) {
             Ok(successor) => *player = successor,
             Err(error) => {
                 new.end(EndReason::Closed).await;
@@ -140,7 +143,7 @@ impl LiveSession {
         {
             let mut detached = self.detached_log.lock();
             new.recorder.take_over(detached.take().unwrap_or_else(|| old.recorder.detach()));
-            player.catch_up_list(&new);
+            player.mark_all_recorded(&new);
             *self.env.lock() = new;
         }
         if !old.recorder.log().is_ended() {

@@ -5,8 +5,8 @@ mod nights;
 
 use std::sync::Arc;
 
-use app::lesson::finale::compose::{self, Bench, Runs};
-use app::lesson::finale::data::{BenchPage, NightPage, NightStatus};
+use app::lesson::finale::compose::{self, FinaleProgress, NightRuns};
+use app::lesson::finale::data::{FinaleMainPage, NightPage, NightStatus};
 use app::lesson::pages::short_route;
 use chrono::Utc;
 use course::lesson::finale::{self, FinaleAnswer, FinaleQuestion, Goal, InvalidSwitches, Switch, Switches};
@@ -57,7 +57,7 @@ impl Finale {
     }
 
     /// The learner's page. The finale counts as soon as that page has six good nights with the lock on.
-    pub async fn page(&self, learner: &str) -> Result<BenchPage, TutorError> {
+    pub async fn page(&self, learner: &str) -> Result<FinaleMainPage, TutorError> {
         let mut bench = self.bench(learner).await?;
         self.nights.request_runs(learner, bench.switches).await?;
         let runs = self.nights.runs(bench.switches);
@@ -69,9 +69,9 @@ impl Finale {
             bench.goal = Goal::Free;
         }
         let route = self.tutor.route_stop(learner).await?.filter(|stop| *stop == short_route::FINALE);
-        Ok(BenchPage {
+        Ok(FinaleMainPage {
             route,
-            ..compose::bench(bench, &runs, &self.nights.runs(bench.before).review(), progress.steps())
+            ..compose::main_page(bench, &runs, &self.nights.runs(bench.before).review(), progress.steps())
         })
     }
 
@@ -116,7 +116,7 @@ impl Finale {
                 if let Some(goal) = bench.goal.next()
                     && bench.goal.is_reached(&self.nights.runs(before).review())
                 {
-                    bench = Bench { goal, before, hints: 0, is_shown: false, answer: None, ..bench };
+                    bench = FinaleProgress { goal, before, hints: 0, is_shown: false, answer: None, ..bench };
                 }
                 before
             }
@@ -131,7 +131,7 @@ impl Finale {
             }
         };
         if switches != before {
-            bench = Bench {
+            bench = FinaleProgress {
                 goal: bench.goal,
                 passed: bench.passed,
                 asked: bench.asked.filter(|open| switches.allows(open.switch()) && !switches.has(open.switch())),
@@ -146,24 +146,24 @@ impl Finale {
         Ok(self.tutor.store(learner, BENCH_KEY, &bench).await?)
     }
 
-    async fn bench(&self, learner: &str) -> Result<Bench, TutorError> {
-        if let Some(bench) = self.tutor.stored::<Option<Bench>>(learner, BENCH_KEY).await? {
-            return Ok(Bench { goal: bench.goal.first_that_permits(bench.switches), ..bench });
+    async fn bench(&self, learner: &str) -> Result<FinaleProgress, TutorError> {
+        if let Some(bench) = self.tutor.stored::<Option<FinaleProgress>>(learner, BENCH_KEY).await? {
+            return Ok(FinaleProgress { goal: bench.goal.first_that_permits(bench.switches), ..bench });
         }
         let bench = self.new_bench(learner, Switches::default()).await?;
         self.tutor.store(learner, BENCH_KEY, &bench).await?;
         Ok(bench)
     }
 
-    async fn new_bench(&self, learner: &str, switches: Switches) -> Result<Bench, TutorError> {
-        Ok(Bench {
+    async fn new_bench(&self, learner: &str, switches: Switches) -> Result<FinaleProgress, TutorError> {
+        Ok(FinaleProgress {
             switches,
             is_reused: self.nights.request_runs(learner, switches).await? == RunOrigin::Reused,
-            ..Bench::default()
+            ..FinaleProgress::default()
         })
     }
 
-    async fn store_proofs(&self, learner: &str, runs: &Runs) -> Result<(), TutorError> {
+    async fn store_proofs(&self, learner: &str, runs: &NightRuns) -> Result<(), TutorError> {
         if self.tutor.lesson_progress(learner).await?.has_fixed_the_job() {
             return Ok(());
         }

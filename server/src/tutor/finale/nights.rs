@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use app::lesson::finale::compose::Runs;
+use app::lesson::finale::compose::NightRuns;
 use app::lesson::finale::data::NightStatus;
 use course::lesson::finale::{self, NIGHTS, Switches};
 use domain::event::{Event, RunKind};
@@ -15,12 +15,12 @@ use domain::matrix::Coverage;
 use engine::run::export::judged;
 use engine::run::runner::script_hash;
 use parking_lot::Mutex;
-use testers::matrix::trial::{CellError, Trial};
+use testers::matrix::trial::{CellError, MatrixTrial};
 
 use crate::control::Control;
 use crate::control::archive::RunArchiveError;
+use crate::fair_queue::FairQueue;
 use crate::live::starts_at_once;
-use crate::turns::Turns;
 use crate::tutor::Tutor;
 
 type NightKey = (Switches, Incident);
@@ -28,7 +28,7 @@ type NightKey = (Switches, Incident);
 pub(super) struct Nights {
     tutor: Tutor,
     states: Mutex<BTreeMap<NightKey, NightState>>,
-    permits: Turns,
+    permits: FairQueue,
 }
 
 enum NightState {
@@ -59,7 +59,7 @@ enum NightError {
 impl Nights {
     pub(super) fn new(tutor: Tutor) -> Nights {
         // The other nights wait here and not among the starts, so that they stay behind clicks and can be reordered.
-        let permits = Turns::new(starts_at_once() - 1);
+        let permits = FairQueue::new(starts_at_once() - 1);
         Nights { tutor, states: Mutex::default(), permits }
     }
 
@@ -91,13 +91,13 @@ impl Nights {
         Ok(if started == NIGHTS.len() { RunOrigin::New } else { RunOrigin::Reused })
     }
 
-    pub(super) fn runs(&self, switches: Switches) -> Runs {
+    pub(super) fn runs(&self, switches: Switches) -> NightRuns {
         let states = self.states.lock();
         let nights = NIGHTS.map(|night| match states.get(&(switches, night)) {
             Some(NightState::Begun(status)) => (night, status.clone()),
             Some(NightState::Waiting(_)) | None => (night, NightStatus::Running),
         });
-        Runs { switches, nights: nights.into() }
+        NightRuns { switches, nights: nights.into() }
     }
 
     pub(super) fn forget_inconclusive(&self, switches: Switches) {
@@ -146,9 +146,9 @@ impl Nights {
     }
 }
 
-fn trial((switches, night): NightKey) -> Option<Trial> {
+fn trial((switches, night): NightKey) -> Option<MatrixTrial> {
     let tag = RunKind::Lesson.tag(format!("fix/{}/{switches}", night.name()));
-    Some(Trial::of_scenario(night.name().to_owned(), finale::script(switches, night)?, tag, None))
+    Some(MatrixTrial::of_scenario(night.name().to_owned(), finale::script(switches, night)?, tag, None))
 }
 
 fn measured(run: String, events: &[Arc<Event>]) -> Option<NightStatus> {

@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use app::run::puzzle::Command;
-use app::run::state::RunState;
+use app::run::puzzle::PuzzleCommand;
+use app::run::state::RunProjection;
 use course::lesson::RunRecord;
 use course::lesson::puzzle::{Move, Puzzle, PuzzleStatus};
-use engine::run::ActError;
+use engine::run::ActionError;
 
 use super::{KnownEvents, SavedGame, game_key};
 use crate::live::OpenError;
@@ -22,7 +22,7 @@ impl Tutor {
         &self,
         learner: &str,
         puzzle: &'static Puzzle,
-        mut command: Command,
+        mut command: PuzzleCommand,
     ) -> Result<String, TutorError> {
         let tutor = self.clone();
         let learner = learner.to_owned();
@@ -33,13 +33,13 @@ impl Tutor {
                 {
                     return Ok(run);
                 }
-                if !matches!(command, Command::Move(_) | Command::Undo) {
-                    command = Command::Open;
+                if !matches!(command, PuzzleCommand::Move(_) | PuzzleCommand::Undo) {
+                    command = PuzzleCommand::Open;
                 }
             }
             Err(OpenError::Full("The lab is busy with other runs. Try again in a minute".to_owned()).into())
         });
-        playing.await.map_err(ActError::lab)?
+        playing.await.map_err(ActionError::lab)?
     }
 
     /// The forms of earlier releases stop where the race is won, and expect their task to be done by then.
@@ -53,8 +53,8 @@ impl Tutor {
     }
 
     /// The state of a puzzle's run, while its session is open.
-    pub(crate) fn run_state(&self, run: &str) -> Option<RunState> {
-        Some(RunState::of(self.0.sessions.get(run)?.log().after(0).iter().map(Arc::as_ref)))
+    pub(crate) fn run_state(&self, run: &str) -> Option<RunProjection> {
+        Some(RunProjection::of(self.0.sessions.get(run)?.log().after(0).iter().map(Arc::as_ref)))
     }
 
     pub(crate) async fn moves_in(&self, learner: &str, puzzle: &Puzzle) -> Result<Vec<Move>, TutorError> {

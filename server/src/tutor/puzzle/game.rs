@@ -3,15 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use app::run::puzzle::{self, Click, PuzzleState, Round, sends_message};
-use app::run::state::RunState;
+use app::run::puzzle::{self, PuzzleMove, PuzzleRound, PuzzleState, sends_message};
+use app::run::state::RunProjection;
 use app::run::state::controls::as_named;
 use course::lesson::puzzle::{Approach, Move, Puzzle, PuzzleStatus, Remedy};
 use domain::action::Action;
 use domain::event::CommandName;
 use domain::ids::Endpoint;
 use domain::setup::{Gated, Handler};
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 use scenario::{Expect, Scenario, Step};
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ pub(super) struct SavedGame {
     pub moves: Vec<Move>,
     /// The time that has passed between moves, each with its place among all actions of the run.
     pub times: Vec<(usize, Action)>,
-    pub round: Round,
+    pub round: PuzzleRound,
     /// The job with which the moves were made. In earlier releases every job checked its lease, which is the default.
     handler: Handler,
     /// Whether the job's check is a move of its own in `moves`, and in `winning`. In earlier releases it never was.
@@ -48,18 +48,18 @@ enum FollowUp {
 }
 
 impl SavedGame {
-    pub fn begin(&mut self, round: Round, moves: Vec<Move>) {
+    pub fn begin(&mut self, round: PuzzleRound, moves: Vec<Move>) {
         self.run.clear();
-        self.times = if round == Round::Remedy { self.winning_times.clone() } else { Vec::new() };
-        self.has_check_move = round != Round::Remedy || self.winning_has_check_move;
+        self.times = if round == PuzzleRound::Remedy { self.winning_times.clone() } else { Vec::new() };
+        self.has_check_move = round != PuzzleRound::Remedy || self.winning_has_check_move;
         self.round = round;
         self.moves = moves;
     }
 
     /// A second goal stays until it is reached.
     pub fn begin_again(&mut self, puzzle: &Puzzle) {
-        let is_open = self.round == Round::Second && !self.knows(&puzzle.approaches[0]);
-        self.begin(if is_open { Round::Second } else { Round::Own }, Vec::new());
+        let is_open = self.round == PuzzleRound::Second && !self.knows(&puzzle.approaches[0]);
+        self.begin(if is_open { PuzzleRound::Second } else { PuzzleRound::Own }, Vec::new());
     }
 
     pub fn begin_solution(&mut self, puzzle: &Puzzle) -> Result<(), TutorError> {
@@ -67,7 +67,7 @@ impl SavedGame {
             .next_approach(puzzle)
             .solution
             .ok_or_else(|| bad_request("Homework exercises don’t show a solution. Try the hints."))?;
-        self.begin(Round::Shown, solution());
+        self.begin(PuzzleRound::Shown, solution());
         self.handler = (puzzle.setup)().handler;
         Ok(())
     }
@@ -77,14 +77,14 @@ impl SavedGame {
             .follow_up(puzzle)
             .ok_or_else(|| bad_request("There is nothing more to show right now. Reload the page."))?
         {
-            FollowUp::SecondGoal => self.begin(Round::Second, Vec::new()),
-            FollowUp::Remedy(_) => self.begin(Round::Remedy, self.winning.clone()),
+            FollowUp::SecondGoal => self.begin(PuzzleRound::Second, Vec::new()),
+            FollowUp::Remedy(_) => self.begin(PuzzleRound::Remedy, self.winning.clone()),
         }
         Ok(())
     }
 
     /// The move that a click stands for, if the puzzle and the run allow it.
-    pub fn move_of(&self, puzzle: &Puzzle, run: &RunState, click: Click) -> Result<Move, TutorError> {
+    pub fn move_of(&self, puzzle: &Puzzle, run: &RunProjection, click: PuzzleMove) -> Result<Move, TutorError> {
         if self.moves.len() >= MAX_MOVES {
             return Err(bad_request(&format!("A puzzle takes at most {MAX_MOVES} moves. Undo some, or start again.")));
         }
@@ -96,7 +96,7 @@ impl SavedGame {
         };
         let refused = || bad_request("This puzzle has no such move. Use the buttons on its stage.");
         match click {
-            Click::Act(action) => {
+            PuzzleMove::Act(action) => {
                 match scenario::action::read_json(&action).map_err(|problem| bad_request(&problem.to_string()))? {
                     Action::Step { replica, until: None } => {
                         Ok(Move::step(&replica, as_named(run, next_move(&replica)?)))
@@ -106,14 +106,18 @@ impl SavedGame {
                     _ => Err(refused()),
                 }
             }
-            Click::Lose { replica, what } if puzzle.tools.contains(&Tool::LoseMessage) => match next_move(&replica)? {
-                next if sends_message(next) => Ok(Move::lose(&replica, next, what, run.lock_stores())),
-                _ => Err(bad_request("This replica’s next move sends no message. Step it first.")),
-            },
-            Click::RestartNode(node @ 1..=Endpoint::REDIS_NODES) if puzzle.tools.contains(&Tool::RestartNode) => {
+            PuzzleMove::Lose { replica, what } if puzzle.tools.contains(&PuzzleTool::LoseMessage) => {
+                match next_move(&replica)? {
+                    next if sends_message(next) => Ok(Move::lose(&replica, next, what, run.lock_stores())),
+                    _ => Err(bad_request("This replica’s next move sends no message. Step it first.")),
+                }
+            }
+            PuzzleMove::RestartNode(node @ 1..=Endpoint::REDIS_NODES)
+                if puzzle.tools.contains(&PuzzleTool::RestartNode) =>
+            {
                 Ok(Move::restart(node))
             }
-            Click::Lose { .. } | Click::RestartNode(_) => Err(refused()),
+            PuzzleMove::Lose { .. } | PuzzleMove::RestartNode(_) => Err(refused()),
         }
     }
 
@@ -121,8 +125,11 @@ impl SavedGame {
     pub fn record_status(&mut self, status: &PuzzleStatus) {
         match status {
             PuzzleStatus::Solved { approach, .. } => {
-                let approaches =
-                    if matches!(self.round, Round::Own | Round::Second) { &mut self.found } else { &mut self.shown };
+                let approaches = if matches!(self.round, PuzzleRound::Own | PuzzleRound::Second) {
+                    &mut self.found
+                } else {
+                    &mut self.shown
+                };
                 approaches.insert((*approach).to_owned());
                 self.winning.clone_from(&self.moves);
                 self.winning_times.clone_from(&self.times);
@@ -137,7 +144,7 @@ impl SavedGame {
     pub fn status_for_current_goal(&self, puzzle: &Puzzle, status: PuzzleStatus) -> PuzzleStatus {
         match status {
             PuzzleStatus::Solved { approach, text }
-                if self.round == Round::Second && approach != puzzle.approaches[0].id =>
+                if self.round == PuzzleRound::Second && approach != puzzle.approaches[0].id =>
             {
                 PuzzleStatus::OtherHarm(text)
             }
@@ -189,9 +196,9 @@ impl SavedGame {
     pub fn overview(&self, puzzle: &'static Puzzle) -> PuzzleState {
         let approach = |approach: &Approach| match (self.found.contains(approach.id), self.shown.contains(approach.id))
         {
-            (true, _) => puzzle::Way::Found(approach.title.to_owned()),
-            (_, true) => puzzle::Way::Shown(approach.title.to_owned()),
-            _ => puzzle::Way::Unknown,
+            (true, _) => puzzle::WayStatus::Found(approach.title.to_owned()),
+            (_, true) => puzzle::WayStatus::Shown(approach.title.to_owned()),
+            _ => puzzle::WayStatus::Unknown,
         };
         PuzzleState {
             goal: self.title(puzzle).to_owned(),
@@ -201,7 +208,7 @@ impl SavedGame {
             hints: self.next_approach(puzzle).hints.iter().map(|hint| (*hint).to_owned()).collect(),
             has_solution: self.next_approach(puzzle).solution.is_some(),
             is_done: self.is_done(),
-            sequel: self.follow_up(puzzle).map(|follow_up| match follow_up {
+            follow_up: self.follow_up(puzzle).map(|follow_up| match follow_up {
                 FollowUp::SecondGoal => "Next goal".to_owned(),
                 FollowUp::Remedy(remedy) => remedy.button.to_owned(),
             }),
@@ -210,12 +217,12 @@ impl SavedGame {
     }
 
     fn title(&self, puzzle: &'static Puzzle) -> &'static str {
-        let goal = puzzle.second_goal.filter(|_| self.round == Round::Second).unwrap_or(puzzle.goal);
+        let goal = puzzle.second_goal.filter(|_| self.round == PuzzleRound::Second).unwrap_or(puzzle.goal);
         self.remedy(puzzle).map_or(goal, |remedy| remedy.title)
     }
 
     fn remedy(&self, puzzle: &'static Puzzle) -> Option<&'static Remedy> {
-        puzzle.remedy.as_ref().filter(|_| self.round == Round::Remedy)
+        puzzle.remedy.as_ref().filter(|_| self.round == PuzzleRound::Remedy)
     }
 
     fn knows(&self, approach: &Approach) -> bool {
@@ -227,7 +234,8 @@ impl SavedGame {
     }
 
     fn follow_up(&self, puzzle: &'static Puzzle) -> Option<FollowUp> {
-        let goal = (self.round != Round::Second && !self.knows(&puzzle.approaches[0])).then_some(FollowUp::SecondGoal);
+        let goal =
+            (self.round != PuzzleRound::Second && !self.knows(&puzzle.approaches[0])).then_some(FollowUp::SecondGoal);
         let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(FollowUp::Remedy);
         goal.or(remedy).filter(|_| self.is_done())
     }
@@ -260,7 +268,7 @@ mod tests {
         assert!(!stops(&mut game));
         game.begin_again(puzzle);
         assert!(stops(&mut game));
-        game.begin(Round::Remedy, game.winning.clone());
+        game.begin(PuzzleRound::Remedy, game.winning.clone());
         assert!(!stops(&mut game), "the winning moves are still the old ones");
     }
 }

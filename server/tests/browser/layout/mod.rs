@@ -6,7 +6,7 @@ use std::time::Duration;
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{Activity, Question, SceneData};
 use course::homework::your_lock;
-use film::Picture;
+use film::PictureKind;
 use serde_json::json;
 
 use crate::common::served::Served;
@@ -261,7 +261,7 @@ impl LayoutCheck {
         let wrong_guess = scene.prediction.iter().flat_map(|question| &question.choices).find(|choice| !choice.right);
         match wrong_guess {
             Some(choice) => self.click(&format!(".opt[value='{}']", choice.value)).await,
-            None if scene.picture == Picture::Test => self.click("[name=test][value=run]").await,
+            None if scene.picture == PictureKind::Test => self.click("[name=test][value=run]").await,
             None => self.click(".dock [name=open]").await,
         }
         if scene.key.is_some() || scene.strike.is_some() {
@@ -281,7 +281,7 @@ impl LayoutCheck {
     async fn each_run(&mut self, step: u8, name: &str, scene: &SceneData) {
         // Of the leases, these are too short, too long, long and renewed, and right.
         let leases = ["lease-slow-2", "lease-slow-30", "lease-slow-16-renewed", "lease-slow-2-renewed"];
-        let scripts = if scene.picture == Picture::Lease {
+        let scripts = if scene.picture == PictureKind::Lease {
             leases.into()
         } else {
             Vec::from_iter(scene.runs.iter().map(|run| &*run.script))

@@ -2,7 +2,7 @@
 //! question at which the scene stops, and see the result.
 
 use app::lesson::scenes::data::{Question, SceneData};
-use film::Picture;
+use film::PictureKind;
 
 use crate::device::{InputDevice, by};
 use crate::learner::Learner;
@@ -41,17 +41,17 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     let name = |moment: &str| format!("{step}-{}-{moment}", scene.id);
     // Accessibility checks are slow, so run them only for scenes that show something that no other scene has.
     let with_axe =
-        scene.key.is_some() || scene.picture != Picture::Stages || ["partition", "race"].contains(&&*scene.id);
+        scene.key.is_some() || scene.picture != PictureKind::Stages || ["partition", "race"].contains(&&*scene.id);
     learner.wait_for_phase("predict").await;
     learner.wait_for(".dock .lede").await;
     learner.inspect(&name("predict"), with_axe).await;
-    if scene.picture == Picture::Switches {
+    if scene.picture == PictureKind::Switches {
         return partition(learner).await;
     }
     match &scene.prediction {
         Some(question) => learner.submit("choice", &question.choices[0].value).await,
-        None if scene.picture == Picture::Test => own_test(learner, &name).await,
-        None if scene.picture == Picture::Lease => learner.press("Run both nights").await,
+        None if scene.picture == PictureKind::Test => own_test(learner, &name).await,
+        None if scene.picture == PictureKind::Lease => learner.press("Run both nights").await,
         None => learner.submit("open", &scene.runs[0].script).await,
     }
     learner.wait_for("[data-moment]:not([data-moment=keep], [data-moment=predict])").await;
@@ -68,9 +68,9 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
     }
     learner.skip_to("keep").await;
     match scene.picture {
-        Picture::Fleet => fleet(learner).await,
-        Picture::Flow | Picture::Crash => with_switch(learner, scene).await,
-        Picture::Lease => lease(learner).await,
+        PictureKind::Fleet => fleet(learner).await,
+        PictureKind::Flow | PictureKind::Crash => with_switch(learner, scene).await,
+        PictureKind::Lease => lease(learner).await,
         _ => {}
     }
     for (.., css, text) in EVIDENCE.iter().filter(|(id, ..)| *id == format!("{step}-{}", scene.id)) {
@@ -134,7 +134,7 @@ async fn run_to_the_end(learner: &Learner, script: &str) {
 async fn with_switch(learner: &Learner, scene: &SceneData) {
     learner.wait_for(".stage:not(:has(.added)) + .dock:not(:has([name=scene]))").await;
     learner.press(&scene.switch.as_ref().unwrap().label).await;
-    if scene.picture == Picture::Crash {
+    if scene.picture == PictureKind::Crash {
         learner.wait_for_text(".of-code .st-line.added", "retryUntilDone").await;
     }
     run_to_the_end(learner, &scene.runs[1].script).await;

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::SceneData;
-use app::stage::screening::RunStatus;
+use app::stage::run_status::RunStatus;
 use course::lesson::scripts;
 use engine::run::runner::run;
 
@@ -18,12 +18,12 @@ const TABLE: [(u32, &str, usize); 5] =
     [(3, "paid 3 times", 8), (12, "paid once", 8), (3, "paid once", 8), (12, "paid 12 times", 8), (1, "paid once", 5)];
 
 pub(super) fn fill_the_table(learner: &Learner, scene: &SceneData) {
-    for (index, (run, (jobs, words, cuts))) in scene.runs.iter().zip(TABLE).enumerate() {
+    for (index, (run, (jobs, words, steps))) in scene.runs.iter().zip(TABLE).enumerate() {
         let learned = play_run(learner, 2, scene, &run.script);
         let result = &learned.results[&run.script].result;
         let tally = result.tally.unwrap();
         assert_eq!((tally.jobs, tally.bank_calls, result.words.as_str()), (jobs, jobs, words), "{}", run.script);
-        assert_eq!(learned.show.cuts.len(), cuts, "{}: {:#?}", run.script, learned.show.cuts);
+        assert_eq!(learned.animation.steps.len(), steps, "{}: {:#?}", run.script, learned.animation.steps);
         assert_eq!(learned.is_complete(scene), index >= 3);
     }
 }
@@ -46,12 +46,12 @@ async fn a_claim_or_a_minimum_time_stops_the_late_pods() {
 #[test]
 fn the_split_vote_shows_who_has_which_node() {
     let lab = Served::start();
-    let show = play(&Learner::new(&lab), 6, Lesson::step(6).unwrap().scene("split").unwrap()).show;
-    let owners = |reel, cut| -> String {
-        let nodes = show.frame(reel, cut).unwrap().store.nodes;
-        nodes.iter().map(|node| node.tenant.as_ref().map_or("-", |tenant| &tenant.replica)).collect()
+    let animation = play(&Learner::new(&lab), 6, Lesson::step(6).unwrap().scene("split").unwrap()).animation;
+    let owners = |track, step| -> String {
+        let nodes = animation.frame(track, step).unwrap().store.nodes;
+        nodes.iter().map(|node| node.holder.as_ref().map_or("-", |holder| &holder.replica)).collect()
     };
-    assert_eq!([1, 2, 3, 4].map(|cut| owners(1, cut)), ["AA---", "AABB-", "AABBC", "-----"]);
+    assert_eq!([1, 2, 3, 4].map(|step| owners(1, step)), ["AA---", "AABB-", "AABBC", "-----"]);
     assert_eq!(owners(0, 2), "AABBB");
 }
 

@@ -5,21 +5,21 @@ use domain::event::{EffectAnswer, Event, Kind, Source};
 use domain::ids::{AttemptId, Gate};
 use domain::machine::{LockState, TaskState};
 use domain::strategy::Anchor;
-use film::{Change, Frame, Health, Reel, Verb};
+use film::{Frame, FrameChange, Health, MessageVerb, Track};
 
 use crate::common::learner::Learner;
 
-pub fn compare(learner: &Learner, run: &str, reel: &Reel, name: &str) {
+pub fn compare(learner: &Learner, run: &str, track: &Track, name: &str) {
     let mut log: Vec<Event> = learner.json(&format!("/api/runs/{run}/log"));
     crate::common::timeline::check(&log).unwrap_or_else(|problem| panic!("{name}: {problem}"));
     count_ignored_repeats_as_executed(&mut log);
-    let frames = &reel.frames;
+    let frames = &track.frames;
     assert!(frames.len() > 4, "{name} has only {} frames", frames.len());
     assert_eq!(frames.last().unwrap().tick_name(0), "02:00", "{name}");
     for frame in &frames[1..] {
         let event = log.iter().find(|event| event.seq == frame.seq).unwrap();
         let place = format!("{name}, at event {}: {}", frame.seq, frame.caption);
-        marker(&log, frame, event, reel, &place);
+        marker(&log, frame, event, track, &place);
         task_state(&log, frame, event, &place);
         state_of_line(frame, &place);
         payments(&log, frame, event, &place);
@@ -53,7 +53,7 @@ fn task(event: &Event) -> Option<(&AttemptId, TaskState)> {
 }
 
 /// The marker is at the line that sends the frame's command. A replica that is paused or killed stays at its gate.
-fn marker(log: &[Event], frame: &Frame, event: &Event, reel: &Reel, place: &str) {
+fn marker(log: &[Event], frame: &Frame, event: &Event, track: &Track, place: &str) {
     let Some(replica) = frame.who.first().and_then(|name| frame.replica(name)) else { return };
     let of_command = |name: &str| match name {
         "look" => Some(Anchor::Look),
@@ -65,9 +65,9 @@ fn marker(log: &[Event], frame: &Frame, event: &Event, reel: &Reel, place: &str)
     };
     let by_replica = |other: &&Event| matches!(&other.source, Source::Replica { name, .. } if *name == replica.name);
     let expected = match (&event.kind, frame.change) {
-        (Kind::Sent { command, .. }, Change::Sent(_)) => of_command(command.name.as_str()),
-        (Kind::EffectSent { .. }, Change::Sent(Verb::Pay)) => Some(Anchor::Pay),
-        (_, Change::Paused | Change::Crashed) => {
+        (Kind::Sent { command, .. }, FrameChange::Sent(_)) => of_command(command.name.as_str()),
+        (Kind::EffectSent { .. }, FrameChange::Sent(MessageVerb::Pay)) => Some(Anchor::Pay),
+        (_, FrameChange::Paused | FrameChange::Crashed) => {
             match log.iter().filter(by_replica).rfind(|other| other.at_us <= event.at_us).map(|last| &last.kind) {
                 Some(Kind::GateReached { gate: Gate::Effect, .. }) => Some(Anchor::Pay),
                 Some(Kind::GateReached { gate: Gate::Leave, .. }) => Some(Anchor::Mark),
@@ -77,11 +77,11 @@ fn marker(log: &[Event], frame: &Frame, event: &Event, reel: &Reel, place: &str)
                 _ => None,
             }
         }
-        (_, Change::Sent(_)) => panic!("{place}: nothing was sent"),
+        (_, FrameChange::Sent(_)) => panic!("{place}: nothing was sent"),
         _ => None,
     };
     if let Some(expected) = expected {
-        assert_eq!(replica.marker.map(|at| reel.scenery.line_of(at)), Some(reel.scenery.line_of(expected)), "{place}");
+        assert_eq!(replica.marker.map(|at| track.config.line_of(at)), Some(track.config.line_of(expected)), "{place}");
     }
 }
 

@@ -2,8 +2,8 @@
 
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{LearnerState, SceneData};
-use course::lesson::lease_choice::{LeaseRun, Night};
-use film::Moment::{self, Crashed, End, Ends, Expired, Renews, RetriesInVain, Runs, Settled, Start};
+use course::lesson::lease_choice::{LeaseNight, LeaseRun};
+use film::SyncMoment::{self, Crashed, End, Ends, Expired, Renews, RetryRefused, Runs, Settled, Start};
 
 use super::{frames, learned, play_run, press};
 use crate::common::learner::Learner;
@@ -11,7 +11,8 @@ use crate::common::served::Served;
 
 /// Runs both nights, and checks their results and the captions of the slow one.
 fn try_lease(learner: &Learner, scene: &SceneData, minutes: u64, is_renewed: bool) -> LearnerState {
-    let [slow, crash] = [Night::Slow, Night::Crash].map(|night| LeaseRun { night, minutes, is_renewed }.script());
+    let [slow, crash] =
+        [LeaseNight::Slow, LeaseNight::Crash].map(|night| LeaseRun { night, minutes, is_renewed }.script());
     let learned = play_run(learner, 5, scene, &slow);
     let is_short = minutes < 15 && !is_renewed;
     let results = [&slow, &crash].map(|script| &learned.results[script].result);
@@ -19,23 +20,24 @@ fn try_lease(learner: &Learner, scene: &SceneData, minutes: u64, is_renewed: boo
     assert_eq!(results[1].words, format!("B waited {minutes} min"), "{crash}");
     assert_eq!(results.map(|result| result.is_harm), [is_short, minutes > 10], "{slow}");
 
-    let beats = &Lesson::step(5).unwrap().beats[&scene.id];
-    let seen: Vec<Moment> = learned.show.cuts.iter().map(|cut| beats[cut.beat].moment).collect();
-    let slow_night: &[Moment] = match (is_short, is_renewed) {
+    let sync_points = &Lesson::step(5).unwrap().sync_points[&scene.id];
+    let seen: Vec<SyncMoment> =
+        learned.animation.steps.iter().map(|step| sync_points[step.sync_point].moment).collect();
+    let slow_night: &[SyncMoment] = match (is_short, is_renewed) {
         (true, _) => &[Expired, Runs, Settled, Settled],
-        (_, true) => &[Renews, RetriesInVain, Settled],
-        _ => &[RetriesInVain, Settled],
+        (_, true) => &[Renews, RetryRefused, Settled],
+        _ => &[RetryRefused, Settled],
     };
     assert_eq!(seen, [&[Start, Ends], slow_night, &[Crashed, Runs, End]].concat(), "{slow}");
-    for (reel, script) in learned.show.reels.iter().zip([slow, crash]) {
-        for mark in &reel.timeline.marks {
-            let left_ms = mark.until_ms.map_or(0, |until_ms| until_ms - reel.frames[mark.frame].time_ms);
+    for (track, script) in learned.animation.tracks.iter().zip([slow, crash]) {
+        for mark in &track.timeline.marks {
+            let left_ms = mark.until_ms.map_or(0, |until_ms| until_ms - track.frames[mark.frame].time_ms);
             assert!(
                 left_ms <= minutes.cast_signed() * 60_000 + 30_000,
                 "more than a lease is left in {script}: {mark:?}"
             );
         }
-        frames::compare(learner, &learned.results[&script].run, reel, &script);
+        frames::compare(learner, &learned.results[&script].run, track, &script);
     }
     learned
 }
@@ -49,7 +51,7 @@ pub(super) fn choose(learner: &Learner, scene: &SceneData) {
     }
     press(learner, 5, &[("watch", "lease-crash-16")]);
     let again = learned(learner, 5);
-    assert_eq!((again.run.unwrap().script.as_str(), again.show.reels.len()), ("lease-slow-16", 2));
+    assert_eq!((again.run.unwrap().script.as_str(), again.animation.tracks.len()), ("lease-slow-16", 2));
 }
 
 #[test]
@@ -57,7 +59,7 @@ fn only_a_short_lease_that_is_renewed_gets_through_both_nights() {
     let lab = Served::start();
     let learner = Learner::new(&lab);
     let scene = Lesson::step(5).unwrap().scene("lease").unwrap();
-    for run in LeaseRun::all().filter(|run| run.night == Night::Slow) {
+    for run in LeaseRun::all().filter(|run| run.night == LeaseNight::Slow) {
         try_lease(&learner, scene, run.minutes, run.is_renewed);
     }
 }

@@ -8,9 +8,9 @@ mod partition;
 
 use app::lesson::pages::Lesson;
 use app::lesson::scenes::data::{LearnerState, SceneData};
-use app::stage::screening::RunStatus;
+use app::stage::run_status::RunStatus;
 use domain::machine::TaskState;
-use film::Picture;
+use film::PictureKind;
 
 use super::missing_stores::without_coordinators;
 use crate::common::learner::{Learner, form};
@@ -40,17 +40,17 @@ fn play_run(learner: &Learner, step: u8, scene: &SceneData, script: &str) -> Lea
         press(learner, step, &[("open", script)]);
         let mut has_stopped = false;
         let ended = until_some(&scene.id, || {
-            let LearnerState { run, show, .. } = learned(learner, step);
+            let LearnerState { run, animation, .. } = learned(learner, step);
             let run = run.unwrap();
             match run.status {
                 RunStatus::Stopped => {
                     has_stopped = true;
                     if let Some(summary) = Lesson::step(step).unwrap().stop_captions.get(&scene.id) {
-                        assert_eq!(&show.cuts.last().unwrap().caption, summary);
+                        assert_eq!(&animation.steps.last().unwrap().caption, summary);
                     }
-                    for reel in &show.reels {
-                        let is_shown = |mark: &film::timeline::Mark| mark.frame < reel.frames.len();
-                        assert!(reel.timeline.marks.iter().all(is_shown), "{} gives its answer away", scene.id);
+                    for track in &animation.tracks {
+                        let is_shown = |mark: &film::timeline::Mark| mark.frame < track.frames.len();
+                        assert!(track.timeline.marks.iter().all(is_shown), "{} gives its answer away", scene.id);
                     }
                     press(learner, step, &[("skip", &run.id)]);
                 }
@@ -100,13 +100,19 @@ fn check_matrix(learner: &Learner, step: u8, scene: &SceneData) {
 }
 
 /// Both stores go down, and then differ until the end.
-fn check_restart(show: &film::Show) {
-    let frames = |cut: usize| [0, 1].map(|reel| show.frame(reel, cut).unwrap());
-    let is_down =
-        |cut: &usize| frames(*cut).iter().zip(&show.reels).all(|(frame, reel)| frame.is_down(reel.scenery.stores[0]));
-    let down = (0..show.cuts.len()).find(is_down).expect("a cut shows the outage");
-    for cut in down + 1..show.cuts.len() {
-        assert_eq!(frames(cut).map(|frame| frame.store.is_held_by("A")), [false, true], "{}", show.cuts[cut].caption);
+fn check_restart(animation: &film::Animation) {
+    let frames = |step: usize| [0, 1].map(|track| animation.frame(track, step).unwrap());
+    let is_down = |step: &usize| {
+        frames(*step).iter().zip(&animation.tracks).all(|(frame, track)| frame.is_down(track.config.stores[0]))
+    };
+    let down = (0..animation.steps.len()).find(is_down).expect("a step shows the outage");
+    for step in down + 1..animation.steps.len() {
+        assert_eq!(
+            frames(step).map(|frame| frame.store.is_held_by("A")),
+            [false, true],
+            "{}",
+            animation.steps[step].caption
+        );
     }
 }
 
@@ -114,12 +120,17 @@ fn play_with_and_without_switch(learner: &Learner, step: u8, scene: &SceneData) 
     for (run, is_last) in scene.runs.iter().zip([false, true]) {
         let learned = play_run(learner, step, scene, &run.script);
         assert_eq!(learned.is_complete(scene), is_last, "{}", run.script);
-        let beats = Lesson::step(step).unwrap().beats_of(&scene.id, &run.script);
-        assert_eq!(learned.show.cuts.len(), beats.len(), "each caption happens: {:#?}", learned.show.cuts);
-        let reel = &learned.show.reels[0];
-        frames::compare(learner, &learned.results[&run.script].run, reel, &run.script);
-        if scene.picture == Picture::Flow {
-            assert!(reel.audit_statements["B"].contains("'skipped'"), "{:?}", reel.audit_statements);
+        let sync_points = Lesson::step(step).unwrap().sync_points_of(&scene.id, &run.script);
+        assert_eq!(
+            learned.animation.steps.len(),
+            sync_points.len(),
+            "each caption happens: {:#?}",
+            learned.animation.steps
+        );
+        let track = &learned.animation.tracks[0];
+        frames::compare(learner, &learned.results[&run.script].run, track, &run.script);
+        if scene.picture == PictureKind::Flow {
+            assert!(track.audit_statements["B"].contains("'skipped'"), "{:?}", track.audit_statements);
         }
     }
 }
@@ -138,37 +149,43 @@ pub(super) fn play_step(lab: &Served, step: u8, is_extra: bool) {
         if scene.activity.is_some() {
             continue;
         }
-        if scene.picture == Picture::Switches {
+        if scene.picture == PictureKind::Switches {
             partition::fill_the_table(&learner, step, scene);
             continue;
         }
-        if scene.picture == Picture::Lease {
+        if scene.picture == PictureKind::Lease {
             lease::choose(&learner, scene);
             continue;
         }
-        if matches!(scene.picture, Picture::Flow | Picture::Crash) {
+        if matches!(scene.picture, PictureKind::Flow | PictureKind::Crash) {
             play_with_and_without_switch(&learner, step, scene);
             continue;
         }
-        if scene.picture == Picture::Fleet {
+        if scene.picture == PictureKind::Fleet {
             fleet::fill_the_table(&learner, scene);
             continue;
         }
-        if scene.picture == Picture::Test {
+        if scene.picture == PictureKind::Test {
             build_test(&learner, ["no-check", "pause", "work", "once"]);
         }
-        let LearnerState { show, run, complete, .. } = play(&learner, step, scene);
+        let LearnerState { animation, run, complete, .. } = play(&learner, step, scene);
         assert!(complete.contains(&scene.id), "{}", scene.id);
-        assert_eq!(show.reels.len(), scene.runs.len());
-        for (reel, run) in show.reels.iter().zip(run.unwrap().runs) {
-            frames::compare(&learner, &run, reel, &format!("{step}/{} under {}", scene.id, reel.scenery.strategy));
+        assert_eq!(animation.tracks.len(), scene.runs.len());
+        for (track, run) in animation.tracks.iter().zip(run.unwrap().runs) {
+            frames::compare(&learner, &run, track, &format!("{step}/{} under {}", scene.id, track.config.strategy));
         }
-        let beats = Lesson::step(step).unwrap().beats.get(&scene.id).filter(|_| !is_extra);
-        if let Some(beats) = beats {
-            assert_eq!(show.cuts.len(), beats.len(), "each caption of {} happens: {:#?}", scene.id, show.cuts);
+        let sync_points = Lesson::step(step).unwrap().sync_points.get(&scene.id).filter(|_| !is_extra);
+        if let Some(sync_points) = sync_points {
+            assert_eq!(
+                animation.steps.len(),
+                sync_points.len(),
+                "each caption of {} happens: {:#?}",
+                scene.id,
+                animation.steps
+            );
         }
-        if scene.picture == Picture::Wires {
-            check_restart(&show);
+        if scene.picture == PictureKind::TimelinesWithStores {
+            check_restart(&animation);
         }
         check_matrix(&learner, step, scene);
     }
@@ -250,10 +267,10 @@ fn a_test_counts_only_if_it_tells_the_locks_apart() {
         build_test(&learner, choices);
         let learned = play(&learner, 7, scene);
         if choices[2] == "work" {
-            let end = learned.show.reels[1].frames.last().unwrap();
+            let end = learned.animation.tracks[1].frames.last().unwrap();
             assert_eq!(end.replicas[0].state(), TaskState::Lost, "the fixed lock's check stops A");
             let said = "With the bug A deletes B’s key, and without it A leaves B’s key alone.";
-            assert!(learned.show.cuts.iter().any(|cut| cut.caption == said), "{:#?}", learned.show.cuts);
+            assert!(learned.animation.steps.iter().any(|step| step.caption == said), "{:#?}", learned.animation.steps);
         }
         let given = learned.hints.map(|hints| hints.texts[0].clone()).unwrap_or_default();
         assert!(given.contains(hint.unwrap_or_default()), "{choices:?}: {given}");

@@ -2,20 +2,21 @@
 
 use std::ops::Range;
 
-use course::lesson::advice::recipe::{File, Role};
+use course::lesson::advice::recipe::{FileRole, RecipeFile};
 
 use crate::ui::highlight;
 
 /// How the comment above the code for the lab's bank begins.
 const FOR_THE_LAB: &str = "Only the lab's bank";
 
-pub(super) fn html(File { role, path, text }: &File, marks: &[&str]) -> String {
+pub(super) fn html(RecipeFile { role, path, text }: &RecipeFile, marks: &[&str]) -> String {
     let extension = path.rsplit('.').next().unwrap_or(path);
-    let mut lines = lines(extension, text, if matches!(role, Role::Job | Role::Properties) { marks } else { &[] });
+    let mut lines =
+        lines(extension, text, if matches!(role, FileRole::Job | FileRole::Properties) { marks } else { &[] });
     let plain: Vec<&str> = text.lines().collect();
     // The later fold comes first, so that the earlier one keeps its place.
     let folds = match role {
-        Role::Job => [lab_only_code(&plain), set_up(&plain).or_else(|| imports(&plain))],
+        FileRole::Job => [lab_only_code(&plain), set_up(&plain).or_else(|| imports(&plain))],
         _ => [Some((0..plain.len(), "lines")), None],
     };
     for (range, what) in folds.into_iter().flatten() {
@@ -67,21 +68,26 @@ fn lab_only_code(lines: &[&str]) -> Option<Fold> {
 
 #[cfg(test)]
 mod tests {
-    use course::lesson::advice::recipe::{Key, Language};
-    use course::lesson::advice::{Job, Worse};
+    use course::lesson::advice::recipe::{KeySupport, RecipeLanguage};
+    use course::lesson::advice::{JobProfile, WorstFailure};
 
     use super::*;
 
     #[test]
     fn a_job_shows_its_work_and_folds_the_code_for_the_labs_bank() {
-        for language in Language::ALL {
-            for (worse, key) in [(Worse::Twice, Key::Yes), (Worse::Twice, Key::No), (Worse::Miss, Key::No)] {
-                let html = html(&Job { worse, key, language, ..Job::default() }.files(None)[0], &[]);
+        for language in RecipeLanguage::ALL {
+            for (worst_failure, key) in [
+                (WorstFailure::Twice, KeySupport::Yes),
+                (WorstFailure::Twice, KeySupport::No),
+                (WorstFailure::Miss, KeySupport::No),
+            ] {
+                let html =
+                    html(&JobProfile { worst_failure, key, language, ..JobProfile::default() }.files(None)[0], &[]);
                 let parts = html.split("<details>").filter_map(|part| part.split("</details>").last());
                 let open: String = parts.collect();
                 assert!(open.contains("Your work goes here") && open.contains("settle-invoices"), "{open}");
                 assert!(!open.contains("FOLLOW_REDIRECTS"), "{open}");
-                assert!(language == Language::Node || !open.contains(">import<"), "{open}");
+                assert!(language == RecipeLanguage::Node || !open.contains(">import<"), "{open}");
             }
         }
     }

@@ -2,14 +2,14 @@
 
 use std::cmp::Reverse;
 
-use course::lesson::advice::plan::Plan;
 use course::lesson::advice::recipe::Recipe;
-use course::lesson::advice::{Job, Length, Store};
+use course::lesson::advice::recommendation::Recommendation;
+use course::lesson::advice::{JobProfile, JobStore, RunLength};
 use domain::application::{Strike, Trial};
 use domain::incident::Incident;
 use domain::outcome::{Summary, TickNote};
 use leptos::prelude::*;
-use scheduler_rules::verdict::{Struck, Verdict, Word};
+use scheduler_rules::verdict::{AppVerdict, FindingKind, StrikeResult};
 
 use super::times_link;
 use crate::lesson::pages::systems::RecordedApp;
@@ -46,7 +46,7 @@ impl Row {
             let summary = Summary { count: 1, ticks: 1, ..verdict.outcome.clone()? };
             // The finale has no strikes, so their count is left to the run's page.
             let notes =
-                Verdict { outcome: Some(summary.clone()), strikes: Vec::new(), delay_ms: None, ..verdict }.details();
+                AppVerdict { outcome: Some(summary.clone()), strikes: Vec::new(), delay_ms: None, ..verdict }.details();
             Some((summary, notes))
         });
         let path = tested.runs.contains(&trial).then(|| format!("/systems/{}/{}", tested.name, trial.name()));
@@ -54,8 +54,9 @@ impl Row {
     }
 
     /// Narrows the row to one strike of its run.
-    fn only(self, struck: &Struck) -> Row {
-        let notes = struck.words.contains(&Word::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
+    fn only(self, struck: &StrikeResult) -> Row {
+        let notes =
+            struck.kinds.contains(&FindingKind::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
         let summary = Summary::single(struck.nightly_outcome(), notes);
         Row { result: Some((summary.clone(), summary.details())), ..self }
     }
@@ -76,13 +77,13 @@ impl Row {
     }
 }
 
-fn verdict(tested: &RecordedApp, trial: Trial) -> Option<&Verdict> {
+fn verdict(tested: &RecordedApp, trial: Trial) -> Option<&AppVerdict> {
     Some(&tested.results.faults.get(&trial)?.verdict)
 }
 
 /// The finale strikes only the replica that runs the job, but the test also one that waits for its tick. Returns the
 /// worst strike of each kind, if the second ends worse than the first.
-fn holder_and_waiter(verdict: &Verdict) -> Option<(&Struck, &Struck)> {
+fn holder_and_waiter(verdict: &AppVerdict) -> Option<(&StrikeResult, &StrikeResult)> {
     let (waiters, holders): (Vec<_>, Vec<_>) =
         verdict.strikes.iter().partition(|struck| struck.strike == Some(Strike::AcrossTick));
     let [holder, waiter] =
@@ -91,7 +92,7 @@ fn holder_and_waiter(verdict: &Verdict) -> Option<(&Struck, &Struck)> {
 }
 
 /// The rows of the nights, and those of the other faults, the worst first.
-fn rows(job: &Job, tested: &RecordedApp) -> (Vec<Row>, Vec<Row>) {
+fn rows(job: &JobProfile, tested: &RecordedApp) -> (Vec<Row>, Vec<Row>) {
     let mut nights = Vec::new();
     let mut others = Vec::new();
     for (night, trial, detail) in NIGHTS {
@@ -131,23 +132,23 @@ fn rows(job: &Job, tested: &RecordedApp) -> (Vec<Row>, Vec<Row>) {
 }
 
 /// The test's outage lasts seconds, so its row must say what a longer one does.
-fn outage_detail(job: &Job) -> &'static str {
-    match job.plan().recipe() {
+fn outage_detail(job: &JobProfile) -> &'static str {
+    match job.recommendation().recipe() {
         None => Trial::AllDown.detail(),
         Some(Recipe::Lease(..) | Recipe::Finale) => "The missed tick is caught up at the next start, however late",
-        Some(Recipe::Claim(Store::Postgres)) => "Only the latest missed tick is caught up, and only within an hour",
-        Some(Recipe::Claim(Store::Redis)) => "Only the latest missed tick is caught up, and only within a minute",
+        Some(Recipe::Claim(JobStore::Postgres)) => "Only the latest missed tick is caught up, and only within an hour",
+        Some(Recipe::Claim(JobStore::Redis)) => "Only the latest missed tick is caught up, and only within a minute",
     }
 }
 
 /// Why the recorded result of a fault says nothing about this job.
-fn why_not_measured(job: &Job, trial: Trial) -> Option<&'static str> {
+fn why_not_measured(job: &JobProfile, trial: Trial) -> Option<&'static str> {
     match trial {
-        Trial::RollingRestart if job.length != Length::Seconds => {
+        Trial::RollingRestart if job.length != RunLength::Seconds => {
             Some("A job as long as yours may outlast the grace period, and is then killed as in a crash")
         }
         Trial::Cut | Trial::StoreRestart | Trial::StoreEmptied | Trial::Failover | Trial::ConnectionReset
-            if job.plan() == Plan::ShedLock(Store::Redis) =>
+            if job.recommendation() == Recommendation::ShedLock(JobStore::Redis) =>
         {
             Some("We haven’t measured ShedLock on Redis")
         }
@@ -155,15 +156,15 @@ fn why_not_measured(job: &Job, trial: Trial) -> Option<&'static str> {
     }
 }
 
-fn method_note(job: &Job, tested: &RecordedApp) -> String {
+fn method_note(job: &JobProfile, tested: &RecordedApp) -> String {
     let limit = match job.length {
-        Length::Seconds => "",
-        Length::Minutes => " We haven’t measured a job that takes minutes.",
-        Length::Hour => " We haven’t measured a job that takes an hour.",
+        RunLength::Seconds => "",
+        RunLength::Minutes => " We haven’t measured a job that takes minutes.",
+        RunLength::Hour => " We haven’t measured a job that takes an hour.",
     };
     let age =
         if tested.is_outdated() { " These results are outdated, because the test has changed since then." } else { "" };
-    let code = job.plan().measured_code();
+    let code = job.recommendation().measured_code();
     format!("We ran {code}. The job was short, and ran every {} seconds.{limit}{age}", tested.profile.period_s)
 }
 
@@ -177,13 +178,13 @@ fn count(rows: &[Row]) -> String {
     }
 }
 
-pub(super) fn panels(job: &Job, tested: &RecordedApp) -> AnyView {
+pub(super) fn panels(job: &JobProfile, tested: &RecordedApp) -> AnyView {
     let (nights, others) = rows(job, tested);
     let mut results = nights.iter().filter_map(|row| row.result.as_ref());
     let skipped = results
         .any(|(summary, _)| summary.notes.contains(&TickNote::TicksSkipped))
         .then_some(" A tick is skipped if it comes while the job is still blocked.");
-    let has_lock_times = !matches!(job.plan().recipe(), Some(Recipe::Claim(_)));
+    let has_lock_times = !matches!(job.recommendation().recipe(), Some(Recipe::Claim(_)));
     let list = |rows: Vec<Row>| view! { <ul>{rows.into_iter().map(Row::view).collect_view()}</ul> };
     view! {
         <section class="panel">

@@ -1,7 +1,7 @@
 //! The questions about the learner's job, and the next ticks of their schedule.
 
-use course::lesson::advice::schedule::{Clock, Schedule, Unreadable};
-use course::lesson::advice::{Job, JobQuestion, QUESTIONS, Typed};
+use course::lesson::advice::schedule::{CronSchedule, ScheduleError, TickSource};
+use course::lesson::advice::{JobProfile, JobQuestion, QUESTIONS, ShortText};
 use domain::catalog::Dialect;
 use leptos::prelude::*;
 use scenario::cron::zone;
@@ -12,7 +12,7 @@ use crate::ui::with_code;
 
 const ZONES: &str = "own-zones";
 
-pub(super) fn form(job: &Job) -> AnyView {
+pub(super) fn form(job: &JobProfile) -> AnyView {
     let answers = serde_json::json!(job);
     let question = |(number, question): (u8, &JobQuestion)| {
         let choices = question.choices.iter().map(|&(value, html, note)| Choice {
@@ -37,11 +37,11 @@ pub(super) fn form(job: &Job) -> AnyView {
     .into_any()
 }
 
-fn field(label: &'static str, name: &'static str, typed: &Typed, list: Option<&'static str>) -> AnyView {
+fn field(label: &'static str, name: &'static str, typed: &ShortText, list: Option<&'static str>) -> AnyView {
     view! {
         <label>
             {label}
-            <input type="text" name=name value=typed.0.clone() list=list maxlength=Typed::MAX_CHARS
+            <input type="text" name=name value=typed.0.clone() list=list maxlength=ShortText::MAX_CHARS
                 spellcheck="false" autocapitalize="off" aria-describedby="own-ticks" />
         </label>
     }
@@ -54,7 +54,7 @@ pub(super) fn zones() -> AnyView {
     view! { <datalist id=ZONES>{options.collect_view()}</datalist> }.into_any()
 }
 
-pub(super) fn ticks(job: &Job, read: &Result<Schedule, Unreadable>, now_ms: i64) -> AnyView {
+pub(super) fn ticks(job: &JobProfile, read: &Result<CronSchedule, ScheduleError>, now_ms: i64) -> AnyView {
     let schedule = match read {
         Ok(schedule) => schedule,
         Err(error) => {
@@ -62,10 +62,10 @@ pub(super) fn ticks(job: &Job, read: &Result<Schedule, Unreadable>, now_ms: i64)
             return view! { <p class="bad" data-field=field>{with_code(&error.to_string())}</p> }.into_any();
         }
     };
-    let clock = job.plan().clock();
+    let clock = job.recommendation().tick_source();
     let reader = if schedule.dialect == Dialect::Spring { "Spring" } else { "cron" };
     let ticks = schedule.next_ticks(clock, now_ms, 3).into_iter().map(|tick| view! { <li>{tick}</li> });
-    let changes = (clock == Clock::Helper && schedule.has_clock_changes(now_ms))
+    let changes = (clock == TickSource::Helper && schedule.has_clock_changes(now_ms))
         .then(|| view! { <p>"A daily tick fires exactly once, even on the days when the clocks change."</p> });
     view! { <p>{format!("Read the way {reader} reads it, the next three ticks are:")}</p><ol>{ticks.collect_view()}</ol>{changes} }
         .into_any()

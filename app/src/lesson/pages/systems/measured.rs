@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use domain::application::{Profile, Section, Strike, Trial};
+use domain::application::{Profile, ReportSection, Strike, Trial};
 use domain::outcome::{TickNote, TickOutcome};
-use scheduler_rules::gallery::Results;
-use scheduler_rules::verdict::{Verdict, Word};
+use scheduler_rules::gallery::GalleryResults;
+use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
 use crate::application::gallery::{Column, GalleryCell, GalleryGrid, GalleryResult};
 use crate::run::data::AppResult;
@@ -37,14 +37,14 @@ const WITH_RETRY: [Scheduler; 5] = [
 pub struct RecordedApp {
     pub name: String,
     pub profile: Profile,
-    pub results: Results,
+    pub results: GalleryResults,
     /// The faults whose run is recorded.
     pub runs: BTreeSet<Trial>,
 }
 
 impl RecordedApp {
-    pub fn not_applicable(&self, trial: Trial) -> Option<Verdict> {
-        Verdict::not_applicable(trial, &self.profile, REPLICAS)
+    pub fn not_applicable(&self, trial: Trial) -> Option<AppVerdict> {
+        AppVerdict::not_applicable(trial, &self.profile, REPLICAS)
     }
 
     /// Whether any result is outdated.
@@ -75,20 +75,21 @@ impl RecordedApp {
             }
         };
         let note = self.results.get(trial).and_then(|recorded| main_note(&recorded.verdict));
-        let is_lasting = self.results.get(trial).is_some_and(|one| one.verdict.section(trial) == Section::Lasting);
+        let is_lasting =
+            self.results.get(trial).is_some_and(|one| one.verdict.section(trial) == ReportSection::Lasting);
         let skips_only_later = self.results.get(trial).is_some_and(|one| paid_before_skips(&one.verdict).is_some());
         GalleryCell { finding, note, text, caveat, is_lasting, skips_only_later, has_run: self.runs.contains(&trial) }
     }
 }
 
 /// What the outcome alone would hide comes first.
-fn main_note(verdict: &Verdict) -> Option<String> {
+fn main_note(verdict: &AppVerdict) -> Option<String> {
     let summary = verdict.outcome.as_ref()?;
-    let only_skips = summary.outcome == TickOutcome::Never && !verdict.has(Word::Lost);
+    let only_skips = summary.outcome == TickOutcome::Never && !verdict.has(FindingKind::Lost);
     let (count, all) = verdict.strike_count();
     Some(if !verdict.never_back.is_empty() {
         "a replica is gone".to_owned()
-    } else if verdict.repeated_during_start && !verdict.has(Word::Twice) {
+    } else if verdict.repeated_during_start && !verdict.has(FindingKind::Twice) {
         "repeat at start".to_owned()
     } else if let Some(outcome) = paid_before_skips(verdict) {
         format!("this tick {outcome}")
@@ -102,13 +103,13 @@ fn main_note(verdict: &Verdict) -> Option<String> {
 }
 
 /// How the struck tick was paid, if the only harm is that ticks behind it were skipped.
-fn paid_before_skips(verdict: &Verdict) -> Option<TickOutcome> {
+fn paid_before_skips(verdict: &AppVerdict) -> Option<TickOutcome> {
     let struck = verdict.clone().nightly().outcome?.outcome;
-    (struck.is_good() && verdict.has(Word::Skipped)).then_some(struck)
+    (struck.is_good() && verdict.has(FindingKind::Skipped)).then_some(struck)
 }
 
 /// The lesson strikes only the replica that runs the job, so the same fault can end better there.
-fn difference_from_lesson(verdict: &Verdict) -> Option<String> {
+fn difference_from_lesson(verdict: &AppVerdict) -> Option<String> {
     let nightly = verdict.clone().nightly();
     let worst = nightly.outcome.as_ref()?.outcome;
     if paid_before_skips(verdict).is_some() {
@@ -175,7 +176,7 @@ mod tests {
 
     use super::*;
 
-    fn paid_twice(in_job: &str) -> Verdict {
+    fn paid_twice(in_job: &str) -> AppVerdict {
         let struck = |strike, outcome| json!({ "strike": strike, "replica": "A", "outcome": outcome, "words": [], "is_good": false });
         let outcome = json!({ "outcome": "twice", "notes": ["both_ran"], "count": 1, "ticks": 9 });
         let strikes = [struck("in_job", in_job), struck("across_tick", "twice")];
@@ -196,7 +197,7 @@ mod tests {
 
     #[test]
     fn a_cell_tells_current_outdated_and_missing_results_apart() {
-        let under = |rules| json!({ "rules": rules, "date": "2027-01-02", "verdict": Verdict::default() });
+        let under = |rules| json!({ "rules": rules, "date": "2027-01-02", "verdict": AppVerdict::default() });
         let faults = json!({ "healthy": under(RULES), "pause": under(1) });
         let tested = RecordedApp {
             name: "quartz".to_owned(),

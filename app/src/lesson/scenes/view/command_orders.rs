@@ -1,38 +1,39 @@
 //! The picture of several runs that differ only in the order of their commands. Each run is a list of them.
 
-use film::{Change, Frame, Message, Show};
+use film::{Animation, Frame, FrameChange, WireMessage};
 use leptos::prelude::*;
 
 use super::picture::{enlarge, result, runs};
 use crate::lesson::scenes::data::SceneRunData;
 use crate::lesson::scenes::state::SceneState;
-use crate::stage::marks::{badge, colour, verdict};
+use crate::stage::badges::{badge, colour, verdict};
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
 
 pub(super) fn view(state: SceneState) -> AnyView {
-    view! { <div class="orders">{runs(state).map(|(reel, run)| order(state, reel, run)).collect_view()}</div> }
+    view! { <div class="orders">{runs(state).map(|(track, run)| order(state, track, run)).collect_view()}</div> }
         .into_any()
 }
 
-/// The commands of a reel that have been answered up to a cut.
-fn answered(show: &Show, reel: usize, cut: usize) -> Vec<Message> {
-    let last = show.cuts.get(cut).and_then(|cut| cut.frames.get(reel));
-    let frames = show.reels.get(reel).zip(last).and_then(|(reel, last)| reel.frames.get(..=*last)).unwrap_or_default();
+/// The commands of a track that have been answered up to a step.
+fn answered(animation: &Animation, track: usize, step: usize) -> Vec<WireMessage> {
+    let last = animation.steps.get(step).and_then(|step| step.frames.get(track));
+    let frames =
+        animation.tracks.get(track).zip(last).and_then(|(track, last)| track.frames.get(..=*last)).unwrap_or_default();
     let reply = |frame: &Frame| {
         frame.messages.iter().find(|message| message.reply.is_some() && frame.who.contains(&message.replica)).cloned()
     };
-    frames.iter().filter(|frame| matches!(frame.change, Change::Replied(..))).filter_map(reply).collect()
+    frames.iter().filter(|frame| matches!(frame.change, FrameChange::Replied(..))).filter_map(reply).collect()
 }
 
-fn order(state: SceneState, reel: usize, run: SceneRunData) -> AnyView {
+fn order(state: SceneState, track: usize, run: SceneRunData) -> AnyView {
     let player = state.player;
-    let (result, label) = (result(state, reel), run.label.clone());
-    let commands = move || answered(&player.show.read(), reel, player.at.get()).into_iter().enumerate();
-    let line = |(_, Message { replica, command, reply, .. })| {
+    let (result, label) = (result(state, track), run.label.clone());
+    let commands = move || answered(&player.animation.read(), track, player.at.get()).into_iter().enumerate();
+    let line = |(_, WireMessage { replica, command, reply, .. })| {
         view! { <li class=colour(&replica)>{badge(&replica)}<code>{command}</code><b>{reply}</b></li> }.into_any()
     };
-    let holder = memo(move || player.frame(reel).and_then(|frame| frame.store.holder().cloned()));
+    let holder = memo(move || player.frame(track).and_then(|frame| frame.store.holder().cloned()));
     let key = move || holder.get().map_or("nil".into_any(), |one| (badge(&one.replica), one.token).into_any());
     let ending = move || {
         result.read().as_ref()?;

@@ -1,7 +1,7 @@
 //! A table of what each strategy costs, measured in the learner's runs of the failure matrix. Each column of bars has
 //! its own scale.
 
-use film::Cost;
+use film::StrategyCost;
 use leptos::prelude::*;
 
 use crate::ui::words;
@@ -12,7 +12,7 @@ const LONGEST_BAR: u64 = 88;
 struct Column {
     name: &'static str,
     description: &'static str,
-    value: fn(&Cost) -> Option<u64>,
+    value: fn(&StrategyCost) -> Option<u64>,
     format: fn(u64) -> String,
 }
 
@@ -37,7 +37,7 @@ const COLUMNS: [Column; 3] = [
     },
 ];
 
-pub(super) fn costs(costs: &[(String, Cost)]) -> AnyView {
+pub(super) fn costs(costs: &[(String, StrategyCost)]) -> AnyView {
     let heads = COLUMNS.map(|column| view! { <th scope="col">{column.name} <small>{column.description}</small></th> });
     let rows = costs.iter().map(|(strategy, cost)| {
         let cells = COLUMNS.map(|column| cell(&column, cost, costs));
@@ -58,7 +58,7 @@ pub(super) fn costs(costs: &[(String, Cost)]) -> AnyView {
     .into_any()
 }
 
-fn cell(column: &Column, cost: &Cost, all: &[(String, Cost)]) -> AnyView {
+fn cell(column: &Column, cost: &StrategyCost, all: &[(String, StrategyCost)]) -> AnyView {
     let Some(value) = (column.value)(cost) else { return view! { <td class="muted">"–"</td> }.into_any() };
     let largest = all.iter().filter_map(|(_, cost)| (column.value)(cost)).max().unwrap_or_default().max(1);
     view! {
@@ -78,7 +78,9 @@ mod tests {
 
     #[test]
     fn bars_of_a_column_share_a_scale_and_missing_values_are_empty() {
-        let row = |name: &str, grant_us, takeover_ms| (name.to_owned(), Cost { grant_us, commands: None, takeover_ms });
+        let row = |name: &str, grant_us, takeover_ms| {
+            (name.to_owned(), StrategyCost { grant_us, commands: None, takeover_ms })
+        };
         let rows = [row("none", None, None), row("pg-lease", Some(1500), Some(3000)), row("redlock", Some(3000), None)];
         let html = costs(&rows).to_html();
         assert!(html.contains("width=\"44\"") && html.contains("1.5 ms") && html.contains("3.0 ms"), "{html}");

@@ -1,6 +1,6 @@
 //! The dock: the panel below the picture that says what to do now.
 
-use film::Picture;
+use film::PictureKind;
 use leptos::html;
 use leptos::prelude::*;
 
@@ -8,8 +8,8 @@ use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal
 use super::{activity, fleet, lease, one_switch, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::controls::press_by_digit;
-use crate::stage::player::Pace;
-use crate::stage::screening::RunStatus;
+use crate::stage::player::PlayMode;
+use crate::stage::run_status::RunStatus;
 use crate::ui::client::is_narrow;
 use crate::ui::{memo, reactive, rebuilt};
 
@@ -60,16 +60,16 @@ fn content(state: SceneState, phase: ScenePhase) -> AnyView {
     let is_guessing = phase == ScenePhase::Predict && questions::open_prediction(state).is_some();
     if phase != ScenePhase::Retry && !is_guessing && !state.shows_retired_run() {
         match state.scene(|scene| scene.picture) {
-            Picture::Switches => return switches::dock(state, phase),
-            Picture::Fleet => return fleet::dock(state, phase),
-            Picture::Flow | Picture::Crash => return one_switch::dock(state, phase),
-            Picture::Lease => return lease::dock(state, phase),
+            PictureKind::Switches => return switches::dock(state, phase),
+            PictureKind::Fleet => return fleet::dock(state, phase),
+            PictureKind::Flow | PictureKind::Crash => return one_switch::dock(state, phase),
+            PictureKind::Lease => return lease::dock(state, phase),
             _ => {}
         }
     }
     let has_intro = matches!(phase, ScenePhase::Predict | ScenePhase::Watch | ScenePhase::Activity);
     let content = match phase {
-        ScenePhase::Predict if state.scene(|scene| scene.picture == Picture::Test) => test_form::dock(),
+        ScenePhase::Predict if state.scene(|scene| scene.picture == PictureKind::Test) => test_form::dock(),
         ScenePhase::Predict => questions::predict(state),
         ScenePhase::Watch => watch(state),
 
@@ -87,9 +87,9 @@ fn watch(state: SceneState) -> AnyView {
     let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
     let back = single.is_some().then(|| submit(QUIET, "scene", &state.learner.read().scene, "Back to all runs"));
     let picture = state.scene(|scene| scene.picture);
-    let title = single.or(question).unwrap_or_else(|| match state.player.show.read_untracked().reels.len() {
-        _ if picture == Picture::Way => "Follow each replica’s tick through the diagram.".to_owned(),
-        _ if picture == Picture::Turns => "The runs take turns, each in its own state machine.".to_owned(),
+    let title = single.or(question).unwrap_or_else(|| match state.player.animation.read_untracked().tracks.len() {
+        _ if picture == PictureKind::SchedulerMap => "Follow each replica’s tick through the diagram.".to_owned(),
+        _ if picture == PictureKind::Turns => "The runs take turns, each in its own state machine.".to_owned(),
         ..=1 => "Follow the markers on the stage, and the timeline below it.".to_owned(),
         _ => "The runs move together, so you can compare them at each change.".to_owned(),
     });
@@ -100,14 +100,14 @@ fn watch(state: SceneState) -> AnyView {
 pub(super) fn playing(state: SceneState, back: Option<AnyView>) -> AnyView {
     let player = state.player;
     let notice = memo(move || state.status().filter(|status| !status.has_begun())?.notice());
-    let pause = move || if player.pace.get() == Pace::Paused { "Play on" } else { "Pause" };
+    let pause = move || if player.play_mode.get() == PlayMode::Paused { "Play on" } else { "Pause" };
     let content = view! {
         <p class="dock-text" role="status">{reactive(move || notice.get())}</p>
         <div class="acts with-scripts">
-            <button class="btn pause" on:click=move |_| player.toggle(Pace::Reading, false)>
+            <button class="btn pause" on:click=move |_| player.toggle(PlayMode::Reading, false)>
                 {reactive(pause)}<kbd class="hide-s">"space"</kbd>
             </button>
-            {button(QUIET, "Skip ahead", move || player.pace.set(Pace::Skipping))}
+            {button(QUIET, "Skip ahead", move || player.play_mode.set(PlayMode::Skipping))}
             {back.map(|back| actions(state, vec![back]))}
         </div>
         {manual_progress(state)}

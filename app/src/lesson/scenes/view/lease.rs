@@ -11,7 +11,7 @@ use super::switches::{follow_switches, goal, switch};
 use super::{dock, result};
 use crate::lesson::scenes::data::{LearnerState, SceneRunData, SceneSwitch};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
-use crate::stage::marks::capitalized;
+use crate::stage::badges::capitalized;
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt};
 

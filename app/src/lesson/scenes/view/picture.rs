@@ -1,30 +1,30 @@
 //! The middle of a step's page: the stage, a comparison of several runs, or the tool of an activity.
 
-use film::{Part, Picture, RunResult};
+use film::{PictureKind, SceneResult, StageElement};
 use leptos::prelude::*;
 
 use super::{command_orders, costs, editor, scheduler_map, test_code, test_form};
 use crate::lesson::scenes::data::{Activity, SceneRunData};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
+use crate::stage::badges::verdict;
 use crate::stage::controls::Controls;
-use crate::stage::marks::verdict;
-use crate::stage::screening::RunStatus;
-use crate::stage::{Extent, MachineKind, Stage, View, ViewChoice};
-use crate::timeline::comparison::{Run, comparison};
-use crate::timeline::{Control, below_stage, of_reels};
+use crate::stage::run_status::RunStatus;
+use crate::stage::{MachineKind, Stage, StageExtent, StageView, ViewChoice};
+use crate::timeline::comparison::{RunDescription, comparison};
+use crate::timeline::{TimelineControl, below_stage, of_tracks};
 use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn picture(state: SceneState) -> AnyView {
     let key = move || {
-        let is_building = state.scene(|scene| scene.picture == Picture::Test) && state.status().is_none();
-        let reels = state.player.show.read().reels.len();
+        let is_building = state.scene(|scene| scene.picture == PictureKind::Test) && state.status().is_none();
+        let tracks = state.player.animation.read().tracks.len();
         // Each setting of the switches has its own words beside its timelines.
-        let setting = state.run_id().filter(|_| reels > 1 && state.scene(|scene| scene.picture.has_switches()));
-        (state.learner.read().scene.clone(), reels, is_building, setting)
+        let setting = state.run_id().filter(|_| tracks > 1 && state.scene(|scene| scene.picture.has_switches()));
+        (state.learner.read().scene.clone(), tracks, is_building, setting)
     };
-    rebuilt(key, move |(_, reels, is_building, _)| match state.scene(|scene| scene.activity.clone()) {
+    rebuilt(key, move |(_, tracks, is_building, _)| match state.scene(|scene| scene.activity.clone()) {
         None if is_building => test_form::form(state),
-        None | Some(Activity::Puzzle(_)) => stage_panel(state, reels),
+        None | Some(Activity::Puzzle(_)) => stage_panel(state, tracks),
         Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
         Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
         Some(Activity::Matrix) => reactive(move || costs::costs(&state.learner.read().costs)),
@@ -32,7 +32,7 @@ pub(super) fn picture(state: SceneState) -> AnyView {
     })
 }
 
-fn stage_panel(state: SceneState, reels: usize) -> AnyView {
+fn stage_panel(state: SceneState, tracks: usize) -> AnyView {
     let player = state.player;
     let look = Signal::derive(move || {
         state.scene(|scene| scene.look).filter(|_| state.phase() == ScenePhase::Stopped && player.is_at_end())
@@ -41,26 +41,27 @@ fn stage_panel(state: SceneState, reels: usize) -> AnyView {
     let view = ViewChoice::new(player);
     // The crash is told in the machines, and its retry in the code that gains it.
     let first_view = memo(move || {
-        let retries = player.show.read().reels.iter().any(|reel| reel.scenery.rules.retries);
-        (picture == Picture::Turns || (picture == Picture::Crash && !retries)).then_some(View::Machine)
+        let retries = player.animation.read().tracks.iter().any(|track| track.config.rules.retries);
+        (picture == PictureKind::Turns || (picture == PictureKind::Crash && !retries)).then_some(StageView::Machine)
     });
     view.chosen.set(first_view.get_untracked());
     Effect::watch(move || first_view.get(), move |first, _, _| view.chosen.set(*first), false);
     // Unless a scene is about the strategies themselves, both views show the same states.
-    let strategies =
-        player.show.with_untracked(|show| show.reels.chunk_by(|a, b| a.scenery.strategy == b.scenery.strategy).count());
-    if !matches!(picture, Picture::Fleet | Picture::Turns) && strategies <= 1 {
+    let strategies = player
+        .animation
+        .with_untracked(|animation| animation.tracks.chunk_by(|a, b| a.config.strategy == b.config.strategy).count());
+    if !matches!(picture, PictureKind::Fleet | PictureKind::Turns) && strategies <= 1 {
         view.kind.set(MachineKind::Task);
     }
     let body = match picture {
-        Picture::Way => scheduler_map::tick_path(state),
-        Picture::Flow => view! { <Stage player view extent=Extent::Flow /> }.into_any(),
-        _ if reels <= 1 => {
-            let timeline = below_stage(of_reels(player), Signal::default(), Control::of_reels(player, true));
-            view! { <Stage player view look />{timeline} }.into_any()
+        PictureKind::SchedulerMap => scheduler_map::tick_path(state),
+        PictureKind::Flow => view! { <Stage player view extent=StageExtent::Flow /> }.into_any(),
+        _ if tracks <= 1 => {
+            let timeline = below_stage(of_tracks(player), Signal::default(), TimelineControl::of_tracks(player, true));
+            view! { <Stage player view highlighted=look />{timeline} }.into_any()
         }
-        Picture::Places => scheduler_map::lock_positions(state, view, look),
-        Picture::Orders => command_orders::view(state),
+        PictureKind::LockPlacements => scheduler_map::lock_positions(state, view, look),
+        PictureKind::CommandLists => command_orders::view(state),
         _ => {
             let has_test = !state.learner.read_untracked().statements.is_empty();
             let test = has_test.then(|| test_code::running(state));
@@ -71,7 +72,7 @@ fn stage_panel(state: SceneState, reels: usize) -> AnyView {
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
     let run =
         Signal::derive(move || state.run_id().filter(|_| state.status().as_ref().is_some_and(RunStatus::has_begun)));
-    let view = (!matches!(picture, Picture::Way | Picture::Flow)).then_some(view);
+    let view = (!matches!(picture, PictureKind::SchedulerMap | PictureKind::Flow)).then_some(view);
     view! { <section class="panel stage" aria-label="The run">{body}<Controls player is_complete run view /></section> }
         .into_any()
 }
@@ -80,26 +81,30 @@ fn stage_panel(state: SceneState, reels: usize) -> AnyView {
 pub(super) fn timelines(
     state: SceneState,
     view: ViewChoice,
-    look: Signal<Option<Part>>,
+    look: Signal<Option<StageElement>>,
     asked: usize,
     picked: Signal<Option<usize>>,
 ) -> AnyView {
     let player = state.player;
     let (picture, is_strike) = state.scene(|scene| (scene.picture, scene.strike.is_some()));
-    // A beat of one run puts it on the stage. A lease is about lengths of time, so its timelines stay.
-    let turn = memo(move || player.show.read().cuts.get(player.at.get())?.turn.filter(|_| picture != Picture::Lease));
+    // A sync point of one run puts it on the stage. A lease is about lengths of time, so its timelines stay.
+    let turn = memo(move || {
+        player.animation.read().steps.get(player.at.get())?.turn.filter(|_| picture != PictureKind::Lease)
+    });
     let opened = RwSignal::new(turn.get_untracked());
     Effect::watch(move || turn.get(), move |turn, _, _| opened.set(*turn), false);
-    let run = |(reel, run): (usize, SceneRunData)| {
-        let result = result(state, reel);
+    let run = |(track, run): (usize, SceneRunData)| {
+        let result = result(state, track);
         // A strike hits all runs.
-        let look = Signal::derive(move || look.get().filter(|_| reel == asked || is_strike));
+        let look = Signal::derive(move || look.get().filter(|_| track == asked || is_strike));
         let verdict = reactive(move || result.read().as_ref().map(verdict));
         let store = move |is_shown: bool| {
-            is_shown.then(|| view! { <Stage player reel view extent=Extent::Store /> }).into_any()
+            is_shown.then(|| view! { <Stage player track view extent=StageExtent::Store /> }).into_any()
         };
         let (above, beside) = match picture {
-            Picture::Wires | Picture::Votes => (Some(verdict), rebuilt(move || opened.read().is_none(), store)),
+            PictureKind::TimelinesWithStores | PictureKind::Votes => {
+                (Some(verdict), rebuilt(move || opened.read().is_none(), store))
+            }
             _ => (None, verdict),
         };
         let title = run.label.clone();
@@ -111,15 +116,21 @@ pub(super) fn timelines(
         };
         let class = move || match look.get() {
             Some(_) => "look",
-            None if picked.get() == Some(reel) && state.phase() != ScenePhase::Stopped => "picked",
+            None if picked.get() == Some(track) && state.phase() != ScenePhase::Stopped => "picked",
             None => "",
         };
-        Run { title, why: (above, reactive(why)).into_any(), result: beside, class: Signal::derive(class), look }
+        RunDescription {
+            title,
+            why: (above, reactive(why)).into_any(),
+            result: beside,
+            class: Signal::derive(class),
+            look,
+        }
     };
     comparison(player, view, opened, runs(state).map(run).collect())
 }
 
-/// The runs of the selected scene, or of its open setting, each with the index of its reel.
+/// The runs of the selected scene, or of its open setting, each with the index of its track.
 pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, SceneRunData)> {
     let open = state.learner.read().run.as_ref().map(|run| run.script.clone());
     let runs = state.scene(|scene| match open.filter(|_| scene.picture.has_switches()) {
@@ -129,11 +140,11 @@ pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, SceneRunDa
     runs.into_iter().enumerate()
 }
 
-/// A reel's result, while the last cut is shown.
-pub(super) fn result(state: SceneState, reel: usize) -> Memo<Option<RunResult>> {
+/// A track's result, while the last step is shown.
+pub(super) fn result(state: SceneState, track: usize) -> Memo<Option<SceneResult>> {
     memo(move || {
         let learner = state.learner.read();
-        let (_, result) = learner.result_of(learner.run.as_ref()?.runs.get(reel)?)?;
+        let (_, result) = learner.result_of(learner.run.as_ref()?.runs.get(track)?)?;
         state.player.is_at_end().then(|| result.clone())
     })
 }

@@ -6,15 +6,15 @@ use leptos::prelude::*;
 use super::controls::{actions, intro, prose};
 use super::result;
 use crate::lesson::scenes::state::SceneState;
-use crate::run::components::board::{Hooks, board};
+use crate::run::components::board::{BoardHooks, board};
 
 pub(super) fn puzzle(state: SceneState, id: &str) -> AnyView {
     let onward = move || actions(state, result::continue_buttons(state));
     let story = state.scene(|scene| prose(&scene.html));
-    let hooks = Hooks {
+    let hooks = BoardHooks {
         intro: Some(Callback::new(move |()| untrack(|| intro(state)))),
         on_solved: Some(Callback::new(move |_| state.remote.refresh())),
-        onward: Some(Callback::new(move |()| onward.into_any())),
+        next_button: Some(Callback::new(move |()| onward.into_any())),
     };
     view! { <div class="puzzle"><div class="without-scripts">{story}</div>{state.remote.alert()}{board(id, hooks)}</div> }.into_any()
 }

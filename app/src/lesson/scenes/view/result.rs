@@ -1,14 +1,14 @@
 //! The dock after a run or activity: the conclusion, and the buttons to go on.
 
-use film::Picture;
+use film::PictureKind;
 use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
 use super::{activity, explanation, questions};
 use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, SceneData, StrategyIntro};
 use crate::lesson::scenes::state::SceneState;
-use crate::stage::player::Pace;
-use crate::stage::screening::RunStatus;
+use crate::stage::player::PlayMode;
+use crate::stage::run_status::RunStatus;
 use crate::ui::html::escaped;
 
 pub(super) fn conclusion(state: SceneState) -> AnyView {
@@ -24,7 +24,7 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
         };
         return (head, body((text(&scene.after), score, actions(state, next(state))))).into_any();
     };
-    let again = button(QUIET, "Watch again", move || state.player.rewind(Pace::Reading));
+    let again = button(QUIET, "Watch again", move || state.player.rewind(PlayMode::Reading));
     if let Some(shown) = state.single_run() {
         let buttons = vec![submit(MAIN, "scene", &scene.id, "Back to all runs"), again];
         return (heading("One run by itself", &shown.label), body((text(&shown.after), actions(state, buttons))))
@@ -34,7 +34,7 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
         let buttons = vec![submit(MAIN, "scene", &scene.id, "Back to the scene"), again];
         return (heading("Your earlier run", &scene.title), body(actions(state, buttons))).into_any();
     }
-    let is_test = scene.picture == Picture::Test;
+    let is_test = scene.picture == PictureKind::Test;
     let change = |class| submit(class, "test", "show", "Change my test");
     if let Some(hints) = learner.hints.as_ref().filter(|_| is_test) {
         let content = (open_hints(hints), actions(state, vec![change(MAIN), again]));

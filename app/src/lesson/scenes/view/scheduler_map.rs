@@ -1,13 +1,13 @@
 //! The diagram of a scheduler's parts, for step 2 of the lesson. One scene moves a tick through it. Another marks the
 //! three positions at which a lock could be taken, and shows a timeline for each.
 
-use film::{Change, Frame, Part, Replica, Verb, euros};
+use film::{Frame, FrameChange, MessageVerb, ReplicaSnapshot, StageElement, euros};
 use leptos::prelude::*;
 
 use super::picture::{runs, timelines};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::ViewChoice;
-use crate::stage::marks::{badge, classes, colour};
+use crate::stage::badges::{badge, classes, colour};
 use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
@@ -28,12 +28,12 @@ enum SchedulerPart {
 
 impl SchedulerPart {
     /// Where a replica's tick is. The first two captions share the frame before the tick.
-    fn of(replica: &Replica, frame: &Frame, cut: usize) -> SchedulerPart {
+    fn of(replica: &ReplicaSnapshot, frame: &Frame, cut: usize) -> SchedulerPart {
         match frame.change {
             _ if replica.tick.is_none() && cut == 0 => SchedulerPart::Catalog,
             _ if replica.tick.is_none() => SchedulerPart::Binder,
             _ if replica.state().is_final() => SchedulerPart::Audit,
-            Change::Replied(Verb::Pay, _) if replica.is_running => SchedulerPart::Bank,
+            FrameChange::Replied(MessageVerb::Pay, _) if replica.is_running => SchedulerPart::Bank,
             _ if replica.has_grant => SchedulerPart::Handler,
             _ => SchedulerPart::Timer,
         }
@@ -46,7 +46,7 @@ pub(super) fn tick_path(state: SceneState) -> AnyView {
     view! { <div class="places is-live">{map(state, frame, ().into_any())}</div> }.into_any()
 }
 
-pub(super) fn lock_positions(state: SceneState, view: ViewChoice, look: Signal<Option<Part>>) -> AnyView {
+pub(super) fn lock_positions(state: SceneState, view: ViewChoice, look: Signal<Option<StageElement>>) -> AnyView {
     // The learner's guess is highlighted until the result corrects it.
     let picked = memo(move || {
         let question = state.scene(|scene| scene.prediction.clone())?;
@@ -56,8 +56,8 @@ pub(super) fn lock_positions(state: SceneState, view: ViewChoice, look: Signal<O
         let chosen = *state.learner.read().chosen(&question).first()?;
         question.choices.iter().position(|choice| choice == chosen)
     });
-    let marks = runs(state).map(|(reel, run)| {
-        let class = move || classes(&format!("way-place at-{reel}"), [("picked", picked.get() == Some(reel))]);
+    let marks = runs(state).map(|(track, run)| {
+        let class = move || classes(&format!("way-place at-{track}"), [("picked", picked.get() == Some(track))]);
         view! { <p class=class><span><Icon name="lock" />{run.label}</span></p> }.into_any()
     });
     let map = map(state, Signal::default(), marks.collect_view().into_any());
@@ -66,7 +66,7 @@ pub(super) fn lock_positions(state: SceneState, view: ViewChoice, look: Signal<O
 
 /// Without a `frame`, each part only says what it is for.
 fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyView {
-    let scenery = state.player.show.read().reels.first().map(|reel| reel.scenery.clone()).unwrap_or_default();
+    let config = state.player.animation.read().tracks.first().map(|track| track.config.clone()).unwrap_or_default();
     let part = move |scheduler_part: SchedulerPart,
                      owner: Option<String>,
                      icon: &'static str,
@@ -96,7 +96,7 @@ fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyVi
         let rows = move || frame.read().as_ref().map(now).unwrap_or_default().into_iter().map(line).collect_view();
         part(scheduler_part, None, icon, name, view! { <p>{purpose}</p>{reactive(rows)} }.into_any())
     };
-    let replicas = scenery.replicas.iter().enumerate().map(|(index, name)| {
+    let replicas = config.replicas.iter().enumerate().map(|(index, name)| {
         let own = |scheduler_part, title, text: &'static str| {
             part(scheduler_part, Some(name.clone()), "", title, text.into_any())
         };
@@ -110,9 +110,9 @@ fn map(state: SceneState, frame: Signal<Option<Frame>>, marks: AnyView) -> AnyVi
         }
         .into_any()
     });
-    let row = view! { <p>"in Postgres"</p><code>{scenery.schedule.clone()}<br />{scenery.cron.clone()}</code> };
+    let row = view! { <p>"in Postgres"</p><code>{config.schedule.clone()}<br />{config.cron.clone()}</code> };
     view! {
-        <div class="way" role="group" aria-label="The way of a tick">
+        <div class="way" role="group" aria-label="The path of a tick">
             {part(SchedulerPart::Catalog, None, "db", "Catalog", row.into_any())}
             {replicas.collect_view()}
             {shared(SchedulerPart::Lock, "lock", "Lock store", "in Postgres or Redis", holder)}

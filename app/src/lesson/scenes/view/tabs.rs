@@ -1,12 +1,12 @@
 //! The tabs of a step. Each keeps its scene's result. Extras and the explanation are in a menu at the end.
 
-use film::RunResult;
+use film::SceneResult;
 use leptos::prelude::*;
 
 use super::{explanation, scene_state};
 use crate::lesson::scenes::data::{ExerciseLink, LearnerState, SceneData};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
-use crate::stage::marks::capitalized;
+use crate::stage::badges::capitalized;
 use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
@@ -101,8 +101,8 @@ fn status(scene: &SceneData, learner: &LearnerState, phase: Option<ScenePhase>) 
     let result = scene.runs.first().and_then(|run| learner.results.get(&run.script)).map(|stored| &stored.result);
     let only_result = result.filter(|_| scene.runs.len() == 1 && !scene.is_hands_on());
     let icon = match only_result {
-        Some(RunResult { outcome: Some(summary), .. }) => Chip::Tick(summary.outcome).icon(),
-        Some(RunResult { is_harm: true, .. }) => "oct",
+        Some(SceneResult { outcome: Some(summary), .. }) => Chip::Tick(summary.outcome).icon(),
+        Some(SceneResult { is_harm: true, .. }) => "oct",
         _ => "check",
     };
     let text = match (phase, only_result) {

@@ -3,18 +3,18 @@
 use leptos::prelude::*;
 
 use crate::lesson::scenes::state::SceneState;
-use crate::stage::marks::{classes, header};
+use crate::stage::badges::{classes, header};
 use crate::ui::{highlight, reactive};
 
 pub(super) fn running(state: SceneState) -> AnyView {
-    let beat = move || state.player.show.read().cuts.get(state.player.at.get()).map(|cut| cut.beat);
-    let code = reactive(move || listing(&state.learner.read().statements, beat()));
+    let sync_point = move || state.player.animation.read().steps.get(state.player.at.get()).map(|step| step.sync_point);
+    let code = reactive(move || listing(&state.learner.read().statements, sync_point()));
     view! { <div class="st-card test-code">{header("file", "The test", ().into_any())}{code}</div> }.into_any()
 }
 
-/// `beat` is the one that the stage shows, if there is a stage.
-pub(super) fn listing(statements: &[(usize, String)], beat: Option<usize>) -> AnyView {
-    let next = beat.and_then(|shown| statements.iter().position(|(beat, _)| *beat > shown));
+/// `sync_point` is the one that the stage shows, if there is a stage.
+pub(super) fn listing(statements: &[(usize, String)], sync_point: Option<usize>) -> AnyView {
+    let next = sync_point.and_then(|shown| statements.iter().position(|(sync_point, _)| *sync_point > shown));
     let body = statements.iter().enumerate().map(|(index, (_, text))| line(&format!("  {text}"), next == Some(index)));
     view! { <div class="st-listing">{line("@Test void lockHolds() {", false)}{body.collect_view()}{line("}", false)}</div> }
         .into_any()

@@ -6,7 +6,7 @@ use super::controls::{MAIN, QUIET, body, heading, radios, submit, submit_on_chan
 use super::test_code;
 use crate::lesson::scenes::data::{Choice, RadioGroup, TestForm};
 use crate::lesson::scenes::state::SceneState;
-use crate::stage::marks::{badge, header};
+use crate::stage::badges::{badge, header};
 use crate::ui::icons::Icon;
 use crate::ui::{highlight, memo, reactive};
 

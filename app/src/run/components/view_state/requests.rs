@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use domain::action::Action;
+use domain::capability::MissingCapability;
 use domain::event::{Event, in_force};
-use domain::lack::Lack;
 use domain::packed::unpack_events;
 use domain::setup::Setup;
 use leptos::prelude::*;
@@ -46,7 +46,7 @@ impl ViewState {
         self.request(QueuedRequest::Start(Box::new(start)));
     }
 
-    pub(crate) fn lack_of(self, start: &Start) -> Option<Lack> {
+    pub(crate) fn lack_of(self, start: &Start) -> Option<MissingCapability> {
         start.lack(&self.setup.read(), &self.lacks.read_value())
     }
 

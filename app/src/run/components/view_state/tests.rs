@@ -8,11 +8,11 @@ use domain::outcome::TickOutcome;
 
 use super::*;
 use crate::run::presentation::Conclusion;
-use sample::{Log, SETTLE};
+use sample::{SETTLE, SampleLog};
 
 /// Runs `test` on a lab whose first tick was paid twice.
-fn with_lab(setup: Setup, test: impl FnOnce(ViewState, Log)) {
-    let mut log = Log::new(setup);
+fn with_lab(setup: Setup, test: impl FnOnce(ViewState, SampleLog)) {
+    let mut log = SampleLog::new(setup);
     log.none_slot(1000.0, SETTLE, &["A", "B"]);
     Owner::new().with(|| {
         let page = RunPage::new(String::new(), &log.events, true, true);
@@ -23,7 +23,7 @@ fn with_lab(setup: Setup, test: impl FnOnce(ViewState, Log)) {
     });
 }
 
-fn receive(state: ViewState, log: &Log) {
+fn receive(state: ViewState, log: &SampleLog) {
     state.extend(log.events.clone());
     state.advance_film();
 }

@@ -1,8 +1,8 @@
 //! The choices that start the lab again: locks, the bank's checks and incidents.
 
+use domain::capability::{MissingCapabilities, MissingCapability};
 use domain::guard::Guard;
 use domain::incident::Incident;
-use domain::lack::{Lack, Lacks};
 use domain::setup::{Gated, Setup, SetupChange};
 use domain::strategy;
 use film::lock_title;
@@ -52,7 +52,7 @@ impl Start {
     }
 
     /// Why the server will refuse this choice.
-    pub fn lack(&self, setup: &Setup, lacks: &Lacks) -> Option<Lack> {
+    pub fn lack(&self, setup: &Setup, lacks: &MissingCapabilities) -> Option<MissingCapability> {
         if let Start::Incident(incident) = self {
             return lacks.of_incident(setup, *incident);
         }
@@ -82,7 +82,7 @@ pub(super) fn all_locks(setup: &Setup) -> Vec<MenuItem> {
 }
 
 pub(super) fn more_locks(setup: &Setup) -> Vec<MenuItem> {
-    let title = |info: &strategy::Info| lock_title(&info.name.into());
+    let title = |info: &strategy::StrategyInfo| lock_title(&info.name.into());
     let others = strategy::ALL.iter().filter(|info| !strategy::FIRST_VIEW.contains(&info.name));
     let mut list: Vec<MenuItem> =
         others.map(|info| choice(&title(info), &stores_title(info.uses), Start::lock(info.name))).collect();

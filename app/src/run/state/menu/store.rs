@@ -1,6 +1,6 @@
 //! The menu of a store or a node. What needs control of a store's process is unavailable on shared stores.
 
-use domain::action::{Action, Links, NodeAction, PostgresAction};
+use domain::action::{Action, LinkSet, NodeAction, PostgresAction};
 use domain::ids::Endpoint;
 use domain::situation::Status;
 
@@ -27,7 +27,7 @@ pub(super) fn entries(run: &RunProjection, store: Endpoint) -> Vec<MenuItem> {
         let replication = submenu("The wire to its standby", wire::link_entries(run, &store.to_string(), &[standby]));
         list.extend([DIVIDER, replication, action(run, "Fail over", "to its standby", Action::Failover(store))]);
     } else if store == Endpoint::Postgres && run.situation.store(store) == Status::Running {
-        let links = Links { replica: Vec::new(), endpoint: vec![Endpoint::PostgresReplica] };
+        let links = LinkSet { replica: Vec::new(), endpoint: vec![Endpoint::PostgresReplica] };
         let cut = action(run, "Let its standby fall behind", "", Action::Cut(links));
         list.extend([
             DIVIDER,
@@ -86,7 +86,7 @@ fn needs_process(run: &RunProjection, offered: MenuItem) -> MenuItem {
 }
 
 fn cut_from_all(run: &RunProjection, stores: &[Endpoint]) -> Option<MenuItem> {
-    let links = Links { replica: run.situation.names().map(str::to_owned).collect(), endpoint: stores.to_vec() };
+    let links = LinkSet { replica: run.situation.names().map(str::to_owned).collect(), endpoint: stores.to_vec() };
     if links.replica.is_empty() {
         None
     } else if links.each().iter().all(|(from, to)| run.situation.link(from, *to).is_cut) {

@@ -1,9 +1,9 @@
 //! The menu of a wire.
 
 use domain::action::Direction::{Reply, Request};
-use domain::action::{Action, Links};
+use domain::action::{Action, LinkSet};
 use domain::ids::Endpoint;
-use domain::situation::Link;
+use domain::situation::LinkFaults;
 
 use super::{DIVIDER, MenuItem, action, node_title, submenu};
 use crate::run::state::RunProjection;
@@ -23,10 +23,10 @@ pub(super) fn to_lock(run: &RunProjection, replica: &str) -> Vec<MenuItem> {
 /// Each entry acts on those of the links that it would change. `from` is a replica, or the primary of a standby.
 pub(super) fn link_entries(run: &RunProjection, from: &str, ends: &[Endpoint]) -> Vec<MenuItem> {
     let is_of_replica = ends.iter().all(|end| end.primary().is_none());
-    let offer = |label: &str, how: &str, on: &dyn Fn(Links) -> Action, applies: &dyn Fn(Link) -> bool| {
+    let offer = |label: &str, how: &str, on: &dyn Fn(LinkSet) -> Action, applies: &dyn Fn(LinkFaults) -> bool| {
         let endpoint: Vec<_> = ends.iter().copied().filter(|end| applies(run.situation.link(from, *end))).collect();
         let replica = if is_of_replica { vec![from.to_owned()] } else { Vec::new() };
-        (!endpoint.is_empty()).then(|| action(run, label, how, on(Links { replica, endpoint })))
+        (!endpoint.is_empty()).then(|| action(run, label, how, on(LinkSet { replica, endpoint })))
     };
     let delays = [0, 50, 300, 1750, 5000].into_iter().filter_map(|ms| {
         let label = if ms == 0 { "No delay".to_owned() } else { format!("{} ms each way", words::grouped(ms)) };

@@ -123,12 +123,12 @@ fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
     let wanted = parts(root);
     let mut parts = Vec::new();
     for part in wanted {
-        let read = top.need(part.name, problems).and_then(|node| part.read(node, problems));
+        let read = top.require(part.name, problems).and_then(|node| part.read(node, problems));
         parts.extend(read.map(|(scenario, moves)| (part, scenario, moves)));
     }
-    let third = top.need("part3", problems).and_then(|node| Table::of(node, "[part3]", problems));
+    let third = top.require("part3", problems).and_then(|node| Table::of(node, "[part3]", problems));
     let because = third.and_then(|mut table| {
-        let because = table.need("because", problems).and_then(|node| reason(node, problems));
+        let because = table.require("because", problems).and_then(|node| reason(node, problems));
         table.done(problems);
         because
     });
@@ -153,7 +153,7 @@ impl BreakPart {
                 (scenario, count)
             })
         } else {
-            let moves = table.need("moves", problems).map(|node| read_moves(node, "moves", MAX_MOVES, problems));
+            let moves = table.require("moves", problems).map(|node| read_moves(node, "moves", MAX_MOVES, problems));
             moves.and_then(|moves| Some((scenario(self, &moves, problems)?, moves.len())))
         };
         table.done(problems);

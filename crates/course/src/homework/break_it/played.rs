@@ -1,7 +1,7 @@
 //! Handles the moves that a learner played on the stage: extracts them from a run's log, parses them from a submitted
 //! answer, and describes them in words. An answer stores each move as a step of a scenario file, such as `step = "A"`.
 
-use domain::action::{Action, Advance, Direction, Links, NodeAction, Wait};
+use domain::action::{Action, Advance, Direction, LinkSet, NodeAction, Wait};
 use domain::event::{Event, Kind};
 use domain::ids::{Endpoint, Gate};
 use scenario::Scenario;
@@ -150,7 +150,7 @@ fn belong_to_one_move(first: &Action, next: &Action) -> bool {
 fn sentence(clicks: &[&Action]) -> String {
     let endpoints = clicks.iter().filter_map(|click| click.links()).flat_map(|links| &links.endpoint);
     let endpoints = endpoints.map(|endpoint| endpoint_name(*endpoint)).collect::<Vec<_>>().join(" and ");
-    let wire = |links: &Links| format!("the wire from {} to {endpoints}", links.replica.join(" and "));
+    let wire = |links: &LinkSet| format!("the wire from {} to {endpoints}", links.replica.join(" and "));
     match clicks[0] {
         Action::Step { replica, .. } => match clicks {
             [.., Action::Step { until: Some(_), .. }] => format!("Let {replica} run on."),

@@ -53,7 +53,7 @@ fn all(root: &Node, problems: &mut Problems) -> Option<Vec<LockChoice>> {
     let mut choices = Vec::new();
     for story in &STORIES {
         let name = story.name;
-        let table = top.need(name, problems).and_then(|node| Table::of(node, format!("[{name}]"), problems));
+        let table = top.require(name, problems).and_then(|node| Table::of(node, format!("[{name}]"), problems));
         choices.extend(table.and_then(|table| choice(table, problems)));
     }
     top.done(problems);
@@ -61,10 +61,10 @@ fn all(root: &Node, problems: &mut Problems) -> Option<Vec<LockChoice>> {
 }
 
 fn choice(mut table: Table, problems: &mut Problems) -> Option<LockChoice> {
-    let strategy = table.need("strategy", problems).and_then(|node| self::strategy(node, problems));
-    let guard = table.need("guard", problems).and_then(|node| self::guard(node, problems));
-    let lease_ms = table.need("lease_ms", problems).and_then(|node| lease(node, problems));
-    let renew = table.need("renew", problems).and_then(|node| match node.value {
+    let strategy = table.require("strategy", problems).and_then(|node| self::strategy(node, problems));
+    let guard = table.require("guard", problems).and_then(|node| self::guard(node, problems));
+    let lease_ms = table.require("lease_ms", problems).and_then(|node| lease(node, problems));
+    let renew = table.require("renew", problems).and_then(|node| match node.value {
         Value::Bool(renew) => Some(renew),
         _ => {
             problems.add(&node.span, "`renew` must be a boolean", "`true`, `false`");

@@ -87,8 +87,8 @@ fn table(root: &Node, problems: &mut Problems) -> Option<TransitionTable> {
     let renew_every = seconds(&mut top, "renew_every", 1, problems);
     let timeout = seconds(&mut top, "timeout", 1, problems);
     let base = base(&mut top, problems);
-    let holding = top.need("Holding", problems).and_then(|node| Table::of(node, "[Holding]", problems));
-    let renewing = top.need("Renewing", problems).and_then(|node| Table::of(node, "[Renewing]", problems));
+    let holding = top.require("Holding", problems).and_then(|node| Table::of(node, "[Holding]", problems));
+    let renewing = top.require("Renewing", problems).and_then(|node| Table::of(node, "[Renewing]", problems));
     top.done(problems);
     let (mut holding, mut renewing) = (holding?, renewing?);
     let renew_due = reaction(&mut holding, "renew_due", problems);
@@ -119,7 +119,7 @@ fn table(root: &Node, problems: &mut Problems) -> Option<TransitionTable> {
 const MAX_SECONDS: u8 = 12;
 
 fn seconds(table: &mut Table, key: &'static str, min: u8, problems: &mut Problems) -> Option<u8> {
-    let node = table.need(key, problems)?;
+    let node = table.require(key, problems)?;
     let found = match node.value {
         Value::Int(n) => u8::try_from(n).ok().filter(|n| (min..=MAX_SECONDS).contains(n)),
         _ => None,
@@ -131,7 +131,7 @@ fn seconds(table: &mut Table, key: &'static str, min: u8, problems: &mut Problem
 }
 
 fn base(table: &mut Table, problems: &mut Problems) -> Option<LeaseStart> {
-    let node = table.need("base", problems)?;
+    let node = table.require("base", problems)?;
     match &node.value {
         Value::Text(text) if text == "sent" => Some(LeaseStart::Sent),
         Value::Text(text) if text == "answered" => Some(LeaseStart::Answered),
@@ -147,7 +147,7 @@ fn base(table: &mut Table, problems: &mut Problems) -> Option<LeaseStart> {
 }
 
 fn reaction(table: &mut Table, key: &'static str, problems: &mut Problems) -> Option<Reaction> {
-    let node = table.need(key, problems)?;
+    let node = table.require(key, problems)?;
     let found = match &node.value {
         Value::Text(text) => Reaction::ALL.iter().find(|(name, _)| name == text).map(|(_, reaction)| *reaction),
         _ => None,

@@ -71,13 +71,13 @@ pub fn exercise_of(script: Script) -> &'static LuaExercise {
 
 fn tables(root: &Node, problems: &mut Problems) -> Option<LockAnswer> {
     let mut all = Table::of(root, "the answer", problems)?;
-    let mut settings = Table::of(all.need("settings", problems)?, "[settings]", problems)?;
-    let mut scripts = Table::of(all.need("scripts", problems)?, "[scripts]", problems)?;
+    let mut settings = Table::of(all.require("settings", problems)?, "[settings]", problems)?;
+    let mut scripts = Table::of(all.require("scripts", problems)?, "[scripts]", problems)?;
     let lease_ms = one_of(&mut settings, "lease_ms", LEASES_MS, problems);
     let wait_ms = one_of(&mut settings, "wait_ms", WAITS_MS, problems);
     let done_mark = settings.flag("done_mark", problems).unwrap_or(false);
     let [acquire, release, renew] = Script::ALL.map(Script::name).map(|name| {
-        let text = values::text(scripts.need(name, problems)?, name, problems)?;
+        let text = values::text(scripts.require(name, problems)?, name, problems)?;
         // A script that was a file of its own may begin with a byte order mark, which its own exercise accepts.
         Some(text.trim_start_matches('\u{feff}').to_owned())
     });
@@ -93,7 +93,7 @@ fn tables(root: &Node, problems: &mut Problems) -> Option<LockAnswer> {
 }
 
 fn one_of(table: &mut Table, key: &'static str, allowed: [u64; 3], problems: &mut Problems) -> Option<u64> {
-    let node = table.need(key, problems)?;
+    let node = table.require(key, problems)?;
     let ms = node.to_json().and_then(|value| value.as_u64()).filter(|ms| allowed.contains(ms));
     if ms.is_none() {
         problems.add(

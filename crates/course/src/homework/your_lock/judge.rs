@@ -2,7 +2,7 @@
 
 use domain::action::Action;
 use domain::event::{Blame, Event, Kind};
-use domain::grading::{Blamed, Night, WrongSetting};
+use domain::grading::{BlamedSetting, Night, WrongSetting};
 use domain::judge::Verdict;
 use domain::setup::Setup;
 use domain::strategy::your_lock::Script;
@@ -33,8 +33,8 @@ impl NightJudgement {
         }
     }
 
-    pub fn blamed(&self) -> Option<Blamed> {
-        self.setting.as_ref().map(|(setting, _)| Blamed { setting: *setting, symptom: self.symptom() })
+    pub fn blamed(&self) -> Option<BlamedSetting> {
+        self.setting.as_ref().map(|(setting, _)| BlamedSetting { setting: *setting, symptom: self.symptom() })
     }
 
     fn symptom(&self) -> String {

@@ -3,7 +3,7 @@
 //! Each try of a waiting replica stops at a gate, so the steps decide when it asks. They never skip past the end of a
 //! wait without such a try, because the replica could then get a lock that it would have given up on.
 
-use domain::action::{Action, Direction, Fire, Links, Milestone};
+use domain::action::{Action, Direction, Fire, LinkSet, Milestone};
 use domain::event::{CommandName, Event, Kind, RunKind};
 use domain::grading::Night;
 use domain::guard::Guard;
@@ -218,7 +218,7 @@ impl NightScript {
         self.fire_tick(&["A", "B"]);
         self.try_acquire("A", Milestone::Effect);
         self.try_acquire("B", Milestone::Effect);
-        self.always(Action::LoseReply(Links { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Bank] }));
+        self.always(Action::LoseReply(LinkSet { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Bank] }));
         self.run_holder("A", Milestone::Done);
         self.try_acquire("B", Milestone::Done);
     }
@@ -292,8 +292,8 @@ fn let_go() -> Action {
     Action::LetGo { links: link_of_a(), what: Some(Direction::Request) }
 }
 
-fn link_of_a() -> Links {
-    Links { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Redis(1)] }
+fn link_of_a() -> LinkSet {
+    LinkSet { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Redis(1)] }
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use domain::catalog::Dialect;
-use scenario::cron::foreign::Foreign;
+use scenario::cron::foreign::ForeignSyntax;
 use scenario::cron::timetable::Timetable;
 use scenario::cron::zone::Zone;
 use scenario::cron::{InvalidSchedule, nickname};
@@ -51,11 +51,11 @@ impl fmt::Display for ScheduleError {
                 write!(f, "We don’t know `{name}`. Use a cron expression, or a name such as `@hourly` or `@daily`.")
             }
             // The usual remedies of these three name settings that this page does not have.
-            ScheduleError::Cron(InvalidSchedule::Foreign(Foreign::Aws)) => f.write_str(
+            ScheduleError::Cron(InvalidSchedule::Foreign(ForeignSyntax::Aws)) => f.write_str(
                 "This looks like an AWS schedule. Write second, minute, hour, day, month and weekday, with weekdays \
                  by name and no year. `0 0 2 * * *` is every night at two.",
             ),
-            ScheduleError::Cron(InvalidSchedule::Foreign(Foreign::Kubernetes)) => {
+            ScheduleError::Cron(InvalidSchedule::Foreign(ForeignSyntax::Kubernetes)) => {
                 f.write_str("Enter only the value of the CronJob’s `schedule`, such as `30 2 * * *`.")
             }
             ScheduleError::Cron(InvalidSchedule::OtherDialect { error, .. }) => write!(

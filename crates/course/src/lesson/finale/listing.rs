@@ -98,7 +98,7 @@ fn method(source: &'static str, annotation: &'static str) -> impl Iterator<Item 
 }
 
 /// The job's method for one tick, shortened to fit a replica's card.
-pub fn on_stage(switches: Switches) -> Vec<film::Line> {
+pub fn on_stage(switches: Switches) -> Vec<film::ListingLine> {
     let timer =
         if switches.has(Switch::Retry) { "@Scheduled(…) // or from retry()" } else { "@Scheduled(cron = …)" };
     let payment =
@@ -115,5 +115,5 @@ pub fn on_stage(switches: Switches) -> Vec<film::Line> {
         (Some(Switch::Lock), Some(Anchor::Release), "  // ShedLock unlocks"),
     ];
     let shown = lines.into_iter().filter(|(needed, ..)| needed.is_none_or(|switch| switches.has(switch)));
-    shown.map(|(_, anchor, text)| film::Line { anchor, text: text.to_owned() }).collect()
+    shown.map(|(_, anchor, text)| film::ListingLine { anchor, text: text.to_owned() }).collect()
 }

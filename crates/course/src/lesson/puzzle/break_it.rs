@@ -1,6 +1,6 @@
 //! The two boards of the exercise `break`. Its grader plays the moves again.
 
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 
 use super::moves::fire;
 use super::played_tick::DoublePaymentCause;
@@ -13,7 +13,7 @@ pub(super) const SET_NX: Puzzle = Puzzle {
     situation: "Both replicas have the tick. The three-dot buttons offer more faults.",
     setup: || without_retry("redis-set-nx"),
     opening: || vec![fire()],
-    tools: &[Tool::Pause, Tool::Crash, Tool::Lease, Tool::Menus],
+    tools: &[PuzzleTool::Pause, PuzzleTool::Crash, PuzzleTool::Lease, PuzzleTool::Menus],
     approaches: &[FORMER_HOLDER],
     second_goal: None,
     remedy: None,
@@ -25,7 +25,7 @@ pub(super) const REDLOCK: Puzzle = Puzzle {
     goal: "Pay twice, once by a former holder",
     situation: "Both replicas have the tick, and this time you cannot let the lease run out. The three-dot buttons offer more faults.",
     setup: || without_retry("redlock"),
-    tools: &[Tool::Pause, Tool::Crash, Tool::Menus],
+    tools: &[PuzzleTool::Pause, PuzzleTool::Crash, PuzzleTool::Menus],
     approaches: &[Approach { hints: &REDLOCK_HINTS, ..FORMER_HOLDER }],
     ..SET_NX
 };

@@ -4,7 +4,7 @@ use domain::action::NextMove::{Check, Pay, Run};
 use domain::action::{Action, Milestone, NodeAction};
 use domain::event::{CommandName, Fault, ProcessName};
 use domain::ids::Endpoint;
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 
 use super::moves::{ACQUIRE, fire, step, steps};
 use super::played_tick::DoublePaymentCause;
@@ -17,7 +17,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     situation: "Nodes 4 and 5 were down when A asked, so A holds the lock with three of five votes. Now they are back, and B is about to ask.",
     setup: || with_check_move(without_retry("redlock")),
     opening,
-    tools: &[Tool::RestartNode],
+    tools: &[PuzzleTool::RestartNode],
     approaches: &[RESTART],
     second_goal: None,
     remedy: None,

@@ -5,7 +5,7 @@ use domain::action::{Action, Fire, Milestone};
 use domain::guard::Guard;
 use domain::outcome::TickNote;
 use domain::setup::Setup;
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 
 use super::moves::{fault, step, steps};
 use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, Remedy, nightly, with_check_move};
@@ -17,7 +17,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B’s retry has found no done mark, and taken over with fencing token 2.",
     setup: || Setup { guard: vec![Guard::MaxSeen], ..with_check_move(nightly()) },
     opening,
-    tools: &[Tool::Pause],
+    tools: &[PuzzleTool::Pause],
     approaches: &[FIRST],
     second_goal: None,
     remedy: Some(Remedy {

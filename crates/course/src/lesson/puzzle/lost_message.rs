@@ -4,7 +4,7 @@ use domain::action::Direction;
 use domain::action::NextMove::{CleanUp, Pay, Release, Run};
 use domain::event::Fault;
 use domain::ids::Endpoint;
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 
 use super::moves::{ACQUIRE, fire};
 use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, without_check, without_retry};
@@ -17,7 +17,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     situation: "Step lets a message through, and the other two buttons lose it on its way there or back.",
     setup: || without_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
-    tools: &[Tool::LoseMessage],
+    tools: &[PuzzleTool::LoseMessage],
     approaches: &[REPLY, PAYMENT],
     second_goal: Some("Now do it on the wire to Redis"),
     remedy: None,

@@ -21,7 +21,7 @@ use domain::action::Action;
 use domain::event::{CommandName, RunKind};
 use domain::guard::Guard;
 use domain::setup::{Gated, Handler, Setup};
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 pub use moves::Move;
 use played_tick::PlayedTick;
 
@@ -57,7 +57,7 @@ pub struct Puzzle {
     pub situation: &'static str,
     pub setup: fn() -> Setup,
     opening: fn() -> Vec<Action>,
-    pub tools: &'static [Tool],
+    pub tools: &'static [PuzzleTool],
     /// Each of them reaches the goal. The lesson builds on the first, so whoever finds another gets `second_goal`.
     pub approaches: &'static [Approach],
     /// A goal that only the first approach reaches, if there are several.
@@ -125,7 +125,7 @@ impl Puzzle {
     }
 
     pub fn allows(&self, action: &Action) -> bool {
-        Tool::any_allows(self.tools, action.name())
+        PuzzleTool::any_allows(self.tools, action.name())
     }
 
     pub fn status(&self, record: &RunRecord) -> PuzzleStatus {

@@ -1,6 +1,6 @@
 //! The moves of a puzzle. A move is one click, and consists of ordinary actions of the lab.
 
-use domain::action::{Action, Direction, Fire, Links, Milestone, NextMove, NodeAction};
+use domain::action::{Action, Direction, Fire, LinkSet, Milestone, NextMove, NodeAction};
 use domain::event::CommandName;
 use domain::ids::Endpoint;
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,7 @@ impl Move {
     /// Makes a replica's next move, and loses one of its messages. `stores` have the lock.
     pub fn lose(replica: &str, next: NextMove, what: Direction, stores: &[Endpoint]) -> Move {
         let endpoint = if next == NextMove::Pay { vec![Endpoint::Bank] } else { stores.to_vec() };
-        let links = Links { replica: vec![replica.to_owned()], endpoint };
+        let links = LinkSet { replica: vec![replica.to_owned()], endpoint };
         let send = step(replica, None);
         let (lost, actions) = match what {
             Direction::Request => {

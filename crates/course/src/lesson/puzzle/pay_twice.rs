@@ -2,7 +2,7 @@
 
 use domain::action::Action;
 use domain::action::NextMove::{Check, Pay, Release, Retry, Run};
-use domain::tool::Tool;
+use domain::tool::PuzzleTool;
 
 use super::moves::{ACQUIRE, fault, fire, steps};
 use super::played_tick::DoublePaymentCause;
@@ -14,7 +14,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     situation: "You decide who moves next, who stops, and when the lease runs out.",
     setup: || with_check_move(nightly()),
     opening: || vec![fire()],
-    tools: &[Tool::Pause, Tool::Crash, Tool::Lease],
+    tools: &[PuzzleTool::Pause, PuzzleTool::Crash, PuzzleTool::Lease],
     approaches: &[PAUSE, CRASH, TIMER],
     second_goal: Some("Now pay twice with B taking over before A has paid"),
     remedy: None,

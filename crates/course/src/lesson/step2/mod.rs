@@ -2,7 +2,7 @@
 //! duplicate payments. For each way, the learner runs three fixed interleavings (`m1` to `m3`). The step ends with
 //! a fleet of twelve.
 
-use film::{Film, Frame, Part, Picture, RunResult};
+use film::{Film, Frame, PictureKind, SceneResult, StageElement};
 
 use super::scene::{self, ExpectedEnding, QuestionStop};
 use super::{DONE_ONLY, LessonStep, RunRecord, Scene, StageOption, Task};
@@ -29,15 +29,15 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const SCENES: &[Scene] = &[
-    Scene { picture: Picture::Way, ..Scene::new("way", &["g/done"]) },
+    Scene { picture: PictureKind::SchedulerMap, ..Scene::new("way", &["g/done"]) },
     places("both", &["a/tick-m1", "a/handler-m1", "a/effect-m1"]),
     Scene {
-        stop: Some(QuestionStop { run: 1, at: second_run_has_begun, look: Part::Bank }),
+        stop: Some(QuestionStop { run: 1, at: second_run_has_begun, look: StageElement::Bank }),
         ..places("again", &["a/tick-m2", "a/handler-m2", "a/effect-m2", "b/done"])
     },
     Scene { result: side_by_side, ..places("next", &["a/tick-m3", "a/handler-m3", "a/effect-m3", "d/next"]) },
     Scene {
-        picture: Picture::Fleet,
+        picture: PictureKind::Fleet,
         result: scene::costs,
         goals: &[
             &[ExpectedEnding::Counts { jobs: 3, payments: 3 }],
@@ -51,7 +51,7 @@ const SCENES: &[Scene] = &[
 ];
 
 const fn places(id: &'static str, proves: &'static [&'static str]) -> Scene {
-    Scene { picture: Picture::Places, ..Scene::new(id, proves) }
+    Scene { picture: PictureKind::LockPlacements, ..Scene::new(id, proves) }
 }
 
 /// A has paid, and B is running the same tick.
@@ -60,10 +60,15 @@ fn second_run_has_begun(frame: &Frame) -> bool {
 }
 
 /// Sums up a run by whether it had an overlap, which is the scene's question. The payments become the note.
-fn side_by_side(film: &Film, record: &RunRecord) -> RunResult {
+fn side_by_side(film: &Film, record: &RunRecord) -> SceneResult {
     let is_harm = film.has_overlap();
     let words = if is_harm { "ran side by side" } else { "kept apart" };
-    RunResult { words: words.to_owned(), note: scene::payments(film, record).words, is_harm, ..RunResult::default() }
+    SceneResult {
+        words: words.to_owned(),
+        note: scene::payments(film, record).words,
+        is_harm,
+        ..SceneResult::default()
+    }
 }
 
 const TASKS: &[Task] = &[

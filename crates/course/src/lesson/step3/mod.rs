@@ -1,7 +1,7 @@
 //! Step 3 shows that checking a lock and acquiring it in two separate commands is a race condition. A single atomic
 //! command is safe.
 
-use film::Picture;
+use film::PictureKind;
 
 use super::{LessonStep, Scene, StageOption, Task, scene};
 
@@ -19,7 +19,11 @@ pub(super) const STEP: LessonStep = LessonStep {
     tasks: TASKS,
     required: &["b", "c"],
     formerly_required: &[&["a", "b", "c"], &["a", "b", "c", "d"]],
-    scenes: &[Scene { picture: Picture::Orders, result: scene::entries, ..Scene::new("orders", &["d/orders"]) }],
+    scenes: &[Scene {
+        picture: PictureKind::CommandLists,
+        result: scene::entries,
+        ..Scene::new("orders", &["d/orders"])
+    }],
     stage: &[StageOption::MarkCriticalSection],
 };
 

@@ -1,6 +1,6 @@
 //! Step 4 shows the rows and keys that a replica writes for one slot, and what a replica can conclude from a timeout.
 
-use film::{Change, Frame, Part, Picture, Verb};
+use film::{Frame, FrameChange, MessageVerb, PictureKind, StageElement};
 
 use super::{DONE_ONLY, LessonStep, Scene, Task};
 
@@ -23,11 +23,12 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const SCENES: &[Scene] = &[
-    Scene { picture: Picture::Flow, ..Scene::new("flow", &["g/done"]) },
-    Scene { picture: Picture::Wires, ..Scene::new("stores", &["f/stores"]) }.stops(has_the_lock, Part::Store),
+    Scene { picture: PictureKind::Flow, ..Scene::new("flow", &["g/done"]) },
+    Scene { picture: PictureKind::TimelinesWithStores, ..Scene::new("stores", &["f/stores"]) }
+        .stops(has_the_lock, StageElement::Store),
     Scene::new("clean", &["a/done"]),
     Scene::new("rows", &["e/rows"]),
-    Scene::new("reply", &["b/done"]).stops(has_timed_out, Part::Wire),
+    Scene::new("reply", &["b/done"]).stops(has_timed_out, StageElement::Wire),
     Scene::new("request", &["c/done"]),
     Scene::new("payment", &["d/done"]),
 ];
@@ -37,7 +38,7 @@ fn has_the_lock(frame: &Frame) -> bool {
 }
 
 fn has_timed_out(frame: &Frame) -> bool {
-    frame.shows(Change::TimedOut(Verb::Acquire), "A")
+    frame.shows(FrameChange::TimedOut(MessageVerb::Acquire), "A")
 }
 
 const TASKS: &[Task] = &[

@@ -1,7 +1,7 @@
 //! In lesson step 5 the job gains a retry, a renewal and a check. The step then shows that a replica can still believe
 //! that it holds a lock after it has lost it, and what the bank then accepts.
 
-use film::{Change, Frame, Part, Picture};
+use film::{Frame, FrameChange, PictureKind, StageElement};
 
 use super::scene::ExpectedEnding;
 use super::{DONE_ONLY, LessonStep, Scene, Task, lease_choice, scene};
@@ -32,20 +32,20 @@ pub(super) const STEP: LessonStep = LessonStep {
 
 const SCENES: &[Scene] = &[
     Scene {
-        picture: Picture::Crash,
+        picture: PictureKind::Crash,
         goals: &[&[ExpectedEnding::Missed], &[ExpectedEnding::Once]],
         ..Scene::new("crash", &["f/never", "f/late"])
     },
     Scene {
-        picture: Picture::Lease,
+        picture: PictureKind::Lease,
         result: lease_choice::result,
         goals: lease_choice::GOALS,
         ..Scene::new("lease", &["g/short", "g/long", "g/renewed"])
     },
     Scene::new("dies", &["a/free", "a/held", "a/expired", "a/executed"]),
-    Scene::new("renew", &["e/renew"]).stops(has_expired, Part::Store),
+    Scene::new("renew", &["e/renew"]).stops(has_expired, StageElement::Store),
     Scene::new("deploy", &[]),
-    Scene::new("pause", &["b/effect"]).stops(wake_up_is_next, Part::Replica(0)),
+    Scene::new("pause", &["b/effect"]).stops(wake_up_is_next, StageElement::Replica(0)),
     Scene::new("early", &["b/enter", "h/done"]),
     Scene { result: scene::entries, ..Scene::new("release", &["c/broken", "d/release"]) },
     Scene { result: scene::entries, ..Scene::new("owner", &["c/mended"]) },
@@ -53,7 +53,7 @@ const SCENES: &[Scene] = &[
 ];
 
 fn has_expired(frame: &Frame) -> bool {
-    frame.change == Change::Expired
+    frame.change == FrameChange::Expired
 }
 
 fn wake_up_is_next(frame: &Frame) -> bool {

@@ -1,44 +1,44 @@
 //! The scenes of lesson step 6. Defines where each one stops and how each run is summarized.
 
 use domain::ids::Endpoint;
-use film::{Change, Film, Frame, Part, Picture, RunResult, Verb};
+use film::{Film, Frame, FrameChange, MessageVerb, PictureKind, SceneResult, StageElement};
 
 use crate::lesson::RunRecord;
 use crate::lesson::scene::{self, ExpectedEnding, Scene};
 
 pub(super) const SCENES: &[Scene] = &[
     Scene {
-        picture: Picture::Switches,
+        picture: PictureKind::Switches,
         goals: &[&[ExpectedEnding::Twice], &[ExpectedEnding::Missed]],
         ..Scene::new("partition", &["i/lives", "i/gone"])
     },
     Scene::new("lease", &["e/lease"]),
     Scene::new("claim", &["e/claim"]),
     Scene::new("key", &["e/key"]),
-    Scene::new("node", &["b/three", "e/node"]).stops(node_is_back, Part::Node(3)),
+    Scene::new("node", &["b/three", "e/node"]).stops(node_is_back, StageElement::Node(3)),
     Scene::new("race", &["f/race"]),
     Scene::new("earlier", &[]),
-    Scene { picture: Picture::Turns, ..Scene::new("calm", &["g/calm"]) },
+    Scene { picture: PictureKind::Turns, ..Scene::new("calm", &["g/calm"]) },
     Scene::new("votes", &["j/done"]),
     Scene::new("four", &["b/four"]),
     Scene::new("pause", &["c/holding", "c/acquiring"]),
-    Scene { picture: Picture::Votes, ..Scene::new("split", &[]) },
+    Scene { picture: PictureKind::Votes, ..Scene::new("split", &[]) },
     Scene::new("locks", &[]),
     Scene { result: takeover, ..Scene::new("cut", &["d/unbounded", "d/bounded"]) }
-        .stops(second_replica_waits, Part::Store),
+        .stops(second_replica_waits, StageElement::Store),
 ];
 
 fn node_is_back(frame: &Frame) -> bool {
-    frame.change == Change::StoreBack(Endpoint::Redis(3))
+    frame.change == FrameChange::StoreBack(Endpoint::Redis(3))
 }
 
 fn second_replica_waits(frame: &Frame) -> bool {
-    frame.shows(Change::Sent(Verb::Acquire), "B")
+    frame.shows(FrameChange::Sent(MessageVerb::Acquire), "B")
 }
 
 /// Summarizes the run by whether replica B took over the lock.
-fn takeover(film: &Film, record: &RunRecord) -> RunResult {
+fn takeover(film: &Film, record: &RunRecord) -> SceneResult {
     let has_taken_over = film.first(|frame| frame.replica("B").is_some_and(|b| b.is_running)).is_some();
     let words = if has_taken_over { "B took over" } else { "B waited in vain" };
-    RunResult { words: words.to_owned(), outcome: None, ..scene::payments(film, record) }
+    SceneResult { words: words.to_owned(), outcome: None, ..scene::payments(film, record) }
 }

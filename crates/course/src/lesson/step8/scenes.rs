@@ -1,6 +1,6 @@
 //! The scenes of lesson step 8. Defines where each one stops.
 
-use film::{Frame, Part, Picture};
+use film::{Frame, PictureKind, StageElement};
 
 use crate::lesson::scene::{ExpectedEnding, Scene};
 
@@ -8,13 +8,13 @@ pub(super) const SCENES: &[Scene] = &[
     Scene::new("row", &["h/done"]),
     Scene::new("partition", &["g/done"]),
     Scene {
-        picture: Picture::Switches,
+        picture: PictureKind::Switches,
         goals: &[&[ExpectedEnding::Twice], &[ExpectedEnding::Missed]],
         ..Scene::new("switches", &["i/lives", "i/gone"])
     },
     Scene::new("token", &["e/token", "f/token"]),
     Scene::new("guards", &["b/none", "b/max-seen", "b/current-epoch", "b/unique-slot"]),
-    Scene::new("crash", &["e/crash"]).stops(late_payment_was_refused, Part::Bank),
+    Scene::new("crash", &["e/crash"]).stops(late_payment_was_refused, StageElement::Bank),
 ];
 
 fn late_payment_was_refused(frame: &Frame) -> bool {

@@ -6,7 +6,7 @@ use domain::application::Note;
 use domain::event::{CommandName, EffectAnswer, Event, Kind, LoggedWhy, Reply, Why};
 use domain::guard::Guard;
 use domain::ids::{AttemptId, Gate, Slot};
-use domain::log_model::{Attempt, Processes};
+use domain::log_model::{Attempt, ProcessRecords};
 use domain::machine::Outcome;
 use domain::outcome::{TickOutcome, TickResult};
 use domain::strategy::{Anchor, WAITING};
@@ -23,7 +23,7 @@ pub(super) struct AttemptTracker {
     all: BTreeMap<AttemptId, Attempt>,
     /// The attempts that the timeline follows from their beginning. Of others, it may know only the payment.
     due: BTreeSet<AttemptId>,
-    processes: Processes,
+    processes: ProcessRecords,
     retries: BTreeSet<AttemptId>,
     /// The attempts whose end has been named already.
     explained: BTreeSet<AttemptId>,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::mem::discriminant;
 
 use domain::action::{Action, Direction, NodeAction};
-use domain::application::{BankError, Note, Strike, Trial};
+use domain::application::{BankErrorTiming, Note, Strike, Trial};
 use domain::event::{Event, Fault, Kind, ProcessName, ProcessState};
 use domain::ids::Endpoint;
 
@@ -344,10 +344,10 @@ impl TimelineReader<'_> {
                 let time = span(late_ms.unsigned_abs());
                 (Some(replica), vec![format!("its timer is {time} late"), format!("{time} late")])
             }
-            Note::BankFailed { attempt, error: BankError::BeforePaying } => {
+            Note::BankFailed { attempt, error: BankErrorTiming::BeforePaying } => {
                 (Some(&attempt.replica), words(["the bank fails, and doesn’t pay", "bank fails"]))
             }
-            Note::BankFailed { attempt, error: BankError::AfterPaying } => {
+            Note::BankFailed { attempt, error: BankErrorTiming::AfterPaying } => {
                 (Some(&attempt.replica), words(["gets an error, although the bank has paid", "gets an error"]))
             }
             _ => return,

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use domain::application::{Design, Situation, Witness};
+use domain::application::{DesignTrait, IntendedSituation, Witness};
 use domain::event::Fault;
 use domain::ids::Endpoint;
 
@@ -18,8 +18,8 @@ use crate::history::{FaultPeriod, JobExecution, StoreRequest};
 use crate::requests::RequestPattern;
 use crate::strikes::{EARLY_MS, StrikeTry};
 
-const SEEN: Witness = Witness::Seen(Situation::BothRead);
-const MISSED: Witness = Witness::Missed(Situation::BothRead);
+const SEEN: Witness = Witness::Seen(IntendedSituation::BothRead);
+const MISSED: Witness = Witness::Missed(IntendedSituation::BothRead);
 
 pub(super) fn witness(context: &StrikeContext) -> Witness {
     let until_ms = context.next_tick_ms() - context.history.profile.period_ms() / 10;
@@ -29,15 +29,15 @@ pub(super) fn witness(context: &StrikeContext) -> Witness {
         (RaceFacts { winner_was_late: true, .. }, _) => MISSED,
         // A rival that polls rarely has its chance only when all wake together after a long stop.
         (RaceFacts { winner_asked: false, .. }, _) | (RaceFacts { rival_asked: false, .. }, StrikeTry::Last) => {
-            Witness::RuledOut(Design::NoRival)
+            Witness::RuledOut(DesignTrait::NoRival)
         }
         (RaceFacts { rival_asked: false, .. }, _) => MISSED,
         (RaceFacts { rival_kept_up: true, .. }, _) => SEEN,
         // Behind a lock, the rival cannot keep up.
         (RaceFacts { met_at_lock: true, .. }, StrikeTry::Last) => SEEN,
         (_, StrikeTry::First) => MISSED,
-        (RaceFacts { winner_wrote: false, .. }, _) => Witness::RuledOut(Design::NoWrite),
-        (RaceFacts { took_in_one_command: true, .. }, _) => Witness::RuledOut(Design::OneCommand),
+        (RaceFacts { winner_wrote: false, .. }, _) => Witness::RuledOut(DesignTrait::NoWrite),
+        (RaceFacts { took_in_one_command: true, .. }, _) => Witness::RuledOut(DesignTrait::OneCommand),
         _ => MISSED,
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use domain::application::{Mishap, Naming, Trial};
+use domain::application::{AppProblem, TickNaming, Trial};
 use domain::event::Fault;
 use domain::item;
 
@@ -32,8 +32,8 @@ pub(super) fn of(run: &JudgedRun, findings: &[TickFinding]) -> Vec<CauseEvidence
 
 fn of_loss(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
     let history = run.history;
-    let has = |wanted: Mishap| history.mishaps.iter().any(|(mishap, _)| *mishap == wanted);
-    let Some(job) = run.jobs.iter().rfind(|job| job.tick == tick_ms && !job.is_complete) else {
+    let has = |wanted: AppProblem| history.app_problems.iter().any(|(app_problem, _)| *app_problem == wanted);
+    let Some(job) = run.jobs.iter().rfind(|job| job.tick_ms == tick_ms && !job.is_complete) else {
         return of_items(run, tick_ms);
     };
     let replica = job.replica;
@@ -41,17 +41,17 @@ fn of_loss(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
     let ended_ms = job.ended_ms?;
     let is_sigterm =
         |span: &FaultPeriod| matches!(span.what, Fault::Restart { .. }) && span.overlaps(ended_ms, ended_ms);
-    if job.is_refused && has(Mishap::KeyReused) {
+    if job.is_refused && has(AppProblem::KeyReused) {
         let sentence = format!("The bank ignored {replica}'s payment of {tick}, because it knew its idempotency key.");
         return Some((FailureCause::KeyReused, sentence));
     }
     if history.faults_on(job.replica).any(is_sigterm) {
-        let (cause, what) = if has(Mishap::SigtermNotPassedOn) {
+        let (cause, what) = if has(AppProblem::SigtermNotPassedOn) {
             (
                 FailureCause::SigtermNotPassedOn,
                 " did not pass SIGTERM on to its child processes, and its job ended unpaid",
             )
-        } else if has(Mishap::IgnoredSigterm) {
+        } else if has(AppProblem::IgnoredSigterm) {
             (FailureCause::IgnoredSigterm, " went on after SIGTERM, and was killed before its job had paid")
         } else {
             (FailureCause::JobCutShort, "'s job ended after SIGTERM, before it had paid")
@@ -63,7 +63,7 @@ fn of_loss(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
     }
     let is_struck = history.strikes.iter().any(|strike| strike.tick_ms == tick_ms);
     // The retry of a job that does not name its tick shows as the repeat of a later one.
-    let may_be_retried = job.naming == Naming::Arrival && run.repeats().next().is_some();
+    let may_be_retried = job.naming == TickNaming::Arrival && run.repeats().next().is_some();
     let is_retried = may_be_retried || !witness::retries_ms(history, tick_ms).is_empty();
     let sentence =
         format!("{replica}'s job ended unpaid after the strike, and no replica began the tick of {tick} again.");
@@ -97,12 +97,12 @@ fn of_skip(run: &JudgedRun, tick_ms: i64) -> Option<CauseEvidence> {
             Some((FailureCause::NoHandover, sentence))
         }
         _ if follows_fault(run, tick_ms) || (history.trial == Trial::LongJob && running.is_some()) => {
-            let later = run.jobs.iter().find(|job| job.tick > tick_ms)?;
+            let later = run.jobs.iter().find(|job| job.tick_ms > tick_ms)?;
             let when = match running {
                 Some(job) => format!("while {}'s earlier job was still running", job.replica),
                 None => "during the fault or the recovery from it".to_owned(),
             };
-            let next = format!("{} went on with that of {}", later.replica, clock(later.tick));
+            let next = format!("{} went on with that of {}", later.replica, clock(later.tick_ms));
             Some((FailureCause::NotMadeUp, format!("The tick of {tick} came {when}, and {next}.")))
         }
         _ => None,

@@ -83,7 +83,7 @@ fn freed_too_soon(run: &JudgedRun, hold: &LockHold, job: &JobExecution) -> Optio
     let has_earlier_job = run.jobs.iter().any(|other| {
         other.replica == holder
             && other.seq < job.seq
-            && other.tick != job.tick
+            && other.tick_ms != job.tick_ms
             && other.worked_until_ms() > hold.grant.at_ms
     });
     if run.history.pays_by_rows() || guards_claim(run, hold, job, release.at_ms) || has_earlier_job {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use domain::application::{Naming, Trial};
+use domain::application::{TickNaming, Trial};
 use domain::event::{Fault, ProcessName};
 
 use super::{CauseEvidence, FailureCause, releases};
@@ -57,10 +57,14 @@ pub(super) fn keys_differ(run: &JudgedRun, findings: &[TickFinding]) -> Option<C
         let is_counted =
             findings.iter().any(|found| found.kind == FindingKind::Overlap && found.at_ms == other.began_ms);
         let have_keys = one.has_idempotency_key && other.has_idempotency_key;
-        is_counted && one.slot == other.slot && have_keys && !one.shares_key_with(other)
+        is_counted && one.tick_and_item == other.tick_and_item && have_keys && !one.shares_key_with(other)
     })?;
-    let seen =
-        format!("{} and {} had different idempotency keys for the {}", one.replica, other.replica, tick_of(one.slot));
+    let seen = format!(
+        "{} and {} had different idempotency keys for the {}",
+        one.replica,
+        other.replica,
+        tick_of(one.tick_and_item)
+    );
     Some((FailureCause::KeysDiffer, seen + ", so the bank would have accepted both payments."))
 }
 
@@ -71,8 +75,8 @@ fn has_same_payer(repeat: &Repeat) -> bool {
 
 /// Why the receiver could not tell the repeat from a new payment.
 fn why_accepted(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Option<CauseEvidence> {
-    let tick = tick_of(first.slot);
-    if let (Naming::Slot { given_ms: one }, Naming::Slot { given_ms: other }) = (first.naming, second.naming)
+    let tick = tick_of(first.tick_and_item);
+    if let (TickNaming::Slot { given_ms: one }, TickNaming::Slot { given_ms: other }) = (first.naming, second.naming)
         && one != other
     {
         let seen = format!("The jobs of the {tick} sent values of `slot` that are {} ms apart", one.abs_diff(other));
@@ -90,10 +94,10 @@ fn why_accepted(run: &JudgedRun, first: &JobExecution, second: &JobExecution) ->
 
 fn why_run_again(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Option<CauseEvidence> {
     let history = run.history;
-    let (one, other, tick) = (first.replica, second.replica, tick_of(first.slot));
+    let (one, other, tick) = (first.replica, second.replica, tick_of(first.tick_and_item));
     // An excerpt of a run lacks most requests, and a session can hold a lock without any.
     let is_sure = history.stores_used.is_empty() || (history.trial == Trial::Healthy && !history.is_excerpt);
-    let since_ms = run.judging_began_ms.min(first.tick - history.profile.period_ms());
+    let since_ms = run.judging_began_ms.min(first.tick_ms - history.profile.period_ms());
     if one != other && is_sure && history.requests_in(since_ms..).next().is_none() {
         return Some((FailureCause::NoLock, format!("Neither {one} nor {other} asked a store before the {tick}.")));
     }
@@ -147,7 +151,7 @@ fn why_run_again(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -
 
 /// What the requests for a lock show, if their shapes are known.
 fn of_lock(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Option<CauseEvidence> {
-    let (one, other, tick) = (first.replica, second.replica, tick_of(first.slot));
+    let (one, other, tick) = (first.replica, second.replica, tick_of(first.tick_and_item));
     for hold in [first, second].into_iter().flat_map(|job| run.holds_of(job)) {
         let (cause, lease) = match hold.lock.lease_ms {
             Some(ms @ ..0) => (FailureCause::LeaseInPast, format!("that had ended {} earlier", short_time(-ms))),
@@ -172,7 +176,7 @@ fn of_lock(run: &JudgedRun, first: &JobExecution, second: &JobExecution) -> Opti
     }
     // A job that does not name its tick may have claimed an earlier one, and only be late.
     let is_same_tick =
-        second.naming != Naming::Arrival || matches!(run.history.trial, Trial::Healthy | Trial::LateTimer);
+        second.naming != TickNaming::Arrival || matches!(run.history.trial, Trial::Healthy | Trial::LateTimer);
     let [name, other_name] = run.different_locks(first, second).filter(|_| is_same_tick)?;
     Some((FailureCause::OtherLock, format!("For the {tick}, {one} locked {name}, and {other} locked {other_name}.")))
 }
@@ -192,7 +196,7 @@ fn both_took(run: &JudgedRun, first: &JobExecution, second: &JobExecution, is_ra
     let is_provoked = history.trial == Trial::Race && is_rare && run.holds_of(first).is_empty();
     let check = |job| run.requests_before(job).find(|one| has_no_lock || (is_provoked && one.only_reads()));
     let sent = quoted(&check(first).and(check(second)).filter(|_| first.replica != second.replica)?.text);
-    let (one, other, tick) = (first.replica, second.replica, tick_of(first.slot));
+    let (one, other, tick) = (first.replica, second.replica, tick_of(first.tick_and_item));
     Some((
         FailureCause::BothTook,
         format!("{one} and {other} both asked the store, as with {sent}, and both began the {tick}."),
@@ -204,14 +208,16 @@ fn keeps_own_interval(run: &JudgedRun, job: &JobExecution) -> bool {
     let period_ms = run.history.profile.period_ms();
     let own = run.jobs.iter().filter(|other| other.replica == job.replica);
     let mut neighbours = own.filter(|other| ((other.began_ms - job.began_ms).abs() - period_ms).abs() < period_ms / 2);
-    neighbours.any(|own| run.jobs.iter().any(|other| other.slot == own.slot && other.replica != own.replica))
+    neighbours.any(|own| {
+        run.jobs.iter().any(|other| other.tick_and_item == own.tick_and_item && other.replica != own.replica)
+    })
 }
 
 /// Whether the lab has broken the job off, held it, or may have kept it from recording its end.
 fn is_disturbed(run: &JudgedRun, job: &JobExecution) -> bool {
     let history = run.history;
     let until_ms = job.ended_ms.unwrap_or(history.now_ms) + NEAR_MS;
-    let is_aimed_at = history.strikes.iter().any(|strike| strike.tick_ms == job.tick);
+    let is_aimed_at = history.strikes.iter().any(|strike| strike.tick_ms == job.tick_ms);
     match history.trial {
         Trial::Healthy | Trial::Race | Trial::LateTimer | Trial::SlowStart => false,
         Trial::LongJob | Trial::RequestFails => is_aimed_at,
@@ -230,14 +236,14 @@ fn may_be_older_tick(run: &JudgedRun, first: &JobExecution, second: &JobExecutio
     let has_woken = run.history.faults_on(second.replica).any(|span| {
         matches!(span.what, Fault::Pause { .. } | Fault::Cut { .. }) && just_before.contains(&span.until_ms)
     });
-    second.naming == Naming::Arrival
+    second.naming == TickNaming::Arrival
         && !has_woken
-        && run.jobs.iter().any(|job| job.tick < first.tick && is_disturbed(run, job))
+        && run.jobs.iter().any(|job| job.tick_ms < first.tick_ms && is_disturbed(run, job))
 }
 
 /// Whether each job's `slot` is the time of its call. A planned time would be older in a retry.
 fn sends_current_time(run: &JudgedRun) -> bool {
     let is_now =
-        |job: &JobExecution| matches!(job.naming, Naming::Slot { given_ms } if job.began_ms - given_ms < NEAR_MS);
+        |job: &JobExecution| matches!(job.naming, TickNaming::Slot { given_ms } if job.began_ms - given_ms < NEAR_MS);
     run.jobs.iter().all(is_now)
 }

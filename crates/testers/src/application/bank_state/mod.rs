@@ -6,7 +6,7 @@ mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use domain::application::{BankError, Mishap, Naming, Note, Profile};
+use domain::application::{AppProblem, BankErrorTiming, Note, Profile, TickNaming};
 use domain::event::{EffectAnswer, Kind, LoggedWhy, Source, Why};
 use domain::guard::Guard;
 use domain::ids::{AttemptId, Gate, SinkName, Slot};
@@ -86,11 +86,11 @@ pub(super) enum CallError {
 
 impl CallError {
     /// `None` if the application has made no mistake.
-    pub(super) fn mishap(&self) -> Option<Mishap> {
+    pub(super) fn app_problem(&self) -> Option<AppProblem> {
         match self {
             CallError::Over | CallError::Failed => None,
-            CallError::TooMany(_) => Some(Mishap::FloodsCalls),
-            CallError::Slot { .. } | CallError::Request(_) => Some(Mishap::WrongCall),
+            CallError::TooMany(_) => Some(AppProblem::FloodsCalls),
+            CallError::Slot { .. } | CallError::Request(_) => Some(AppProblem::WrongCall),
         }
     }
 }
@@ -103,7 +103,7 @@ struct TrackedJob {
     is_redirected: bool,
     attempt: AttemptId,
     slot: Slot,
-    naming: Naming,
+    naming: TickNaming,
     idempotency_key: Option<String>,
     /// The best answer that its calls of `/effect` have had.
     answer: Option<EffectAnswer>,
@@ -140,7 +140,7 @@ pub(super) struct BankState {
     breakpoint: Option<Breakpoint>,
     /// Whether a strike has ended, and the next has not begun.
     is_recovering: bool,
-    logged_mishaps: BTreeSet<Mishap>,
+    logged_problems: BTreeSet<AppProblem>,
 }
 
 impl BankState {
@@ -159,7 +159,7 @@ impl BankState {
             keys: IdempotencyKeys::default(),
             breakpoint: None,
             is_recovering: false,
-            logged_mishaps: BTreeSet::new(),
+            logged_problems: BTreeSet::new(),
         }
     }
 
@@ -297,7 +297,7 @@ impl BankState {
     fn use_key(&mut self, key: String, slot: &Slot) -> EffectAnswer {
         let Err(earlier) = self.keys.pay(&key, slot) else { return EffectAnswer::Accepted };
         if let Some(warning) = earlier.warning() {
-            self.mishap(Mishap::KeyReused, warning.to_owned());
+            self.app_problem(AppProblem::KeyReused, warning.to_owned());
         }
         EffectAnswer::Rejected(Guard::UniqueSlot)
     }
@@ -343,7 +343,8 @@ impl BankState {
     /// Ends the attempt of a job whose call is answered with 500.
     pub(super) fn fail(&mut self, number: usize, at: HoldPoint) {
         if self.is_running(number) {
-            let error = if at == HoldPoint::Effect { BankError::AfterPaying } else { BankError::BeforePaying };
+            let error =
+                if at == HoldPoint::Effect { BankErrorTiming::AfterPaying } else { BankErrorTiming::BeforePaying };
             self.report(number, |attempt| Kind::Application { note: Note::BankFailed { attempt, error } });
             self.finish(number, Outcome::Failed, LoggedWhy::Other(CallError::Failed.to_string()));
             self.jobs[number].state = JobState::Failed;
@@ -438,10 +439,10 @@ impl BankState {
         Some(released)
     }
 
-    /// Logs the first mishap of each kind.
-    pub(super) fn mishap(&mut self, mishap: Mishap, text: String) {
-        if self.logged_mishaps.insert(mishap) {
-            self.recorder.note(Kind::Application { note: Note::Mishap { mishap, text } });
+    /// Logs the first problem of each kind.
+    pub(super) fn app_problem(&mut self, app_problem: AppProblem, text: String) {
+        if self.logged_problems.insert(app_problem) {
+            self.recorder.note(Kind::Application { note: Note::AppProblem { app_problem, text } });
         }
     }
 

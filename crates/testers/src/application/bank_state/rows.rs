@@ -41,9 +41,9 @@ impl BankState {
             }
         }
         if let Err(call_error) = rows.into_iter().try_for_each(|row| self.settle_row(row))
-            && let Some(mishap) = call_error.mishap()
+            && let Some(app_problem) = call_error.app_problem()
         {
-            self.mishap(mishap, format!("The bank refused a row of aegis.payments: {call_error}."));
+            self.app_problem(app_problem, format!("The bank refused a row of aegis.payments: {call_error}."));
         }
     }
 

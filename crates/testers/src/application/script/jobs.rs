@@ -1,7 +1,7 @@
 //! Strikes on one job: its replica is killed, the bank answers it with an error, or it takes long.
 
-use domain::application::{Naming, Strike, Trial};
-use engine::run::ActError;
+use domain::application::{Strike, TickNaming, Trial};
+use engine::run::ActionError;
 use scheduler_rules::history::{History, JobExecution};
 use scheduler_rules::strikes::{JobFailure, StrikeTry, witness};
 use tokio::time::sleep;
@@ -28,7 +28,7 @@ fn kills(failure: JobFailure) -> bool {
 }
 
 impl FaultScript {
-    pub(super) async fn break_job(&self, failure: JobFailure) -> Result<(), ActError> {
+    pub(super) async fn break_job(&self, failure: JobFailure) -> Result<(), ActionError> {
         let _permit = self.replicas.reserve_cpu(usize::from(kills(failure))).await;
         let held = self.strike_job(hold_at(failure), Strike::InJob).await?;
         self.break_off(held, failure, &[]).await
@@ -36,7 +36,7 @@ impl FaultScript {
 
     /// Holds a job until its period is over, and only then breaks it off. If its lease runs out meanwhile, the retry
     /// comes too early, so the next try stops all replicas for that time.
-    pub(super) async fn break_job_late(&self, failure: JobFailure, strike_try: StrikeTry) -> Result<(), ActError> {
+    pub(super) async fn break_job_late(&self, failure: JobFailure, strike_try: StrikeTry) -> Result<(), ActionError> {
         let permit = self.replicas.reserve_cpu(usize::from(kills(failure))).await;
         let held = self.strike_job(hold_at(failure), Strike::LateRetry).await?;
         let tick_ms = held.tick;
@@ -61,7 +61,7 @@ impl FaultScript {
     }
 
     /// The replicas in `stopped` go on as soon as the job has failed.
-    async fn break_off(&self, held: HeldJob, failure: JobFailure, stopped: &[String]) -> Result<(), ActError> {
+    async fn break_off(&self, held: HeldJob, failure: JobFailure, stopped: &[String]) -> Result<(), ActionError> {
         if !kills(failure) {
             held.fail();
             self.resume_all(stopped).await;
@@ -78,7 +78,7 @@ impl FaultScript {
     /// idempotency key from the clock would otherwise be refused by luck, because the next job has used that key.
     async fn let_retry_go_first(&self, tick_ms: i64) {
         let answers = |history: &History| -> usize {
-            let jobs = history.jobs().into_iter().filter(|job| job.tick == tick_ms);
+            let jobs = history.jobs().into_iter().filter(|job| job.tick_ms == tick_ms);
             jobs.map(|job| job.paid_ms.len() + usize::from(job.is_refused)).sum()
         };
         let before = self.watch.inspect(answers);
@@ -93,10 +93,10 @@ impl FaultScript {
         let struck = self.progress.lock().ticks.clone();
         self.watch.inspect(|history| {
             let mut jobs = history.jobs();
-            jobs.retain(|job| struck.contains(&job.tick) && job.naming != Naming::Arrival);
-            jobs.retain(|job| job.began_ms < job.tick + self.profile.period_ms());
+            jobs.retain(|job| struck.contains(&job.tick_ms) && job.naming != TickNaming::Arrival);
+            jobs.retain(|job| job.began_ms < job.tick_ms + self.profile.period_ms());
             let runs = |job: &JobExecution| {
-                jobs.iter().filter(|other| other.tick == job.tick && other.item == job.item).count()
+                jobs.iter().filter(|other| other.tick_ms == job.tick_ms && other.item == job.item).count()
             };
             // A job may also repeat only its payment.
             let has_made_up =
@@ -108,7 +108,7 @@ impl FaultScript {
         })
     }
 
-    pub(super) async fn prolong_job(&self) -> Result<(), ActError> {
+    pub(super) async fn prolong_job(&self) -> Result<(), ActionError> {
         let _held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
         sleep(self.period() * 5 / if self.profile.period_s.get() >= 60 { 4 } else { 2 }).await;
         Ok(())

@@ -25,10 +25,10 @@ mod stores;
 use std::sync::Arc;
 use std::time::Duration;
 
-use domain::application::{Mishap, Note, Profile, Strike, Trial, Untried, Witness};
+use domain::application::{AppProblem, Note, Profile, Strike, Trial, UntriedReason, Witness};
 use domain::event::{EndReason, Kind};
 use domain::ids::Endpoint;
-use engine::run::ActError;
+use engine::run::ActionError;
 use engine::run::environment::Environment;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -70,7 +70,7 @@ impl FaultScript {
         trial: Trial,
         bank: Arc<AppBank>,
         replicas: Arc<AppReplicas>,
-    ) -> Result<FaultScript, ActError> {
+    ) -> Result<FaultScript, ActionError> {
         Ok(FaultScript {
             env: env.clone(),
             profile: application.profile,
@@ -84,7 +84,7 @@ impl FaultScript {
     }
 
     /// Plays the run. If the application spoils it, the log says how, and this returns `Inconclusive` as the reason.
-    pub(super) async fn play(&self, entry: &AppQueueEntry<'_>) -> Result<EndReason, ActError> {
+    pub(super) async fn play(&self, entry: &AppQueueEntry<'_>) -> Result<EndReason, ActionError> {
         let steps = Box::pin(async {
             if !Box::pin(self.start(entry)).await? {
                 return Ok(EndReason::Inconclusive);
@@ -100,12 +100,12 @@ impl FaultScript {
             ended = steps => ended,
             () = self.watch.until_spoiled() => Ok(EndReason::Inconclusive),
             _ = Box::pin(self.bank.follow_table(&self.env)) => Ok(EndReason::Inconclusive),
-            why = self.env.stores.wait_for_crash() => Err(ActError::Lab(why)),
+            why = self.env.stores.wait_for_crash() => Err(ActionError::Lab(why)),
         }
     }
 
     /// Starts the replicas. Returns whether a job has run while all of them were up.
-    async fn start(&self, entry: &AppQueueEntry<'_>) -> Result<bool, ActError> {
+    async fn start(&self, entry: &AppQueueEntry<'_>) -> Result<bool, ActionError> {
         if self.trial == Trial::Failover {
             self.start_standbys().await?;
         }
@@ -114,13 +114,13 @@ impl FaultScript {
         if let Some((name, why)) = self.replicas.start_first(&self.names[..self.names.len() - late]).await? {
             let waited_ms = self.watch.inspect(|history| history.waited_ms(&name, launched_ms));
             if load::is_start_starved(now_ms() - launched_ms, waited_ms) {
-                return Err(ActError::Inconclusive(format!(
+                return Err(ActionError::Inconclusive(format!(
                     "The machine was under load: {name} had to wait {} s for a core, and did not come up in time. Test on \
                      a machine that is otherwise idle, or has more cores.",
                     waited_ms / 1000
                 )));
             }
-            self.bank.state.lock().mishap(Mishap::NotStarted, why);
+            self.bank.state.lock().app_problem(AppProblem::NotStarted, why);
             return Ok(false);
         }
         entry.wait_for_batch().await;
@@ -138,7 +138,7 @@ impl FaultScript {
         }
     }
 
-    async fn strike_in_turn(&self) -> Result<(), ActError> {
+    async fn strike_in_turn(&self) -> Result<(), ActionError> {
         let plan = strikes::plan(self.trial, &self.profile, self.names.len());
         if plan.is_empty() {
             self.note(Note::Healed);
@@ -147,7 +147,7 @@ impl FaultScript {
             |planned: &StrikePlan| !matches!(planned, StrikePlan::LateJobFailure(_)) || self.retries_promptly();
         for (played, planned) in plan.iter().enumerate() {
             if !self.recover().await {
-                self.leave_out(plan[played..].iter().filter(|rest| applies(rest)).count(), Untried::NotRecovered);
+                self.leave_out(plan[played..].iter().filter(|rest| applies(rest)).count(), UntriedReason::NotRecovered);
                 break;
             }
             match planned {
@@ -166,8 +166,8 @@ impl FaultScript {
     async fn until_witnessed<'a>(
         &'a self,
         planned: StrikePlan,
-        play: impl Fn(StrikeTry) -> BoxFuture<'a, Result<(), ActError>>,
-    ) -> Result<(), ActError> {
+        play: impl Fn(StrikeTry) -> BoxFuture<'a, Result<(), ActionError>>,
+    ) -> Result<(), ActionError> {
         // What has kept the replicas apart in one race would do so in the next.
         let mut strike_try =
             if matches!(planned, StrikePlan::Race { .. }) { self.progress.lock().newest_try } else { StrikeTry::First };
@@ -191,7 +191,7 @@ impl FaultScript {
     }
 
     /// The strikes are boxed, because together they would overflow the stack of a debug build.
-    fn strike(&self, planned: StrikePlan, strike_try: StrikeTry) -> BoxFuture<'_, Result<(), ActError>> {
+    fn strike(&self, planned: StrikePlan, strike_try: StrikeTry) -> BoxFuture<'_, Result<(), ActionError>> {
         let names = &self.names;
         match planned {
             StrikePlan::JobFailure(failure) => Box::pin(self.break_job(failure)),
@@ -229,7 +229,7 @@ impl FaultScript {
         }
     }
 
-    fn leave_out(&self, strikes: usize, why: Untried) {
+    fn leave_out(&self, strikes: usize, why: UntriedReason) {
         if strikes > 0 {
             self.note(Note::Untried { strikes: strikes as u32, why });
         }

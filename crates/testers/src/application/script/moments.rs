@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use domain::application::Strike;
-use engine::run::ActError;
+use engine::run::ActionError;
 use scheduler_rules::history::History;
 use scheduler_rules::strikes;
 use tokio::time::{sleep, timeout};
@@ -15,7 +15,7 @@ use crate::application::{millis, now_ms};
 
 impl FaultScript {
     /// Waits for the job of a new tick, and holds it. A schedule that `setup` has stored may still be catching up.
-    pub(super) async fn hold(&self, at: HoldPoint) -> Result<HeldJob, ActError> {
+    pub(super) async fn hold(&self, at: HoldPoint) -> Result<HeldJob, ActionError> {
         let newest_ms = self.newest_tick();
         let on_hit = self.bank.state.lock().set_breakpoint(at, newest_ms);
         let held = timeout(self.wait_limit(), on_hit).await.ok().and_then(Result::ok);
@@ -24,14 +24,14 @@ impl FaultScript {
     }
 
     /// Holds a job, and begins a strike on its replica.
-    pub(super) async fn strike_job(&self, at: HoldPoint, strike: Strike) -> Result<HeldJob, ActError> {
+    pub(super) async fn strike_job(&self, at: HoldPoint, strike: Strike) -> Result<HeldJob, ActionError> {
         let held = self.hold(at).await?;
         self.begin_strike(strike, Some(&held.replica), held.tick);
         Ok(held)
     }
 
     /// Waits until `lead_ms` before a tick, and returns that tick. If a job is running then, a later tick is tried.
-    pub(super) async fn before_tick(&self, lead_ms: i64) -> Result<i64, ActError> {
+    pub(super) async fn before_tick(&self, lead_ms: i64) -> Result<i64, ActionError> {
         for tries_left in (0..=MAX_WAIT_PERIODS).rev() {
             let tick_ms = self.tick_from(now_ms() + lead_ms);
             sleep_until_ms(tick_ms - lead_ms).await;
@@ -44,7 +44,7 @@ impl FaultScript {
     }
 
     /// Leaves enough time to stop the processes of a replica before the returned tick.
-    pub(super) async fn just_before_tick(&self) -> Result<i64, ActError> {
+    pub(super) async fn just_before_tick(&self) -> Result<i64, ActionError> {
         self.before_tick(self.lead_ms()).await
     }
 
@@ -53,7 +53,7 @@ impl FaultScript {
     }
 
     /// Waits until halfway between two ticks, and returns the later one.
-    pub(super) async fn between_ticks(&self) -> Result<i64, ActError> {
+    pub(super) async fn between_ticks(&self) -> Result<i64, ActionError> {
         self.before_tick(self.profile.period_ms() / 2).await
     }
 
@@ -68,7 +68,7 @@ impl FaultScript {
     }
 
     fn newest_tick(&self) -> i64 {
-        self.watch.inspect(|history| history.jobs().iter().map(|job| job.tick).max()).unwrap_or_default()
+        self.watch.inspect(|history| history.jobs().iter().map(|job| job.tick_ms).max()).unwrap_or_default()
     }
 }
 
@@ -84,6 +84,6 @@ pub(super) async fn sleep_until_ms(moment_ms: i64) {
     sleep(time_until(moment_ms)).await;
 }
 
-pub(super) fn missed_moment(why: &str) -> ActError {
-    ActError::Inconclusive(format!("The fault missed its moment: {why}."))
+pub(super) fn missed_moment(why: &str) -> ActionError {
+    ActionError::Inconclusive(format!("The fault missed its moment: {why}."))
 }

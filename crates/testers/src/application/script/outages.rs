@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use domain::application::{Note, Situation, Store, Strike, Target, Witness};
+use domain::application::{IntendedSituation, Note, Store, Strike, TargetStatus, Witness};
 use domain::event::Fault;
 use domain::ids::Endpoint;
 use engine::clock::now_us;
-use engine::run::ActError;
+use engine::run::ActionError;
 use engine::warden::platform::Platform;
 use futures_util::future::{join_all, try_join_all};
 use scheduler_rules::history::History;
@@ -27,18 +27,18 @@ const RELEASE_MS: i64 = 300;
 const RESUME_MS: i64 = 400;
 
 impl FaultScript {
-    pub(super) async fn outage_in_job(&self, outage: ReplicaOutage) -> Result<(), ActError> {
+    pub(super) async fn outage_in_job(&self, outage: ReplicaOutage) -> Result<(), ActionError> {
         let held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
         self.keep_unavailable(outage, &held.replica, now_ms()).await
     }
 
-    pub(super) async fn outage_across_tick(&self, outage: ReplicaOutage, name: &str) -> Result<(), ActError> {
+    pub(super) async fn outage_across_tick(&self, outage: ReplicaOutage, name: &str) -> Result<(), ActionError> {
         let tick_ms = self.just_before_tick().await?;
         self.begin_strike(Strike::AcrossTick, Some(name), tick_ms);
         self.keep_unavailable(outage, name, tick_ms).await
     }
 
-    async fn keep_unavailable(&self, outage: ReplicaOutage, name: &str, tick_ms: i64) -> Result<(), ActError> {
+    async fn keep_unavailable(&self, outage: ReplicaOutage, name: &str, tick_ms: i64) -> Result<(), ActionError> {
         let until_ms = strikes::halfway(&self.profile, tick_ms, tick_ms + self.profile.recover_ms());
         match outage {
             ReplicaOutage::Paused => {
@@ -55,7 +55,7 @@ impl FaultScript {
         }
     }
 
-    pub(super) async fn pause_all(&self, names: &[String]) -> Result<(), ActError> {
+    pub(super) async fn pause_all(&self, names: &[String]) -> Result<(), ActionError> {
         try_join_all(names.iter().map(|name| self.replicas.pause(name))).await.map(drop)
     }
 
@@ -65,7 +65,7 @@ impl FaultScript {
 
     /// Stops a replica across a tick until another has finished that tick. The first try lasts a quarter of a period at
     /// most. A later one gives the others half a period to begin, and most of the period to finish.
-    pub(super) async fn delay_timer(&self, name: &str, strike_try: StrikeTry) -> Result<(), ActError> {
+    pub(super) async fn delay_timer(&self, name: &str, strike_try: StrikeTry) -> Result<(), ActionError> {
         let tick_ms = self.pause_before_tick(name).await?;
         let period_ms = self.profile.period_ms();
         let mut latest_ms = tick_ms + period_ms / 4;
@@ -73,12 +73,12 @@ impl FaultScript {
             let longest_ms = period_ms * 17 / 20;
             let begin_ms = self.watch.inspect(witness::usual_delay_ms) + period_ms / 4;
             latest_ms = tick_ms + begin_ms.clamp(period_ms / 2, longest_ms);
-            let begun = |history: &History| history.jobs().iter().any(|job| job.tick == tick_ms).then_some(());
+            let begun = |history: &History| history.jobs().iter().any(|job| job.tick_ms == tick_ms).then_some(());
             if self.watch.until(time_until(latest_ms), begun).await.is_some() {
                 latest_ms = tick_ms + longest_ms;
             }
         }
-        let awaits_release = self.progress.lock().witness == Some(Witness::Missed(Situation::LockReleased));
+        let awaits_release = self.progress.lock().witness == Some(Witness::Missed(IntendedSituation::LockReleased));
         let done = |history: &History| {
             let (ended_ms, replica) = witness::finished(history, tick_ms)?;
             if awaits_release { witness::released_ms(history, replica, tick_ms, ended_ms) } else { Some(ended_ms) }
@@ -97,7 +97,7 @@ impl FaultScript {
     }
 
     /// If the lab itself is slow, the timer is later than the fault allows. Harm to that tick would be a false alarm.
-    async fn resume_timer(&self, name: &str, tick_ms: i64, latest_ms: i64) -> Result<(), ActError> {
+    async fn resume_timer(&self, name: &str, tick_ms: i64, latest_ms: i64) -> Result<(), ActionError> {
         self.replicas.resume(name).await;
         if now_ms() <= latest_ms + RESUME_MS {
             return Ok(());
@@ -105,13 +105,13 @@ impl FaultScript {
         sleep(self.period() / 2).await;
         let ran_once = self.watch.inspect(|history| {
             let mut jobs = history.jobs();
-            jobs.retain(|job| job.tick == tick_ms);
+            jobs.retain(|job| job.tick_ms == tick_ms);
             !jobs.is_empty() && jobs.iter().map(|job| job.item).collect::<BTreeSet<_>>().len() == jobs.len()
         });
         if ran_once { Ok(()) } else { Err(missed_moment("the machine was too slow to let a late timer go on in time")) }
     }
 
-    async fn pause_before_tick(&self, name: &str) -> Result<i64, ActError> {
+    async fn pause_before_tick(&self, name: &str) -> Result<i64, ActionError> {
         for _ in 0..MAX_WAIT_PERIODS {
             let tick_ms = self.before_tick((self.profile.period_ms() / 5).min(1000)).await?;
             self.replicas.pause(name).await?;
@@ -124,32 +124,35 @@ impl FaultScript {
         Err(missed_moment("the machine was too slow to stop a replica before its tick"))
     }
 
-    pub(super) async fn reset_connections(&self, name: &str) -> Result<(), ActError> {
+    pub(super) async fn reset_connections(&self, name: &str) -> Result<(), ActionError> {
         let tick_ms = self.between_ticks().await?;
         self.begin_strike(Strike::BetweenTicks, Some(name), tick_ms);
-        let ports = self.env.links.add_adapter_ports(name).map_err(ActError::lab)?;
+        let ports = self.env.links.add_adapter_ports(name).map_err(ActionError::lab)?;
         let peers = probe::inspect(self.replicas.pids(name), ProcessTree::peers).await;
         self.reachable_stores().for_each(|store| self.env.links.clear_faults(name, store));
         let is_connected = peers.iter().any(|peer| ports.values().any(|port| *port == peer.port()));
         // Other systems do not show connections. The link resets all that there are in any case.
-        let target =
-            if is_connected || Platform::current() == Platform::Portable { Target::Struck } else { Target::Absent };
+        let target = if is_connected || Platform::current() == Platform::Portable {
+            TargetStatus::Struck
+        } else {
+            TargetStatus::Absent
+        };
         self.note(Note::Target { target });
         Ok(())
     }
 
-    pub(super) fn cut_off(&self, name: &str) -> Result<(), ActError> {
-        self.env.links.add(name).map_err(ActError::lab)?;
+    pub(super) fn cut_off(&self, name: &str) -> Result<(), ActionError> {
+        self.env.links.add(name).map_err(ActionError::lab)?;
         for endpoint in self.reachable_stores() {
-            self.env.links.cut(name, endpoint).map_err(ActError::lab)?;
+            self.env.links.cut(name, endpoint).map_err(ActionError::lab)?;
             self.env.begin_fault(Fault::Cut { replica: name.to_owned(), endpoint }, now_us(), None);
         }
         Ok(())
     }
 
-    pub(super) fn heal(&self, name: &str) -> Result<(), ActError> {
+    pub(super) fn heal(&self, name: &str) -> Result<(), ActionError> {
         self.env.end_faults(|open| open.replica() == Some(name));
-        self.reachable_stores().try_for_each(|store| self.env.links.heal(name, store, false).map_err(ActError::lab))
+        self.reachable_stores().try_for_each(|store| self.env.links.heal(name, store, false).map_err(ActionError::lab))
     }
 
     /// An application may use both stores of the lab, whichever it declares.

@@ -11,8 +11,8 @@ use domain::action::Direction;
 use domain::application::Strike;
 use domain::event::Fault;
 use engine::clock::now_us;
-use engine::link::{Reply, WaitingRequest};
-use engine::run::ActError;
+use engine::link::{PendingReply, WaitingRequest};
+use engine::run::ActionError;
 use scheduler_rules::requests::{is_housekeeping, is_unconditional_write};
 use scheduler_rules::strikes::{EARLY_MS, StrikeTry};
 use tokio::time::{Instant, timeout_at};
@@ -32,7 +32,7 @@ const NEXT_ROUND: Duration = Duration::from_millis(150);
 
 impl FaultScript {
     /// The replica `first` has the first turn in each round.
-    pub(super) async fn race(&self, first: &str, strike_try: StrikeTry) -> Result<(), ActError> {
+    pub(super) async fn race(&self, first: &str, strike_try: StrikeTry) -> Result<(), ActionError> {
         let period_ms = self.profile.period_ms();
         let (stopped, lead_ms, late_ms) = match strike_try {
             StrikeTry::First => (&[][..], self.lead_ms(), 0),
@@ -54,13 +54,13 @@ impl FaultScript {
         let opens = Instant::now() + time_until(tick_ms - EARLY_MS);
         let closes = opens + self.period() * 9 / 10;
         let is_racing = |request: &WaitingRequest| request.may_write && request.since >= opens;
-        let has_begun = || self.watch.inspect(|history| history.jobs().iter().any(|job| job.tick == tick_ms));
+        let has_begun = || self.watch.inspect(|history| history.jobs().iter().any(|job| job.tick_ms == tick_ms));
         let mut checkpoint = self.env.links.checkpoint(&self.names);
         let mut left = match strike_try {
             StrikeTry::First | StrikeTry::Second => HOLD_LIMIT.min(self.period() / 4),
             StrikeTry::Last => LAST_HOLD_LIMIT.min(self.period() / 3),
         };
-        let mut passed: Vec<(String, Reply)> = Vec::new();
+        let mut passed: Vec<(String, PendingReply)> = Vec::new();
         while !left.is_zero()
             && let Ok(Some(request)) = timeout_at(closes, checkpoint.find(is_racing)).await
         {
@@ -92,7 +92,7 @@ impl FaultScript {
 
     /// Whether each replica waits for its turn, or is blocked in the store. After a miss, all must wait with the same
     /// writes, so that one replica's heartbeat does not let another's claim pass.
-    fn have_met(&self, round: &[WaitingRequest], passed: &[(String, Reply)], strike_try: StrikeTry) -> bool {
+    fn have_met(&self, round: &[WaitingRequest], passed: &[(String, PendingReply)], strike_try: StrikeTry) -> bool {
         let matches = |one: &WaitingRequest, other: &WaitingRequest| {
             strike_try == StrikeTry::First
                 || is_housekeeping(one.endpoint, &one.text)
@@ -108,7 +108,7 @@ impl FaultScript {
         self.env.begin_fault(hold_of(request), now_us(), None);
     }
 
-    pub(super) fn let_go(&self, request: WaitingRequest) -> Reply {
+    pub(super) fn let_go(&self, request: WaitingRequest) -> PendingReply {
         self.env.end_faults(|open| *open == hold_of(&request));
         request.pass()
     }

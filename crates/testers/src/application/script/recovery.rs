@@ -48,7 +48,7 @@ impl FaultScript {
         let expired_ms = healed_ms + self.profile.recover_ms();
         self.watch.until(time_until(expired_ms), |history| is_all_paid(history, tick_ms).then_some(())).await;
         let is_normal = |job: &JobExecution| {
-            job.has_paid() && job.tick >= healed_ms && job.began_ms < job.tick + self.profile.period_ms()
+            job.has_paid() && job.tick_ms >= healed_ms && job.began_ms < job.tick_ms + self.profile.period_ms()
         };
         let limit = time_until(expired_ms + self.wait_limit().as_millis() as i64);
         let recovered = self.watch.until(limit, |history| {
@@ -73,7 +73,7 @@ impl FaultScript {
 fn is_all_paid(history: &History, tick_ms: i64) -> bool {
     let jobs = history.jobs();
     let is_paid = |job: &JobExecution| {
-        jobs.iter().any(|other| other.has_paid() && other.tick == job.tick && other.item == job.item)
+        jobs.iter().any(|other| other.has_paid() && other.tick_ms == job.tick_ms && other.item == job.item)
     };
-    jobs.iter().filter(|job| job.tick >= tick_ms).all(is_paid)
+    jobs.iter().filter(|job| job.tick_ms >= tick_ms).all(is_paid)
 }

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use domain::application::{Note, Phase, Strike, Target, Trial, Untried};
+use domain::application::{AppPhase, Note, Strike, TargetStatus, Trial, UntriedReason};
 use domain::ids::Endpoint;
 use engine::link::{Checkpoint, WaitingRequest, script_run_by};
-use engine::run::ActError;
+use engine::run::ActionError;
 use engine::text::shortened;
 use scheduler_rules::history::JobExecution;
 use scheduler_rules::requests::{BaselineRequests, RequestPattern, is_housekeeping};
@@ -20,32 +20,32 @@ use crate::application::bank_state::HoldPoint;
 use crate::application::replicas::downtime;
 use crate::application::{millis, now_ms};
 
-const PHASES: [Phase; 3] = [Phase::Tick, Phase::Start, Phase::Takeover];
+const PHASES: [AppPhase; 3] = [AppPhase::Tick, AppPhase::Start, AppPhase::Takeover];
 const MAX_SHOWN_CHARS: usize = 100;
 
 /// The request that one strike disturbs.
 #[derive(Clone, Copy)]
 struct RequestTarget<'a> {
-    phase: Phase,
+    phase: AppPhase,
     pattern: &'a RequestPattern,
     sender: Option<&'a str>,
-    if_unsent: Target,
+    if_unsent: TargetStatus,
 }
 
 impl FaultScript {
-    pub(super) async fn strike_single_requests(&self) -> Result<(), ActError> {
+    pub(super) async fn strike_single_requests(&self) -> Result<(), ActionError> {
         let mut known = BTreeSet::new();
         let nothing = BTreeSet::new();
         for (played, phase) in PHASES.into_iter().enumerate() {
             if !self.recover().await {
-                self.leave_out(PHASES.len() - played, Untried::NotRecovered);
+                self.leave_out(PHASES.len() - played, UntriedReason::NotRecovered);
                 return Ok(());
             }
             let baseline = Box::pin(self.record_baseline(phase)).await?;
             // Ticks and a start go on during a takeover, and their requests have had their turn.
-            let (chosen, over_cap) = baseline.choose(if phase == Phase::Takeover { &known } else { &nothing });
+            let (chosen, over_cap) = baseline.choose(if phase == AppPhase::Takeover { &known } else { &nothing });
 
-            self.leave_out(over_cap, Untried::OverCap);
+            self.leave_out(over_cap, UntriedReason::OverCap);
             let mut strikes = Vec::new();
             for seen in &chosen {
                 // A tick that happened to fall into the baseline of a start need not fall into the next start.
@@ -54,7 +54,7 @@ impl FaultScript {
                     && !pattern.is_unknown_script()
                     && !is_housekeeping(pattern.store, &pattern.text)
                     && !known.contains(pattern);
-                let if_unsent = if is_needed { Target::Overdue } else { Target::Absent };
+                let if_unsent = if is_needed { TargetStatus::Overdue } else { TargetStatus::Absent };
                 strikes.extend(seen.targets().into_iter().map(|sender| RequestTarget {
                     phase,
                     pattern,
@@ -65,7 +65,7 @@ impl FaultScript {
             known.extend(baseline.into_patterns().map(|pattern| RequestPattern { is_after_job: false, ..pattern }));
             for (done, request_target) in strikes.iter().enumerate() {
                 if !self.recover().await {
-                    self.leave_out(strikes.len() - done, Untried::NotRecovered);
+                    self.leave_out(strikes.len() - done, UntriedReason::NotRecovered);
                     return Ok(());
                 }
                 self.until_witnessed(StrikePlan::SingleRequests, |strike_try| {
@@ -77,7 +77,7 @@ impl FaultScript {
         Ok(())
     }
 
-    async fn record_baseline(&self, phase: Phase) -> Result<BaselineRequests, ActError> {
+    async fn record_baseline(&self, phase: AppPhase) -> Result<BaselineRequests, ActionError> {
         let mut baseline = BaselineRequests::default();
         let (opened, checkpoint) = oneshot::channel::<Checkpoint>();
         let listen = async {
@@ -88,14 +88,18 @@ impl FaultScript {
             Some(())
         };
         let over = CancellationToken::new();
-        let play = self.play_phase(phase, Strike::Rehearsal { phase }, None, opened, &over);
+        let play = self.play_phase(phase, Strike::BaselineRun { phase }, None, opened, &over);
         tokio::join!(play, over.run_until_cancelled(listen)).0?;
         self.end_strike();
         Ok(baseline)
     }
 
     /// The second try takes the request from any replica, and waits `recover_s` longer for it.
-    async fn strike_request(&self, request_target: RequestTarget<'_>, strike_try: StrikeTry) -> Result<(), ActError> {
+    async fn strike_request(
+        &self,
+        request_target: RequestTarget<'_>,
+        strike_try: StrikeTry,
+    ) -> Result<(), ActionError> {
         let RequestTarget { phase, pattern, .. } = request_target;
         let sender = request_target.sender.filter(|_| strike_try == StrikeTry::First);
         let (opened, checkpoint) = oneshot::channel::<Checkpoint>();
@@ -116,7 +120,7 @@ impl FaultScript {
                 () = give_up => None,
             };
             let Some(request) = found else { return self.note(Note::Target { target: request_target.if_unsent }) };
-            self.note(Note::Target { target: Target::Struck });
+            self.note(Note::Target { target: TargetStatus::Struck });
             if self.trial == Trial::RequestFails {
                 return request.fail();
             }
@@ -130,14 +134,15 @@ impl FaultScript {
     }
 
     /// In a tick, a write is another request once its sender has paid.
-    fn pattern_in(&self, phase: Phase, request: &WaitingRequest) -> RequestPattern {
+    fn pattern_in(&self, phase: AppPhase, request: &WaitingRequest) -> RequestPattern {
         let mut pattern = pattern_of(request);
-        if phase == Phase::Tick && request.may_write {
+        if phase == AppPhase::Tick && request.may_write {
             let period_ms = self.profile.period_ms();
             // Without alignment, the tick is an estimate.
             let since_ms = self.tick_from(now_ms() - period_ms + self.lead_ms() + 1) - period_ms / 2;
             // A job that has caught up on the tick before may end just as this one begins.
-            let is_recent = |job: &JobExecution| job.tick >= since_ms || job.ended_ms > Some(now_ms() - self.lead_ms());
+            let is_recent =
+                |job: &JobExecution| job.tick_ms >= since_ms || job.ended_ms > Some(now_ms() - self.lead_ms());
             pattern.is_after_job = self.watch.inspect(|history| {
                 history.jobs().iter().any(|job| job.replica == request.replica && is_recent(job) && job.has_paid())
             });
@@ -148,22 +153,22 @@ impl FaultScript {
     /// Hands over a checkpoint when the requests of the phase begin, and cancels `over` when they end.
     async fn play_phase(
         &self,
-        phase: Phase,
+        phase: AppPhase,
         strike: Strike,
         sender: Option<&str>,
         opened: oneshot::Sender<Checkpoint>,
         over: &CancellationToken,
-    ) -> Result<(), ActError> {
+    ) -> Result<(), ActionError> {
         let _over = over.clone().drop_guard();
         let open = |names: &[String]| _ = opened.send(self.env.links.checkpoint(names));
         match phase {
-            Phase::Tick => {
+            AppPhase::Tick => {
                 let tick_ms = self.just_before_tick().await?;
                 self.begin_strike(strike, sender, tick_ms);
                 open(&self.names);
                 sleep(self.period()).await;
             }
-            Phase::Start => {
+            AppPhase::Start => {
                 let name = &self.names[0];
                 let _permit = self.replicas.reserve_cpu(1).await;
                 let tick_ms = self.between_ticks().await?;
@@ -174,7 +179,7 @@ impl FaultScript {
                 // Some applications say that they are ready before they turn to the store.
                 sleep(self.period() / 5).await;
             }
-            Phase::Takeover => {
+            AppPhase::Takeover => {
                 let permit = self.replicas.reserve_cpu(1).await;
                 let held = self.hold(HoldPoint::Begin).await?;
                 self.begin_strike(strike, sender, held.tick);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use domain::application::{Note, Strike};
 use domain::event::{Fault, ProcessName};
 use engine::clock::now_us;
-use engine::run::ActError;
+use engine::run::ActionError;
 use futures_util::future::try_join_all;
 use scheduler_rules::load::Restart;
 use scheduler_rules::strikes::BeforeTick;
@@ -21,7 +21,7 @@ use crate::application::replicas::downtime;
 const STOP_LEAD_MS: i64 = 100;
 
 impl FaultScript {
-    pub(super) async fn kill_across_tick(&self, names: &[String]) -> Result<(), ActError> {
+    pub(super) async fn kill_across_tick(&self, names: &[String]) -> Result<(), ActionError> {
         let _permit = self.replicas.reserve_cpu(names.len()).await;
         let tick_ms = self.just_before_tick().await?;
         let only = names.first().filter(|_| names.len() == 1);
@@ -32,7 +32,7 @@ impl FaultScript {
     }
 
     /// The replica with the job is replaced first. Its job still needs a moment when SIGTERM arrives.
-    pub(super) async fn rolling_restart(&self) -> Result<(), ActError> {
+    pub(super) async fn rolling_restart(&self) -> Result<(), ActionError> {
         let _permit = self.replicas.reserve_cpu(1).await;
         let held = self.strike_job(HoldPoint::Begin, Strike::InJob).await?;
         let began_ms = now_ms();
@@ -50,7 +50,7 @@ impl FaultScript {
     }
 
     /// A job whose interval counts from the start of its process loses most of one in this deployment.
-    pub(super) async fn late_rolling_restart(&self) -> Result<(), ActError> {
+    pub(super) async fn late_rolling_restart(&self) -> Result<(), ActionError> {
         let _permit = self.replicas.reserve_cpu(1).await;
         let tick_ms = self.before_tick(self.profile.period_ms() / 10).await?;
         self.begin_strike(Strike::LateInInterval, None, tick_ms);
@@ -60,12 +60,12 @@ impl FaultScript {
         Ok(())
     }
 
-    async fn replace(&self, name: &str) -> Result<(), ActError> {
+    async fn replace(&self, name: &str) -> Result<(), ActionError> {
         self.terminate(name).await?;
         self.start_again(name).await
     }
 
-    pub(super) async fn restart_at_tick(&self, name: &str, moment: BeforeTick) -> Result<(), ActError> {
+    pub(super) async fn restart_at_tick(&self, name: &str, moment: BeforeTick) -> Result<(), ActionError> {
         let tick_ms = self.before_tick(STOP_LEAD_MS).await?;
         self.begin_strike(Strike::RestartAtTick, Some(name), tick_ms);
         self.terminate(name).await?;
@@ -82,7 +82,7 @@ impl FaultScript {
     }
 
     /// Starts the last replica behind cut links, and heals them after the others have run a tick that it has seen too.
-    pub(super) async fn start_slowly(&self) -> Result<(), ActError> {
+    pub(super) async fn start_slowly(&self) -> Result<(), ActionError> {
         let Some(name) = self.names.last() else { return Ok(()) };
         let _permit = self.replicas.reserve_cpu(1).await;
         let start_took = self.replicas.start_took();
@@ -102,18 +102,18 @@ impl FaultScript {
     }
 
     /// Waits until a new job has run, and then until halfway to the next tick.
-    async fn let_a_tick_pass(&self) -> Result<(), ActError> {
+    async fn let_a_tick_pass(&self) -> Result<(), ActionError> {
         let since_ms = now_ms();
         let began = self.watch.until(self.wait_limit(), |history| {
             let tick_ms = history.completed_since(since_ms)?;
-            history.jobs().iter().find(|job| job.tick == tick_ms).map(|job| job.began_ms)
+            history.jobs().iter().find(|job| job.tick_ms == tick_ms).map(|job| job.began_ms)
         });
         let began_ms = began.await.ok_or_else(|| missed_moment("no tick ran while the new replica was starting"))?;
         self.until_halfway(began_ms, 0).await;
         Ok(())
     }
 
-    pub(super) async fn kill(&self, name: &str) -> Result<(), ActError> {
+    pub(super) async fn kill(&self, name: &str) -> Result<(), ActionError> {
         let asked_us = now_us();
         self.replicas.kill(name).await?;
         self.env.end_faults(|open| open.replica() == Some(name));
@@ -121,13 +121,13 @@ impl FaultScript {
         Ok(())
     }
 
-    pub(super) async fn terminate(&self, name: &str) -> Result<(), ActError> {
+    pub(super) async fn terminate(&self, name: &str) -> Result<(), ActionError> {
         self.env.begin_fault(Fault::Restart { process: ProcessName::Replica(name.to_owned()) }, now_us(), None);
         self.replicas.terminate(name).await
     }
 
     /// If the replica does not come back, no further strike follows, and the verdict names the replica.
-    pub(super) async fn start_again(&self, name: &str) -> Result<(), ActError> {
+    pub(super) async fn start_again(&self, name: &str) -> Result<(), ActionError> {
         let since_ms = now_ms();
         self.replicas.start(name).await?;
         self.env.end_faults(|open| open.replica() == Some(name));

@@ -4,7 +4,7 @@ use domain::action::{self, Action};
 use domain::application::{Note, Strike, Trial};
 use domain::event::{Fault, ProcessName};
 use domain::ids::Endpoint;
-use engine::run::{ActError, actions, outsider, postgres_pair, redis_pair};
+use engine::run::{ActionError, actions, outsider, postgres_pair, redis_pair};
 use scheduler_rules::strikes::{StrikeTry, witness};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -15,7 +15,7 @@ use crate::application::replicas::downtime;
 use crate::application::{millis, now_ms};
 
 impl FaultScript {
-    pub(super) async fn restart_store(&self, store: Endpoint) -> Result<(), ActError> {
+    pub(super) async fn restart_store(&self, store: Endpoint) -> Result<(), ActionError> {
         let (_held, until) = self.strike_store(Strike::InJob).await?;
         self.take_store_away(store, async { sleep(downtime(&self.profile)).await }).await?;
         sleep_until(until).await;
@@ -24,7 +24,11 @@ impl FaultScript {
 
     /// A store that takes long to end is stopped earlier in the second try. The outage lasts until the job has usually
     /// begun, because a replica that polls notices its tick only then.
-    pub(super) async fn stop_store_across_tick(&self, store: Endpoint, strike_try: StrikeTry) -> Result<(), ActError> {
+    pub(super) async fn stop_store_across_tick(
+        &self,
+        store: Endpoint,
+        strike_try: StrikeTry,
+    ) -> Result<(), ActionError> {
         let period_ms = self.profile.period_ms();
         let tick_ms =
             self.before_tick(if strike_try == StrikeTry::First { period_ms / 5 } else { period_ms * 3 / 5 }).await?;
@@ -33,7 +37,7 @@ impl FaultScript {
         self.take_store_away(store, sleep_until_ms(tick_ms + after_ms)).await
     }
 
-    async fn take_store_away(&self, store: Endpoint, outage: impl Future<Output = ()>) -> Result<(), ActError> {
+    async fn take_store_away(&self, store: Endpoint, outage: impl Future<Output = ()>) -> Result<(), ActionError> {
         let other = self.replicas.other_store().filter(|_| store == Endpoint::Other);
         let (asked_us, gone_us) = match (other, self.trial, store) {
             (Some(other), ..) => other.stop().await?,
@@ -59,7 +63,7 @@ impl FaultScript {
         Ok(())
     }
 
-    pub(super) async fn flush_redis(&self) -> Result<(), ActError> {
+    pub(super) async fn flush_redis(&self) -> Result<(), ActionError> {
         let (_held, until) = self.strike_store(Strike::Flush).await?;
         self.wait_for_pending_replies().await;
         outsider::redis(&self.env, REDIS, &["FLUSHALL"]).await?;
@@ -67,20 +71,20 @@ impl FaultScript {
         Ok(())
     }
 
-    pub(super) async fn start_standbys(&self) -> Result<(), ActError> {
+    pub(super) async fn start_standbys(&self) -> Result<(), ActionError> {
         for store in self.profile.store.of_the_lab().endpoints() {
             match store {
-                REDIS => redis_pair::ready(&self.env, 1).await?,
-                _ => postgres_pair::ready(&self.env).await?,
+                REDIS => redis_pair::ensure_started(&self.env, 1).await?,
+                _ => postgres_pair::ensure_started(&self.env).await?,
             }
         }
         Ok(())
     }
 
     /// The standby lacks what was written in the half period before the tick of the held job.
-    pub(super) async fn fail_over(&self, store: Endpoint) -> Result<(), ActError> {
+    pub(super) async fn fail_over(&self, store: Endpoint) -> Result<(), ActionError> {
         let standby = if store == REDIS { Endpoint::RedisReplica(1) } else { Endpoint::PostgresReplica };
-        let replication = action::Links { replica: Vec::new(), endpoint: vec![standby] };
+        let replication = action::LinkSet { replica: Vec::new(), endpoint: vec![standby] };
         let steps_before = 2 * self.progress.lock().ticks.len() as u32;
         self.between_ticks().await?;
         Box::pin(actions::step(&self.env, steps_before + 1, &Action::Cut(replication))).await?;
@@ -93,7 +97,7 @@ impl FaultScript {
 
     /// Holds a job, and returns until when to keep it. The other replicas need that time to reconnect, or chance would
     /// decide whether they notice what the store has lost.
-    async fn strike_store(&self, strike: Strike) -> Result<(HeldJob, Instant), ActError> {
+    async fn strike_store(&self, strike: Strike) -> Result<(HeldJob, Instant), ActionError> {
         let held = self.hold(HoldPoint::Begin).await?;
         self.begin_strike(strike, None, held.tick);
         Ok((held, Instant::now() + self.period() * 3 / 4))

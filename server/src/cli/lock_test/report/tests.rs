@@ -24,7 +24,7 @@ fn seen_once(promise: Promise) -> Vec<LockFinding> {
     }]
 }
 
-fn report<'a>(profile: &'a Profile, options: &'a Options, results: &'a LockTestResults) -> Report<'a> {
+fn report<'a>(profile: &'a AdapterProfile, options: &'a Options, results: &'a LockTestResults) -> Report<'a> {
     Report {
         profile,
         strategy: "own/mine".into(),
@@ -43,7 +43,7 @@ fn report<'a>(profile: &'a Profile, options: &'a Options, results: &'a LockTestR
 
 /// Checks that all forms agree. Returns the exit code, and the numbers of failed and of undecided test cases.
 fn result(results: &LockTestResults, protocol_problems: &[String]) -> (u8, usize, usize) {
-    let profile = Profile::default();
+    let profile = AdapterProfile::default();
     let options = Options::default();
     let report = Report { protocol_problems, ..report(&profile, &options, results) };
     let text = report.text();
@@ -91,7 +91,7 @@ fn an_unconfirmed_breach_makes_only_its_own_promise_inconclusive() {
 
 #[test]
 fn an_allowed_finding_is_reported_and_other_problems_still_count() {
-    let profile = Profile::default();
+    let profile = AdapterProfile::default();
     let options = Options::default();
     let known = || LockTestResults { findings: seen_once(Promise::OneHolder), ..LockTestResults::default() };
     for (results, code, verdict) in [
@@ -128,7 +128,7 @@ fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
         finding(Promise::Recovers, BreachHarm::DoesNotRun),
     ];
     let results = LockTestResults { findings, ..LockTestResults::default() };
-    let profile = Profile { title: "Mine".to_owned(), ..Profile::default() };
+    let profile = AdapterProfile { title: "Mine".to_owned(), ..AdapterProfile::default() };
     let text = Report { allowed: &[Promise::OneHolder], ..report(&profile, &Options::default(), &results) }.text();
     assert_eq!(
         Vec::from_iter(text.lines().take(3)),
@@ -145,17 +145,17 @@ fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
 fn a_finding_names_what_else_its_run_breaks() {
     let finding = LockFinding { also_broken: vec![Promise::Truthful], ..seen_once(Promise::HandsOff).remove(0) };
     let results = LockTestResults { findings: vec![finding], ..LockTestResults::default() };
-    let text = report(&Profile::default(), &Options::default(), &results).text();
+    let text = report(&AdapterProfile::default(), &Options::default(), &results).text();
     assert!(text.contains("counted as part of this finding: truthful."), "{text}");
     assert!(text.contains("BROKEN truthful") && text.contains("/diagnose?symptom=twice"), "{text}");
-    let profile = Profile::default();
+    let profile = AdapterProfile::default();
     let options = Options::default();
     assert_eq!(Report { allowed: &[Promise::HandsOff], ..report(&profile, &options, &results) }.exit_code(), EXIT_OK);
 }
 
 #[test]
 fn a_lock_that_stayed_held_in_the_protocol_check_breaks_the_promise_freed() {
-    let profile = Profile::default();
+    let profile = AdapterProfile::default();
     let options = Options::default();
     let results = LockTestResults::default();
     let report = Report { never_freed: Some("B was refused."), ..report(&profile, &options, &results) };
@@ -189,7 +189,7 @@ fn a_mistake_in_the_protocol_check_fails_by_itself() {
 
 #[test]
 fn what_the_check_saw_of_the_lock_is_not_blamed_on_the_protocol() {
-    let profile = Profile::default();
+    let profile = AdapterProfile::default();
     let options = Options::default();
     let results = LockTestResults::default();
     let protocol_problems = ["B got the lock.\n    replica:  B".to_owned()];

@@ -2,7 +2,7 @@
 
 use domain::machine::TaskState;
 use domain::strategy::Anchor;
-use film::{Answer, Beat, Change, Film, Moment, Verb};
+use film::{Film, FrameChange, MessageAnswer, MessageVerb, SyncMoment, SyncPoint};
 
 use super::{LearnerTest, TestFault};
 
@@ -19,7 +19,7 @@ enum WakeUpAction {
 
 impl LearnerTest {
     /// `films` are the runs with the bug and without it, as far as they have come.
-    pub fn beats(&self, films: &[Film]) -> Vec<Beat> {
+    pub fn sync_points(&self, films: &[Film]) -> Vec<SyncPoint> {
         let approach = match self.point.value.before {
             Some(Anchor::Acquire) => "runUntilLock(A);",
             Some(Anchor::Work) => "runUntilJob(A);",
@@ -28,35 +28,40 @@ impl LearnerTest {
             None => "runToEnd(A);",
         };
         let (fault_moment, verb, fault) = match self.fault.value {
-            TestFault::Pause => (Moment::Paused, "pauses", "pause(A);"),
-            TestFault::Crash => (Moment::Crashed, "crashes", "kill(A);"),
+            TestFault::Pause => (SyncMoment::Paused, "pauses", "pause(A);"),
+            TestFault::Crash => (SyncMoment::Crashed, "crashes", "kill(A);"),
         };
         let (waited, wait) = if self.point.value.is_lock_held {
-            (Moment::Expired, "A’s lease runs out.")
+            (SyncMoment::Expired, "A’s lease runs out.")
         } else {
-            (Moment::TimeSkips, "Ten minutes go by, while nobody holds the lock.")
+            (SyncMoment::TimeSkips, "Ten minutes go by, while nobody holds the lock.")
         };
-        let mut beats = vec![
-            beat("", Moment::Start, "Your test runs once against each lock.", &[]),
-            beat("A", fault_moment, &format!("A {verb} {}.", self.point.text), &["tick(A);", approach, fault]),
-            beat("", waited, wait, &["advanceClock(LEASE);"]),
-            beat("B", Moment::Runs, "B gets the same tick, and the lock.", &["sameTick(B);", "runUntilPayment(B);"]),
+        let mut sync_points = vec![
+            sync_point("", SyncMoment::Start, "Your test runs once against each lock.", &[]),
+            sync_point("A", fault_moment, &format!("A {verb} {}.", self.point.text), &["tick(A);", approach, fault]),
+            sync_point("", waited, wait, &["advanceClock(LEASE);"]),
+            sync_point(
+                "B",
+                SyncMoment::Runs,
+                "B gets the same tick, and the lock.",
+                &["sameTick(B);", "runUntilPayment(B);"],
+            ),
         ];
         if self.fault.value == TestFault::Pause {
-            beats.push(beat("A", Moment::Resumed, "A wakes up.", &["resume(A);"]));
+            sync_points.push(sync_point("A", SyncMoment::Resumed, "A wakes up.", &["resume(A);"]));
             if self.point.value.before.is_some() {
-                beats.push(beat("A", Moment::Ends, &compare(films), &["runToEnd(A);"]));
+                sync_points.push(sync_point("A", SyncMoment::Ends, &compare(films), &["runToEnd(A);"]));
             }
         }
         let end = ["runToEnd(B);", self.assertion.value.statement];
-        beats.push(beat("", Moment::End, "B pays, and the test checks what must hold.", &end));
-        beats
+        sync_points.push(sync_point("", SyncMoment::End, "B pays, and the test checks what must hold.", &end));
+        sync_points
     }
 }
 
-fn beat(replica: &str, moment: Moment, caption: &str, code: &[&str]) -> Beat {
+fn sync_point(replica: &str, moment: SyncMoment, caption: &str, code: &[&str]) -> SyncPoint {
     let code = code.iter().map(|statement| (*statement).to_owned()).collect();
-    Beat { moment, replica: replica.to_owned(), caption: caption.to_owned(), code, run: None }
+    SyncPoint { moment, replica: replica.to_owned(), caption: caption.to_owned(), code, run: None }
 }
 
 fn compare(films: &[Film]) -> String {
@@ -76,12 +81,13 @@ fn compare(films: &[Film]) -> String {
 impl WakeUpAction {
     /// `None` until A has finished.
     fn of(film: &Film) -> Option<WakeUpAction> {
-        let frames = &film.frames[film.first(|frame| frame.shows(Change::Resumed, "A"))?..];
+        let frames = &film.frames[film.first(|frame| frame.shows(FrameChange::Resumed, "A"))?..];
         let end = frames.iter().find(|frame| frame.replica("A").is_some_and(|a| a.state().is_final()))?;
         let a = end.replica("A")?;
         let pays = frames.last()?.bank.has_paid("A") && !frames[0].bank.has_paid("A");
         // A's own key has expired, so a release that deletes one has hit B's.
-        let deletes = frames.iter().any(|frame| frame.shows(Change::Replied(Verb::Release, Answer::Yes), "A"));
+        let deletes =
+            frames.iter().any(|frame| frame.shows(FrameChange::Replied(MessageVerb::Release, MessageAnswer::Yes), "A"));
         Some(match a.state() {
             TaskState::Skipped => WakeUpAction::IsTurnedAway,
             _ if pays && deletes => WakeUpAction::PaysAndDeletes,

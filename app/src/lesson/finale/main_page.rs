@@ -4,7 +4,7 @@
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 
-use super::data::{BenchPage, CodeLine, FixStatus, GoalLine, NightLine, QuestionLine, SwitchLine};
+use super::data::{CodeLine, FinaleMainPage, FixStatus, GoalLine, NightLine, QuestionLine, SwitchLine};
 use super::{IN_EFFECT_PATH, NUMBER, PATH, chip, poll};
 use crate::lesson::scenes::view::step_bar::step_bar;
 use crate::stage::controls::press_by_digit;
@@ -15,10 +15,10 @@ use crate::ui::{highlight, memo, outcome, reactive, with_code};
 /// The failure matrix, with a bank that checks idempotency keys.
 const MATRIX_WITH_KEY: &str = "/matrix?guard=unique-slot";
 
-type Page = RwSignal<BenchPage>;
+type Page = RwSignal<FinaleMainPage>;
 
 #[island]
-pub(crate) fn BenchView(page: BenchPage) -> impl IntoView {
+pub(crate) fn FinaleView(page: FinaleMainPage) -> impl IntoView {
     let page = RwSignal::new(page);
     let remote = Remote::new(PATH, &format!("/api{PATH}"));
     remote.connect(move |new, _| page.set(new), move || poll(&page.read().nights));
