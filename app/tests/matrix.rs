@@ -2,7 +2,7 @@
 #![cfg(feature = "ssr")]
 
 use app::matrix::{
-    CellName, CellResult, Guess, MatrixPage, MatrixQuery, PendingRun, Row, RowHeading, ShownCell, WhyImpossible,
+    CellName, CellResult, Guess, MatrixPage, MatrixQuery, MatrixRow, PendingRun, RowHeading, ShownCell, WhyImpossible,
 };
 use app::{Page, document};
 use domain::matrix::{Coverage, Figures, Limit};
@@ -30,7 +30,7 @@ fn render(cells: &[ShownCell]) -> String {
     let page = MatrixPage {
         query: MatrixQuery::default().with_cell(cells.last().unwrap().name.clone()),
         strategies: cells.iter().map(|cell| cell.name.strategy.clone()).collect(),
-        rows: vec![Row { heading, cells: cells.to_vec() }],
+        rows: vec![MatrixRow { heading, cells: cells.to_vec() }],
         explanation: "A <slept>.".to_owned(),
         ..MatrixPage::default()
     };

@@ -22,14 +22,14 @@ pub struct GalleryGrid {
     /// What all runs have in common, as names and values.
     pub facts: Vec<(String, String)>,
     pub faults: Vec<Trial>,
-    pub columns: Vec<Column>,
+    pub columns: Vec<GalleryColumn>,
     pub selected: Position,
     /// The timeline of that cell. The browser fetches those of the others.
     pub timeline: Option<Timeline>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Column {
+pub struct GalleryColumn {
     pub name: String,
     pub title: String,
     /// The version and the store.
@@ -77,14 +77,14 @@ impl GalleryGrid {
 }
 
 #[derive(Clone, Copy)]
-struct State {
+struct GalleryState {
     grid: StoredValue<GalleryGrid>,
     selected: RwSignal<Position>,
     /// Once the arrow keys work, the grid is a single stop of the Tab key.
     has_keys: RwSignal<bool>,
 }
 
-impl State {
+impl GalleryState {
     fn name(self, position: Position) -> String {
         self.grid.read_value().name(position).unwrap_or_default()
     }
@@ -125,8 +125,11 @@ pub(crate) fn Gallery(grid: GalleryGrid) -> impl IntoView {
     let heads: Vec<AnyView> = grid.columns.iter().map(head).collect();
     let corner = format!("{} faults", grid.faults.len());
     let rows = 0..grid.faults.len();
-    let state =
-        State { selected: RwSignal::new(grid.selected), grid: StoredValue::new(grid), has_keys: RwSignal::new(false) };
+    let state = GalleryState {
+        selected: RwSignal::new(grid.selected),
+        grid: StoredValue::new(grid),
+        has_keys: RwSignal::new(false),
+    };
     Effect::new(move |_| {
         state.has_keys.set(true);
         // Going back may bring the page as it was first loaded.
@@ -153,7 +156,7 @@ pub(crate) fn Gallery(grid: GalleryGrid) -> impl IntoView {
 }
 
 /// Links to the cells whose harm does not end, whichever row they are in.
-fn lasting_harm_links(state: State) -> Option<AnyView> {
+fn lasting_harm_links(state: GalleryState) -> Option<AnyView> {
     let grid = state.grid.read_value();
     let mut links = Vec::new();
     for (index, column) in grid.columns.iter().enumerate() {
@@ -167,13 +170,13 @@ fn lasting_harm_links(state: State) -> Option<AnyView> {
         .then(|| view! { <p class="og-lasting"><b>{ReportSection::Lasting.title()}</b>{links}</p> }.into_any())
 }
 
-fn head(column: &Column) -> AnyView {
+fn head(column: &GalleryColumn) -> AnyView {
     let retry = if column.retries { "Retries" } else { "No retry" };
     view! { <th scope="col">{column.title.clone()}<small>{column.subtitle.clone()}</small><small><b>{retry}</b></small></th> }
         .into_any()
 }
 
-fn row(state: State, row: usize) -> AnyView {
+fn row(state: GalleryState, row: usize) -> AnyView {
     let trial = state.grid.read_value().faults[row];
     let columns = 0..state.grid.read_value().columns.len();
     let is_first = row == 0 || state.grid.read_value().faults[row - 1].section() != trial.section();
@@ -188,7 +191,7 @@ fn row(state: State, row: usize) -> AnyView {
     .into_any()
 }
 
-fn cell(state: State, position: Position) -> AnyView {
+fn cell(state: GalleryState, position: Position) -> AnyView {
     let grid = state.grid.read_value();
     let column = &grid.columns[position.1];
     let is_selected = memo(move || state.selected.get() == position);
@@ -240,7 +243,7 @@ fn outcome(cell: &GalleryCell) -> AnyView {
     }
 }
 
-fn bar(state: State, position: Position) -> Option<AnyView> {
+fn bar(state: GalleryState, position: Position) -> Option<AnyView> {
     let grid = state.grid.read_value();
     let column = grid.columns.get(position.1)?;
     let title = format!("{} · {}", column.title, grid.faults[position.0].title());
@@ -248,7 +251,7 @@ fn bar(state: State, position: Position) -> Option<AnyView> {
     Some(view! { {head}{text_and_buttons(state, position)} }.into_any())
 }
 
-fn text_and_buttons(state: State, position: Position) -> AnyView {
+fn text_and_buttons(state: GalleryState, position: Position) -> AnyView {
     let grid = state.grid.read_value();
     let column = &grid.columns[position.1];
     let cell = &column.cells[position.0];
@@ -280,7 +283,7 @@ fn text_and_buttons(state: State, position: Position) -> AnyView {
 }
 
 /// Names the one fault that a phone shows, between links to its neighbours.
-fn pager(state: State) -> AnyView {
+fn pager(state: GalleryState) -> AnyView {
     let count = state.grid.read_value().faults.len();
     let row = move || state.selected.get().0;
     let trial = move || state.grid.read_value().faults[row()];

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::questions::Answer::{self, *};
-use super::questions::{Choice, Question};
+use super::questions::{DiagnosisChoice, DiagnosisQuestion};
 use super::{PATH, Symptom};
 
 const SYMPTOM: &str = "symptom";
@@ -16,7 +16,7 @@ const UNKNOWN: &str = "unknown";
 pub(super) struct Answers {
     pub symptom: Symptom,
     /// `None` stands for "I don't know".
-    given: BTreeMap<Question, Option<Answer>>,
+    given: BTreeMap<DiagnosisQuestion, Option<Answer>>,
 }
 
 impl Answers {
@@ -25,17 +25,17 @@ impl Answers {
     }
 
     /// Adds or changes an answer, and drops the later ones that no longer make sense.
-    pub fn with(&self, question: Question, answer: Option<Answer>) -> Answers {
+    pub fn with(&self, question: DiagnosisQuestion, answer: Option<Answer>) -> Answers {
         let mut given = self.given.clone();
         let earlier = given.insert(question, answer);
         // What was seen in one store says nothing about another.
-        if question == Question::Lock && earlier.is_some_and(|earlier| earlier != answer) {
-            given.retain(|other, _| *other <= Question::Lock);
+        if question == DiagnosisQuestion::Lock && earlier.is_some_and(|earlier| earlier != answer) {
+            given.retain(|other, _| *other <= DiagnosisQuestion::Lock);
         }
         Answers::consistent(self.symptom, given)
     }
 
-    fn consistent(symptom: Symptom, given: BTreeMap<Question, Option<Answer>>) -> Answers {
+    fn consistent(symptom: Symptom, given: BTreeMap<DiagnosisQuestion, Option<Answer>>) -> Answers {
         let mut answers = Answers::new(symptom);
         for (question, answer) in given {
             if answers.applies(question) && answer.is_none_or(|answer| answers.is_possible(answer)) {
@@ -46,17 +46,17 @@ impl Answers {
     }
 
     /// In the order of the questions. `None` stands for "I don't know".
-    pub fn all(&self) -> impl Iterator<Item = (Question, Option<&'static Choice>)> {
+    pub fn all(&self) -> impl Iterator<Item = (DiagnosisQuestion, Option<&'static DiagnosisChoice>)> {
         self.given.iter().map(|(&question, &answer)| {
             (question, question.text().choices.iter().find(|choice| Some(choice.answer) == answer))
         })
     }
 
-    pub fn is_answered(&self, question: Question) -> bool {
+    pub fn is_answered(&self, question: DiagnosisQuestion) -> bool {
         self.given.contains_key(&question)
     }
 
-    pub fn answer_to(&self, question: Question) -> Option<Answer> {
+    pub fn answer_to(&self, question: DiagnosisQuestion) -> Option<Answer> {
         self.given.get(&question).copied().flatten()
     }
 
@@ -64,48 +64,48 @@ impl Answers {
         self.given.values().flatten().any(|answer| answers.contains(answer))
     }
 
-    pub fn applies(&self, question: Question) -> bool {
+    pub fn applies(&self, question: DiagnosisQuestion) -> bool {
         let is_twice = self.symptom == Symptom::Twice;
         let is_never = self.symptom == Symptom::Never;
         let is_late = self.symptom == Symptom::Late;
-        let has_lock = self.answer_to(Question::Lock).is_some_and(|answer| answer != NoLock);
+        let has_lock = self.answer_to(DiagnosisQuestion::Lock).is_some_and(|answer| answer != NoLock);
         match question {
-            Question::Scheduler => true,
-            Question::Process | Question::Gap | Question::FirstRun => is_twice,
-            Question::Missing | Question::Logs => is_never,
-            Question::Delay | Question::Meanwhile => is_late,
-            Question::Often => !is_never,
-            Question::Pods => is_never && self.has_any(&[CronJob]),
-            Question::Restart => is_never && !self.has_any(&[CronJob, OneTick, SomeTicks, NeverRan]),
-            Question::OtherJobs => is_never && !self.has_any(&[CronJob, OneTick]),
-            Question::Before => !is_late,
+            DiagnosisQuestion::Scheduler => true,
+            DiagnosisQuestion::Process | DiagnosisQuestion::Gap | DiagnosisQuestion::FirstRun => is_twice,
+            DiagnosisQuestion::Missing | DiagnosisQuestion::Logs => is_never,
+            DiagnosisQuestion::Delay | DiagnosisQuestion::Meanwhile => is_late,
+            DiagnosisQuestion::Often => !is_never,
+            DiagnosisQuestion::Pods => is_never && self.has_any(&[CronJob]),
+            DiagnosisQuestion::Restart => is_never && !self.has_any(&[CronJob, OneTick, SomeTicks, NeverRan]),
+            DiagnosisQuestion::OtherJobs => is_never && !self.has_any(&[CronJob, OneTick]),
+            DiagnosisQuestion::Before => !is_late,
             // A lock can only delay a job that has to wait for it.
-            Question::Lock if is_late => {
+            DiagnosisQuestion::Lock if is_late => {
                 !self.has_any(&[WholeHours, WholePeriod, Growing, OtherRun, LongQueue, Frozen, Always])
             }
-            Question::Lock => true,
-            Question::LockDuringRun => is_twice && has_lock,
-            Question::LockWhileOverdue => !is_twice && has_lock,
+            DiagnosisQuestion::Lock => true,
+            DiagnosisQuestion::LockDuringRun => is_twice && has_lock,
+            DiagnosisQuestion::LockWhileOverdue => !is_twice && has_lock,
             // An advisory lock belongs to a connection, so no two replicas can hold it under one name.
-            Question::Holder if is_twice && self.has_any(&[Advisory]) => false,
+            DiagnosisQuestion::Holder if is_twice && self.has_any(&[Advisory]) => false,
             // Those who could not look may still know the name from their logs.
-            Question::Holder => {
+            DiagnosisQuestion::Holder => {
                 has_lock
                     && !self.has_any(&[NotFound])
-                    && matches!(self.answer_to(Question::LockDuringRun), None | Some(HeldThroughout))
+                    && matches!(self.answer_to(DiagnosisQuestion::LockDuringRun), None | Some(HeldThroughout))
             }
         }
     }
 
     /// The answers to offer for a question.
-    pub fn choices(&self, question: Question) -> impl Iterator<Item = &'static Choice> {
+    pub fn choices(&self, question: DiagnosisQuestion) -> impl Iterator<Item = &'static DiagnosisChoice> {
         question.text().choices.iter().filter(|choice| self.is_possible(choice.answer))
     }
 
     /// Leaves out what the lock's store cannot show. Redis deletes a key that has ended, an advisory lock has no end,
     /// and ShedLock's row and a Lease always have one.
     fn is_possible(&self, answer: Answer) -> bool {
-        let impossible: &[Answer] = match self.answer_to(Question::Lock) {
+        let impossible: &[Answer] = match self.answer_to(DiagnosisQuestion::Lock) {
             Some(InRedis) => &[Free, ExpiredWhenTaken, Uncommitted],
             Some(InShedLockTable) => &[NoExpiry],
             Some(Advisory) => &[Free, ExpiryMoves, ExpiryFixed, ExpiredWhenTaken, Uncommitted],
@@ -124,7 +124,7 @@ impl Answers {
     }
 
     /// The address at which the answer to `question` can be changed.
-    pub fn address_to_change(&self, question: Question) -> String {
+    pub fn address_to_change(&self, question: DiagnosisQuestion) -> String {
         format!("{}&{ASK}={}", self.address(), question.text().name)
     }
 }
@@ -134,7 +134,7 @@ impl Answers {
 pub(super) struct ParsedQuery {
     /// `None` until the symptom is known.
     pub answers: Option<Answers>,
-    pub asked: Option<Question>,
+    pub asked: Option<DiagnosisQuestion>,
     /// Whether a parameter was unknown, or contradicted another.
     pub has_ignored_parameters: bool,
 }
@@ -153,7 +153,7 @@ impl ParsedQuery {
             return ParsedQuery { answers: None, asked: None, has_ignored_parameters: !pairs.is_empty() };
         };
         let mut given = BTreeMap::new();
-        for question in Question::ALL {
+        for question in DiagnosisQuestion::ALL {
             let value = value(question.text().name);
             let choice = question.text().choices.iter().find(|choice| Some(choice.value) == value);
             if choice.is_some() || value == Some(UNKNOWN) {
@@ -161,7 +161,7 @@ impl ParsedQuery {
             }
         }
         let answers = Answers::consistent(symptom, given);
-        let asked = value(ASK).and_then(Question::named).filter(|question| answers.applies(*question));
+        let asked = value(ASK).and_then(DiagnosisQuestion::named).filter(|question| answers.applies(*question));
         let used = 1 + answers.given.len() + usize::from(asked.is_some());
         ParsedQuery { answers: Some(answers), asked, has_ignored_parameters: used < pairs.len() }
     }

@@ -7,7 +7,7 @@ use leptos::prelude::*;
 use super::answers::{Answers, ParsedQuery};
 use super::causes::Cause;
 use super::evidence::{AnswerPattern, Fit};
-use super::questions::{Answer, Question};
+use super::questions::{Answer, DiagnosisQuestion};
 use super::{PATH, Symptom, lock_commands, next, ranking};
 use crate::ui::icons::Icon;
 use crate::ui::with_code;
@@ -24,7 +24,7 @@ pub struct Diagnosis {
 
 enum Screen {
     Symptom,
-    Question(Answers, Question),
+    Question(Answers, DiagnosisQuestion),
     Result(Answers, Vec<(Cause, &'static AnswerPattern)>),
 }
 
@@ -131,22 +131,23 @@ fn earlier(answers: &Answers) -> AnyView {
     .into_any()
 }
 
-fn topic(question: Question) -> AnyView {
+fn topic(question: DiagnosisQuestion) -> AnyView {
     view! { <span class="muted">{format!("{}: ", question.text().topic)}</span> }.into_any()
 }
 
-fn question(answers: &Answers, question: Question) -> AnyView {
+fn question(answers: &Answers, question: DiagnosisQuestion) -> AnyView {
     let link = |answer: Option<Answer>, label, detail| {
         let is_given = answers.is_answered(question) && answers.answer_to(question) == answer;
         choice(answers.with(question, answer).address(), label, detail, is_given)
     };
     let choices = answers.choices(question).map(|choice| link(Some(choice.answer), choice.label, choice.detail));
     let unknown = match question {
-        Question::Scheduler => "Or it is none of these",
-        Question::LockDuringRun | Question::LockWhileOverdue => "Or I can’t look now",
+        DiagnosisQuestion::Scheduler => "Or it is none of these",
+        DiagnosisQuestion::LockDuringRun | DiagnosisQuestion::LockWhileOverdue => "Or I can’t look now",
         _ => "Go on without this answer",
     };
-    let scheduler_hint = answers.answer_to(Question::Scheduler).and_then(|scheduler| question.hint_for(scheduler));
+    let scheduler_hint =
+        answers.answer_to(DiagnosisQuestion::Scheduler).and_then(|scheduler| question.hint_for(scheduler));
     view! {
         <p class="ink2">{with_code(question.text().hint)}" "{scheduler_hint.map(with_code)}</p>
         {commands(answers, question)}
@@ -156,11 +157,11 @@ fn question(answers: &Answers, question: Question) -> AnyView {
     .into_any()
 }
 
-fn commands(answers: &Answers, question: Question) -> Option<AnyView> {
-    let guide = lock_commands::guide(answers.answer_to(Question::Lock)?)?;
+fn commands(answers: &Answers, question: DiagnosisQuestion) -> Option<AnyView> {
+    let guide = lock_commands::guide(answers.answer_to(DiagnosisQuestion::Lock)?)?;
     let guide = view! { <div class="diagnose-look" inner_html=guide></div> };
     match question {
-        Question::LockDuringRun | Question::LockWhileOverdue => Some(
+        DiagnosisQuestion::LockDuringRun | DiagnosisQuestion::LockWhileOverdue => Some(
             view! {
                 <p class="ink2">
                     "If you can’t look now, or the job is over too quickly, "
@@ -173,7 +174,9 @@ fn commands(answers: &Answers, question: Question) -> Option<AnyView> {
             }
             .into_any(),
         ),
-        Question::Holder => Some(view! { <details><summary>"How to look"</summary>{guide}</details> }.into_any()),
+        DiagnosisQuestion::Holder => {
+            Some(view! { <details><summary>"How to look"</summary>{guide}</details> }.into_any())
+        }
         _ => None,
     }
 }

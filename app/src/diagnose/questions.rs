@@ -4,7 +4,7 @@ use Answer::*;
 
 /// In the order in which they are asked. Whether one applies depends only on those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Question {
+pub(super) enum DiagnosisQuestion {
     Scheduler,
     Process,
     Gap,
@@ -57,10 +57,10 @@ pub(super) struct QuestionText {
     pub title: &'static str,
     /// How to find the answer. Backticks mark code.
     pub hint: &'static str,
-    pub choices: &'static [Choice],
+    pub choices: &'static [DiagnosisChoice],
 }
 
-pub(super) struct Choice {
+pub(super) struct DiagnosisChoice {
     pub answer: Answer,
     /// The value in the address.
     pub value: &'static str,
@@ -69,57 +69,59 @@ pub(super) struct Choice {
     pub detail: &'static str,
 }
 
-const fn choice(answer: Answer, value: &'static str, label: &'static str, detail: &'static str) -> Choice {
-    Choice { answer, value, label, detail }
+const fn choice(answer: Answer, value: &'static str, label: &'static str, detail: &'static str) -> DiagnosisChoice {
+    DiagnosisChoice { answer, value, label, detail }
 }
 
-impl Question {
-    pub const ALL: [Question; 17] = [
-        Question::Scheduler,
-        Question::Process,
-        Question::Gap,
-        Question::Missing,
-        Question::Delay,
-        Question::Often,
-        Question::FirstRun,
-        Question::Logs,
-        Question::Pods,
-        Question::Meanwhile,
-        Question::Restart,
-        Question::OtherJobs,
-        Question::Before,
-        Question::Lock,
-        Question::LockDuringRun,
-        Question::LockWhileOverdue,
-        Question::Holder,
+impl DiagnosisQuestion {
+    pub const ALL: [DiagnosisQuestion; 17] = [
+        DiagnosisQuestion::Scheduler,
+        DiagnosisQuestion::Process,
+        DiagnosisQuestion::Gap,
+        DiagnosisQuestion::Missing,
+        DiagnosisQuestion::Delay,
+        DiagnosisQuestion::Often,
+        DiagnosisQuestion::FirstRun,
+        DiagnosisQuestion::Logs,
+        DiagnosisQuestion::Pods,
+        DiagnosisQuestion::Meanwhile,
+        DiagnosisQuestion::Restart,
+        DiagnosisQuestion::OtherJobs,
+        DiagnosisQuestion::Before,
+        DiagnosisQuestion::Lock,
+        DiagnosisQuestion::LockDuringRun,
+        DiagnosisQuestion::LockWhileOverdue,
+        DiagnosisQuestion::Holder,
     ];
 
-    pub fn named(name: &str) -> Option<Question> {
-        Question::ALL.into_iter().find(|question| question.text().name == name)
+    pub fn named(name: &str) -> Option<DiagnosisQuestion> {
+        DiagnosisQuestion::ALL.into_iter().find(|question| question.text().name == name)
     }
 
     /// Whether it asks how the job is set up, rather than what happened to it.
     pub fn is_about_set_up(self) -> bool {
-        matches!(self, Question::Scheduler | Question::Lock)
+        matches!(self, DiagnosisQuestion::Scheduler | DiagnosisQuestion::Lock)
     }
 
     /// Whether its answer is read from the store, rather than from logs or memory.
     pub fn is_about_lock_state(self) -> bool {
-        matches!(self, Question::LockDuringRun | Question::LockWhileOverdue)
+        matches!(self, DiagnosisQuestion::LockDuringRun | DiagnosisQuestion::LockWhileOverdue)
     }
 
     /// What the users of this scheduler need to know beyond the hint.
     pub fn hint_for(self, scheduler: Answer) -> Option<&'static str> {
         match (self, scheduler) {
-            (Question::Process | Question::Gap | Question::FirstRun, Queue | Hangfire) => Some(
-                "If the job was put into the queue twice, answer for the schedulers that sent it. If it was sent once, \
+            (DiagnosisQuestion::Process | DiagnosisQuestion::Gap | DiagnosisQuestion::FirstRun, Queue | Hangfire) => {
+                Some(
+                    "If the job was put into the queue twice, answer for the schedulers that sent it. If it was sent once, \
                  or you can’t tell, answer for the workers that ran it.",
-            ),
-            (Question::LockDuringRun, Queue | Hangfire) => Some(
+                )
+            }
+            (DiagnosisQuestion::LockDuringRun, Queue | Hangfire) => Some(
                 "If the lock belongs to the scheduler, look while the scheduler is sending jobs. If the job takes the \
                  lock, look while a worker runs it.",
             ),
-            (Question::Lock, CronJob) => Some("`concurrencyPolicy: Forbid` does not count as a lock here."),
+            (DiagnosisQuestion::Lock, CronJob) => Some("`concurrencyPolicy: Forbid` does not count as a lock here."),
             _ => None,
         }
     }
@@ -130,23 +132,23 @@ impl Question {
 
     pub fn text(self) -> &'static QuestionText {
         match self {
-            Question::Scheduler => &SCHEDULER,
-            Question::Process => &PROCESS,
-            Question::Gap => &GAP,
-            Question::Missing => &MISSING,
-            Question::Delay => &DELAY,
-            Question::Often => &OFTEN,
-            Question::FirstRun => &FIRST_RUN,
-            Question::Logs => &LOGS,
-            Question::Pods => &PODS,
-            Question::Meanwhile => &MEANWHILE,
-            Question::Restart => &RESTART,
-            Question::OtherJobs => &OTHER_JOBS,
-            Question::Before => &BEFORE,
-            Question::Lock => &LOCK,
-            Question::LockDuringRun => &LOCK_DURING_RUN,
-            Question::LockWhileOverdue => &LOCK_WHILE_OVERDUE,
-            Question::Holder => &HOLDER,
+            DiagnosisQuestion::Scheduler => &SCHEDULER,
+            DiagnosisQuestion::Process => &PROCESS,
+            DiagnosisQuestion::Gap => &GAP,
+            DiagnosisQuestion::Missing => &MISSING,
+            DiagnosisQuestion::Delay => &DELAY,
+            DiagnosisQuestion::Often => &OFTEN,
+            DiagnosisQuestion::FirstRun => &FIRST_RUN,
+            DiagnosisQuestion::Logs => &LOGS,
+            DiagnosisQuestion::Pods => &PODS,
+            DiagnosisQuestion::Meanwhile => &MEANWHILE,
+            DiagnosisQuestion::Restart => &RESTART,
+            DiagnosisQuestion::OtherJobs => &OTHER_JOBS,
+            DiagnosisQuestion::Before => &BEFORE,
+            DiagnosisQuestion::Lock => &LOCK,
+            DiagnosisQuestion::LockDuringRun => &LOCK_DURING_RUN,
+            DiagnosisQuestion::LockWhileOverdue => &LOCK_WHILE_OVERDUE,
+            DiagnosisQuestion::Holder => &HOLDER,
         }
     }
 }

@@ -8,7 +8,7 @@
 
 use super::answers::Answers;
 use super::evidence::{self, AnswerPattern, Fit, UNRELATED};
-use super::questions::{Answer, Question};
+use super::questions::{Answer, DiagnosisQuestion};
 
 const TYPICAL: f64 = 8.0;
 /// A typical answer that the user has read from the store. With the usual weight, it would count for less than the mere
@@ -48,12 +48,12 @@ fn min_share(pattern: &AnswerPattern, answers: &Answers) -> f64 {
     let is_unlikely = |question| {
         answers.answer_to(question).is_some_and(|answer| pattern.fit(question, answer) == Some(Fit::Unlikely))
     };
-    if Question::ALL.into_iter().any(is_unlikely) { MIN_SHARE_IF_UNLIKELY } else { MIN_SHARE }
+    if DiagnosisQuestion::ALL.into_iter().any(is_unlikely) { MIN_SHARE_IF_UNLIKELY } else { MIN_SHARE }
 }
 
 fn score(pattern: &AnswerPattern, answers: &Answers) -> f64 {
     let mut score = if pattern.is_rare { RARE } else { 1.0 };
-    for question in Question::ALL {
+    for question in DiagnosisQuestion::ALL {
         if let Some(answer) = answers.answer_to(question) {
             score *= share(pattern, answers, question, answer);
         } else if question.is_about_set_up() && question.has_any(pattern.requires) {
@@ -63,7 +63,7 @@ fn score(pattern: &AnswerPattern, answers: &Answers) -> f64 {
     score
 }
 
-fn share(pattern: &AnswerPattern, answers: &Answers, question: Question, answer: Answer) -> f64 {
+fn share(pattern: &AnswerPattern, answers: &Answers, question: DiagnosisQuestion, answer: Answer) -> f64 {
     // Whether a lock holds a name depends on its library, so it favours no cause.
     if answer == Answer::NoName && pattern.fit(question, answer).is_none() {
         return 1.0;
@@ -72,7 +72,7 @@ fn share(pattern: &AnswerPattern, answers: &Answers, question: Question, answer:
     weight(pattern, question, answer) / total
 }
 
-fn weight(pattern: &AnswerPattern, question: Question, answer: Answer) -> f64 {
+fn weight(pattern: &AnswerPattern, question: DiagnosisQuestion, answer: Answer) -> f64 {
     match pattern.fit(question, answer).or_else(|| UNRELATED.fit(question, answer)) {
         Some(Fit::Typical) if question.is_about_lock_state() => SEEN_IN_STORE,
         Some(Fit::Typical) => TYPICAL,

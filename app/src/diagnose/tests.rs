@@ -5,7 +5,7 @@ use super::answers::{Answers, ParsedQuery};
 use super::causes::Cause;
 use super::evidence::{self, AnswerPattern};
 use super::questions::Answer::{self, *};
-use super::questions::Question;
+use super::questions::DiagnosisQuestion;
 use super::{next, ranking};
 
 /// Answers each question that the page asks, by way of the address that its link has.
@@ -134,7 +134,7 @@ fn every_walk_ends_soon_with_one_to_three_causes() {
                 let answers = walk(symptom, |offered| {
                     (random.below(10) >= unknown_in_ten).then(|| offered[random.below(offered.len())])
                 });
-                assert!(answers.all().count() <= 9 && answers.is_answered(Question::Scheduler), "{answers:?}");
+                assert!(answers.all().count() <= 9 && answers.is_answered(DiagnosisQuestion::Scheduler), "{answers:?}");
                 assert!((1..=3).contains(&causes(&answers).len()), "{answers:?}");
             }
         }
@@ -224,7 +224,7 @@ fn the_cause_of_each_public_incident_is_offered() {
 
 #[test]
 fn a_lock_that_is_lost_during_a_run_points_to_its_lease_however_little_else_is_known() {
-    for scheduler in Question::Scheduler.text().choices {
+    for scheduler in DiagnosisQuestion::Scheduler.text().choices {
         for store in [InRedis, InShedLockTable, InKubernetesLease, OtherStore] {
             for seen in [EndsEarly, HolderChanges] {
                 for known in [&[scheduler.answer, store, seen, OtherProcess][..], &[scheduler.answer, store, seen]] {
@@ -251,7 +251,7 @@ fn the_holder_is_asked_for_if_it_can_confirm_the_first_cause() {
     let answers = read(
         "symptom=never&runner=queue&missing=ever&logs=nothing&others=stopped&before=nothing&lock=redis&look=moves",
     );
-    assert_eq!(next::question(&answers), Some(Question::Holder));
+    assert_eq!(next::question(&answers), Some(DiagnosisQuestion::Holder));
 }
 
 #[test]
@@ -259,9 +259,9 @@ fn a_lock_without_a_name_rules_out_only_a_shared_name() {
     let answers = read("symptom=twice&process=other&gap=together&often=always&first=running&lock=redis&during=held");
     let shared = "all-replicas-use-one-owner-name";
     assert!(causes(&answers).contains(&shared));
-    assert!(!causes(&answers.with(Question::Holder, Some(NoName))).contains(&shared));
+    assert!(!causes(&answers.with(DiagnosisQuestion::Holder, Some(NoName))).contains(&shared));
     let answers = read("symptom=never&missing=all&lock=redis&look=endless");
-    assert_eq!(causes(&answers.with(Question::Holder, Some(NoName))), causes(&answers));
+    assert_eq!(causes(&answers.with(DiagnosisQuestion::Holder, Some(NoName))), causes(&answers));
 }
 
 #[test]
@@ -293,7 +293,9 @@ fn a_question_is_skipped_only_if_it_cannot_change_the_result() {
     for symptom in Symptom::ALL.repeat(40) {
         let answers = walk(symptom, |offered| Some(offered[random.below(offered.len())]));
         let offered = causes(&answers);
-        for question in Question::ALL.into_iter().filter(|&open| answers.applies(open) && !answers.is_answered(open)) {
+        for question in
+            DiagnosisQuestion::ALL.into_iter().filter(|&open| answers.applies(open) && !answers.is_answered(open))
+        {
             skipped += 1;
             for choice in answers.choices(question) {
                 let after = causes(&answers.with(question, Some(choice.answer)));
@@ -307,14 +309,17 @@ fn a_question_is_skipped_only_if_it_cannot_change_the_result() {
 #[test]
 fn the_answers_of_a_testers_link_are_kept_and_not_asked_again() {
     for (query, question, answer) in [
-        ("process=same&symptom=twice", Question::Process, SameProcess),
-        ("symptom=twice&process=other", Question::Process, OtherProcess),
-        ("symptom=never&missing=one", Question::Missing, OneTick),
-        ("symptom=never&missing=all", Question::Missing, AllTicks),
+        ("process=same&symptom=twice", DiagnosisQuestion::Process, SameProcess),
+        ("symptom=twice&process=other", DiagnosisQuestion::Process, OtherProcess),
+        ("symptom=never&missing=one", DiagnosisQuestion::Missing, OneTick),
+        ("symptom=never&missing=all", DiagnosisQuestion::Missing, AllTicks),
     ] {
         let answers = read(query);
-        assert_eq!((answers.answer_to(question), next::question(&answers)), (Some(answer), Some(Question::Scheduler)));
-        assert_ne!(next::question(&answers.with(Question::Scheduler, Some(Spring))), Some(question));
+        assert_eq!(
+            (answers.answer_to(question), next::question(&answers)),
+            (Some(answer), Some(DiagnosisQuestion::Scheduler))
+        );
+        assert_ne!(next::question(&answers.with(DiagnosisQuestion::Scheduler, Some(Spring))), Some(question));
     }
 }
 
@@ -345,15 +350,19 @@ fn unknown_and_contradictory_parameters_are_dropped() {
 #[test]
 fn a_changed_answer_keeps_the_later_ones_that_still_apply() {
     let answers = read("symptom=never&missing=all&restart=no&before=crash&lock=redis&look=stays&holder=dead");
-    let changed = answers.with(Question::Missing, Some(OneTick)).with(Question::LockWhileOverdue, Some(NotFound));
+    let changed = answers
+        .with(DiagnosisQuestion::Missing, Some(OneTick))
+        .with(DiagnosisQuestion::LockWhileOverdue, Some(NotFound));
     assert_eq!(changed, read("symptom=never&missing=one&before=crash&lock=redis&look=none"));
 }
 
 #[test]
 fn another_store_needs_another_look() {
     let answers = read("/diagnose?symptom=twice&lock=redis&during=gone");
-    assert!(answers.with(Question::Lock, Some(Answer::InRedis)).is_answered(Question::LockDuringRun));
-    assert!(!answers.with(Question::Lock, Some(Answer::Advisory)).is_answered(Question::LockDuringRun));
+    assert!(answers.with(DiagnosisQuestion::Lock, Some(Answer::InRedis)).is_answered(DiagnosisQuestion::LockDuringRun));
+    assert!(
+        !answers.with(DiagnosisQuestion::Lock, Some(Answer::Advisory)).is_answered(DiagnosisQuestion::LockDuringRun)
+    );
 }
 
 #[test]

@@ -39,7 +39,7 @@ pub struct MatrixPage {
     /// The strategies, one per column.
     pub strategies: Vec<String>,
     /// The rows that are shown. A race has one.
-    pub rows: Vec<Row>,
+    pub rows: Vec<MatrixRow>,
     /// Counts the learner's guesses under all set-ups.
     pub score: Score,
     /// How many of the learner's runs wait or run, also for cells that are not shown.
@@ -57,7 +57,7 @@ pub struct MatrixPage {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Row {
+pub struct MatrixRow {
     pub heading: RowHeading,
     /// In the order of the columns.
     pub cells: Vec<ShownCell>,

@@ -12,7 +12,7 @@ use crate::setup::Setup;
 /// An event log under construction. Times are in milliseconds.
 ///
 /// Attempts are written as in [`AttemptId`]: `A.1.2` is the second attempt of the first process of replica A.
-pub struct Log {
+pub struct TestLog {
     pub events: Vec<Event>,
     /// The name of the schedule and of its lock.
     pub job: &'static str,
@@ -22,9 +22,9 @@ pub struct Log {
     pub by_timer: bool,
 }
 
-impl Default for Log {
-    fn default() -> Log {
-        Log { events: Vec::new(), job: "s", period_ms: 1, by_timer: true }
+impl Default for TestLog {
+    fn default() -> TestLog {
+        TestLog { events: Vec::new(), job: "s", period_ms: 1, by_timer: true }
     }
 }
 
@@ -44,7 +44,7 @@ pub fn push(events: &mut Vec<Event>, at_us: u64, source: Source, kind: Kind) {
     events.push(Event { seq, at_us, until_us: None, source, kind });
 }
 
-impl Log {
+impl TestLog {
     fn slot(&self, n: i64) -> Slot {
         Slot { schedule: self.job.into(), fire_ms: n * self.period_ms }
     }
@@ -86,7 +86,7 @@ impl Log {
         self.add(ms, by(attempt), Kind::Task { attempt: id(attempt), from: TaskState::Scheduled, to })
     }
 
-    /// Logs that a command is sent, and returns it for [`Log::passed`] and [`Log::answered`].
+    /// Logs that a command is sent, and returns it for [`TestLog::passed`] and [`TestLog::answered`].
     pub fn sent(&mut self, ms: u64, attempt: &str, name: &str, to: Endpoint) -> StoreCommand {
         let command = StoreCommand {
             command: CommandId(self.events.len() as u32),

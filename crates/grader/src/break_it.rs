@@ -11,7 +11,7 @@ use domain::judge::Verdict;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, RunOutcome, run};
 use futures_util::future::join_all;
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 
 use super::GradingProgress;
 use super::graded::last_move;
@@ -24,7 +24,9 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
     };
     let guarded = match Scenario::parse(QUESTION_RUN) {
         Ok(scenario) => scenario,
-        Err(problems) => return Graded::LabFailed { why: Problem::render_all(&problems, "the question's scenario") },
+        Err(problems) => {
+            return Graded::LabFailed { why: FileProblem::render_all(&problems, "the question's scenario") };
+        }
     };
     let count = parts.len() + 1;
     progress.set_total(count);

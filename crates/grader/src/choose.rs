@@ -13,7 +13,7 @@ use domain::machine::LockState;
 use domain::strategy;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, RunOutcome, run};
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 use tokio::sync::Semaphore;
 
 use super::graded::last_move;
@@ -139,7 +139,7 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
 
 /// Parses a scenario file and applies the learner's strategy, guard, lease and renewal setting.
 fn with_choice(file: &str, choice: &LockChoice) -> Result<Scenario, String> {
-    let mut scenario = Scenario::parse(file).map_err(|problems| Problem::render_all(&problems, "the scenario"))?;
+    let mut scenario = Scenario::parse(file).map_err(|problems| FileProblem::render_all(&problems, "the scenario"))?;
     scenario.setup.strategy = choice.strategy.clone();
     scenario.setup.guard = choice.guard.into_iter().collect();
     scenario.setup.lease_ms = choice.lease_ms;

@@ -186,7 +186,7 @@ mod tests {
     use course::homework::trace::without_note;
     use course::homework::{Exercise, LUA_EXERCISES, SQL_EXERCISES, release};
     use domain::action::Action;
-    use scenario::{Problem, Scenario};
+    use scenario::{FileProblem, Scenario};
 
     use super::case_log::CaseLog;
     use super::from_file::{self, ExerciseSteps};
@@ -213,7 +213,7 @@ mod tests {
             for test_case in &test_cases {
                 let text = CaseLog::new(exercise, test_case, settings, "answer", &Stopwatch::default()).steps_as_file();
                 let mut scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
-                    panic!("{}\n{text}", Problem::render_all(&problems, &test_case.name));
+                    panic!("{}\n{text}", FileProblem::render_all(&problems, &test_case.name));
                 });
                 let steps = from_file::steps(&scenario, &known).unwrap_or_else(|what| panic!("{what}\n{text}"));
                 assert_eq!(steps, test_case.steps, "{text}");

@@ -12,7 +12,7 @@ use domain::event::{CommandName, Event, Kind, Param, Reply, RunKind};
 use domain::judge::Verdict;
 use engine::lab::Lab;
 use engine::run::runner::{Finished, RunOutcome, run};
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 
 use super::graded::last_move;
 use super::{GradingProgress, commented, compute};
@@ -85,7 +85,7 @@ async fn play(
         Ok(scenario) => scenario,
         Err(problems) => {
             tracing::error!(
-                problems = Problem::render_all(&problems, "the scenario"),
+                problems = FileProblem::render_all(&problems, "the scenario"),
                 "a built-in scenario of the exercise is invalid"
             );
             return None;

@@ -35,7 +35,7 @@ pub(crate) mod toml_text;
 pub(crate) mod write;
 
 pub use check::ExpectationResult;
-pub use problem::Problem;
+pub use problem::FileProblem;
 
 /// The manual of the scenario file format. `aegis format` prints it.
 pub const FORMAT: &str = include_str!("../../../docs/reference/scenarios.md");

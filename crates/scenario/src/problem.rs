@@ -7,7 +7,7 @@ use std::ops::Range;
 use serde::Serialize;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Problem {
+pub struct FileProblem {
     /// The position in the text, in bytes.
     pub span: Range<usize>,
     /// The 1-based line number, or 0 if the input has no positions, such as an action in JSON.
@@ -19,7 +19,7 @@ pub struct Problem {
     pub allowed: String,
 }
 
-impl Problem {
+impl FileProblem {
     /// Formats the problem like a compiler error: `file:line:column: what`. A second line describes the valid input.
     pub fn render(&self, file: &str) -> String {
         let mut text = match self.line {
@@ -33,12 +33,12 @@ impl Problem {
         text
     }
 
-    pub fn render_all(problems: &[Problem], file: &str) -> String {
+    pub fn render_all(problems: &[FileProblem], file: &str) -> String {
         problems.iter().map(|problem| problem.render(file)).collect::<Vec<_>>().join("\n")
     }
 }
 
-impl fmt::Display for Problem {
+impl fmt::Display for FileProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.line > 0 {
             write!(f, "line {}, column {}: ", self.line, self.column)?;
@@ -51,4 +51,4 @@ impl fmt::Display for Problem {
     }
 }
 
-impl std::error::Error for Problem {}
+impl std::error::Error for FileProblem {}

@@ -22,7 +22,7 @@ use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 
 use super::script_state::ScriptState;
-use super::{AtOnce, Bound, Expect, ExpectEvent, Problem, Scenario, Step};
+use super::{AtOnce, Bound, Expect, ExpectEvent, FileProblem, Scenario, Step};
 use crate::action::READERS;
 
 const NAMES: [&str; 4] = ["A", "B", "C", "worker-1"];
@@ -376,7 +376,7 @@ proptest! {
     fn written_scenarios_read_back(scenario in scenario()) {
         let text = scenario.to_toml();
         let mut back = Scenario::parse(&text)
-            .map_err(|problems| TestCaseError::fail(format!("{}\n{text}", Problem::render_all(&problems, ""))))?;
+            .map_err(|problems| TestCaseError::fail(format!("{}\n{text}", FileProblem::render_all(&problems, ""))))?;
         for step in &mut back.steps {
             prop_assert!(text[step.span.clone()].starts_with("[[step]]"), "{:?}", &text[step.span.clone()]);
             step.span = 0..0;

@@ -5,7 +5,7 @@ use std::num::NonZeroU16;
 
 use domain::application::{Profile, Store, StoreSet};
 use domain::item;
-use scenario::Problem;
+use scenario::FileProblem;
 use scenario::cron::foreign::is_kubernetes;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
@@ -66,7 +66,7 @@ pub struct StoreCommands<C> {
 }
 
 impl Manifest {
-    pub fn parse(text: &str) -> Result<Manifest, Vec<Problem>> {
+    pub fn parse(text: &str) -> Result<Manifest, Vec<FileProblem>> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
         if !problems.is_empty() && is_kubernetes(text) {

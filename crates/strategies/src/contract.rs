@@ -72,7 +72,7 @@ pub trait Op: Clone + Eq + Hash + Debug + Send + 'static {
 
 /// The language of a command's text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Language {
+pub enum CommandLanguage {
     /// A JSON request with placeholders, sent to the adapter program of a user-supplied lock.
     Adapter,
     /// A statement with the placeholders `$1`, `$2` and so on.
@@ -98,7 +98,7 @@ pub enum Language {
 pub struct WireCommand {
     /// The command's name, such as `acquire` or `release`. The gate before it is called `send:<name>`.
     pub name: CommandName,
-    pub language: Language,
+    pub language: CommandLanguage,
     pub text: &'static str,
     pub params: Vec<Param>,
 }

@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::LockName;
 use domain::strategy::epochs::{MINT, MINT_AND_READ, PUBLISH, PUBLISH_IF_UNCHANGED};
 
-use crate::contract::{Language, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum EpochStatement {
@@ -58,7 +58,7 @@ impl EpochStatement {
                 vec![name_of(lock), int(*epoch), seen.map_or(Param::Null, int)],
             ),
         };
-        WireCommand { name, language: Language::Sql, text, params }
+        WireCommand { name, language: CommandLanguage::Sql, text, params }
     }
 
     /// Simulates the statement on the in-memory `tables`, and returns the reply that Postgres would give.

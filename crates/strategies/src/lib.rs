@@ -63,7 +63,7 @@ mod your_lock;
 pub mod zookeeper;
 
 pub use contract::{
-    EffectAnswer, Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Visitor, Why, WireCommand,
-    WorkEnd,
+    CommandLanguage, EffectAnswer, Input, Op, Output, Param, Reply, Session, SessionSpec, Strategy, Visitor, Why,
+    WireCommand, WorkEnd,
 };
 pub use registry::{TEXTS, Texts, dispatch};

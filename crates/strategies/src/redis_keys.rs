@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::{At, Endpoint, LockName, Token};
 use domain::strategy::redis_keys::*;
 
-use crate::contract::{Language, Op, Param, Reply, Why, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, Why, WireCommand};
 use crate::epochs::{EpochStatement, EpochTables};
 use crate::lease::{AcquireReply, LeaseRequest};
 
@@ -114,8 +114,8 @@ impl KeyCommand {
     fn wire(&self) -> WireCommand {
         let int = |n: u64| Param::Int(i64::try_from(n).unwrap_or(i64::MAX));
         let (key, token) = (Param::Key(self.lock.clone()), Param::Text(self.token.0.clone()));
-        let lua = if self.by_hash { Language::LuaByHash } else { Language::Lua };
-        let plain = Language::Redis;
+        let lua = if self.by_hash { CommandLanguage::LuaByHash } else { CommandLanguage::Lua };
+        let plain = CommandLanguage::Redis;
         let (name, language, text, params) = match self.action {
             KeyAction::Set { lease_ms } => (CommandName::Acquire, plain, SET, vec![key, token, int(lease_ms)]),
             KeyAction::SetSeconds { lease_s } => {

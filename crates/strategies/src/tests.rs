@@ -25,7 +25,7 @@ impl Rng {
 /// A strategy output that still awaits the driver's response.
 #[derive(Clone, Debug)]
 enum Unanswered {
-    Command { command: CommandId, sent: At, session: Session, language: Language },
+    Command { command: CommandId, sent: At, session: Session, language: CommandLanguage },
     Enter { not_after: Option<At> },
     Work { must_stop: bool },
     Effect { not_after: Option<At> },
@@ -153,11 +153,11 @@ fn answer<S: Strategy>(
                     let usual = reply_without_rivals(&driver.sent);
                     [usual.clone(), usual.clone(), usual, rng.pick(&[rows(0), Reply::Busy])]
                 }
-                Language::Sql if name == "look" => rng.pick(&slot_rows(&driver.sent)),
-                Language::Sql if name == "rescue" => {
+                CommandLanguage::Sql if name == "look" => rng.pick(&slot_rows(&driver.sent)),
+                CommandLanguage::Sql if name == "rescue" => {
                     [rescued("claimed"), rescued("claimed"), rescued("doubtful"), rows(0)]
                 }
-                Language::Sql => [granted(1), granted(2), rows(0), Reply::Busy],
+                CommandLanguage::Sql => [granted(1), granted(2), rows(0), Reply::Busy],
                 _ => [ok(), count(1), count(0), nil()],
             };
             // Inject fewer errors if the strategy sends many commands per attempt. Otherwise few attempts would get the

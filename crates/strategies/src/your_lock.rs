@@ -5,7 +5,7 @@ use domain::setup::Setup;
 use domain::strategy::StrategyInfo;
 use domain::strategy::your_lock::{INFO, Script};
 
-use crate::contract::{Language, Op, Param, Reply, Session, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, Session, WireCommand};
 use crate::lease::{AcquireReply, LeaseMachine, LeaseRequest, LeaseStrategy};
 use crate::redis_keys::read_acquire_reply;
 
@@ -33,7 +33,7 @@ impl Op for ScriptCall {
     fn wire(&self) -> WireCommand {
         WireCommand {
             name: self.script.command(),
-            language: Language::Lua,
+            language: CommandLanguage::Lua,
             text: self.script.placeholder(),
             params: self.params.clone(),
         }

@@ -41,20 +41,20 @@ const SCRUB: &str = "const done = arguments[0], took = [];
     const click = element => element.dispatchEvent(new MouseEvent('click', { bubbles: true }));
     const moments = () => document.querySelectorAll('.tl-lanes .tl-moment');
     const key = name => dispatchEvent(new KeyboardEvent('keydown', { key: name, bubbles: true }));
-    const deeds = [];
+    const actions = [];
     for (let at = 1; at < 60; at += 1) {
-      deeds.push(() => click(document.querySelector('.tl-pages button:last-child')));
-      deeds.push(() => click(moments()[(at * 37) % moments().length]));
-      deeds.push(() => key('ArrowLeft'), () => key('ArrowRight'));
+      actions.push(() => click(document.querySelector('.tl-pages button:last-child')));
+      actions.push(() => click(moments()[(at * 37) % moments().length]));
+      actions.push(() => key('ArrowLeft'), () => key('ArrowRight'));
     }
     const shown = new MessageChannel();
     let began = 0;
     const next = () => {
-      const deed = deeds.shift();
-      if (!deed) return done(took);
+      const action = actions.shift();
+      if (!action) return done(took);
       requestAnimationFrame(() => {
         began = performance.now();
-        deed();
+        action();
         requestAnimationFrame(() => shown.port2.postMessage(true));
       });
     };

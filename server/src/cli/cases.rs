@@ -10,7 +10,7 @@ use domain::setup::BROKEN_PARTS;
 use domain::strategy::{self, StrategyInfo};
 use engine::output;
 use include_dir::{Dir, include_dir};
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 use serde_json::json;
 
 static FILES: Dir = include_dir!("$CARGO_MANIFEST_DIR/../scenarios");
@@ -49,7 +49,7 @@ pub fn scenarios() -> Result<Vec<Scenario>, String> {
         let name = file.path().display().to_string();
         match Scenario::parse(file.contents_utf8().unwrap_or_default()) {
             Ok(scenario) => scenarios.push(scenario),
-            Err(found) => problems.push_str(&Problem::render_all(&found, &name)),
+            Err(found) => problems.push_str(&FileProblem::render_all(&found, &name)),
         }
     }
     scenarios.sort_by(|a, b| a.name.cmp(&b.name));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use domain::strategy::own::is_valid_name;
 use engine::protocol::adapter::AdapterProgram;
 use engine::stores::fetched;
-use scenario::Problem;
+use scenario::FileProblem;
 use scenario::read::node::{Node, Table, Value};
 use scenario::read::problems::Problems;
 
@@ -96,7 +96,7 @@ fn read_file(path: &Path) -> Result<Vec<(String, AdapterProgram)>, String> {
     let root = Node::of_toml(&text, &mut problems);
     let locks = if problems.is_empty() { locks(&root, &folder, &mut problems) } else { None };
     locks.filter(|_| problems.is_empty()).ok_or_else(|| {
-        let problems = Problem::render_all(&problems.in_text(&text), &path.display().to_string());
+        let problems = FileProblem::render_all(&problems.in_text(&text), &path.display().to_string());
         format!("{problems}\nWrite the file like this:\n[locks]\nmine = \"python3 my_lock.py\"")
     })
 }

@@ -234,17 +234,17 @@ async fn measure(args: Args, selection: MatrixSelection, lab: Arc<Lab>, cancel: 
         required: args.require.iter().flat_map(|name| named(name)).map(|fault| fault.name).collect(),
         link: Some(recordings.affixes()),
     };
-    args.tester.publish(&Report { matrix, recordings, status })
+    args.tester.publish(&MatrixReport { matrix, recordings, status })
 }
 
-struct Report {
+struct MatrixReport {
     matrix: Matrix,
     recordings: Recordings,
     /// The highest exit code of all cells.
     status: u8,
 }
 
-impl tester::TestReport for Report {
+impl tester::TestReport for MatrixReport {
     fn text(&self) -> String {
         let matrix = &self.matrix;
         let mut paragraphs = vec![matrix.markdown().trim_end().to_owned()];

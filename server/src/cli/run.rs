@@ -18,7 +18,7 @@ use engine::lab::{Lab, LabConfig};
 use engine::run::export::Export;
 use engine::run::runner::{Finished, RunOutcome, RunScenario};
 use engine::{output, text};
-use scenario::{MAX_BYTES, Problem, Scenario};
+use scenario::{FileProblem, MAX_BYTES, Scenario};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
@@ -128,7 +128,7 @@ fn scenario(path: &Path, file: &str) -> Result<Scenario, String> {
              can be imported on the lab's page /runs"
         ));
     }
-    let scenario = Scenario::parse(&text).map_err(|problems| Problem::render_all(&problems, file))?;
+    let scenario = Scenario::parse(&text).map_err(|problems| FileProblem::render_all(&problems, file))?;
     super::schedule::warn(&scenario.setup.schedules, scenario.setup.start_time.as_deref());
     Ok(scenario)
 }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use app::matrix::{
-    CellName, CellResult, Guess, MatrixPage, MatrixQuery, Race, Retry, Row, RowHeading, RowKind, ShownCell, Subset,
-    WhyImpossible,
+    CellName, CellResult, Guess, MatrixPage, MatrixQuery, MatrixRow, Race, Retry, RowHeading, RowKind, ShownCell,
+    Subset, WhyImpossible,
 };
 use domain::capability::{MissingCapabilities, MissingCapability};
 use domain::event::Event;
@@ -92,7 +92,7 @@ impl MatrixBoard {
         LearnerResults::load(&self.lab, &self.archive, &self.queue, learner).await
     }
 
-    fn row(&self, results: &LearnerResults, script: &JobScript, query: &MatrixQuery) -> Row {
+    fn row(&self, results: &LearnerResults, script: &JobScript, query: &MatrixQuery) -> MatrixRow {
         let cell = |(strategy, info): (String, StrategyInfo)| {
             let job = MatrixJob::new(script, &strategy, query);
             let key = job.key();
@@ -105,7 +105,7 @@ impl MatrixBoard {
                 pending_run: results.pending.get(&key).copied(),
             }
         };
-        Row { heading: heading(script), cells: self.columns(query.columns).into_iter().map(cell).collect() }
+        MatrixRow { heading: heading(script), cells: self.columns(query.columns).into_iter().map(cell).collect() }
     }
 
     fn lack(&self, lacks: &MissingCapabilities, job: &MatrixJob) -> Option<MissingCapability> {
@@ -122,7 +122,7 @@ impl MatrixBoard {
     }
 
     /// The rows that `place` shows. A fault that can happen to none of its locks has no row.
-    fn rows(&self, results: &LearnerResults, query: &MatrixQuery) -> Vec<Row> {
+    fn rows(&self, results: &LearnerResults, query: &MatrixQuery) -> Vec<MatrixRow> {
         let shown = faults::ALL.iter().filter(|fault| query.rows == Subset::All || fault.incident.is_some());
         let rows = shown.map(|fault| self.row(results, &JobScript::Fault(fault), query));
         rows.filter(|row| row.cells.iter().any(|cell| cell.obstacle.is_none())).collect()
@@ -257,7 +257,7 @@ impl MatrixBoard {
         Ok(page)
     }
 
-    async fn race(&self, script: &JobScript, row: &Row, query: &MatrixQuery) -> Result<Race, LabError> {
+    async fn race(&self, script: &JobScript, row: &MatrixRow, query: &MatrixQuery) -> Result<Race, LabError> {
         // The lanes start together, so none plays while a run is unfinished.
         let is_running = row.cells.iter().any(|cell| cell.pending_run.is_some());
         let mut lanes = Vec::new();

@@ -14,7 +14,7 @@ use engine::error::LabError;
 use engine::run::export::judged;
 use engine::run::runner::{RunOutcome, script_hash};
 use grader::run_scenario;
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -190,7 +190,7 @@ impl Tutor {
 
 /// Parses a scenario and sets its strategy. The error tells the learner why the scenario cannot run.
 fn read(text: &str, strategy: &str) -> Result<Scenario, String> {
-    let mut scenario = Scenario::parse(text).map_err(|problems| Problem::render_all(&problems, FILE))?;
+    let mut scenario = Scenario::parse(text).map_err(|problems| FileProblem::render_all(&problems, FILE))?;
     let name: StrategyName = strategy.into();
     domain::strategy::find(&name).map_err(|error| error.to_string())?;
     scenario.setup.strategy = name;

@@ -34,7 +34,7 @@ const SIZES: &str = "
         if (size > 0 && size < least - 0.05) problems.add(`${size.toFixed(1)} px: ${text}`);
     }
     if (document.querySelector('.scene-tab.more[aria-current=true]')) return [...problems];
-    const together = '.playhouse :is(.st-card, .tl), .st-caption, .lab-said, :is(.dock, .pz-goal, .fix-review) :is(.btn-main, .opt)';
+    const together = '.scene-layout :is(.st-card, .tl), .st-caption, .lab-said, :is(.dock, .pz-goal, .fix-review) :is(.btn-main, .opt)';
     for (const part of document.querySelectorAll(together)) {
         const bottom = part.getBoundingClientRect().bottom + (part.closest('.fix-review') ? 0 : scrollY);
         if (innerWidth > innerHeight && part.checkVisibility() && bottom > innerHeight + 1) problems.add(`ends at ${bottom}: ${part.textContent}`);
@@ -115,10 +115,10 @@ impl Learner {
     pub async fn submit(&self, name: &str, value: &str) {
         self.script("window.isSamePage = true").await;
         self.press_selector(&format!(
-            ".playhouse :is(.dock, .stage, .own) button[name={name}][value='{value}']:not([aria-disabled=true])"
+            ".scene-layout :is(.dock, .stage, .own) button[name={name}][value='{value}']:not([aria-disabled=true])"
         ))
         .await;
-        self.until(name, "return window.isSamePage && !document.querySelector('.playhouse[data-busy]')").await;
+        self.until(name, "return window.isSamePage && !document.querySelector('.scene-layout[data-busy]')").await;
     }
 
     pub async fn to_step(&self, lab: &Served, step: u8) {
@@ -252,7 +252,7 @@ impl Learner {
             self.redraw_at(width, height).await;
         }
         assert_eq!(self.script(CLIPPED).await, Value::Array(Vec::new()), "{name} is clipped");
-        if self.script("return document.querySelector('.playhouse, .lesson .fix') !== null").await == true {
+        if self.script("return document.querySelector('.scene-layout, .lesson .fix') !== null").await == true {
             self.check_sizes(name).await;
         }
         if with_axe {

@@ -9,7 +9,7 @@ use domain::event::Event;
 use domain::ids::Endpoint;
 use domain::setup::StrategyName;
 use domain::strategy::{self, Variant};
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 use serde_json::Value;
 
 use crate::common;
@@ -32,7 +32,7 @@ fn files() -> BTreeMap<String, PathBuf> {
 fn read(path: &Path) -> Scenario {
     let text = std::fs::read_to_string(path).unwrap();
     Scenario::parse(&text)
-        .unwrap_or_else(|problems| panic!("{}", Problem::render_all(&problems, path.to_str().unwrap())))
+        .unwrap_or_else(|problems| panic!("{}", FileProblem::render_all(&problems, path.to_str().unwrap())))
 }
 
 /// Runs `aegis run` with a new data folder. Returns the JSON reports, in the order of the files. Also checks

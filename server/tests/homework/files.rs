@@ -12,7 +12,7 @@ use engine::lab::Lab;
 use engine::run::runner::{Finished, RunOutcome};
 use engine::run::script::of_log;
 use grader::run_scenario;
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use crate::common;
@@ -22,7 +22,8 @@ async fn run(lab: &Lab, scenario: &Scenario) -> Finished {
 }
 
 fn read(text: &str) -> Scenario {
-    Scenario::parse(text).unwrap_or_else(|problems| panic!("{}\n{text}", Problem::render_all(&problems, "the file")))
+    Scenario::parse(text)
+        .unwrap_or_else(|problems| panic!("{}\n{text}", FileProblem::render_all(&problems, "the file")))
 }
 
 /// Replays the failure of a wrong submission. Describes the mismatch if the violation is not reproduced.
@@ -82,7 +83,7 @@ async fn a_changed_file_cannot_run_other_statements() {
                 RunOutcome::BadScenario(why) => why,
                 other => panic!("{to}: {other:?}"),
             },
-            Err(problems) => Problem::render_all(&problems, "the file"),
+            Err(problems) => FileProblem::render_all(&problems, "the file"),
         };
         assert!(why.contains(says), "{to}: {why}");
     }

@@ -18,7 +18,7 @@ use redis::aio::MultiplexedConnection;
 use sqlx::{Connection, Row};
 use strategies::epochs::EpochStatement;
 use strategies::redis_keys::{KeyAction, KeyCommand, KeyLockCommand, KeyLockModel};
-use strategies::{Language, Op};
+use strategies::{CommandLanguage, Op};
 
 use crate::common;
 
@@ -82,7 +82,7 @@ impl RealStores {
             other => panic!("{other:?} is not a parameter of these commands"),
         };
         let mut command = redis::Cmd::new();
-        if wire.language == Language::Redis {
+        if wire.language == CommandLanguage::Redis {
             for word in wire.text.split(' ') {
                 match word.strip_prefix('$') {
                     Some(place) => command.arg(text(&wire.params[place.parse::<usize>().unwrap() - 1])),

@@ -6,7 +6,7 @@ mod twice;
 
 use super::Symptom;
 use super::questions::Answer::{self, *};
-use super::questions::Question;
+use super::questions::DiagnosisQuestion;
 
 /// One way in which a cause shows itself. A cause that looks very different in two settings has a pattern for each.
 ///
@@ -81,7 +81,7 @@ impl AnswerPattern {
     }
 
     /// `None` if the pattern has nothing to say about this answer.
-    pub fn fit(&self, question: Question, answer: Answer) -> Option<Fit> {
+    pub fn fit(&self, question: DiagnosisQuestion, answer: Answer) -> Option<Fit> {
         if self.impossible_with.contains(&answer) {
             return Some(Fit::Impossible);
         }

@@ -11,7 +11,7 @@ use pulldown_cmark::{Event, Options, Parser};
 
 use super::content::{StepText, TaskText, Term};
 use crate::lesson::scenes::data::{
-    Activity, Choice, ExerciseLink, Question, SceneData, SceneRunData, SceneSwitch, StrategyIntro,
+    Activity, Choice, Question, RelatedExercise, SceneData, SceneRunData, SceneSwitch, StrategyIntro,
 };
 use crate::ui::highlight;
 use crate::ui::markup::{Markup, inline};
@@ -63,7 +63,7 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (StepText
     parser.text.page.step = step.number;
     parser.text.page.title = title.trim().to_owned();
     parser.text.page.topic = quoted.join(" ");
-    parser.text.page.exercises.extend(exercises_of_step(step.number).map(|exercise| ExerciseLink {
+    parser.text.page.exercises.extend(exercises_of_step(step.number).map(|exercise| RelatedExercise {
         path: format!("/homework/{}", exercise.slug),
         title: exercise.title.to_owned(),
         minutes: exercise.minutes,

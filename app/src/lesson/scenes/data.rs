@@ -19,7 +19,7 @@ pub struct ScenePage {
     pub explanation: String,
     pub scenes: Vec<SceneData>,
     /// The homework that the step offers once it is finished, easiest first.
-    pub exercises: Vec<ExerciseLink>,
+    pub exercises: Vec<RelatedExercise>,
     /// Set if the learner has come by the short route.
     pub shortcut: Option<ShortRouteLink>,
     #[serde(rename = "learned")]
@@ -43,7 +43,7 @@ pub struct ShortRouteLink {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct ExerciseLink {
+pub struct RelatedExercise {
     pub path: String,
     pub title: String,
     pub minutes: u8,

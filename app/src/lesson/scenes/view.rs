@@ -68,7 +68,7 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
     let moment = memo(move || state.phase().css_name().to_owned());
     view! {
         <div class="story" on:submit=submit>{story(state)} <Tabs /></div>
-        <div class="playhouse" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
+        <div class="scene-layout" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
             {rebuilt(open_puzzle, below_story)}
             <p class="sr" role="status">{memo(move || announcement(state))}</p>
             <Explanation />

@@ -4,7 +4,7 @@ use leptos::html;
 use leptos::prelude::*;
 
 use super::data::FieldData;
-use super::{PATH, State};
+use super::{PATH, TimesState};
 use crate::ui::client::http;
 use crate::ui::{memo, reactive, with_code};
 
@@ -13,7 +13,7 @@ const ABOUT: &str = "These are real runs of a plain cron job that doesn’t retr
 /// How many of the fields describe the job. The others describe its lock.
 const JOB_FIELDS: usize = 4;
 
-pub(super) fn view(state: State) -> AnyView {
+pub(super) fn view(state: TimesState) -> AnyView {
     let element = NodeRef::<html::Form>::new();
     let page = state.page.get_untracked();
     let mut job: Vec<AnyView> =
@@ -56,11 +56,15 @@ pub(super) fn view(state: State) -> AnyView {
 }
 
 /// Runs `take_over` whenever the server has filled in values.
-fn on_fill(state: State, take_over: impl Fn() + 'static) {
+fn on_fill(state: TimesState, take_over: impl Fn() + 'static) {
     Effect::watch(move || state.fills.get(), move |_, _, _| untrack(&take_over), false);
 }
 
-fn field(state: State, index: usize, FieldData { name, label, hint, text, stops, stop, .. }: FieldData) -> AnyView {
+fn field(
+    state: TimesState,
+    index: usize,
+    FieldData { name, label, hint, text, stops, stop, .. }: FieldData,
+) -> AnyView {
     let (input, slider) = (NodeRef::<html::Input>::new(), NodeRef::<html::Input>::new());
     let data = memo(move || state.page.read().fields[index].clone());
     let write = move |text: &str| _ = input.get_untracked().map(|input| input.set_value(text));
@@ -94,7 +98,7 @@ fn field(state: State, index: usize, FieldData { name, label, hint, text, stops,
     .into_any()
 }
 
-fn interval_hint(state: State) -> AnyView {
+fn interval_hint(state: TimesState) -> AnyView {
     let late = memo(move || state.page.read().interval_late.clone());
     view! {
         <p class="times-note">

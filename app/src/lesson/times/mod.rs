@@ -30,7 +30,7 @@ pub const PATH: &str = "/lesson/times";
 const SETTLE_MS: i32 = 120;
 
 #[derive(Clone, Copy)]
-struct State {
+struct TimesState {
     page: RwSignal<TimesPage>,
     /// Counts the changes. Only the answers to the latest one are shown.
     changes: StoredValue<u64>,
@@ -41,7 +41,7 @@ struct State {
     error: RwSignal<Option<String>>,
 }
 
-impl State {
+impl TimesState {
     fn load(self, query: String) {
         self.changes.update_value(|count| *count += 1);
         let change = self.changes.get_value();
@@ -88,7 +88,7 @@ impl TimesPage {
 #[island]
 pub(crate) fn TimesView(page: TimesPage) -> impl IntoView {
     let waiting = page.next_query();
-    let state = State {
+    let state = TimesState {
         page: RwSignal::new(page),
         changes: StoredValue::new(0),
         is_stale: RwSignal::new(false),

@@ -147,7 +147,7 @@ impl Mistake {
     }
 
     /// Converts a TOML validation error, keeping its line and column.
-    pub(super) fn of(problem: scenario::Problem) -> Mistake {
+    pub(super) fn of(problem: scenario::FileProblem) -> Mistake {
         let message = match problem.allowed.as_str() {
             "" => problem.what,
             allowed => format!("{} (allowed: {allowed})", problem.what),

@@ -49,13 +49,13 @@ mod tests {
     use super::*;
     use crate::lesson::test_log::*;
 
-    fn cost(log: &Log) -> StrategyCost {
+    fn cost(log: &TestLog) -> StrategyCost {
         cost_of(&RunRecord::of(&log.events))
     }
 
     #[test]
     fn grant_time_starts_at_the_command_that_got_the_lock() {
-        let mut log = Log::new("", Setup { strategy: "redis-set-nx".into(), ..Setup::default() });
+        let mut log = TestLog::new("", Setup { strategy: "redis-set-nx".into(), ..Setup::default() });
         assert_eq!(cost(&log), StrategyCost::default());
         log.due(10, "A.1.1", 1).command(20, "A.1.1", "acquire", Reply::Redis(Param::Null));
         assert_eq!(cost(&log).grant_us, None, "the lock was refused");

@@ -5,22 +5,22 @@ use film::{Animation, Film, FrameChange, SyncMoment, SyncPoint};
 use crate::lesson::scene::{self, ExpectedEnding};
 use crate::lesson::test_log::*;
 
-fn under(strategy: &str) -> Log {
-    Log::new("lesson/5/x", Setup { strategy: strategy.into(), ..Setup::default() })
+fn under(strategy: &str) -> TestLog {
+    TestLog::new("lesson/5/x", Setup { strategy: strategy.into(), ..Setup::default() })
 }
 
-fn film(log: &Log) -> Film {
+fn film(log: &TestLog) -> Film {
     Film::of(&log.events).unwrap()
 }
 
 /// Adds an attempt at tick 1 that works and pays without asking anybody.
-fn pays(log: &mut Log, ms: u64, attempt: &str, answer: EffectAnswer) {
+fn pays(log: &mut TestLog, ms: u64, attempt: &str, answer: EffectAnswer) {
     log.due(ms, attempt, 1).task(ms, attempt, TaskState::Due).task(ms + 1, attempt, TaskState::Running);
     log.entered(ms + 1, attempt).paying(ms + 2, attempt, 1).settled(ms + 3, attempt, 1, answer).left(ms + 4, attempt);
     log.task(ms + 5, attempt, TaskState::Executed).finished(ms + 5, attempt, 1, Outcome::Executed);
 }
 
-fn in_turn(second: EffectAnswer) -> Log {
+fn in_turn(second: EffectAnswer) -> TestLog {
     let mut log = under("none");
     pays(&mut log, 10, "A.1.1", EffectAnswer::Accepted);
     pays(&mut log, 500, "B.1.1", second);

@@ -197,7 +197,7 @@ impl LearnerTest {
 
 #[cfg(test)]
 mod tests {
-    use scenario::{Problem, Scenario};
+    use scenario::{FileProblem, Scenario};
 
     use super::*;
 
@@ -209,7 +209,7 @@ mod tests {
             {
                 let learner_test = LearnerTest { bug, fault, point, assertion };
                 let read = Scenario::parse(&learner_test.file());
-                let read = read.unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, "my-test.toml")));
+                let read = read.unwrap_or_else(|found| panic!("{}", FileProblem::render_all(&found, "my-test.toml")));
                 assert!(read.expects_something());
                 for script in learner_test.scripts() {
                     assert_eq!(LearnerTest::of_script(&script).unwrap().file(), learner_test.file());

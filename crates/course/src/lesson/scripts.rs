@@ -154,7 +154,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use domain::setup::Setup;
-    use scenario::Problem;
+    use scenario::FileProblem;
 
     use super::*;
 
@@ -163,7 +163,7 @@ mod tests {
         let mut names = BTreeSet::new();
         for (name, text) in files() {
             let scenario =
-                Scenario::parse(text).unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, name)));
+                Scenario::parse(text).unwrap_or_else(|found| panic!("{}", FileProblem::render_all(&found, name)));
             assert!(scenario.setup.replicas.len() <= Setup::MAX_LIVE_REPLICAS, "{name}");
             assert!(names.insert(name), "two scripts are called {name}");
         }

@@ -9,7 +9,7 @@ pub(super) use domain::guard::Guard;
 pub(super) use domain::ids::Endpoint;
 pub(super) use domain::machine::{LockState, Outcome, TaskState};
 pub(super) use domain::setup::Setup;
-pub(super) use domain::test_log::{Log, by};
+pub(super) use domain::test_log::{TestLog, by};
 
 pub(super) trait LessonLog {
     /// Starts a log at time 0, with all replicas ready. `tag` says which lesson run this is, such as
@@ -23,9 +23,9 @@ pub(super) trait LessonLog {
     fn closed(&mut self, ms: u64) -> &mut Self;
 }
 
-impl LessonLog for Log {
+impl LessonLog for TestLog {
     fn new(tag: &str, setup: Setup) -> Self {
-        let mut log = Log { job: SCHEDULE, ..Log::default() };
+        let mut log = TestLog { job: SCHEDULE, ..TestLog::default() };
         log.began("live", Some(tag), setup.clone());
         for name in &setup.replicas {
             log.ready(0, &format!("{name}.1.0"));

@@ -1,5 +1,5 @@
 //! What the server sends to a replica: one JSON object per line on the replica's standard input. The first line is
-//! always [`Control::Hello`]. Faults never touch this pipe.
+//! always [`ControlMessage::Hello`]. Faults never touch this pipe.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "control", rename_all = "snake_case")]
-pub enum Control {
+pub enum ControlMessage {
     /// Configures the replica, which then connects, prepares its statements, sets its timers and reports `ready`.
     Hello {
         name: String,

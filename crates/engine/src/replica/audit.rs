@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::context::ReplicaContext;
 use super::process::Error;
 use super::session::postgres::{PostgresCall, PostgresClient, PostgresSettings};
-use super::session::{self, Session};
+use super::session::{self, SessionHandle};
 use crate::clock::now_us;
 
 /// The name under which the event log lists this Postgres connection.
@@ -35,7 +35,7 @@ const INSERT_AGAIN: &str = "insert into audit (attempt, schedule, fire_at, repli
 #[derive(Clone)]
 pub(super) struct AuditWriter {
     context: Rc<ReplicaContext>,
-    session: Session<PostgresClient>,
+    session: SessionHandle<PostgresClient>,
     commands: Rc<Cell<u32>>,
     timeout: Duration,
     /// Whether a row is sent once more if its connection was lost. In lockstep, the table must not depend on whether
@@ -76,7 +76,7 @@ impl AuditWriter {
             settings: Default::default(),
             on_lost: Box::new(|| {}),
         };
-        let (session, opened) = Session::start(context.clone(), client, spec);
+        let (session, opened) = SessionHandle::start(context.clone(), client, spec);
         // Use a generous timeout, because no strategy waits for this session.
         let timeout = session::long_timeout(setup, Duration::from_secs(2));
         let commands = Rc::new(Cell::new(FIRST_COMMAND));

@@ -95,13 +95,13 @@ impl ReplicaContext {
         self.events.flush();
     }
 
-    /// Answers `Control::Flush`.
+    /// Answers `ControlMessage::Flush`.
     pub(super) fn confirm_flush(&self) {
         let next = self.timers.borrow().iter().filter_map(Weak::upgrade).min();
         self.events.emit_line(&next.map(|at| at.0.to_string()).unwrap_or_default());
     }
 
-    /// Includes a timer in the answer to `Control::Flush`, until the result is dropped.
+    /// Includes a timer in the answer to `ControlMessage::Flush`, until the result is dropped.
     pub(super) fn list_timer(&self, at: At) -> Rc<At> {
         let timer = Rc::new(at);
         let mut timers = self.timers.borrow_mut();

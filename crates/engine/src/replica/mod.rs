@@ -35,7 +35,7 @@ use tokio::sync::mpsc;
 use tokio::task::LocalSet;
 
 use crate::output;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 
 /// Exit status after a control line that the replica cannot parse or execute.
 const EXIT_USAGE: u8 = 2;
@@ -78,12 +78,12 @@ fn end_on_panic() {
 
 /// Reads control messages from standard input, and exits the process at EOF. Runs on its own thread, so that EOF is
 /// noticed even while the replica's event loop is blocked.
-fn read(lines: &mpsc::UnboundedSender<Control>) {
+fn read(lines: &mpsc::UnboundedSender<ControlMessage>) {
     for line in std::io::stdin().lock().lines() {
         let control = line
             .map_err(|error| error.to_string())
             .and_then(|line| serde_json::from_str(&line).map_err(|error| format!("{error}: {line}")));
-        if matches!(control, Ok(Control::EndWork | Control::EndWorkOf { .. })) {
+        if matches!(control, Ok(ControlMessage::EndWork | ControlMessage::EndWorkOf { .. })) {
             handler::end_blocking();
         }
         match control {

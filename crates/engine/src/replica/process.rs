@@ -20,7 +20,7 @@ use super::driver::{DriverHandle, DriverMessage, DriverSpec, DueSlot, OpeningSes
 use super::event_writer::EventWriter;
 use super::session::yield_to_ready_tasks;
 use super::timers::{DueSlots, Timers};
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 
 /// Errors that end a replica.
 #[derive(Debug, thiserror::Error)]
@@ -43,11 +43,12 @@ const MAX_SLEEP: Duration = Duration::from_secs(1);
 /// Minimum pause between attempts to read the catalog.
 const PAUSE_MS: u64 = 50;
 
-type Controls = mpsc::UnboundedReceiver<Control>;
+type Controls = mpsc::UnboundedReceiver<ControlMessage>;
 
 /// Runs a replica until it is told to shut down.
 pub(super) async fn run(mut controls: Controls) -> Result<(), Error> {
-    let Some(Control::Hello { name, incarnation, setup, ports, postgres, redis, adapters }) = controls.recv().await
+    let Some(ControlMessage::Hello { name, incarnation, setup, ports, postgres, redis, adapters }) =
+        controls.recv().await
     else {
         return Err(Error::Hello);
     };
@@ -96,7 +97,7 @@ struct ReplicaLoop {
     /// The drivers that have been replaced, each with the name of its schedule. Each ends after its current attempt.
     retired: Vec<(String, DriverHandle)>,
     /// Control messages that arrived before the schedule catalog was first loaded.
-    pending_controls: Vec<Control>,
+    pending_controls: Vec<ControlMessage>,
     has_catalog: bool,
     /// Sessions that must be open before the replica reports that it is ready.
     openings: Vec<OpeningSession>,
@@ -118,9 +119,9 @@ impl ReplicaLoop {
                 biased;
                 control = controls.recv() => match control {
                     None => return Ok(()),
-                    Some(Control::Shutdown) => return self.shut_down().await,
-                    Some(Control::Drain) => return self.drain().await,
-                    Some(Control::Flush) => {
+                    Some(ControlMessage::Shutdown) => return self.shut_down().await,
+                    Some(ControlMessage::Drain) => return self.drain().await,
+                    Some(ControlMessage::Flush) => {
                         self.send_to_all(|| DriverMessage::ReadMarks);
                         tokio::task::spawn_local(flush(self.context.clone()));
                     }
@@ -138,11 +139,11 @@ impl ReplicaLoop {
         }
     }
 
-    fn handle(&mut self, control: Control) -> Result<(), Error> {
+    fn handle(&mut self, control: ControlMessage) -> Result<(), Error> {
         match control {
-            Control::Hello { .. } => return Err(Error::Hello),
-            Control::Fire { slot, lock } => self.fire(slot, Some(lock), DriverMessage::Due),
-            Control::Time { time_ms } => {
+            ControlMessage::Hello { .. } => return Err(Error::Hello),
+            ControlMessage::Fire { slot, lock } => self.fire(slot, Some(lock), DriverMessage::Due),
+            ControlMessage::Time { time_ms } => {
                 self.scripted_ms = Some(time_ms);
                 self.fire_due_slots(self.wall_ms());
                 let context = self.context.clone();
@@ -153,35 +154,37 @@ impl ReplicaLoop {
                     context.emit(Kind::TimeSet { time_ms });
                 });
             }
-            Control::CatchUp { schedules, since_ms } => {
+            ControlMessage::CatchUp { schedules, since_ms } => {
                 self.timers.rewind(&schedules, since_ms + self.context.clock_shift_ms());
                 self.fire_due_slots(self.wall_ms());
             }
-            Control::Pass { attempt, gate } => self.send_to_all(|| DriverMessage::Pass(attempt.clone(), gate.clone())),
-            Control::Set { setup } => self.set(*setup)?,
-            Control::Rebind => self.read_catalog(),
-            Control::Call { request, lock, command } => {
+            ControlMessage::Pass { attempt, gate } => {
+                self.send_to_all(|| DriverMessage::Pass(attempt.clone(), gate.clone()))
+            }
+            ControlMessage::Set { setup } => self.set(*setup)?,
+            ControlMessage::Rebind => self.read_catalog(),
+            ControlMessage::Call { request, lock, command } => {
                 match self.catalog.first().and_then(|schedule| self.drivers.get(&schedule.name)) {
                     Some(driver) => driver.send(DriverMessage::Call(request, lock, command)),
                     None => self.report_problem("`call` needs a schedule, whose name is that of the lock".to_owned()),
                 }
             }
-            Control::Cancel => self.send_to_all(|| DriverMessage::Cancel),
-            Control::EndWork => self.send_to_all(|| DriverMessage::EndWork(None)),
-            Control::EndWorkOf { attempt } => self.send_to_all(|| DriverMessage::EndWork(Some(attempt.clone()))),
-            Control::Clock { shift_ms } => {
+            ControlMessage::Cancel => self.send_to_all(|| DriverMessage::Cancel),
+            ControlMessage::EndWork => self.send_to_all(|| DriverMessage::EndWork(None)),
+            ControlMessage::EndWorkOf { attempt } => self.send_to_all(|| DriverMessage::EndWork(Some(attempt.clone()))),
+            ControlMessage::Clock { shift_ms } => {
                 self.context.set_clock_shift(shift_ms);
                 self.context.emit_clocks();
                 self.fire_due_slots(self.wall_ms());
             }
-            Control::TimeOut => self.context.time_out.notify_waiters(),
-            Control::Elapsed => {
+            ControlMessage::TimeOut => self.context.time_out.notify_waiters(),
+            ControlMessage::Elapsed => {
                 self.context.emit_clocks();
                 self.context.elapsed.notify_waiters();
                 self.send_to_all(|| DriverMessage::Elapsed);
             }
             // Unreachable, because `run` handles these itself.
-            Control::Shutdown | Control::Drain | Control::Flush => {}
+            ControlMessage::Shutdown | ControlMessage::Drain | ControlMessage::Flush => {}
         }
         Ok(())
     }

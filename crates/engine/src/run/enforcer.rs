@@ -11,7 +11,7 @@ use super::error::ActionError;
 use super::state::{Deadline, DeadlineTarget};
 use super::{backends, coordinators};
 use crate::clock::now_us;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 
 const INTERVAL: Duration = Duration::from_millis(50);
 
@@ -51,9 +51,9 @@ impl DeadlineEnforcer {
         for (what, deadline) in &due {
             self.enforced.insert(what.clone(), deadline.set_us);
             match what {
-                DeadlineTarget::Job(attempt) => {
-                    env.replicas.send_control(&attempt.replica, Control::EndWorkOf { attempt: attempt.clone() })?
-                }
+                DeadlineTarget::Job(attempt) => env
+                    .replicas
+                    .send_control(&attempt.replica, ControlMessage::EndWorkOf { attempt: attempt.clone() })?,
                 DeadlineTarget::EtcdLease(lease) => coordinators::end_etcd_lease(env, lease).await?,
                 DeadlineTarget::ZooKeeperSession(attempt) => coordinators::end_zookeeper_session(env, attempt).await?,
                 DeadlineTarget::PostgresSession(name) => _ = backends::terminate_idle(env, name).await?,

@@ -39,7 +39,7 @@ use crate::arena::budget::Reservation;
 use crate::bank::Bank;
 use crate::link::{LinkError, Links};
 use crate::protocol::adapter::AdapterProgram;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 
 /// How long a replica may take to set its clocks.
 const CLOCK_LIMIT: Duration = Duration::from_secs(5);
@@ -438,10 +438,10 @@ impl EnvironmentParts {
             (state.clocks.get(name).copied(), state.elapsed_ms)
         };
         if let Some(shift_ms) = shift {
-            self.replicas.send_control(name, Control::Clock { shift_ms })?;
+            self.replicas.send_control(name, ControlMessage::Clock { shift_ms })?;
         }
         if elapsed_ms > 0 {
-            self.replicas.send_control(name, Control::Elapsed)?;
+            self.replicas.send_control(name, ControlMessage::Elapsed)?;
         }
         let applied = self.state_watch.until(CLOCK_LIMIT, |run| {
             let Some(replica) =

@@ -13,7 +13,7 @@ use super::environment::{Environment, FastReplay};
 use super::error::ActionError;
 use super::state::RunState;
 use crate::clock::now_us;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 
 /// How often a replay tells a replica to end its job, which may not have begun yet.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -46,7 +46,7 @@ async fn end_jobs(env: &Environment, action: &Action) -> Result<Infallible, Acti
         {
             loop {
                 sleep(POLL_INTERVAL).await;
-                replica.iter().try_for_each(|name| env.replicas.send_control(name, Control::EndWork))?;
+                replica.iter().try_for_each(|name| env.replicas.send_control(name, ControlMessage::EndWork))?;
             }
         }
         _ => {}
@@ -63,7 +63,7 @@ async fn end_short_job(env: &Environment, name: &str) -> Result<(), ActionError>
     let Some((attempt, until_us)) = env.state_watch.until(JOB_LIMIT, short_job).await else { return Ok(()) };
     env.replicas.flush(name).await;
     if env.ms_to_timer(name).is_none_or(|ms| ms > until_us.saturating_sub(now_us()) / 1000) {
-        env.replicas.send_control(name, Control::EndWorkOf { attempt })?;
+        env.replicas.send_control(name, ControlMessage::EndWorkOf { attempt })?;
     }
     Ok(())
 }

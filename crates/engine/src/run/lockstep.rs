@@ -21,7 +21,7 @@ use super::environment::Environment;
 use super::state::{AttemptState, OpenCommand, ReplicaState, RunState, holds_requests};
 use super::{postgres_pair, redis_pair};
 use crate::clock::now_us;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::protocol::session::SessionName;
 
 /// A step ends after this time even if the run is not quiescent. No setting in the lab's controls leads to that.
@@ -170,7 +170,7 @@ async fn wait_for_answers_of(env: &Environment, name: &str) {
         }
         if may_time_out_now {
             // If the replica is gone, the next round finds that out.
-            _ = env.replicas.send_control(name, Control::TimeOut);
+            _ = env.replicas.send_control(name, ControlMessage::TimeOut);
             env.replicas.flush(name).await;
         }
     }

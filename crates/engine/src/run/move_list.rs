@@ -7,7 +7,7 @@ use domain::action::{Action, Advance};
 use domain::ids::Gate;
 use domain::machine::{LockState, Outcome};
 use domain::setup::{Gated, Setup};
-use scenario::{Expect, LIMIT_MS, Problem, Scenario, Step};
+use scenario::{Expect, FileProblem, LIMIT_MS, Scenario, Step};
 
 use super::state::RunState;
 
@@ -206,14 +206,14 @@ pub enum AddressError {
     #[error("The URL must list 1 to {MAX_MOVES} moves to replay, but it lists {0}.")]
     MoveCount(usize),
     #[error("{}", list(.0))]
-    Invalid(Vec<Problem>),
+    Invalid(Vec<FileProblem>),
     #[error("Moves can only be replayed by hand: set `gated = true` and `cron = false`.")]
     NotByHand,
     #[error("A lab can have {} replicas at most.", Setup::MAX_LIVE_REPLICAS)]
     TooManyReplicas,
 }
 
-fn list(problems: &[Problem]) -> String {
+fn list(problems: &[FileProblem]) -> String {
     let texts = problems.iter().map(|problem| format!("{} (allowed: {})", problem.what, problem.allowed));
     texts.collect::<Vec<_>>().join("; ")
 }

@@ -17,7 +17,7 @@ use super::fast_replay::{self, POLL_INTERVAL};
 use super::move_list::{InexactReason, ListedMove, MoveList, RecordedState, RunPosition, StartCondition};
 use super::state::RunState;
 use crate::clock::now_us;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 
 /// The longest that a replay really spends on the time between two moves. It covers the timeout of a payment.
 pub const MAX_WAIT_MS: u64 = 30_000;
@@ -227,7 +227,7 @@ async fn wait_for_position(env: &Environment, before: &RunPosition) -> Result<()
             )));
         }
         // In the original run, their jobs had finished by now.
-        behind.iter().try_for_each(|name| env.replicas.send_control(name, Control::EndWork))?;
+        behind.iter().try_for_each(|name| env.replicas.send_control(name, ControlMessage::EndWork))?;
     }
     Ok(())
 }

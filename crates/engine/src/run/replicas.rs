@@ -28,7 +28,7 @@ use crate::arena::Arena;
 use crate::clock;
 use crate::link::Links;
 use crate::protocol::adapter::{AdapterProgram, Adapters, Addresses};
-use crate::protocol::control::{Control, EXIT_REFUSED};
+use crate::protocol::control::{ControlMessage, EXIT_REFUSED};
 use crate::stores::log_tail;
 use crate::warden::{Exit, Process};
 
@@ -63,7 +63,7 @@ pub struct Replicas {
 struct ReplicaHandle {
     incarnation: u32,
     process: Process,
-    control: mpsc::UnboundedSender<Control>,
+    control: mpsc::UnboundedSender<ControlMessage>,
     /// Set before a deliberate kill or shutdown, so that the exit is not reported as a crash.
     ending: Arc<AtomicBool>,
     /// Becomes true when the process is gone and all its output is in the log.
@@ -73,7 +73,7 @@ struct ReplicaHandle {
 
 #[derive(Default)]
 struct FlushState {
-    /// How many `Control::Flush` the replica has yet to answer.
+    /// How many `ControlMessage::Flush` the replica has yet to answer.
     open: u32,
     /// The time in its latest answer, or 0 if it has acted since, and may have set any timer.
     next_timer_ms: Option<u64>,
@@ -102,7 +102,7 @@ impl Replicas {
         self.note(name, &spawned.process, incarnation, ProcessState::Started);
 
         let (control, messages) = mpsc::unbounded_channel();
-        let hello = Control::Hello {
+        let hello = ControlMessage::Hello {
             name: name.to_owned(),
             incarnation,
             setup: Box::new(setup.clone()),
@@ -194,7 +194,7 @@ impl Replicas {
     }
 
     /// Sends a control message. Messages are handled in order. A paused replica handles them when it continues.
-    pub fn send_control(&self, name: &str, control: Control) -> Result<(), ActionError> {
+    pub fn send_control(&self, name: &str, control: ControlMessage) -> Result<(), ActionError> {
         self.handle(name)?.control.send(control).map_err(|_| ActionError::not_running(name))
     }
 
@@ -207,7 +207,7 @@ impl Replicas {
             return;
         }
         handle.flushes.send_modify(|flushes| flushes.open += 1);
-        _ = handle.control.send(Control::Flush);
+        _ = handle.control.send(ControlMessage::Flush);
         let mut flushes = handle.flushes.subscribe();
         tokio::select! {
             _ = flushes.wait_for(|flushes| flushes.open == 0) => {}
@@ -225,7 +225,7 @@ impl Replicas {
     }
 
     /// Sends a control message to all running replicas.
-    pub fn send_to_all(&self, control: &Control) {
+    pub fn send_to_all(&self, control: &ControlMessage) {
         for handle in self.handles.lock().values() {
             // Ignore a failure: the replica is gone, and its next process starts with the current set-up.
             let _ = handle.control.send(control.clone());
@@ -270,7 +270,7 @@ impl Replicas {
         let handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
         let mut over = handle.over.clone();
-        let notified = handle.control.send(Control::Shutdown).is_ok();
+        let notified = handle.control.send(ControlMessage::Shutdown).is_ok();
         let paused = self.state_watch.read(|run| run.replicas.get(name).is_some_and(|r| r.is_paused()));
         let ended = notified && !paused && timeout(SHUTDOWN_LIMIT, over.wait_for(|over| *over)).await.is_ok();
         if !ended && handle.process.exit().is_none() {
@@ -287,7 +287,7 @@ impl Replicas {
     pub async fn drain(&self, name: &str, grace: Duration) -> Result<bool, ActionError> {
         let mut handle = self.handle(name)?;
         handle.ending.store(true, Ordering::Release);
-        self.send_control(name, Control::Drain)?;
+        self.send_control(name, ControlMessage::Drain)?;
         let has_ended = timeout(grace, handle.over.wait_for(|over| *over)).await.is_ok();
         Ok(has_ended || handle.process.exit().is_some())
     }
@@ -364,7 +364,7 @@ impl Replicas {
 }
 
 /// Writes control messages to a replica's standard input until the replica exits or is removed.
-async fn write_controls(mut input: pipe::Sender, mut messages: mpsc::UnboundedReceiver<Control>) {
+async fn write_controls(mut input: pipe::Sender, mut messages: mpsc::UnboundedReceiver<ControlMessage>) {
     while let Some(control) = messages.recv().await {
         let mut line = match serde_json::to_vec(&control) {
             Ok(line) => line,

@@ -135,7 +135,7 @@ impl CaptionContext<'_> {
             },
             FrameChange::Returns(call, answer) => self.returns(call, answer),
             FrameChange::Traffic | FrameChange::TrafficStuck => self.traffic(),
-            FrameChange::AppFault(blow) => blow.caption(name),
+            FrameChange::AppFault(fault) => fault.caption(name),
             FrameChange::ReportsLoss => format!("The library tells {name} that its lock is lost."),
             FrameChange::AdapterFailed => format!("{name}’s lock adapter has failed."),
         }

@@ -72,7 +72,7 @@ struct Replay<'a, S: Strategy> {
     machine: S,
     store: &'a mut <S::Op as Op>::Store,
     now: At,
-    log: Log,
+    log: TestLog,
     commands: usize,
     waits: usize,
     /// Each reply comes with its command.
@@ -86,7 +86,7 @@ struct Replay<'a, S: Strategy> {
 
 impl<'a, S: Strategy> Replay<'a, S> {
     fn new(case: &'a Case, attempt: &'static str, store: &'a mut <S::Op as Op>::Store) -> Self {
-        let mut log = Log::new(json!(case.setup));
+        let mut log = TestLog::new(json!(case.setup));
         log.due(1000, attempt, 1).task(1000, attempt, TaskState::Due);
         let token = Token(attempt.to_owned());
         let due = Input::Due { attempt: id(attempt), slot: slot(1), lock: JOB.into(), token, jitter: 7 };
@@ -253,9 +253,9 @@ fn no_arrow_of_any_strategy_claims_what_the_store_has_not_answered() {
 }
 
 /// A pays, and gets these replies to its release.
-fn releases(strategy: &str, replies: &[Reply]) -> Log {
+fn releases(strategy: &str, replies: &[Reply]) -> TestLog {
     let mut log = under(strategy);
-    let enter = |log: &mut Log, ms, to: &str| {
+    let enter = |log: &mut TestLog, ms, to: &str| {
         log.by(ms, "A.1.1", "strategy", json!({ "schedule": JOB, "from": "", "on": "", "to": to }));
     };
     log.holds(10, "A.1.1", 1).paying(20, "A.1.1", 1).settled(20, "A.1.1", 1, EffectAnswer::Accepted);
@@ -269,7 +269,7 @@ fn releases(strategy: &str, replies: &[Reply]) -> Log {
     log
 }
 
-fn state_of_a(log: &Log) -> &'static str {
+fn state_of_a(log: &TestLog) -> &'static str {
     film(log).config.outline().unwrap().path(&last(log).replicas[0]).pop().unwrap()
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn in_turn(second: EffectAnswer) -> Log {
+fn in_turn(second: EffectAnswer) -> TestLog {
     let mut log = under("none");
     log.pays(10, "A.1.1", 1, EffectAnswer::Accepted).pays(500, "B.1.1", 1, second).ended(600);
     log
@@ -125,7 +125,7 @@ fn runs_side_by_side_wait_for_each_other() {
     ];
     let (whole, mut alone) = (in_turn(EffectAnswer::Accepted), under("none"));
     alone.pays(10, "A.1.1", 1, EffectAnswer::Accepted);
-    let steps = |alone: &Log| -> Vec<Vec<usize>> {
+    let steps = |alone: &TestLog| -> Vec<Vec<usize>> {
         let animation = Animation::together(vec![film(&whole), film(alone)], &sync_points);
         assert_eq!(
             animation.tracks[0].frames.len(),
@@ -231,7 +231,7 @@ fn a_release_after_a_timeout_belongs_to_the_line_that_asked() {
 
 #[test]
 fn a_done_mark_has_a_frame_and_stays_in_the_store() {
-    let mut log = Log::new(json!({ "strategy": "pg-lease", "retry": true }));
+    let mut log = TestLog::new(json!({ "strategy": "pg-lease", "retry": true }));
     log.holds(10, "A.1.1", 1).by(50, "A.1.1", "marked_done", json!({ "slot": log::slot(1) }));
     assert!(changes(&log).contains(&FrameChange::MarksDone));
     assert_eq!(last(log.due(60, "B.1.1", 1)).store.done_marks, [(0, "A".to_owned())]);
@@ -240,7 +240,7 @@ fn a_done_mark_has_a_frame_and_stays_in_the_store() {
 #[test]
 fn only_an_answer_that_means_paid_leads_to_the_done_mark() {
     let answered = |answer: EffectAnswer| {
-        let mut log = Log::new(json!({ "strategy": "redis-set-nx", "done_mark": true }));
+        let mut log = TestLog::new(json!({ "strategy": "redis-set-nx", "done_mark": true }));
         log.holds(10, "A.1.1", 1).paying(20, "A.1.1", 1);
         log.by(30, "A.1.1", "effect_answered", json!({ "answer": answer, "took_us": 1 }));
         last(&log)
@@ -256,7 +256,7 @@ fn only_an_answer_that_means_paid_leads_to_the_done_mark() {
 
 #[test]
 fn a_payment_without_an_answer_is_told_with_its_key_its_missing_mark_and_its_failure() {
-    let mut log = Log::new(json!({ "strategy": "redis-set-nx", "done_mark": true, "guard": ["unique-slot"] }));
+    let mut log = TestLog::new(json!({ "strategy": "redis-set-nx", "done_mark": true, "guard": ["unique-slot"] }));
     log.holds(10, "A.1.1", 1).task(12, "A.1.1", TaskState::Running).paying(20, "A.1.1", 1);
     log.by(30, "A.1.1", "effect_answered", json!({ "answer": EffectAnswer::Unknown, "took_us": 1 }));
     log.left(31, "A.1.1").command(40, "A.1.1", "release", Reply::Redis(Param::Int(1)));
@@ -341,7 +341,7 @@ fn a_row_lock_that_outlives_its_replica_keeps_its_holder() {
 #[test]
 fn a_renewal_after_skipped_time_does_not_lengthen_the_first_lease() {
     let mut log = under("pg-lease");
-    let has_ten_minutes = |log: &mut Log, ms| {
+    let has_ten_minutes = |log: &mut TestLog, ms| {
         log.store_reports(ms, LockState::Held, Some("A.1.1"));
         let Kind::StoreSays { ttl_ms, .. } = &mut log.events.last_mut().unwrap().kind else { unreachable!() };
         *ttl_ms = Some(600_000);
@@ -359,7 +359,7 @@ fn a_renewal_after_skipped_time_does_not_lengthen_the_first_lease() {
 fn a_hold_has_its_holders_fencing_token_although_the_lab_has_read_the_one_before() {
     let reading = json!({ "lock": log::JOB, "state": "held", "owner": "B.1.1", "epoch": 3, "ttl_ms": 3000 });
     let grant = json!({ "lock": log::JOB, "token": "t", "epoch": 4, "nodes": [] });
-    let new_log = || Log::new(json!({ "strategy": "redis-set-nx", "guard": ["max-seen"] }));
+    let new_log = || TestLog::new(json!({ "strategy": "redis-set-nx", "guard": ["max-seen"] }));
     let (mut read_first, mut granted_first) = (new_log(), new_log());
     read_first.due(0, "B.1.1", 1).json(10, "store redis-1", "store_says", reading.clone());
     read_first.by(20, "B.1.1", "granted", grant.clone());

@@ -6,7 +6,7 @@ fn on_link(kind: &str, endpoint: &str) -> serde_json::Value {
     json!({ "fault_kind": kind, "replica": "A", "endpoint": endpoint })
 }
 
-fn kept(log: &Log) -> Vec<(KeepReason, String)> {
+fn kept(log: &TestLog) -> Vec<(KeepReason, String)> {
     last(log)
         .kept_messages
         .into_iter()

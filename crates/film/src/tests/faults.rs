@@ -142,7 +142,7 @@ fn a_lock_whose_reply_was_lost_is_held_when_the_call_fails() {
 
 #[test]
 fn the_outcome_names_a_crash_between_the_payment_and_the_end() {
-    let sentence = |log: &Log| film(log).outcome_sentence(&log.results()[0]);
+    let sentence = |log: &TestLog| film(log).outcome_sentence(&log.results()[0]);
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).due(15, "B.1.1", 1).task(15, "B.1.1", TaskState::Skipped);
     log.finished(15, "B.1.1", 1, Outcome::Skipped).paying(20, "A.1.1", 1).settled(

@@ -3,9 +3,9 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use super::log::slot;
 use super::*;
 
-fn fleet(strategy: &str, size: usize) -> (Log, Vec<String>) {
+fn fleet(strategy: &str, size: usize) -> (TestLog, Vec<String>) {
     let names: Vec<String> = (10..10 + size).map(|n| format!("R{n}")).collect();
-    let mut log = Log::new(json!({ "strategy": strategy, "replicas": names }));
+    let mut log = TestLog::new(json!({ "strategy": strategy, "replicas": names }));
     let attempts: Vec<String> = names.iter().map(|name| format!("{name}.1.1")).collect();
     for attempt in &attempts {
         log.due(10, attempt, 1).task(10, attempt, TaskState::Due);
@@ -65,7 +65,7 @@ fn any_order_gives_a_short_film_with_every_payment_the_fault_and_the_largest_ove
 
 #[test]
 fn a_lock_that_may_not_follow_its_outline_has_none() {
-    let has_outline = |setup| film(&Log::new(setup)).config.outline().is_some();
+    let has_outline = |setup| film(&TestLog::new(setup)).config.outline().is_some();
     assert!(has_outline(json!({ "strategy": "redis-set-nx" })));
     assert!(!has_outline(json!({ "strategy": "redis-set-nx/plain-del" })));
     assert!(!has_outline(json!({ "strategy": "redis-set-nx", "replica": { "B": { "strategy": "redlock" } } })));
@@ -74,7 +74,7 @@ fn a_lock_that_may_not_follow_its_outline_has_none() {
 #[test]
 fn long_names_of_lanes_keep_what_differs() {
     let lanes = |names: [&str; 2]| {
-        let mut log = Log::new(json!({ "strategy": "none", "replicas": names }));
+        let mut log = TestLog::new(json!({ "strategy": "none", "replicas": names }));
         log.pays(10, &format!("{}.1.1", names[0]), 1, EffectAnswer::Accepted);
         let drawing =
             crate::timeline::TimelineStack::aligned(&[film(&log).timeline], 900.0, Default::default()).draw(0, None);

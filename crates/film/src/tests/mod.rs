@@ -16,14 +16,14 @@ use domain::ids::Endpoint;
 use domain::machine::{LockState, Outcome, TaskState};
 use domain::outcome::TickOutcome;
 use domain::strategy::Anchor;
-use domain::test_log::Log;
+use domain::test_log::TestLog;
 use log::FilmLog;
 use serde_json::json;
 
 use crate::*;
 
-fn under(strategy: &str) -> Log {
-    Log::new(json!({ "strategy": strategy }))
+fn under(strategy: &str) -> TestLog {
+    TestLog::new(json!({ "strategy": strategy }))
 }
 
 /// Has the fields of all kinds of faults, of which each kind reads its own.
@@ -34,20 +34,20 @@ fn fault_of_kind(kind: &str) -> serde_json::Value {
     })
 }
 
-fn film(log: &Log) -> Film {
+fn film(log: &TestLog) -> Film {
     Film::of(&log.events).unwrap()
 }
 
-fn last(log: &Log) -> Frame {
+fn last(log: &TestLog) -> Frame {
     film(log).frames.pop().unwrap()
 }
 
-fn changes(log: &Log) -> Vec<FrameChange> {
+fn changes(log: &TestLog) -> Vec<FrameChange> {
     film(log).frames.iter().skip(1).map(|frame| frame.change).collect()
 }
 
 #[track_caller]
-fn assert_says(log: &Log, words: &str) {
+fn assert_says(log: &TestLog, words: &str) {
     let captions: Vec<String> = film(log).frames.into_iter().map(|frame| frame.caption).collect();
     assert!(captions.iter().any(|caption| caption.contains(words)), "{words:?} is not in {captions:#?}");
 }

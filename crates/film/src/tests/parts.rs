@@ -3,7 +3,7 @@
 use super::log::{JOB, slot};
 use super::*;
 
-fn tick(log: &Log, n: i64) -> Film {
+fn tick(log: &TestLog, n: i64) -> Film {
     Film::focused(&log.events, &Focus::Tick(slot(n)), &log.results()).unwrap()
 }
 
@@ -71,7 +71,7 @@ fn each_tick_has_the_listing_of_its_own_set_up() {
 
 #[test]
 fn cards_go_to_pinned_then_faulted_replicas_then_the_holder() {
-    let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C", "D", "E"] }));
+    let mut log = TestLog::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C", "D", "E"] }));
     log.holds(10, "C.1.1", 1).strike(20, "pause", "C").strike(30, "kill", "D").holds(4000, "E.1.1", 1);
     let names = |letters: &str| letters.chars().map(String::from).collect::<Vec<_>>();
     let card_replicas =

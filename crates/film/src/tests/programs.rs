@@ -2,14 +2,14 @@
 
 use super::*;
 
-fn traffic(log: &mut Log, ms: u64, request: &str, reply: &str) {
+fn traffic(log: &mut TestLog, ms: u64, request: &str, reply: &str) {
     for (direction, text) in [("request", request), ("reply", reply)] {
         let fields = json!({ "connection": 1, "nth": ms, "direction": direction, "text": text, "is_held": false });
         log.json(ms, "link A redis-1", "adapter_traffic", fields);
     }
 }
 
-fn send_call(log: &mut Log, ms: u64, call: &serde_json::Value) {
+fn send_call(log: &mut TestLog, ms: u64, call: &serde_json::Value) {
     let command = json!({
         "command": ms, "name": call["op"], "to": "redis-1", "session": "mail/adapter", "text": "", "params": [], "timeout_ms": 0
     });
@@ -20,14 +20,14 @@ fn send_call(log: &mut Log, ms: u64, call: &serde_json::Value) {
     log.json(ms, &source, "sent", json!(sent));
 }
 
-fn application(trial: &str) -> Log {
+fn application(trial: &str) -> TestLog {
     let profile = json!({ "store": "redis", "period_s": 60, "is_aligned": true, "recover_s": 5 });
-    let mut log = Log::new(json!({ "strategy": "app/billing", "application": profile }));
+    let mut log = TestLog::new(json!({ "strategy": "app/billing", "application": profile }));
     note(&mut log, 0, json!({ "is": "trial", "trial": trial }));
     log
 }
 
-fn note(log: &mut Log, ms: u64, note: serde_json::Value) {
+fn note(log: &mut TestLog, ms: u64, note: serde_json::Value) {
     log.json(ms, "runner", "application", json!({ "note": note }));
 }
 

@@ -14,20 +14,20 @@ use crate::timeline::{
 const WIDTH: f32 = 800.0;
 const PHONE_WIDTH: f32 = 216.0;
 
-fn timeline(log: &Log) -> Timeline {
+fn timeline(log: &TestLog) -> Timeline {
     film(log).timeline
 }
 
-fn as_text(log: &Log) -> String {
+fn as_text(log: &TestLog) -> String {
     timeline(log).list(None).join("\n")
 }
 
-fn drawing(log: &Log) -> Drawing {
+fn drawing(log: &TestLog) -> Drawing {
     TimelineStack::new(&[timeline(log)], WIDTH).draw(0, None)
 }
 
 /// The time of day at which each item of a kind begins.
-fn times(log: &Log, kind: MarkKind) -> Vec<String> {
+fn times(log: &TestLog, kind: MarkKind) -> Vec<String> {
     let marks = timeline(log).marks.into_iter().filter(|mark| (mark.kind, mark.edge) == (kind, ItemEdge::Begins));
     marks.map(|mark| time_of_day(mark.time_ms)).collect()
 }
@@ -55,7 +55,7 @@ fn moves_are_named_in_order_however_long_the_learner_thought() {
     let places = |thought_ms: u64, alignment| {
         let mut log = under("pg-lease");
         let mut moves = Vec::new();
-        let mut begin = |log: &Log, who: &str, label: &str| {
+        let mut begin = |log: &TestLog, who: &str, label: &str| {
             moves.push((log.events.len() as u64 + 1, Some(who.to_owned()), label.to_owned()));
         };
         log.due(5, "A.1.1", 1);
@@ -122,7 +122,7 @@ fn a_lease_that_is_shortened_says_so() {
 #[test]
 fn a_redis_key_names_its_fencing_token_if_the_bank_checks_that() {
     for (guard, read_ms, is_named) in [(&["max-seen"][..], 11, true), (&["max-seen"], 5000, true), (&[], 11, false)] {
-        let mut log = Log::new(json!({ "strategy": "redis-set-nx", "guard": guard }));
+        let mut log = TestLog::new(json!({ "strategy": "redis-set-nx", "guard": guard }));
         log.due(10, "A.1.1", 1).by(12, "A.1.1", "granted", json!({ "token": "a", "epoch": 7, "nodes": ["redis-1"] }));
         let story = as_text(log.store_reports(read_ms, LockState::Held, Some("A.1.1")));
         assert!(story.contains("A’s key") && story.contains("token 7") == is_named, "read at {read_ms} ms: {story}");
@@ -164,8 +164,8 @@ fn a_job_is_without_its_lock_only_once_the_lab_has_seen_the_lock_end_or_pass() {
 fn a_running_lease_shows_what_is_left_and_a_lock_without_an_expiry_is_left_open() {
     let mut log = under("pg-lease");
     log.holds(10, "A.1.1", 1).step(111, elapse(1900));
-    let rest = |log: &Log| drawing(log).shapes.into_iter().find(|shape| shape.is_ahead).unwrap();
-    let says = |log: &Log, words: &str| drawing(log).labels.iter().any(|label| label.text == words);
+    let rest = |log: &TestLog| drawing(log).shapes.into_iter().find(|shape| shape.is_ahead).unwrap();
+    let says = |log: &TestLog, words: &str| drawing(log).labels.iter().any(|label| label.text == words);
     assert!(says(&log, "1 s left") && !rest(&log).is_open, "{:#?}", drawing(&log).labels);
     for event in &mut log.events {
         if let Kind::StoreSays { ttl_ms, .. } = &mut event.kind {
@@ -228,7 +228,7 @@ fn a_renewal_after_the_expiry_is_not_named_as_stuck() {
 #[test]
 fn an_overlap_reaches_only_from_one_of_its_jobs_to_the_other() {
     for (one, other) in [("A", "B"), ("B", "C")] {
-        let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
+        let mut log = TestLog::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
         let drawing = drawing(log.holds(10, &format!("{one}.1.1"), 1).holds(20, &format!("{other}.1.1"), 1));
         let band = drawing.shapes.iter().find(|shape| shape.kind == MarkKind::Overlap).unwrap();
         let covered = drawing.lanes.iter().filter(|lane| (band.y..band.y + band.height).contains(&lane.y));
@@ -276,7 +276,7 @@ fn a_clock_that_is_set_back_makes_a_break_and_the_axis_goes_on() {
 }
 
 /// The timelines of all jobs on one axis, with that of [`JOB`] first.
-fn all_jobs(log: &Log) -> Vec<Timeline> {
+fn all_jobs(log: &TestLog) -> Vec<Timeline> {
     let index = LogIndex::of(&log.events);
     let ticks = TickIndex::of(&log.events, &index);
     let window = ticks.around(JOB, 0, 6);
@@ -290,7 +290,7 @@ fn all_jobs(log: &Log) -> Vec<Timeline> {
 #[test]
 fn on_timers_the_clock_returns_to_the_next_tick_after_a_skip_in_all_jobs() {
     for (first, second) in [(JOB, "backup"), ("backup", JOB)] {
-        let mut log = Log::new(json!({ "strategy": "none", "cron": true }));
+        let mut log = TestLog::new(json!({ "strategy": "none", "cron": true }));
         log.job = first;
         log.pays(60_000, "A.1.1", 1, EffectAnswer::Accepted).step(61_000, elapse(600_000));
         log.pays(120_000, "A.1.2", 2, EffectAnswer::Accepted);
@@ -394,12 +394,12 @@ fn only_runs_of_one_script_line_up_across_seconds() {
 #[test]
 fn replicas_of_a_fleet_that_do_the_same_share_a_lane() {
     let names = ["A", "B", "C", "D", "E", "F", "G", "H"];
-    let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": names }));
+    let mut log = TestLog::new(json!({ "strategy": "pg-lease", "replicas": names }));
     log.holds(10, "A.1.1", 1);
     for attempt in names[1..].iter().map(|name| format!("{name}.1.1")) {
         log.due(20, &attempt, 1).finished(30, &attempt, 1, Outcome::Skipped);
     }
-    let lanes = |log: &Log| drawing(log).lanes.into_iter().map(|lane| lane.text).collect::<Vec<_>>();
+    let lanes = |log: &TestLog| drawing(log).lanes.into_iter().map(|lane| lane.text).collect::<Vec<_>>();
     assert_eq!(lanes(&log), ["A", "Postgres", "B–H"]);
     assert!(drawing(&log).labels.iter().any(|label| label.kind == MarkKind::Skip && label.text.ends_with("×7")));
     assert_eq!(lanes(log.strike(40, "kill", "H")), ["A", "Postgres", "H", "B–G"]);
@@ -408,7 +408,7 @@ fn replicas_of_a_fleet_that_do_the_same_share_a_lane() {
 #[test]
 fn the_first_ticks_of_a_long_run_keep_every_replica_of_a_fleet() {
     let names: Vec<String> = ('A'..='X').map(String::from).collect();
-    let mut log = Log::new(json!({ "strategy": "none", "replicas": names }));
+    let mut log = TestLog::new(json!({ "strategy": "none", "replicas": names }));
     for tick in 1..=30i64 {
         let ms = tick.cast_unsigned() * 100;
         for attempt in names.iter().map(|name| format!("{name}.1.{tick}")) {
@@ -491,8 +491,8 @@ fn an_animation_that_ends_early_keeps_nothing_of_the_ending() {
 }
 
 /// Plays one of a few moves for each triple of a move, a replica and a time.
-fn played(moves: &[(u8, usize, u64)]) -> Log {
-    let mut log = Log::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
+fn played(moves: &[(u8, usize, u64)]) -> TestLog {
+    let mut log = TestLog::new(json!({ "strategy": "pg-lease", "replicas": ["A", "B", "C"] }));
     log.holds(1, "A.1.1", 1);
     for (index, (kind, replica, skipped_ms)) in (2u64..).zip(moves) {
         let (ms, name) = (index * 10, ["A", "B", "C"][*replica]);

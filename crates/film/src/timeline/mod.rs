@@ -124,7 +124,6 @@ pub enum MarkKind {
     Crash,
     /// A fault that has no duration.
     #[serde(rename = "Blow")]
-    #[strum(serialize = "blow")]
     InstantFault,
     Renewal,
     Expiry,

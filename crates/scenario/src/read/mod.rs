@@ -31,13 +31,13 @@ use self::node::{Node, Table, Value};
 use self::problems::Problems;
 pub use self::typed::is_hidden;
 use super::script_state::ScriptState;
-use super::{Expect, MAX_BYTES, Problem, Scenario, Step};
+use super::{Expect, FileProblem, MAX_BYTES, Scenario, Step};
 
 const MAX_STEPS: usize = 1000;
 
 impl Scenario {
     /// Reads a scenario file.
-    pub fn parse(text: &str) -> Result<Scenario, Vec<Problem>> {
+    pub fn parse(text: &str) -> Result<Scenario, Vec<FileProblem>> {
         let mut problems = Problems::default();
         if text.len() > MAX_BYTES {
             let what = "the file is too long".to_owned();
@@ -68,7 +68,7 @@ impl Scenario {
 
 /// Reads an action from JSON, in the short form of scenario files: `{"pause": "A"}`. Does not check whether the
 /// action is possible in a run.
-pub fn read_json(json: &serde_json::Value) -> Result<Action, Problem> {
+pub fn read_json(json: &serde_json::Value) -> Result<Action, FileProblem> {
     let mut problems = Problems::default();
     let action = action::action(&Node::of_json(json), &mut problems);
     if let Some(action) = action.as_ref().filter(|action| !action.is_allowed_in_lab()) {
@@ -83,7 +83,7 @@ pub fn read_json(json: &serde_json::Value) -> Result<Action, Problem> {
         (_, Some(problem)) => Err(problem),
         // This should never happen, because every parser that returns `None` also reports an error.
         (None, None) => {
-            Err(Problem { span: 0..0, line: 0, column: 0, what: "no action".into(), allowed: String::new() })
+            Err(FileProblem { span: 0..0, line: 0, column: 0, what: "no action".into(), allowed: String::new() })
         }
     }
 }

@@ -2,19 +2,20 @@
 
 use std::ops::Range;
 
-use crate::Problem;
+use crate::FileProblem;
 
 /// How many errors of one file are shown.
 const MAX_SHOWN: usize = 20;
 
 /// The first errors, sorted by position. One more is kept than is shown, to know whether the list is complete.
 #[derive(Debug, Default)]
-pub struct Problems(Vec<Problem>);
+pub struct Problems(Vec<FileProblem>);
 
 impl Problems {
     pub fn add(&mut self, span: &Range<usize>, what: impl Into<String>, allowed: impl Into<String>) {
         let place = self.place_of(span);
-        let problem = Problem { span: span.clone(), line: 0, column: 0, what: what.into(), allowed: allowed.into() };
+        let problem =
+            FileProblem { span: span.clone(), line: 0, column: 0, what: what.into(), allowed: allowed.into() };
         self.0.insert(place, problem);
         self.0.truncate(MAX_SHOWN + 1);
     }
@@ -34,7 +35,7 @@ impl Problems {
 
     /// Returns the errors sorted by position, with line and column numbers filled in. If there are too many to show,
     /// the last one says where the list ends.
-    pub fn in_text(mut self, text: &str) -> Vec<Problem> {
+    pub fn in_text(mut self, text: &str) -> Vec<FileProblem> {
         if let Some(next) = self.0.get_mut(MAX_SHOWN) {
             next.what = format!("there are more mistakes from here on; correct the first {MAX_SHOWN} to see them");
             next.allowed.clear();
@@ -51,7 +52,7 @@ impl Problems {
         self.0
     }
 
-    pub(crate) fn first(self) -> Option<Problem> {
+    pub(crate) fn first(self) -> Option<FileProblem> {
         self.0.into_iter().next()
     }
 }

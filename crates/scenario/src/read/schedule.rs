@@ -12,14 +12,14 @@ use crate::cron::InvalidSchedule;
 use crate::cron::crontab::HASH_KEY;
 use crate::cron::timetable::{self, Timetable};
 use crate::cron::zone::{Zone, split_prefix};
-use crate::{Problem, Scenario};
+use crate::{FileProblem, Scenario};
 
 /// A timer is always a little late, so a shorter grace time could skip every slot.
 const MIN_GRACE_MS: u64 = 1000;
 const MAX_GRACE_MS: u64 = 366 * 86_400_000;
 
 /// Parses the schedules from a scenario file, or from a file that has only `[[schedule]]` tables.
-pub fn parse(text: &str) -> Result<Vec<Schedule>, Vec<Problem>> {
+pub fn parse(text: &str) -> Result<Vec<Schedule>, Vec<FileProblem>> {
     let mut problems = Problems::default();
     let root = Node::of_toml(text, &mut problems);
     let mut catalog = Vec::new();

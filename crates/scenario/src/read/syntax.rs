@@ -356,10 +356,10 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::Problem;
+    use crate::FileProblem;
     use crate::read::node::Node;
 
-    fn problems_of(text: &str) -> Vec<Problem> {
+    fn problems_of(text: &str) -> Vec<FileProblem> {
         let mut problems = Problems::default();
         Node::of_toml(text, &mut problems);
         problems.in_text(text)
@@ -396,7 +396,7 @@ mod tests {
             for text in texts.iter().flat_map(|text| [(*text).to_owned(), text.replace('\n', "\r\n")]) {
                 let found = problems_of(&text);
                 if !matches!(&found[..], [one] if one.line == line && one.to_string().contains(words)) {
-                    wrong.push(format!("{text:?}: {}", Problem::render_all(&found, "")));
+                    wrong.push(format!("{text:?}: {}", FileProblem::render_all(&found, "")));
                 }
             }
         }

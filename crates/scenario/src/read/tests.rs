@@ -5,13 +5,13 @@ use insta::assert_snapshot;
 use super::hints::list;
 use super::kinds::KINDS;
 use crate::action::READERS;
-use crate::{FORMAT, Problem, Scenario};
+use crate::{FORMAT, FileProblem, Scenario};
 
 /// Parses a scenario file and renders its errors.
 fn file(text: &str) -> String {
     match Scenario::parse(text) {
         Ok(_) => "no problem".to_owned(),
-        Err(problems) => Problem::render_all(&problems, "bad.toml"),
+        Err(problems) => FileProblem::render_all(&problems, "bad.toml"),
     }
 }
 
@@ -56,7 +56,7 @@ fn code(text: &str) -> Vec<&str> {
 fn the_examples_of_the_manual_are_valid() {
     let [story, defaults, expect, homework] = examples()[..] else { panic!("other examples") };
     let read = |text: &str| {
-        Scenario::parse(text).unwrap_or_else(|problems| panic!("{}\n{text}", Problem::render_all(&problems, "")))
+        Scenario::parse(text).unwrap_or_else(|problems| panic!("{}\n{text}", FileProblem::render_all(&problems, "")))
     };
     assert!(read(story).expects_something());
     read(&format!("{defaults}{expect}"));
@@ -502,7 +502,7 @@ fn a_file_has_steps_of_homework_or_of_the_lab() {
     }
     let read = |head: &str, step| {
         let problems = Scenario::parse(&homework(head, &[step])).unwrap_err();
-        Problem::render_all(&problems, "bad.toml")
+        FileProblem::render_all(&problems, "bad.toml")
     };
     assert_snapshot!(read("exercise = \"keep\"\nschedule = 3\n", "pause = \"A\""), @r#"
     bad.toml:4:1: [homework] needs `answer`

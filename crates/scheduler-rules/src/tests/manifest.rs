@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use scenario::Problem;
+use scenario::FileProblem;
 
 use crate::manifest::Manifest;
 
@@ -60,7 +60,7 @@ fn a_mistake_gets_its_line_and_its_correction() {
         (run, "\"sh 'a\"", ["aegis.toml:2:", "unclosed quote"]),
     ] {
         let problems = Manifest::parse(&PLAIN.replace(right, wrong)).unwrap_err();
-        let text = Problem::render_all(&problems, "aegis.toml");
+        let text = FileProblem::render_all(&problems, "aegis.toml");
         assert!(parts.iter().all(|part| text.contains(part)), "{text}");
     }
 }

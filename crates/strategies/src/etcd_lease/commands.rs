@@ -4,7 +4,7 @@ use domain::event::CommandName;
 use domain::ids::{At, Token};
 use domain::strategy::etcd_lease::*;
 
-use crate::contract::{Language, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Reply, WireCommand};
 use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
 use crate::wait_queue::WaitQueue;
 
@@ -53,7 +53,7 @@ impl RecipeAction for EtcdAction {
             Self::Rollback => (CommandName::Rollback, REVOKE, vec![id]),
             Self::DeleteAll => (CommandName::Release, DELETE_ALL, vec![text(lock)]),
         };
-        WireCommand { name, language: Language::Etcd, text, params }
+        WireCommand { name, language: CommandLanguage::Etcd, text, params }
     }
 
     fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, line: &mut WaitQueue, now: At) -> Reply {

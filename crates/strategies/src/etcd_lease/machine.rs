@@ -1,4 +1,4 @@
-//! `etcd-lease` as a [`Recipe`]. A waiter polls until its key is the oldest, and renews its lease meanwhile.
+//! `etcd-lease` as a [`LockRecipe`]. A waiter polls until its key is the oldest, and renews its lease meanwhile.
 
 use domain::event::Why;
 use domain::ids::{At, Endpoint, Token};
@@ -9,7 +9,7 @@ use domain::strategy::etcd_lease::*;
 use crate::contract::{Param, SessionSpec};
 use crate::etcd_lease::EtcdAction;
 use crate::recipe::{
-    AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session, took_effect, values,
+    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, took_effect, values,
 };
 
 pub type EtcdLease = RecipeMachine<EtcdRecipe>;
@@ -36,7 +36,7 @@ impl EtcdRecipe {
     }
 }
 
-impl Recipe for EtcdRecipe {
+impl LockRecipe for EtcdRecipe {
     type Action = EtcdAction;
     const INFO: &'static StrategyInfo = &INFO;
 

@@ -6,7 +6,7 @@ use domain::strategy::k8s_lease::{LOOK, WRITE};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::contract::{Language, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Reply, WireCommand};
 use crate::recipe::{RecipeAction, RecipeRequest, found, int, text};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -92,7 +92,7 @@ impl RecipeAction for LeaseObjectAction {
                 (*name, WRITE, vec![text(&request.lock), int(*revision), text(LeaseObject::json(request, spec))])
             }
         };
-        WireCommand { name, language: Language::Etcd, text, params }
+        WireCommand { name, language: CommandLanguage::Etcd, text, params }
     }
 
     fn apply(&self, request: &RecipeRequest, stored: &mut StoredLease, _: At) -> Reply {

@@ -1,4 +1,4 @@
-//! `k8s-lease` as a [`Recipe`]. Between slots, the leader renews the Lease and the other replicas poll it. The leader
+//! `k8s-lease` as a [`LockRecipe`]. Between slots, the leader renews the Lease and the other replicas poll it. The leader
 //! also writes the Lease at the start of each slot, and uses that write's revision as the epoch.
 
 use domain::event::{CommandName, Why};
@@ -11,7 +11,8 @@ use super::commands::timestamp;
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::k8s_lease::{LeaseObject, LeaseObjectAction, LeaseSpec};
 use crate::recipe::{
-    AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, RenewalResult, lock_session, took_effect, values,
+    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, RenewalResult, lock_session, took_effect,
+    values,
 };
 
 pub type K8sLease = RecipeMachine<ElectionRecipe>;
@@ -80,7 +81,7 @@ impl ElectionRecipe {
     }
 }
 
-impl Recipe for ElectionRecipe {
+impl LockRecipe for ElectionRecipe {
     type Action = LeaseObjectAction;
     const INFO: &'static StrategyInfo = &INFO;
 

@@ -9,7 +9,7 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::own::protocol::{self, AdapterReply};
 use domain::strategy::own::{INFO, SESSION};
 
-use crate::contract::{Input, Language, Op, Output, Param, Reply, Session, SessionSpec, Strategy, WireCommand};
+use crate::contract::{CommandLanguage, Input, Op, Output, Param, Reply, Session, SessionSpec, Strategy, WireCommand};
 use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock, end_after_answer};
 use crate::epochs::{EpochStatement, EpochTables};
 
@@ -38,7 +38,7 @@ impl Op for OwnCommand {
             OwnCommand::Publish(statement) => return statement.wire(),
         };
         params.insert(0, Param::Text(lock.clone()));
-        WireCommand { name, language: Language::Adapter, text, params }
+        WireCommand { name, language: CommandLanguage::Adapter, text, params }
     }
 
     fn apply(&self, tables: &mut EpochTables, _: At) -> Reply {

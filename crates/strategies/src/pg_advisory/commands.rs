@@ -4,7 +4,7 @@ use domain::event::CommandName;
 use domain::ids::At;
 use domain::strategy::pg_advisory::CONFIRM;
 
-use crate::contract::{Language, Reply, Session, WireCommand};
+use crate::contract::{CommandLanguage, Reply, Session, WireCommand};
 use crate::recipe::{LOCK, RecipeAction, RecipeRequest, found, int, nothing, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -81,7 +81,7 @@ impl RecipeAction for AdvisoryAction {
             Self::Release { sql, .. } => (CommandName::Release, sql, vec![text(&request.lock)]),
             Self::Pooled(ref action) => return action.wire(request),
         };
-        WireCommand { name, language: Language::Sql, text, params }
+        WireCommand { name, language: CommandLanguage::Sql, text, params }
     }
 
     fn apply(&self, request: &RecipeRequest, lock: &mut AdvisoryLock, now: At) -> Reply {

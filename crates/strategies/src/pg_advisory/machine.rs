@@ -1,4 +1,4 @@
-//! `pg-advisory` as a [`Recipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
+//! `pg-advisory` as a [`LockRecipe`]. A waiting replica polls for the lock, and never blocks in Postgres.
 
 use domain::event::{CommandName, Why};
 use domain::ids::{At, Endpoint};
@@ -9,7 +9,9 @@ use domain::strategy::pg_row_lock::idle_limit_ms;
 
 use crate::contract::{Session, SessionSpec};
 use crate::pg_advisory::AdvisoryAction;
-use crate::recipe::{AcquireResult, AttemptProgress, LOCK, NextStep, Recipe, RecipeMachine, lock_session, took_effect};
+use crate::recipe::{
+    AcquireResult, AttemptProgress, LOCK, LockRecipe, NextStep, RecipeMachine, lock_session, took_effect,
+};
 
 pub type PgAdvisory = RecipeMachine<AdvisoryRecipe>;
 
@@ -28,7 +30,7 @@ impl AdvisoryRecipe {
     }
 }
 
-impl Recipe for AdvisoryRecipe {
+impl LockRecipe for AdvisoryRecipe {
     type Action = AdvisoryAction;
     const INFO: &'static StrategyInfo = &INFO;
 

@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::{At, AttemptId, LockName, Token};
 use domain::strategy::pg_claim::sql;
 
-use crate::contract::{Language, Op, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, WireCommand};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ClaimStatement {
@@ -233,7 +233,7 @@ impl Op for ClaimStatement {
                 (CommandName::Release, sql::RELEASE)
             }
         };
-        WireCommand { name, language: Language::Sql, text: sql, params }
+        WireCommand { name, language: CommandLanguage::Sql, text: sql, params }
     }
 
     fn apply(&self, store: &mut ClaimTables, now: At) -> Reply {

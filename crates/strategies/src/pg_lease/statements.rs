@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use domain::event::CommandName;
 use domain::ids::{At, AttemptId, LockName, Token};
 
-use crate::contract::{Language, Op, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, WireCommand};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LeaseStatement {
@@ -81,7 +81,7 @@ impl Op for LeaseStatement {
             }
         };
         params.extend(self.replica_clock.map(|_| Param::WallClock));
-        WireCommand { name, language: Language::Sql, text: self.text, params }
+        WireCommand { name, language: CommandLanguage::Sql, text: self.text, params }
     }
 
     fn apply(&self, store: &mut LeaseTables, store_now: At) -> Reply {

@@ -7,7 +7,7 @@ use domain::event::CommandName;
 use domain::ids::{At, LockName};
 use domain::strategy::pg_row_lock::sql;
 
-use crate::contract::{Language, Op, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Op, Param, Reply, WireCommand};
 use crate::epochs::{EpochStatement, EpochTables};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -97,7 +97,7 @@ impl Op for RowLockStatement {
             RowLockAction::Rollback => (CommandName::Rollback, sql::ROLLBACK, Vec::new()),
             RowLockAction::Epoch(statement) => return statement.wire(),
         };
-        WireCommand { name: command, language: Language::Sql, text, params }
+        WireCommand { name: command, language: CommandLanguage::Sql, text, params }
     }
 
     fn apply(&self, store: &mut RowLockTables, now: At) -> Reply {

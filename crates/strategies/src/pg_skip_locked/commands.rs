@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::{At, Slot};
 use domain::strategy::pg_skip_locked::*;
 
-use crate::contract::{Language, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
 use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -80,7 +80,7 @@ impl RecipeAction for JobAction {
             Self::Undo => (CommandName::Release, ROLLBACK, Vec::new()),
             Self::Rollback => (CommandName::Rollback, ROLLBACK, Vec::new()),
         };
-        WireCommand { name, language: Language::Sql, text, params }
+        WireCommand { name, language: CommandLanguage::Sql, text, params }
     }
 
     fn apply(&self, request: &RecipeRequest, table: &mut JobTable, now: At) -> Reply {

@@ -1,4 +1,4 @@
-//! The [`Recipe`] of `pg-skip-locked`: which statement follows each reply.
+//! The [`LockRecipe`] of `pg-skip-locked`: which statement follows each reply.
 
 use domain::event::{CommandName, Why};
 use domain::ids::{At, Endpoint};
@@ -9,7 +9,7 @@ use domain::strategy::pg_skip_locked::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::pg_skip_locked::JobAction;
-use crate::recipe::{AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session, values};
+use crate::recipe::{AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, values};
 
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
 
@@ -27,7 +27,7 @@ pub struct JobRecipe {
     is_in_transaction: bool,
 }
 
-impl Recipe for JobRecipe {
+impl LockRecipe for JobRecipe {
     type Action = JobAction;
     const INFO: &'static StrategyInfo = &INFO;
     const COMMITS_EFFECT: bool = true;

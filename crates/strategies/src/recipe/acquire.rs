@@ -9,12 +9,12 @@ use domain::ids::At;
 use domain::machine::Outcome;
 
 use super::machine::{Command, Outputs, Phase, RecipeAttempt};
-use super::{AcquireResult, NextStep, Recipe, RecipeCommand, RecipeMachine, took_effect};
+use super::{AcquireResult, LockRecipe, NextStep, RecipeCommand, RecipeMachine, took_effect};
 use crate::contract::{Output, Reply};
 use crate::critical_section::{CriticalSection, GRANT_LOST, HeldLock, SESSION_LOST};
 use crate::epochs::{EpochStatement, minted_epoch};
 
-impl<R: Recipe> RecipeMachine<R> {
+impl<R: LockRecipe> RecipeMachine<R> {
     pub(super) fn start(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
         attempt.phase = Phase::Acquiring;
         let action = self.recipe.start();

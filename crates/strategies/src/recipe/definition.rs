@@ -141,7 +141,7 @@ pub enum RenewalResult {
 
 /// The strategy-specific commands that the shared state machine runs. If [`StrategyInfo`] declares no lease, the lock
 /// is released when the connection `LOCK` closes.
-pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
+pub trait LockRecipe: Clone + Eq + Hash + Debug + Send + 'static {
     type Action: RecipeAction;
     const INFO: &'static StrategyInfo;
     /// Whether the release commits a transaction. If so, an effect written on the lock's connection counts only after
@@ -171,7 +171,7 @@ pub trait Recipe: Clone + Eq + Hash + Debug + Send + 'static {
     /// The command that renews the lock. It must fail if the lock was lost.
     fn renew(&self) -> Self::Action;
 
-    /// Reads the reply to [`Recipe::renew`] or [`Recipe::between_slots`].
+    /// Reads the reply to [`LockRecipe::renew`] or [`LockRecipe::between_slots`].
     fn read_renewal(&mut self, _action: &Self::Action, reply: &Reply, _now: At) -> RenewalResult {
         match took_effect(reply) {
             Some(true) => RenewalResult::Renewed,

@@ -7,11 +7,11 @@ use domain::ids::At;
 use domain::machine::Outcome;
 
 use super::machine::{Outputs, Phase, RecipeAttempt};
-use super::{AttemptProgress, LOCK, Recipe, RecipeCommand, RecipeMachine, RenewalResult, took_effect};
+use super::{AttemptProgress, LOCK, LockRecipe, RecipeCommand, RecipeMachine, RenewalResult, took_effect};
 use crate::contract::{EffectAnswer, Input, Output, Reply};
 use crate::critical_section::end_after_answer;
 
-impl<R: Recipe> RecipeMachine<R> {
+impl<R: LockRecipe> RecipeMachine<R> {
     /// Handles every input of the current attempt except replies from stores.
     pub(super) fn on_input(&mut self, attempt: &mut RecipeAttempt, now: At, input: &Input, out: &mut Outputs<R>) {
         match input {

@@ -7,7 +7,7 @@ use domain::machine::Outcome;
 use domain::setup::Setup;
 use domain::strategy::{StrategyInfo, epochs};
 
-use super::{LOCK, Recipe, RecipeAction, RecipeCommand, RecipeRequest, lock_session};
+use super::{LOCK, LockRecipe, RecipeAction, RecipeCommand, RecipeRequest, lock_session};
 use crate::contract::{EffectAnswer, Input, Op, Output, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection};
 use crate::epochs::EpochStatement;
@@ -15,11 +15,11 @@ use crate::lease::LeaseSettings;
 
 const EPOCHS: Session = Session("epochs");
 
-pub(super) type Command<R> = RecipeCommand<<R as Recipe>::Action>;
+pub(super) type Command<R> = RecipeCommand<<R as LockRecipe>::Action>;
 pub(super) type Outputs<R> = Vec<Output<Command<R>>>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct RecipeMachine<R: Recipe> {
+pub struct RecipeMachine<R: LockRecipe> {
     pub(super) recipe: R,
     pub(super) settings: LeaseSettings,
     /// The session that holds the lock, if the effect is written through that same session. Otherwise `None`.
@@ -71,7 +71,7 @@ pub(super) enum Phase {
     Settling,
 }
 
-impl<R: Recipe> Strategy for RecipeMachine<R> {
+impl<R: LockRecipe> Strategy for RecipeMachine<R> {
     type Op = Command<R>;
 
     fn info() -> &'static StrategyInfo {
@@ -163,7 +163,7 @@ impl<R: Recipe> Strategy for RecipeMachine<R> {
     }
 }
 
-impl<R: Recipe> RecipeMachine<R> {
+impl<R: LockRecipe> RecipeMachine<R> {
     fn on_idle(&mut self, now: At, input: Input, out: &mut Outputs<R>) {
         match input {
             Input::Due { attempt, slot, lock, token, jitter } => {

@@ -6,7 +6,7 @@ use domain::event::CommandName;
 use domain::ids::{At, Slot, Token};
 use domain::strategy::redis_queue::*;
 
-use crate::contract::{Language, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
 use crate::recipe::{RecipeAction, RecipeRequest, int, text};
 
 /// The age at which the script `REAP_BY_AGE` treats a worker as dead. The script tests `age > 1` in whole seconds.
@@ -69,7 +69,7 @@ impl RecipeAction for QueueAction {
     type Store = QueueModel;
 
     fn wire(&self, RecipeRequest { slot, token, .. }: &RecipeRequest) -> WireCommand {
-        use Language::{Lua, Redis};
+        use CommandLanguage::{Lua, Redis};
         let key = |part: &str| Param::Key(key(&slot.schedule, part));
         let (queue, workers, unique) = (key("queue"), key("workers"), key(&format!("unique:{}", slot.fire_ms)));
         let (alive, working, token) = (key(&format!("alive:{token}")), key(&format!("working:{token}")), text(token));

@@ -1,4 +1,4 @@
-//! The [`Recipe`] of `redis-queue`: which command follows each reply.
+//! The [`LockRecipe`] of `redis-queue`: which command follows each reply.
 
 use domain::event::{CommandName, Why};
 use domain::ids::{At, Endpoint};
@@ -7,7 +7,7 @@ use domain::strategy::StrategyInfo;
 use domain::strategy::redis_queue::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
-use crate::recipe::{AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session};
+use crate::recipe::{AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session};
 use crate::redis_queue::QueueAction;
 
 pub type RedisQueue = RecipeMachine<QueueRecipe>;
@@ -39,7 +39,7 @@ impl QueueRecipe {
     }
 }
 
-impl Recipe for QueueRecipe {
+impl LockRecipe for QueueRecipe {
     type Action = QueueAction;
     const INFO: &'static StrategyInfo = &INFO;
 

@@ -297,7 +297,7 @@ fn scripts_use_one_key_and_are_loaded_first() {
         let prepared = new_driver(variant).strategy.sessions().remove(0).prepare;
         for name in ["acquire", "release"] {
             let wire = commands(variant, &["a"], name)[0].wire();
-            if matches!(wire.language, Language::Lua | Language::LuaByHash) {
+            if matches!(wire.language, CommandLanguage::Lua | CommandLanguage::LuaByHash) {
                 assert!(prepared.contains(&wire.text), "{variant:?}: {name} was not loaded");
                 let keys = wire.params.iter().filter(|param| matches!(param, Param::Key(_))).count();
                 let named = (1..=9).filter(|n| wire.text.contains(&format!("KEYS[{n}]"))).count();

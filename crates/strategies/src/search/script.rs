@@ -18,10 +18,10 @@ const CLOSE_MS: u64 = 300;
 
 /// One move of a counterexample. Replicas are identified by their index in [`NAMES`].
 #[derive(Clone)]
-pub(super) enum Move {
+pub(super) enum ScriptMove {
     Run {
         replica: usize,
-        activities: Vec<Activity>,
+        activities: Vec<ScriptActivity>,
         until: Gate,
         outcome: Option<Outcome>,
     },
@@ -35,7 +35,7 @@ pub(super) enum Move {
 
 /// Something that a replica does during a move, such as taking the lock. Used to describe a counterexample in words.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum Activity {
+pub(super) enum ScriptActivity {
     Resumes,
     GetsSlot,
     Retries,
@@ -60,7 +60,7 @@ pub struct Counterexample {
 }
 
 impl Counterexample {
-    pub(super) fn new(scope: &SearchScope, harm: Harm, moves: &[Move]) -> Counterexample {
+    pub(super) fn new(scope: &SearchScope, harm: Harm, moves: &[ScriptMove]) -> Counterexample {
         let actions = moves.iter().enumerate().flat_map(|(index, one)| one.actions(scope, index == 0));
         let scenario = Scenario {
             name: format!("search-{}", harm.name()),
@@ -75,7 +75,7 @@ impl Counterexample {
     }
 }
 
-impl Move {
+impl ScriptMove {
     fn actions(&self, scope: &SearchScope, is_first: bool) -> Vec<Action> {
         let name = |r: usize| vec![NAMES[r].to_owned()];
         let fire = |r, again| Action::Fire(Fire { schedule: LOCK.to_owned(), to: Some(name(r)), again });
@@ -83,11 +83,11 @@ impl Move {
             |r, gate| Action::Advance(Advance { replica: name(r), until: Some(gate), limit_ms: ADVANCE_LIMIT_MS });
         let outlast_grants = Action::Wait(Wait::Ms(scope.pause_ms()));
         match *self {
-            Move::Run { replica, ref activities, ref until, .. } => {
+            ScriptMove::Run { replica, ref activities, ref until, .. } => {
                 let start = activities.iter().filter_map(|activity| match activity {
-                    Activity::Resumes => Some(Action::Resume(name(replica))),
-                    Activity::GetsSlot => Some(fire(replica, !is_first)),
-                    Activity::Retries => Some(Action::Advance(Advance {
+                    ScriptActivity::Resumes => Some(Action::Resume(name(replica))),
+                    ScriptActivity::GetsSlot => Some(fire(replica, !is_first)),
+                    ScriptActivity::Retries => Some(Action::Advance(Advance {
                         replica: name(replica),
                         until: None,
                         limit_ms: ADVANCE_LIMIT_MS,
@@ -96,17 +96,17 @@ impl Move {
                 });
                 start.chain([advance(replica, until.clone())]).collect()
             }
-            Move::Pause(paused) => (0..NAMES.len())
+            ScriptMove::Pause(paused) => (0..NAMES.len())
                 .filter(|r| paused[*r])
                 .map(|r| Action::Pause(name(r)))
                 .chain([outlast_grants])
                 .collect(),
-            Move::Crash(r) if scope.info.has_lease => vec![Action::Kill(name(r))],
-            Move::Crash(r) => vec![Action::Kill(name(r)), Action::Wait(Wait::Ms(CLOSE_MS))],
-            Move::RestartRedis => {
+            ScriptMove::Crash(r) if scope.info.has_lease => vec![Action::Kill(name(r))],
+            ScriptMove::Crash(r) => vec![Action::Kill(name(r)), Action::Wait(Wait::Ms(CLOSE_MS))],
+            ScriptMove::RestartRedis => {
                 [NodeAction::Kill, NodeAction::Start].map(|act| Action::Node(act(Endpoint::Redis(1)))).into()
             }
-            Move::NextSlot(r) => vec![outlast_grants, fire(r, false), advance(r, Gate::Done)],
+            ScriptMove::NextSlot(r) => vec![outlast_grants, fire(r, false), advance(r, Gate::Done)],
         }
     }
 
@@ -114,7 +114,7 @@ impl Move {
         // The search scales durations down, so a number of seconds would contradict the lease that the user has set.
         let limit = if scope.info.has_lease { "the lease" } else { "Postgres lets a lock's session stay idle" };
         match self {
-            Move::Run { replica, activities, until, outcome } => {
+            ScriptMove::Run { replica, activities, until, outcome } => {
                 let (name, end) = (NAMES[*replica], ending(until, *outcome));
                 let activities: Vec<String> = activities.iter().map(|activity| activity.words()).collect();
                 if activities.is_empty() {
@@ -123,7 +123,7 @@ impl Move {
                     format!("{name} {} and {end}.", activities.join(", "))
                 }
             }
-            Move::Pause(paused) => {
+            ScriptMove::Pause(paused) => {
                 let what = match paused {
                     [false, false] => "Nothing happens",
                     [true, false] => "A is paused",
@@ -132,9 +132,9 @@ impl Move {
                 };
                 format!("{what} for longer than {limit}.")
             }
-            Move::Crash(r) => format!("{} crashes.", NAMES[*r]),
-            Move::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
-            Move::NextSlot(r) => {
+            ScriptMove::Crash(r) => format!("{} crashes.", NAMES[*r]),
+            ScriptMove::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
+            ScriptMove::NextSlot(r) => {
                 let replica = NAMES[*r];
                 format!("Later, {replica} gets the next tick. The first tick stays unpaid.")
             }
@@ -166,24 +166,24 @@ fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
     format!("is about to {next}")
 }
 
-impl Activity {
+impl ScriptActivity {
     fn words(self) -> String {
         match self {
-            Activity::Resumes => "wakes up",
-            Activity::GetsSlot => "gets the tick",
-            Activity::Retries => "retries the tick",
-            Activity::Waits => "waits",
-            Activity::TakesLock => "takes the lock",
-            Activity::Works => "does the work",
-            Activity::WorksLong => "works for longer than the lock lasts without renewal",
-            Activity::GivesUp => "stops working (its lock has expired)",
-            Activity::Pays => "pays",
-            Activity::PaysAgain => "makes a second payment",
-            Activity::PaysInTransaction => "pays in its open transaction",
-            Activity::Commits => "commits",
-            Activity::CannotPay => "cannot pay (its connection is closed)",
-            Activity::IsRejected(Guard::UniqueSlot) => "has its repeat ignored by the bank",
-            Activity::IsRejected(Guard::MaxSeen | Guard::CurrentEpoch) => {
+            ScriptActivity::Resumes => "wakes up",
+            ScriptActivity::GetsSlot => "gets the tick",
+            ScriptActivity::Retries => "retries the tick",
+            ScriptActivity::Waits => "waits",
+            ScriptActivity::TakesLock => "takes the lock",
+            ScriptActivity::Works => "does the work",
+            ScriptActivity::WorksLong => "works for longer than the lock lasts without renewal",
+            ScriptActivity::GivesUp => "stops working (its lock has expired)",
+            ScriptActivity::Pays => "pays",
+            ScriptActivity::PaysAgain => "makes a second payment",
+            ScriptActivity::PaysInTransaction => "pays in its open transaction",
+            ScriptActivity::Commits => "commits",
+            ScriptActivity::CannotPay => "cannot pay (its connection is closed)",
+            ScriptActivity::IsRejected(Guard::UniqueSlot) => "has its repeat ignored by the bank",
+            ScriptActivity::IsRejected(Guard::MaxSeen | Guard::CurrentEpoch) => {
                 "has its payment refused for its fencing token"
             }
         }

@@ -7,7 +7,7 @@ use domain::harm::Harm;
 
 use super::moves::MoveGenerator;
 use super::scope::{MAX_MOVES, SearchError, SearchScope};
-use super::script::{Counterexample, Move};
+use super::script::{Counterexample, ScriptMove};
 use super::state::SearchState;
 use crate::contract::Strategy;
 use crate::model::ModelVisitor;
@@ -52,9 +52,9 @@ impl ModelVisitor for Search<'_> {
         };
         // To save memory, keep full states only for the current depth, and only hashes of earlier states.
         let (mut seen, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
-        let mut level = vec![(Vec::<Move>::new(), SearchState::new(&moves.rules))];
+        let mut level = vec![(Vec::<ScriptMove>::new(), SearchState::new(&moves.rules))];
         for safe_moves in 0..MAX_MOVES {
-            let mut shortest: Option<(usize, Vec<Move>)> = None;
+            let mut shortest: Option<(usize, Vec<ScriptMove>)> = None;
             for (path, before) in std::mem::take(&mut level) {
                 if must_stop(seen.len()) {
                     let counterexample = shortest.map(|(_, path)| Counterexample::new(scope, harm, &path));

@@ -9,7 +9,7 @@ use domain::setup::Setup;
 use domain::strategy::LockAt;
 
 use super::scope::{MAX_WAIT_MS, grant_ms};
-use super::script::Activity;
+use super::script::ScriptActivity;
 use crate::contract::{EffectAnswer, Input, Op, Reply, Strategy};
 use crate::model::command::ModelCommand;
 use crate::model::rules::ModelRules;
@@ -43,7 +43,7 @@ pub(super) struct SearchState<S: Strategy> {
     /// Whether both replicas were in their critical sections at the same time, before the first payment was made.
     pub had_two_holders: bool,
     /// What happened in the current move. Empty between moves.
-    pub activities: Vec<Activity>,
+    pub activities: Vec<ScriptActivity>,
 }
 
 impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
@@ -111,8 +111,8 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
             if let Some(gate) = self.gate(rules, r) {
                 return Some(gate);
             }
-            if self.activities.last() != Some(&Activity::Waits) {
-                self.activities.push(Activity::Waits);
+            if self.activities.last() != Some(&ScriptActivity::Waits) {
+                self.activities.push(ScriptActivity::Waits);
             }
             self.pass_time(rules, self.timer(rules, r).filter(|at| *at <= limit)?);
         }
@@ -148,11 +148,11 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
         if is_working(self) {
             let Setup { work_ms, lease_ms, .. } = *rules.setup;
             let is_long = S::info().lock_at != LockAt::Nowhere && work_ms >= grant_ms(S::info(), lease_ms);
-            self.activities.push(if is_long { Activity::WorksLong } else { Activity::Works });
+            self.activities.push(if is_long { ScriptActivity::WorksLong } else { ScriptActivity::Works });
             rules.take_step(&mut self.world, ModelStep::Finish(r))?;
         }
         if !self.world.replicas[r].inside {
-            self.activities.push(Activity::GivesUp);
+            self.activities.push(ScriptActivity::GivesUp);
         }
         Some(())
     }
@@ -164,16 +164,19 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
         let current_epoch = S::Op::epoch(&self.world.store, &S::info().scope.lock_of(&own));
         let seen = SinkState { highest_epoch: self.highest_epoch, current_epoch, effects_of_slot: self.payments };
         let (answer, activity) = match rejects(&rules.setup.guard, epoch, &seen) {
-            _ if is_in_session && !self.has_session(r) => (EffectAnswer::Unknown, Activity::CannotPay),
-            Some(guard) => (EffectAnswer::Rejected(guard), Activity::IsRejected(guard)),
-            None if own != slot(0) => (EffectAnswer::Accepted, Activity::Pays),
+            _ if is_in_session && !self.has_session(r) => (EffectAnswer::Unknown, ScriptActivity::CannotPay),
+            Some(guard) => (EffectAnswer::Rejected(guard), ScriptActivity::IsRejected(guard)),
+            None if own != slot(0) => (EffectAnswer::Accepted, ScriptActivity::Pays),
             None if is_in_session && S::Op::HAS_TRANSACTION => {
                 self.uncommitted[r] = Some(epoch);
-                (EffectAnswer::Accepted, Activity::PaysInTransaction)
+                (EffectAnswer::Accepted, ScriptActivity::PaysInTransaction)
             }
             None => {
                 self.count_payment(epoch);
-                (EffectAnswer::Accepted, if self.payments > 1 { Activity::PaysAgain } else { Activity::Pays })
+                (
+                    EffectAnswer::Accepted,
+                    if self.payments > 1 { ScriptActivity::PaysAgain } else { ScriptActivity::Pays },
+                )
             }
         };
         self.is_marked_done |= answer.is_ignored_repeat();
@@ -251,7 +254,7 @@ impl<S: Strategy<Op: ModelCommand>> SearchState<S> {
             *sent = self.world.now;
             if let Some(epoch) = self.uncommitted[id.replica].take_if(|_| op.commits()) {
                 self.count_payment(epoch);
-                self.activities.push(Activity::Commits);
+                self.activities.push(ScriptActivity::Commits);
             }
             // The search assumes instant replication, so `confirm` sees a standby that is up to date.
             self.world.standby = (op.wire().name == CommandName::Confirm).then(|| self.world.store.clone());

@@ -4,7 +4,7 @@ use domain::event::CommandName;
 use domain::ids::{At, Token};
 use domain::strategy::zookeeper::*;
 
-use crate::contract::{Language, Param, Reply, WireCommand};
+use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
 use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
 use crate::wait_queue::WaitQueue;
 
@@ -52,7 +52,7 @@ impl RecipeAction for ZnodeAction {
             Self::Release => (CommandName::Release, CLOSE, Vec::new()),
             Self::Rollback => (CommandName::Rollback, CLOSE, Vec::new()),
         };
-        WireCommand { name, language: Language::ZooKeeper, text, params }
+        WireCommand { name, language: CommandLanguage::ZooKeeper, text, params }
     }
 
     fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, line: &mut WaitQueue, now: At) -> Reply {

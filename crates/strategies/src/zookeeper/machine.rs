@@ -1,4 +1,4 @@
-//! The [`Recipe`] of `zookeeper`: which request follows each reply.
+//! The [`LockRecipe`] of `zookeeper`: which request follows each reply.
 
 use domain::event::Why;
 use domain::ids::{At, Endpoint};
@@ -8,7 +8,7 @@ use domain::strategy::zookeeper::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::recipe::{
-    AcquireResult, AttemptProgress, NextStep, Recipe, RecipeMachine, lock_session, took_effect, values,
+    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, took_effect, values,
 };
 use crate::zookeeper::ZnodeAction;
 
@@ -49,7 +49,7 @@ impl NodeRecipe {
     }
 }
 
-impl Recipe for NodeRecipe {
+impl LockRecipe for NodeRecipe {
     type Action = ZnodeAction;
     const INFO: &'static StrategyInfo = &INFO;
 

@@ -10,7 +10,7 @@ use domain::setup::{Setup, StrategyName};
 use domain::strategy;
 use engine::lab::Lab;
 use engine::own::OwnLock;
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::expected::{self, ExpectedCoverage};
@@ -111,16 +111,17 @@ impl Cell {
         let (info, _) = strategy::find(&self.strategy).map_err(|error| script(error.to_string()))?;
         let info = &self.own.as_ref().map_or(*info, |lock| lock.profile.info());
         let lease_only = TimingOptions { lease_ms: self.timing.lease_ms, ..TimingOptions::default() };
-        let of_cell = |read: Result<Scenario, Vec<Problem>>, timing: TimingOptions| -> Result<Scenario, CellError> {
-            let mut scenario = read.map_err(|problems| script(Problem::render_all(&problems, name)))?;
-            scenario.setup.strategy = self.strategy.clone();
-            scenario.setup.guard = self.guard.into_iter().collect();
-            timing.apply(self.fault.timing_kind, &mut scenario);
-            if self.own.is_some() {
-                own::adapt(&mut scenario);
-            }
-            Ok(scenario)
-        };
+        let of_cell =
+            |read: Result<Scenario, Vec<FileProblem>>, timing: TimingOptions| -> Result<Scenario, CellError> {
+                let mut scenario = read.map_err(|problems| script(FileProblem::render_all(&problems, name)))?;
+                scenario.setup.strategy = self.strategy.clone();
+                scenario.setup.guard = self.guard.into_iter().collect();
+                timing.apply(self.fault.timing_kind, &mut scenario);
+                if self.own.is_some() {
+                    own::adapt(&mut scenario);
+                }
+                Ok(scenario)
+            };
         let scripts = match self.fault.incident {
             Some(incident) => {
                 scenario::incident::script(incident, &self.incident_setup()).map(Ok).into_iter().collect()

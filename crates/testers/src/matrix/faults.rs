@@ -8,7 +8,7 @@ use domain::ids::Endpoint;
 use domain::incident::Incident;
 use domain::setup::{Setup, StrategyName};
 use domain::strategy::{LockAt, StrategyInfo};
-use scenario::{Problem, Scenario};
+use scenario::{FileProblem, Scenario};
 
 use super::precondition::Precondition::{
     self, AGotTheLock, BReachedTheStore, LeaseExpired, NoLeaseExpired, UnrenewedLeaseExpired,
@@ -131,7 +131,7 @@ impl MatrixFault {
 
     /// Parses the fault's scripts for a strategy, or for one of its variants. The lock must withstand all of them.
     /// Returns none if the fault does not concern that strategy, or is an incident.
-    pub fn scripts(&self, info: &StrategyInfo, variant: Option<&str>) -> Vec<Result<Scenario, Vec<Problem>>> {
+    pub fn scripts(&self, info: &StrategyInfo, variant: Option<&str>) -> Vec<Result<Scenario, Vec<FileProblem>>> {
         let location = LockLocation::of(info);
         let Some(usual) = self.usual_script(location) else { return Vec::new() };
         let usual = self.with_delayed_restart.as_ref().filter(|_| delays_restarts(info, variant)).unwrap_or(usual);
@@ -141,7 +141,7 @@ impl MatrixFault {
 
     /// Parses the variant of the script in which the fault lasts longer. It measures how long a lock without a lease is
     /// held before it times out. Returns `None` if the strategy has a lease or the fault cannot be prolonged.
-    pub fn longer_script(&self, info: &StrategyInfo) -> Option<Result<Scenario, Vec<Problem>>> {
+    pub fn longer_script(&self, info: &StrategyInfo) -> Option<Result<Scenario, Vec<FileProblem>>> {
         self.longer.filter(|_| has_own_limit(info)).map(|text| read(text, LockLocation::of(info)))
     }
 }
@@ -151,7 +151,7 @@ fn delays_restarts(info: &StrategyInfo, variant: Option<&str>) -> bool {
     domain::setup::restart_delay_ms(&Setup { strategy, ..Setup::default() }) > 0
 }
 
-fn read(text: &str, location: LockLocation) -> Result<Scenario, Vec<Problem>> {
+fn read(text: &str, location: LockLocation) -> Result<Scenario, Vec<FileProblem>> {
     Scenario::parse(&text.replace("@lock", location.endpoint()))
 }
 
@@ -430,7 +430,8 @@ mod tests {
             for info in domain::strategy::ALL.iter().copied().chain(&own) {
                 let variants = info.variants.iter().map(|variant| Some(variant.name));
                 for read in variants.chain([None]).flat_map(|variant| fault.scripts(info, variant)) {
-                    let scenario = read.unwrap_or_else(|found| panic!("{}", Problem::render_all(&found, fault.name)));
+                    let scenario =
+                        read.unwrap_or_else(|found| panic!("{}", FileProblem::render_all(&found, fault.name)));
                     assert_eq!(scenario.name, fault.name);
                 }
             }

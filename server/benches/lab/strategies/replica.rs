@@ -10,7 +10,7 @@ use domain::strategy;
 use engine::arena::Arena;
 use engine::arena::replica::ReplicaProcess;
 use engine::link::Links;
-use engine::protocol::control::Control;
+use engine::protocol::control::ControlMessage;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::time::{sleep, timeout};
@@ -45,7 +45,7 @@ impl Replica {
             store_timeout_ms: 5_000,
             ..Setup::default()
         };
-        let hello = Control::Hello {
+        let hello = ControlMessage::Hello {
             adapters: Box::default(),
             name: name.to_owned(),
             incarnation: 1,
@@ -89,10 +89,10 @@ impl Replica {
     async fn fire(&mut self, slot: &Slot) -> Result<(), Failure> {
         let info = strategy::info(self.strategy).ok_or("no such strategy")?;
         debug_assert_eq!(slot.schedule, SCHEDULE);
-        self.send_control(&Control::Fire { slot: slot.clone(), lock: info.scope.lock_of(slot) }).await
+        self.send_control(&ControlMessage::Fire { slot: slot.clone(), lock: info.scope.lock_of(slot) }).await
     }
 
-    async fn send_control(&mut self, control: &Control) -> Result<(), Failure> {
+    async fn send_control(&mut self, control: &ControlMessage) -> Result<(), Failure> {
         let line = serde_json::to_string(control)? + "\n";
         Ok(self.stdin.write_all(line.as_bytes()).await?)
     }

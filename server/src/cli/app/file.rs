@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use engine::text::is_unprintable;
-use scenario::Problem;
+use scenario::FileProblem;
 use scheduler_rules::manifest::{self, CommandLine, Manifest, StoreCommands};
 use testers::application::Application;
 
@@ -22,7 +22,7 @@ pub fn read(path: &Path, replicas: u8) -> Result<Application, String> {
     }
     let text = read_text(&file, manifest::MAX_BYTES)?;
     let Manifest { profile, setup, run, other_store, start_s, items } =
-        Manifest::parse(&text).map_err(|problems| Problem::render_all(&problems, &shown))?;
+        Manifest::parse(&text).map_err(|problems| FileProblem::render_all(&problems, &shown))?;
     let folder = Path::new(".").join(file.parent().unwrap_or(&file));
     let program =
         |words: &CommandLine| lock_options::program(words, &folder).map_err(|error| format!("{shown}: {error}"));

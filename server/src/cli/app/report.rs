@@ -15,7 +15,7 @@ use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK, EXIT_USAGE}
 use crate::cli::junit::{self, JunitCase};
 use crate::cli::tester;
 
-pub(super) struct Report<'a> {
+pub(super) struct AppReport<'a> {
     pub application: &'a Application,
     pub verdicts: BTreeMap<Trial, AppVerdict>,
     /// What is wrong with the set-up, if that has spoiled every run.
@@ -32,9 +32,9 @@ pub(super) struct Report<'a> {
     pub lab_url: String,
 }
 
-impl<'a> Report<'a> {
-    pub fn new(application: &'a Application) -> Report<'a> {
-        Report {
+impl<'a> AppReport<'a> {
+    pub fn new(application: &'a Application) -> AppReport<'a> {
+        AppReport {
             application,
             verdicts: BTreeMap::new(),
             flaw: None,
@@ -119,7 +119,7 @@ impl<'a> Report<'a> {
     }
 }
 
-impl tester::TestReport for Report<'_> {
+impl tester::TestReport for AppReport<'_> {
     fn text(&self) -> String {
         let mut lines = vec![format!("{}: {}\n", self.application.name, describe(self.application))];
         if let Some(flaw) = &self.flaw {
@@ -251,10 +251,10 @@ mod tests {
             .unwrap()
     }
 
-    fn report<'a>(application: &'a Application, kinds: &[(Trial, FindingKind)]) -> Report<'a> {
+    fn report<'a>(application: &'a Application, kinds: &[(Trial, FindingKind)]) -> AppReport<'a> {
         let verdicts =
             kinds.iter().map(|(trial, kind)| (*trial, AppVerdict { kinds: [*kind].into(), ..AppVerdict::default() }));
-        Report { verdicts: verdicts.collect(), ..Report::new(application) }
+        AppReport { verdicts: verdicts.collect(), ..AppReport::new(application) }
     }
 
     #[test]

@@ -17,7 +17,7 @@ use testers::application::{Application, FaultResult, PrepareError, PreparedAppli
 use tokio_util::sync::CancellationToken;
 
 use super::file;
-use super::report::Report;
+use super::report::AppReport;
 use crate::cli::command::{self, EXIT_INCONCLUSIVE, EXIT_USAGE};
 use crate::cli::tester::{self, TesterOptions};
 use crate::cli::waiting;
@@ -91,7 +91,7 @@ pub fn main(args: Args) -> ExitCode {
         let status = match super::prepare(application.clone(), &lab, &cancel).await {
             Some(Ok(prepared)) => args.tester.publish(&measure(&args, &application, &lab, &prepared, &cancel).await),
             Some(Err(error @ PrepareError::Setup(_))) => {
-                args.tester.publish(&Report { flaw: Some(error.to_string()), ..Report::new(&application) })
+                args.tester.publish(&AppReport { flaw: Some(error.to_string()), ..AppReport::new(&application) })
             }
             Some(Err(error)) => print_error(&error),
             None => EXIT_INCONCLUSIVE,
@@ -112,14 +112,14 @@ async fn measure<'a>(
     lab: &Lab,
     prepared: &PreparedApplication,
     cancel: &CancellationToken,
-) -> Report<'a> {
+) -> AppReport<'a> {
     let trials = args.trials();
     let recordings = args.tester.recordings(lab);
-    let mut report = Report {
+    let mut report = AppReport {
         required: &args.require,
         how_to_open: recordings.how_to_open(),
         lab_url: lab_url(lab.data_dir().root()),
-        ..Report::new(application)
+        ..AppReport::new(application)
     };
     let mut applicable = Vec::new();
     for trial in trials {

@@ -29,7 +29,7 @@ use testers::lock_test::{
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::report::{Report, SavedFiles};
+use self::report::{LockTestReport, SavedFiles};
 use super::command::{self, EXIT_INCONCLUSIVE};
 use super::tester::{self, Recordings, TesterOptions};
 use super::{gallery, lock_options};
@@ -174,7 +174,7 @@ async fn test(args: Args, program: AdapterProgram, options: Options, lab: Arc<La
     let warning_runs = (1..).zip(&results.warnings).map(|(number, warning_run)| {
         save_warning(warning_run, &format!("warning-{number}--own.{name}"), &recordings).map_err(output::error).ok()
     });
-    let status = args.tester.publish(&Report {
+    let status = args.tester.publish(&LockTestReport {
         profile: &lock.profile,
         strategy: lock.strategy(),
         lock_option: args.lock_option(),

@@ -27,7 +27,7 @@ use crate::cli::command::{EXIT_INCONCLUSIVE, EXIT_MISMATCH, EXIT_OK};
 use crate::cli::junit::JunitCase;
 use crate::cli::tester;
 
-pub(super) struct Report<'a> {
+pub(super) struct LockTestReport<'a> {
     pub profile: &'a AdapterProfile,
     pub strategy: StrategyName,
     /// The value of `--lock` that names this lock.
@@ -54,7 +54,7 @@ pub(super) struct SavedFiles {
     pub run: String,
 }
 
-impl tester::TestReport for Report<'_> {
+impl tester::TestReport for LockTestReport<'_> {
     fn text(&self) -> String {
         self.to_text()
     }
@@ -76,7 +76,7 @@ impl tester::TestReport for Report<'_> {
     }
 }
 
-impl Report<'_> {
+impl LockTestReport<'_> {
     /// Each warning, with the link or file of its run.
     fn warnings(&self) -> impl Iterator<Item = (&LockWarning, &Option<String>)> {
         self.results.warnings.iter().map(|warning_run| &warning_run.warning).zip(&self.warning_runs)

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use domain::catalog::{self, Change, Schedule};
 use scenario::cron::crontab::{HASH_KEY, Hashes};
-use scenario::{MAX_BYTES, Problem, cron};
+use scenario::{FileProblem, MAX_BYTES, cron};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 
 use crate::cli::command::read_text;
@@ -56,7 +56,7 @@ fn parse(text: &str, path: &Path) -> Result<Vec<Schedule>, String> {
         let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
         // The problems of another file would quote its values, which may be passwords.
         if is_toml || text.to_ascii_lowercase().contains("[schedule]") || cron::foreign::is_kubernetes(text) {
-            Problem::render_all(&problems, &name)
+            FileProblem::render_all(&problems, &name)
         } else {
             format!("{name} is not a catalog; name a TOML file with `[[schedule]]` tables")
         }

@@ -223,7 +223,7 @@ impl LayoutCheck {
     /// Presses a button even if something covers it, so that the walk gets to report that.
     async fn click(&self, css: &str) {
         self.learner.until(css, &format!("{}.click(); return true", by(css))).await;
-        self.learner.wait_for("body:not(:has(.playhouse[data-busy]))").await;
+        self.learner.wait_for("body:not(:has(.scene-layout[data-busy]))").await;
     }
 
     async fn step(&mut self, step: u8) {

@@ -59,7 +59,7 @@ pub async fn play(learner: &Learner, step: u8, scene: &SceneData) {
         learner.skip_to("stop").await;
         learner.inspect(&name("stop"), true).await;
         learner.press(strike).await;
-        learner.wait_for(".playhouse:not([data-moment=stop])").await;
+        learner.wait_for(".scene-layout:not([data-moment=stop])").await;
     } else if let Some(key) = &scene.key {
         learner.until("the picture is paused", PAUSE).await;
         learner.press_selector(".st-next").await;
@@ -91,7 +91,7 @@ async fn key_question(learner: &Learner, key: &Question, name: &str) {
     learner.answer(key, true).await;
     learner.inspect(name, true).await;
     learner.press("See what happens").await;
-    learner.wait_for(".playhouse:not([data-moment=stop])").await;
+    learner.wait_for(".scene-layout:not([data-moment=stop])").await;
 }
 
 /// Runs a test whose fault comes too early, and then starts one that catches the bug.

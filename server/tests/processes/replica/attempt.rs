@@ -4,7 +4,7 @@ use domain::event::{CommandName, EffectAnswer, Kind};
 use domain::ids::SinkName;
 use domain::machine::Outcome;
 use domain::setup::{Gated, Setup};
-use engine::protocol::control::Control;
+use engine::protocol::control::ControlMessage;
 
 use crate::processes::replica::harness::{Harness, events_of_attempts};
 
@@ -26,7 +26,7 @@ async fn an_attempt_without_a_lock_runs_from_slot_to_audit_row() {
         harness.query::<i64>("select count(*) from audit where outcome = 'executed' and attempt = 'A.1.1'").await,
         1
     );
-    a.send(&Control::Shutdown).await;
+    a.send(&ControlMessage::Shutdown).await;
     a.wait_for_exit().await;
     harness.close().await;
 }

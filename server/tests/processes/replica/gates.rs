@@ -4,7 +4,7 @@ use domain::event::{Kind, Reply};
 use domain::ids::Gate;
 use domain::machine::Outcome;
 use domain::setup::{Handler, Setup};
-use engine::protocol::control::Control;
+use engine::protocol::control::ControlMessage;
 
 use crate::processes::replica::harness::Harness;
 
@@ -99,7 +99,7 @@ async fn an_attempt_cancelled_at_a_gate_releases_its_lock() {
     {
         a.fire(i64::from(n) * 1_000).await;
         a.advance_to(n, gate.clone()).await;
-        a.send(&Control::Cancel).await;
+        a.send(&ControlMessage::Cancel).await;
         if n > 1 {
             a.advance_to(n, send("release")).await;
         }
@@ -118,7 +118,7 @@ async fn a_cancelled_handler_stops_unless_it_is_stubborn() {
     a.advance_to(1, Gate::Enter).await;
     a.pass(1).await;
     a.wait_for(|kind| matches!(kind, Kind::Entered { .. })).await;
-    a.send(&Control::Cancel).await;
+    a.send(&ControlMessage::Cancel).await;
     a.advance_to(1, Gate::Done).await;
     assert_eq!(a.outcome(1).await, (Outcome::Failed, "cancelled".to_owned()));
 
@@ -127,7 +127,7 @@ async fn a_cancelled_handler_stops_unless_it_is_stubborn() {
     b.advance_to(1, Gate::Enter).await;
     b.pass(1).await;
     let entered = b.wait_for(|kind| matches!(kind, Kind::Entered { .. })).await;
-    b.send(&Control::Cancel).await;
+    b.send(&ControlMessage::Cancel).await;
     let ended = b.wait_for(|kind| matches!(kind, Kind::WorkEnded { .. })).await;
     assert!(b.events[ended].at_us - b.events[entered].at_us >= 300_000);
     harness.close().await;

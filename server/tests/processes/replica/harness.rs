@@ -11,7 +11,7 @@ use domain::setup::Setup;
 use engine::arena::replica::ReplicaProcess;
 use engine::bank::Bank;
 use engine::link::{ForwardedMessage, Links, Upstream};
-use engine::protocol::control::Control;
+use engine::protocol::control::ControlMessage;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::sync::mpsc;
@@ -56,7 +56,7 @@ impl Harness {
             events: Vec::new(),
         };
         replica
-            .send(&Control::Hello {
+            .send(&ControlMessage::Hello {
                 adapters: Box::default(),
                 name: name.to_owned(),
                 incarnation: 1,
@@ -95,7 +95,7 @@ pub struct Replica {
 }
 
 impl Replica {
-    pub async fn send(&mut self, control: &Control) {
+    pub async fn send(&mut self, control: &ControlMessage) {
         let line = serde_json::to_string(control).unwrap() + "\n";
         self.stdin.write_all(line.as_bytes()).await.unwrap();
     }
@@ -140,13 +140,13 @@ impl Replica {
     /// Fires a slot of [`SCHEDULE`].
     pub async fn fire(&mut self, fire_ms: i64) {
         let slot = Slot { schedule: SCHEDULE.to_owned(), fire_ms };
-        self.send(&Control::Fire { slot, lock: SCHEDULE.to_owned() }).await;
+        self.send(&ControlMessage::Fire { slot, lock: SCHEDULE.to_owned() }).await;
     }
 
     /// Resumes attempt `n` from its current gate.
     pub async fn pass(&mut self, n: u32) {
         let attempt = self.attempt(n);
-        self.send(&Control::Pass { attempt, gate: None }).await;
+        self.send(&ControlMessage::Pass { attempt, gate: None }).await;
     }
 
     /// Resumes attempt `n` repeatedly until it stops at the gate `wanted`.
@@ -162,7 +162,7 @@ impl Replica {
             from = at + 1;
             let passed = |kind: &Kind| matches!(kind, Kind::GatePassed { attempt: a, .. } if *a == attempt);
             if !self.events[from..].iter().any(|line| passed(&line.kind)) {
-                self.send(&Control::Pass { attempt: attempt.clone(), gate: None }).await;
+                self.send(&ControlMessage::Pass { attempt: attempt.clone(), gate: None }).await;
             }
         }
     }

@@ -7,7 +7,7 @@ use domain::event::{Kind, Line, Why};
 use domain::ids::Slot;
 use domain::machine::Outcome;
 use domain::setup::{Gated, Setup};
-use engine::protocol::control::Control;
+use engine::protocol::control::ControlMessage;
 
 use crate::common::aegis;
 use crate::processes::replica::harness::{Harness, Replica, SCHEDULE};
@@ -58,8 +58,10 @@ async fn changes_of_strategy_and_catalog_apply_to_new_attempts() {
     let mut a = harness.replica("A", &setup).await;
     a.fire(1_000).await;
     a.wait_for(|kind| matches!(kind, Kind::Entered { .. })).await;
-    a.send(&Control::Set { setup: Box::new(Setup { strategy: "pg-lease".into(), work_ms: 20, ..setup.clone() }) })
-        .await;
+    a.send(&ControlMessage::Set {
+        setup: Box::new(Setup { strategy: "pg-lease".into(), work_ms: 20, ..setup.clone() }),
+    })
+    .await;
     a.fire(2_000).await;
     assert_eq!(a.outcome(2).await.0, Outcome::Executed);
     assert_eq!(a.outcome(1).await.0, Outcome::Executed);
@@ -75,11 +77,11 @@ async fn changes_of_strategy_and_catalog_apply_to_new_attempts() {
     // Turn on the cron timers, so that every schedule fires once per second.
     every_second(&harness).await;
     let before = a.events.len();
-    a.send(&Control::Rebind).await;
+    a.send(&ControlMessage::Rebind).await;
     // Wait until the replica has loaded the new catalog in the background. Timers that start earlier would follow the
     // old catalog.
     a.wait_for_from(before, |kind| matches!(kind, Kind::CatalogBound { .. })).await;
-    a.send(&Control::Set { setup: Box::new(Setup { cron: true, ..setup }) }).await;
+    a.send(&ControlMessage::Set { setup: Box::new(Setup { cron: true, ..setup }) }).await;
     let slots = next_slots(&mut a, 2).await;
     assert_eq!(slots[1].fire_ms - slots[0].fire_ms, 1_000);
     harness.close().await;
@@ -92,7 +94,7 @@ async fn a_clock_set_ahead_runs_one_slot_late_and_reports_the_others() {
     let mut a = harness.replica("A", &setup("none")).await;
     let before = next_slots(&mut a, 1).await.pop().unwrap();
     a.events.clear();
-    a.send(&Control::Clock { shift_ms: 10_000 }).await;
+    a.send(&ControlMessage::Clock { shift_ms: 10_000 }).await;
     let after = next_slots(&mut a, 11).await;
     let late: Vec<i64> = after.iter().map(|slot| (slot.fire_ms - before.fire_ms) / 1_000).collect();
     assert_eq!(late, (1..=11).collect::<Vec<_>>(), "no slot is omitted or repeated");
@@ -109,7 +111,7 @@ async fn a_replica_releases_its_locks_on_shutdown() {
     a.fire(1_000).await;
     a.advance_to(1, domain::ids::Gate::Effect).await;
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 1);
-    a.send(&Control::Shutdown).await;
+    a.send(&ControlMessage::Shutdown).await;
     a.wait_for_exit().await;
     assert_eq!(harness.query::<i64>("select count(*) from locks where token is not null").await, 0);
     assert_eq!(a.process.exited().await, engine::warden::Exit::Status(0));

@@ -30,7 +30,7 @@ pub fn is_night(trial: Trial) -> bool {
     NIGHTS.iter().any(|(_, played, _)| *played == trial)
 }
 
-struct Row {
+struct NightRow {
     title: &'static str,
     detail: &'static str,
     /// The chip and its notes. `None` if nothing was measured that holds for this job.
@@ -39,8 +39,8 @@ struct Row {
     path: Option<String>,
 }
 
-impl Row {
-    fn of(tested: &RecordedApp, trial: Trial) -> Row {
+impl NightRow {
+    fn of(tested: &RecordedApp, trial: Trial) -> NightRow {
         let result = tested.results.get(trial).and_then(|recorded| {
             let verdict = if is_night(trial) { recorded.verdict.nightly() } else { recorded.verdict };
             let summary = Summary { count: 1, ticks: 1, ..verdict.outcome.clone()? };
@@ -50,15 +50,15 @@ impl Row {
             Some((summary, notes))
         });
         let path = tested.runs.contains(&trial).then(|| format!("/systems/{}/{}", tested.name, trial.name()));
-        Row { title: trial.title(), detail: trial.detail(), result, path }
+        NightRow { title: trial.title(), detail: trial.detail(), result, path }
     }
 
     /// Narrows the row to one strike of its run.
-    fn only(self, struck: &StrikeResult) -> Row {
+    fn only(self, struck: &StrikeResult) -> NightRow {
         let notes =
             struck.kinds.contains(&FindingKind::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
         let summary = Summary::single(struck.nightly_outcome(), notes);
-        Row { result: Some((summary.clone(), summary.details())), ..self }
+        NightRow { result: Some((summary.clone(), summary.details())), ..self }
     }
 
     fn view(self) -> AnyView {
@@ -92,13 +92,13 @@ fn holder_and_waiter(verdict: &AppVerdict) -> Option<(&StrikeResult, &StrikeResu
 }
 
 /// The rows of the nights, and those of the other faults, the worst first.
-fn rows(job: &JobProfile, tested: &RecordedApp) -> (Vec<Row>, Vec<Row>) {
+fn rows(job: &JobProfile, tested: &RecordedApp) -> (Vec<NightRow>, Vec<NightRow>) {
     let mut nights = Vec::new();
     let mut others = Vec::new();
     for (night, trial, detail) in NIGHTS {
         // The finale's long job outlasts its lease, but the test's outlasts its period.
         let title = if trial == Trial::LongJob { "Job longer than its period" } else { night.title() };
-        let row = Row { title, detail, ..Row::of(tested, trial) };
+        let row = NightRow { title, detail, ..NightRow::of(tested, trial) };
         let Some((holder, waiter)) = verdict(tested, trial).and_then(holder_and_waiter) else {
             nights.push(row);
             continue;
@@ -111,17 +111,17 @@ fn rows(job: &JobProfile, tested: &RecordedApp) -> (Vec<Row>, Vec<Row>) {
         };
         // A run opens at its worst tick, which here is the waiting replica's.
         let path = row.path.as_ref().zip(holder.tick_ms).map(|(path, ms)| format!("{path}?tick={ms}"));
-        nights.push(Row { path, ..row.only(holder) });
-        others.push(Row { title, detail, ..Row::of(tested, trial) }.only(waiter));
+        nights.push(NightRow { path, ..row.only(holder) });
+        others.push(NightRow { title, detail, ..NightRow::of(tested, trial) }.only(waiter));
     }
     for trial in Trial::ALL.into_iter().filter(|trial| !is_night(*trial) && *trial != Trial::Healthy) {
         match why_not_measured(job, trial) {
-            Some(detail) => others.push(Row { title: trial.title(), detail, result: None, path: None }),
+            Some(detail) => others.push(NightRow { title: trial.title(), detail, result: None, path: None }),
             None if tested.not_applicable(trial).is_some() => {}
             None if trial == Trial::AllDown => {
-                others.push(Row { detail: outage_detail(job), ..Row::of(tested, trial) })
+                others.push(NightRow { detail: outage_detail(job), ..NightRow::of(tested, trial) })
             }
-            None => others.push(Row::of(tested, trial)),
+            None => others.push(NightRow::of(tested, trial)),
         }
     }
     others.sort_by_key(|row| {
@@ -169,7 +169,7 @@ fn method_note(job: &JobProfile, tested: &RecordedApp) -> String {
 }
 
 /// Sums up the folded rows, so that the fold hides no bad result.
-fn count(rows: &[Row]) -> String {
+fn count(rows: &[NightRow]) -> String {
     let bad = rows.iter().filter_map(|row| row.result.as_ref()).filter(|(summary, _)| !summary.outcome.is_good());
     let faults = rows.len();
     match bad.count() {
@@ -185,7 +185,7 @@ pub(super) fn panels(job: &JobProfile, tested: &RecordedApp) -> AnyView {
         .any(|(summary, _)| summary.notes.contains(&TickNote::TicksSkipped))
         .then_some(" A tick is skipped if it comes while the job is still blocked.");
     let has_lock_times = !matches!(job.recommendation().recipe(), Some(Recipe::Claim(_)));
-    let list = |rows: Vec<Row>| view! { <ul>{rows.into_iter().map(Row::view).collect_view()}</ul> };
+    let list = |rows: Vec<NightRow>| view! { <ul>{rows.into_iter().map(NightRow::view).collect_view()}</ul> };
     view! {
         <section class="panel">
             <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>

@@ -7,7 +7,7 @@ use domain::outcome::{TickNote, TickOutcome};
 use scheduler_rules::gallery::GalleryResults;
 use scheduler_rules::verdict::{AppVerdict, FindingKind};
 
-use crate::application::gallery::{Column, GalleryCell, GalleryGrid, GalleryResult};
+use crate::application::gallery::{GalleryCell, GalleryColumn, GalleryGrid, GalleryResult};
 use crate::run::data::AppResult;
 
 const REPLICAS: usize = 2;
@@ -146,7 +146,7 @@ pub fn grid(all: &[RecordedApp], selected: Option<&str>) -> GalleryGrid {
         let [name, title, subtitle] = scheduler.map(str::to_owned);
         let tested = all.iter().find(|tested| tested.name == name)?;
         let cells = faults.iter().map(|trial| tested.cell(*trial)).collect();
-        Some(Column { name, title, subtitle, retries: WITH_RETRY.contains(&scheduler), cells })
+        Some(GalleryColumn { name, title, subtitle, retries: WITH_RETRY.contains(&scheduler), cells })
     };
     let columns = WITHOUT_RETRY.into_iter().chain(WITH_RETRY).filter_map(column).collect();
     let facts = [("Bank’s check", Some("None".to_owned())), ("Ticks", periods(all)), ("Last measured", last_date(all))];

@@ -9,27 +9,27 @@ use crate::ui::words;
 /// The length of the longest bar, in pixels.
 const LONGEST_BAR: u64 = 88;
 
-struct Column {
+struct CostColumn {
     name: &'static str,
     description: &'static str,
     value: fn(&StrategyCost) -> Option<u64>,
     format: fn(u64) -> String,
 }
 
-const COLUMNS: [Column; 3] = [
-    Column {
+const COLUMNS: [CostColumn; 3] = [
+    CostColumn {
         name: "Grant",
         description: "shortest time to get the lock",
         value: |cost| cost.grant_us,
         format: |us| format!("{}.{} ms", us / 1000, us % 1000 / 100),
     },
-    Column {
+    CostColumn {
         name: "Commands",
         description: "store commands sent when two replicas race",
         value: |cost| cost.commands,
         format: |count| count.to_string(),
     },
-    Column {
+    CostColumn {
         name: "Takeover",
         description: "time to get the lock after a crash",
         value: |cost| cost.takeover_ms,
@@ -58,7 +58,7 @@ pub(super) fn costs(costs: &[(String, StrategyCost)]) -> AnyView {
     .into_any()
 }
 
-fn cell(column: &Column, cost: &StrategyCost, all: &[(String, StrategyCost)]) -> AnyView {
+fn cell(column: &CostColumn, cost: &StrategyCost, all: &[(String, StrategyCost)]) -> AnyView {
     let Some(value) = (column.value)(cost) else { return view! { <td class="muted">"–"</td> }.into_any() };
     let largest = all.iter().filter_map(|(_, cost)| (column.value)(cost)).max().unwrap_or_default().max(1);
     view! {

@@ -15,18 +15,18 @@ use crate::ui::icons::Icon;
 
 /// A row of the table.
 #[derive(Clone, Copy)]
-struct Row {
+struct FleetRow {
     has_lock: bool,
     has_key: bool,
     /// The index of its run in the scene.
     run: usize,
 }
 
-const ROWS: [Row; 4] = [
-    Row { has_lock: false, has_key: false, run: 3 },
-    Row { has_lock: false, has_key: true, run: 1 },
-    Row { has_lock: true, has_key: false, run: GUESSED },
-    Row { has_lock: true, has_key: true, run: 2 },
+const ROWS: [FleetRow; 4] = [
+    FleetRow { has_lock: false, has_key: false, run: 3 },
+    FleetRow { has_lock: false, has_key: true, run: 1 },
+    FleetRow { has_lock: true, has_key: false, run: GUESSED },
+    FleetRow { has_lock: true, has_key: true, run: 2 },
 ];
 const GUESSED: usize = 0;
 const CONTROL: usize = 4;

@@ -5,7 +5,7 @@ use leptos::prelude::*;
 
 use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
 use super::{activity, explanation, questions};
-use crate::lesson::scenes::data::{Activity, ExerciseLink, LearnerState, SceneData, StrategyIntro};
+use crate::lesson::scenes::data::{Activity, LearnerState, RelatedExercise, SceneData, StrategyIntro};
 use crate::lesson::scenes::state::SceneState;
 use crate::stage::player::PlayMode;
 use crate::stage::run_status::RunStatus;
@@ -98,7 +98,7 @@ pub(super) fn continue_buttons(state: SceneState) -> Vec<AnyView> {
         return vec![view! { <a class=MAIN href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
     }
     let exercise = state.page(|page| page.exercises.first().cloned()).filter(|_| next_scene(state).is_none());
-    let exercise = exercise.map(|ExerciseLink { path, title, minutes }| {
+    let exercise = exercise.map(|RelatedExercise { path, title, minutes }| {
         view! { <a class="btn" href=path title=title>{format!("Homework, {minutes} min")}</a> }.into_any()
     });
     [next_button(state)].into_iter().chain(exercise).collect()

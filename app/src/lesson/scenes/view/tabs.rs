@@ -4,7 +4,7 @@ use film::SceneResult;
 use leptos::prelude::*;
 
 use super::{explanation, scene_state};
-use crate::lesson::scenes::data::{ExerciseLink, LearnerState, SceneData};
+use crate::lesson::scenes::data::{LearnerState, RelatedExercise, SceneData};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::badges::capitalized;
 use crate::ui::icons::Icon;
@@ -47,7 +47,7 @@ pub(super) fn Tabs() -> impl IntoView {
 }
 
 fn exercises(state: SceneState) -> AnyView {
-    let link = |ExerciseLink { path, title, minutes }| {
+    let link = |RelatedExercise { path, title, minutes }| {
         view! { <a class="scene-tab" href=path><b>{title}</b><small>{format!("Homework, {minutes} min")}</small></a> }
     };
     state.page(|page| page.exercises.clone()).into_iter().map(link).collect_view().into_any()

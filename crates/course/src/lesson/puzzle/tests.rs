@@ -1,31 +1,31 @@
 //! Judges small logs. The tests of the HTTP server play each puzzle on real stores.
 
 use super::*;
-use crate::lesson::test_log::{EffectAnswer, Endpoint, Fault, LessonLog, Log, Outcome};
+use crate::lesson::test_log::{EffectAnswer, Endpoint, Fault, LessonLog, Outcome, TestLog};
 
 const FIRST: &str = "B.1.1";
 const SECOND: &str = "A.1.1";
 
 /// B has got the lock, unlike in the solutions.
-fn begun() -> Log {
-    let mut log = Log::new("", Setup::by_hand());
+fn begun() -> TestLog {
+    let mut log = TestLog::new("", Setup::by_hand());
     log.due(10, FIRST, 1).due(10, SECOND, 1).granted(20, FIRST, &[Endpoint::Postgres]).entered(21, FIRST);
     log
 }
 
-fn pay<'a>(log: &'a mut Log, ms: u64, attempt: &str) -> &'a mut Log {
+fn pay<'a>(log: &'a mut TestLog, ms: u64, attempt: &str) -> &'a mut TestLog {
     log.paying(ms, attempt, 1).settled(ms + 1, attempt, 1, EffectAnswer::Accepted)
 }
 
-fn take_over(log: &mut Log, ms: u64) {
+fn take_over(log: &mut TestLog, ms: u64) {
     pay(log.granted(ms, SECOND, &[Endpoint::Postgres]).entered(ms + 1, SECOND), ms + 2, SECOND);
 }
 
-fn status(id: &str, log: &Log) -> PuzzleStatus {
+fn status(id: &str, log: &TestLog) -> PuzzleStatus {
     find(id).unwrap().status(&RunRecord::of(&log.events))
 }
 
-fn approach(id: &str, log: &Log) -> &'static str {
+fn approach(id: &str, log: &TestLog) -> &'static str {
     let PuzzleStatus::Solved { approach, text } = status(id, log) else { panic!("{:?}", status(id, log)) };
     assert!(text.starts_with('B'), "{text}");
     approach

@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn a_fault_after_the_release_hits_no_holder_even_if_the_store_is_read_later() {
         let hits_at = |ms| {
-            let mut log = Log::new("", Setup::default());
+            let mut log = TestLog::new("", Setup::default());
             log.due(10, "A.1.1", 1).store_reports(20, LockState::Held, Some("A.1.1"));
             log.finished(50, "A.1.1", 1, Outcome::Executed).store_reports(90, LockState::Free, None);
             log.fault(ms, 1, Fault::Pause { process: ProcessName::Replica("A".to_owned()) }, true);

@@ -6,7 +6,7 @@ use super::*;
 
 #[test]
 fn accepted_effects_are_counted_by_slot() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.accepted(10, "A.1.1", 1, None).accepted(11, "B.1.1", 1, None).accepted(12, "A.1.2", 2, None);
     log.settled(13, "B.1.2", 2, EffectAnswer::Rejected(crate::guard::Guard::UniqueSlot));
     let verdict = log.verdict();
@@ -16,7 +16,7 @@ fn accepted_effects_are_counted_by_slot() {
 
 #[test]
 fn an_effect_is_stale_after_a_grant_with_a_higher_epoch() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(7), Some(100)).acquired(200, "B.1.1", Some(8), Some(300));
     log.accepted(210, "A.1.1", 1, Some(7)).accepted(220, "B.1.1", 1, Some(8)).ended(400);
     let verdict = log.verdict();
@@ -29,7 +29,7 @@ fn an_effect_is_stale_after_a_grant_with_a_higher_epoch() {
 
 #[test]
 fn effect_accepted_before_the_newer_grant_or_rejected_is_not_stale() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(7), None).accepted(20, "A.1.1", 1, Some(7)).acquired(30, "B.1.1", Some(8), None);
     log.fenced(40, "A.1.1", 1, Some(7), EffectAnswer::Rejected(crate::guard::Guard::CurrentEpoch));
     assert_eq!(log.verdict().stale_effects, []);
@@ -37,7 +37,7 @@ fn effect_accepted_before_the_newer_grant_or_rejected_is_not_stale() {
 
 #[test]
 fn without_epochs_a_later_grant_makes_an_effect_stale() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", None, None).acquired(30, "B.1.1", None, None);
     log.accepted(40, "A.1.1", 1, None).accepted(41, "B.1.1", 1, None);
     let stale = log.verdict().stale_effects;
@@ -46,14 +46,14 @@ fn without_epochs_a_later_grant_makes_an_effect_stale() {
 
 #[test]
 fn without_grants_no_effect_is_stale() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.entered(10, "A.1.1").entered(11, "B.1.1").accepted(20, "A.1.1", 1, None).accepted(21, "B.1.1", 1, None);
     assert_eq!(log.verdict().stale_effects, []);
 }
 
 #[test]
 fn stale_effect_is_uncertain_if_its_interval_includes_the_newer_grant() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(7), None).acquired(30, "B.1.1", Some(8), None);
     log.accepted(25, "A.1.1", 1, Some(7)).until(35);
     assert!(!log.verdict().stale_effects[0].certain);
@@ -61,7 +61,7 @@ fn stale_effect_is_uncertain_if_its_interval_includes_the_newer_grant() {
 
 #[test]
 fn release_of_another_attempts_grant_is_foreign() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [220, 222], Some(221), 1).ended(500);
     let found = log.verdict().foreign_releases;
@@ -71,7 +71,7 @@ fn release_of_another_attempts_grant_is_foreign() {
 
 #[test]
 fn refused_release_and_release_of_the_own_grant_are_not_foreign() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [220, 222], Some(221), 0);
     log.command("renew", "B.1.1", [230, 232], Some(231), 1).command("release", "B.1.1", [240, 242], Some(241), 1);
@@ -82,7 +82,7 @@ fn refused_release_and_release_of_the_own_grant_are_not_foreign() {
 #[test]
 fn release_in_etcd_is_foreign_if_it_reaches_the_holders_key() {
     for (target, foreign) in [("1", 0), ("2", 1), ("s", 1)] {
-        let mut log = Log::default();
+        let mut log = TestLog::default();
         log.due(1, "A.1.1", 1).due(1, "C.1.1", 1).etcd(10, "begin", "B.1.1", "60").etcd(20, "acquire", "B.1.1", "2");
         log.acquired(30, "B.1.1", None, Some(900)).at(Endpoint::Etcd);
         log.etcd(40, "acquire", "C.1.1", "3").etcd(50, "renew", "C.1.1", "3").etcd(60, "release", "A.1.1", target);
@@ -94,7 +94,7 @@ fn release_in_etcd_is_foreign_if_it_reaches_the_holders_key() {
 #[test]
 fn release_at_a_node_outside_the_holders_quorum_is_not_foreign() {
     for (nodes, foreign) in [(2..=5, 0), (1..=5, 1)] {
-        let mut log = Log::default();
+        let mut log = TestLog::default();
         log.acquired(10, "A.1.1", Some(1), Some(100));
         let (attempt, lock, token) = (id("B.1.1"), "s".to_owned(), Token("B".to_owned()));
         let nodes = nodes.map(Endpoint::Redis).collect();
@@ -110,7 +110,7 @@ fn release_at_a_node_outside_the_holders_quorum_is_not_foreign() {
 fn release_of_a_key_taken_after_the_node_forgot_it_is_not_foreign() {
     let node = Endpoint::Redis(3);
     for (took_at, foreign) in [(210, 0), (50, 1)] {
-        let mut log = Log::default();
+        let mut log = TestLog::default();
         log.command_to(node, "acquire", "B.1.1", [100, 110], Some(105), 1);
         let (attempt, lock, token) = (id("B.1.1"), "s".to_owned(), Token("B".to_owned()));
         let nodes = (1..=3).map(Endpoint::Redis).collect();
@@ -126,17 +126,17 @@ fn release_of_a_key_taken_after_the_node_forgot_it_is_not_foreign() {
 #[test]
 fn release_is_judged_by_the_time_when_the_link_passed_it_on() {
     // A sends its release before B gets the lock, but the proxy delivers the release only afterwards.
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [150, 302], Some(300), 1);
     assert_eq!(log.verdict().foreign_releases.len(), 1);
     // The proxy forwarded the release before B's grant, when A still held the lock.
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [90, 302], Some(95), 1);
     assert_eq!(log.verdict().foreign_releases, []);
     // The log has no delivery time for the release, so the store may have run it at any time before the reply.
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(400));
     log.command("release", "A.1.1", [150, 302], None, 1);
     assert_eq!(texts(&log.verdict().foreign_releases), ["? A's release took effect on B's grant of s"]);
@@ -145,7 +145,7 @@ fn release_is_judged_by_the_time_when_the_link_passed_it_on() {
 #[test]
 fn command_after_the_end_of_a_grant_is_not_foreign() {
     for by_release in [true, false] {
-        let mut log = Log::default();
+        let mut log = TestLog::default();
         let trusted = if by_release { 900 } else { 300 };
         log.acquired(10, "A.1.1", Some(1), None).acquired(200, "B.1.1", Some(2), Some(trusted));
         if by_release {
@@ -158,7 +158,7 @@ fn command_after_the_end_of_a_grant_is_not_foreign() {
 
 #[test]
 fn release_of_a_renewed_grant_is_foreign_until_its_new_end() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).acquired(200, "B.1.1", Some(2), Some(300));
     log.add(290, by("B.1.1"), Kind::Extended { attempt: id("B.1.1"), trusted_until_us: 600_000 });
     log.command("renew", "A.1.1", [400, 402], Some(401), 1);
@@ -167,7 +167,7 @@ fn release_of_a_renewed_grant_is_foreign_until_its_new_end() {
 
 #[test]
 fn grant_without_a_reply_of_the_store_does_not_count() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "B.1.1", Some(1), Some(900));
     let (attempt, lock, name) = (Some(id("A.1.1")), "s".to_owned(), "acquire".to_owned());
     let kind =
@@ -184,7 +184,7 @@ fn pause(replica: &str) -> Fault {
 
 #[test]
 fn takeover_is_the_time_from_the_fault_to_the_next_grant_to_another_replica() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1");
     log.fault(50, pause("A")).fault(51, pause("B"));
     log.acquired(170, "B.1.1", Some(2), Some(400));
@@ -193,7 +193,7 @@ fn takeover_is_the_time_from_the_fault_to_the_next_grant_to_another_replica() {
 
 #[test]
 fn fault_without_a_takeover_has_no_time() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").fault(50, pause("A"));
     assert_eq!(log.verdict().takeover_ms, [None]);
     // A resumes and releases the lock, so B's later grant is not a takeover.
@@ -205,7 +205,7 @@ fn fault_without_a_takeover_has_no_time() {
 /// lock.
 #[test]
 fn commit_releases_the_row_lock() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", None, None).entered(11, "A.1.1").fault(50, pause("A"));
     log.left(160, "A.1.1").command("commit", "A.1.1", [161, 163], Some(162), 0).acquired(600, "B.1.1", None, None);
     assert_eq!(log.verdict().takeover_ms, [None]);
@@ -217,7 +217,7 @@ fn commit_releases_the_row_lock() {
 /// as the end of the grant that the retry obtains.
 #[test]
 fn release_of_an_earlier_try_does_not_end_the_grant() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.1", 1).command("release", "A.1.1", [5, 7], Some(6), 1);
     log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").fault(50, pause("A"));
     log.acquired(170, "B.1.1", Some(2), Some(400));
@@ -226,7 +226,7 @@ fn release_of_an_earlier_try_does_not_end_the_grant() {
 
 #[test]
 fn fault_on_a_restarted_replica_does_not_count_for_its_dead_process() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(100)).entered(11, "A.1.1").process(20, "A.1.1", ProcessState::Gone);
     log.fault(21, Fault::Kill { process: ProcessName::Replica("A".to_owned()) });
     log.acquired(120, "B.1.1", Some(2), None).left(130, "B.1.1");
@@ -236,9 +236,9 @@ fn fault_on_a_restarted_replica_does_not_count_for_its_dead_process() {
 
 #[test]
 fn slot_is_missed_once_no_attempt_can_bring_an_effect() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.1", 1).due(1, "B.1.1", 1).finished(10, "A.1.1", 1, Outcome::Skipped);
-    let later = |log: &mut Log, ms| {
+    let later = |log: &mut TestLog, ms| {
         log.add(ms, Source::Runner, Kind::CatalogChanged { catalog: Vec::new() });
     };
     later(&mut log, 2000);
@@ -253,7 +253,7 @@ fn slot_is_missed_once_no_attempt_can_bring_an_effect() {
 
 #[test]
 fn slot_is_missed_if_its_replica_was_killed_or_the_run_ended() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.1", 1).process(10, "A.1.1", ProcessState::Gone).due(1000, "A.2.1", 2);
     assert_eq!(log.verdict().missed_slots, [slot(1)]);
     let (fired, lock, to) = (slot(3), "s".to_owned(), vec!["A".to_owned()]);
@@ -263,7 +263,7 @@ fn slot_is_missed_if_its_replica_was_killed_or_the_run_ended() {
 
 #[test]
 fn slot_started_early_by_a_fast_clock_is_not_missed_before_it_is_due() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     let began = Kind::Began {
         run: String::new(),
         name: String::new(),
@@ -276,7 +276,7 @@ fn slot_started_early_by_a_fast_clock_is_not_missed_before_it_is_due() {
         is_live: None,
     };
     log.add(0, Source::Runner, began).due(100, "A.1.1", 5000).finished(110, "A.1.1", 5000, Outcome::Skipped);
-    let later = |log: &mut Log, ms| {
+    let later = |log: &mut TestLog, ms| {
         log.add(ms, Source::Runner, Kind::CatalogChanged { catalog: Vec::new() });
     };
     later(&mut log, 5400);
@@ -287,7 +287,7 @@ fn slot_started_early_by_a_fast_clock_is_not_missed_before_it_is_due() {
 
 #[test]
 fn slot_interrupted_by_a_reset_is_not_missed() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.1", 1).finished(10, "A.1.1", 1, Outcome::Failed).due(1000, "A.1.2", 2);
     log.add(1100, Source::Runner, Kind::StepBegan { step: 1, action: Action::Reset });
     log.process(1110, "A.1.2", ProcessState::Gone).due(1200, "A.2.1", 3).process(1300, "A.2.1", ProcessState::Gone);
@@ -297,7 +297,7 @@ fn slot_interrupted_by_a_reset_is_not_missed() {
 
 #[test]
 fn outcomes_are_ordered_by_slot_and_unfinished_attempts_are_open() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.2", 2).due(0, "A.1.1", 1).due(0, "B.1.1", 1).due(5, "A.2.1", 2);
     log.finished(1, "A.1.2", 2, Outcome::Lost).finished(2, "A.1.1", 1, Outcome::Executed);
     let expected = BTreeMap::from([
@@ -309,7 +309,7 @@ fn outcomes_are_ordered_by_slot_and_unfinished_attempts_are_open() {
 
 #[test]
 fn verdict_since_a_time_counts_attempts_that_began_then_or_later() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.1", 1).due(0, "B.1.1", 1).entered(10, "A.1.1").entered(11, "B.1.1");
     log.accepted(20, "A.1.1", 1, None).accepted(21, "B.1.1", 1, None);
     log.left(200, "A.1.1").left(200, "B.1.1");
@@ -327,7 +327,7 @@ fn verdict_since_a_time_counts_attempts_that_began_then_or_later() {
 
 #[test]
 fn restored_checkpoint_continues_like_the_original() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.1", 1).acquired(1, "A.1.1", Some(1), None).entered(2, "A.1.1");
     log.command("release", "A.1.1", [5, 6], Some(5), 1);
     let half = borsh::to_vec(&log.judge()).unwrap();

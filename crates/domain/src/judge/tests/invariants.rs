@@ -21,7 +21,7 @@ struct OpenAttempt {
 /// acquisition.
 #[derive(Default)]
 struct RandomRun {
-    log: Log,
+    log: TestLog,
     ms: u64,
     holder: Option<String>,
     tries: BTreeMap<u8, OpenAttempt>,
@@ -29,7 +29,7 @@ struct RandomRun {
 }
 
 impl RandomRun {
-    fn of(steps: &[u8]) -> Log {
+    fn of(steps: &[u8]) -> TestLog {
         let mut play = RandomRun { ms: 10, ..RandomRun::default() };
         for step in steps {
             play.ms += 10;
@@ -89,7 +89,7 @@ impl RandomRun {
 }
 
 /// Reorders the log as if each event source were delayed. Events from the same source stay in order.
-fn arriving(log: &Log, delays: &[u64]) -> Vec<Event> {
+fn arriving(log: &TestLog, delays: &[u64]) -> Vec<Event> {
     let mut sources: Vec<&Source> = Vec::new();
     let mut events: Vec<(u64, Event)> = Vec::new();
     for event in &log.events {
@@ -117,7 +117,7 @@ proptest! {
         delays in proptest::collection::vec(0..400_u64, 1..8),
     ) {
         let log = RandomRun::of(&steps);
-        let late = Log { events: arriving(&log, &delays), ..Log::default() };
+        let late = TestLog { events: arriving(&log, &delays), ..TestLog::default() };
         prop_assert_eq!(late.verdict(), log.verdict());
     }
 }

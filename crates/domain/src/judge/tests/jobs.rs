@@ -8,7 +8,7 @@ const SLOT_2: &str = "s@2";
 /// Returns the overlaps found if A is in its critical section from 10 to 30 ms under lock `a`, and B from 20 to 40 ms
 /// under lock `b`.
 fn overlaps(a: &str, b: &str) -> Vec<String> {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.entered(10, "A.1.1").of_lock(a).entered(20, "B.1.1").of_lock(b);
     log.left(30, "A.1.1").of_lock(a).left(40, "B.1.1").of_lock(b).ended(50);
     texts(&log.verdict().overlaps)
@@ -33,7 +33,7 @@ fn slot_locks_collide_only_for_the_same_slot() {
 
 #[test]
 fn schedule_lock_overlaps_with_all_slots_at_once() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     for n in 1..=3 {
         log.entered(10 + n, &format!("A.1.{n}")).of_lock(&format!("s@{n}"));
     }
@@ -42,8 +42,8 @@ fn schedule_lock_overlaps_with_all_slots_at_once() {
 }
 
 /// A locks the whole schedule, and B only one slot of it. A's effect is accepted after both grants.
-fn two_locks(trusted_ms: u64) -> Log {
-    let mut log = Log::default();
+fn two_locks(trusted_ms: u64) -> TestLog {
+    let mut log = TestLog::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1).of_lock(SLOT_1);
     log.acquired(10, "A.1.1", Some(7), Some(trusted_ms)).acquired(200, "B.1.1", Some(1), Some(900)).of_lock(SLOT_1);
     log.accepted(300, "A.1.1", 1, Some(7));
@@ -64,7 +64,7 @@ fn effect_is_stale_after_its_grant_ended_and_another_lock_was_granted() {
 fn grant_of_another_lock_does_not_replace_a_held_one() {
     assert_eq!(two_locks(900).verdict().stale_effects, []);
     // Locks in different stores are different locks, even if they have the same name.
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", None, Some(900)).acquired(20, "B.1.1", None, Some(900)).at(Endpoint::Redis(1));
     log.accepted(30, "A.1.1", 1, None);
     assert_eq!(log.verdict().stale_effects, []);
@@ -73,7 +73,7 @@ fn grant_of_another_lock_does_not_replace_a_held_one() {
 #[test]
 fn grant_without_an_epoch_replaces_one_with_an_epoch() {
     // Fencing was turned off while A held the lock, so B's grant has no epoch.
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(7), Some(900)).acquired(20, "B.1.1", None, Some(900));
     log.accepted(30, "A.1.1", 1, Some(7));
     assert_eq!(log.verdict().stale_effects.len(), 1);
@@ -81,7 +81,7 @@ fn grant_without_an_epoch_replaces_one_with_an_epoch() {
 
 #[test]
 fn takeover_counts_grants_of_every_lock_of_the_job() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(900)).entered(11, "A.1.1");
     log.fault(50, Fault::Kill { process: ProcessName::Replica("A".to_owned()) });
     log.acquired(60, "B.1.1", Some(1), None).of_lock("other@1").acquired(90, "B.1.2", Some(1), None).of_lock(SLOT_1);
@@ -93,7 +93,7 @@ fn release_at_one_store_is_not_foreign_at_another() {
     // A releases its Postgres lock without an owner check. That affects B's lock of the same name if B holds it in
     // Postgres, but not if B holds it in Redis.
     for (store, foreign) in [(Endpoint::Redis(1), 0), (Endpoint::Postgres, 1)] {
-        let mut log = Log::default();
+        let mut log = TestLog::default();
         log.acquired(10, "A.1.1", Some(1), Some(900)).acquired(20, "B.1.1", None, Some(900)).at(store);
         log.command("release", "A.1.1", [30, 32], Some(31), 1);
         assert_eq!(log.verdict().foreign_releases.len(), foreign, "{store}");
@@ -104,7 +104,7 @@ fn release_at_one_store_is_not_foreign_at_another() {
 fn row_lock_cannot_be_released_by_another_session() {
     // A's lease and B's row lock are both in Postgres and have the same name. A's release is not a foreign release,
     // because only B's transaction can release the row lock.
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.acquired(10, "A.1.1", Some(1), Some(900));
     log.command("begin", "B.1.1", [18, 19], Some(18), 0).acquired(20, "B.1.1", None, None);
     log.command("release", "A.1.1", [30, 32], Some(31), 1);

@@ -14,13 +14,13 @@ use super::*;
 use crate::action::{Action, Direction};
 use crate::event::{Binding, EffectAnswer, EndReason, Fault, Kind, Param, ProcessName, ProcessState, Reply, Source};
 use crate::ids::{CommandId, Endpoint, SinkName, Token};
-use crate::test_log::{Log, by, id};
+use crate::test_log::{TestLog, by, id};
 
 fn slot(n: i64) -> Slot {
     Slot { schedule: "s".to_owned(), fire_ms: n }
 }
 
-impl Log {
+impl TestLog {
     /// Turns the latest event's timestamp into an interval that ends at `ms`.
     fn until(&mut self, ms: u64) -> &mut Self {
         self.events.last_mut().unwrap().until_us = Some(ms * 1000);

@@ -4,24 +4,24 @@ use super::*;
 use crate::guard::Guard;
 
 /// Advances the log's time to `ms` by appending an irrelevant event.
-fn later(log: &mut Log, ms: u64) {
+fn later(log: &mut TestLog, ms: u64) {
     log.add(ms, Source::Runner, Kind::CatalogChanged { catalog: Vec::new() });
 }
 
 /// Returns the missed slots, and the slots that may still get an effect.
-fn slots(log: &Log) -> (Vec<Slot>, Vec<Slot>) {
+fn slots(log: &TestLog) -> (Vec<Slot>, Vec<Slot>) {
     let verdict = log.verdict();
     (verdict.missed_slots, verdict.open_slots)
 }
 
-fn send_effect(log: &mut Log, ms: u64, attempt: &str) {
+fn send_effect(log: &mut TestLog, ms: u64, attempt: &str) {
     let (sink, epoch, within, text) = (SinkName::Bank, None, None, String::new());
     log.add(ms, by(attempt), Kind::EffectSent { attempt: id(attempt), slot: slot(1), sink, epoch, within, text });
 }
 
 #[test]
 fn slot_is_open_until_it_is_settled_or_missed() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(0, "A.1.1", 1);
     assert_eq!(slots(&log), (vec![], vec![slot(1)]));
     log.finished(10, "A.1.1", 1, Outcome::Failed);
@@ -36,8 +36,8 @@ fn slot_is_open_until_it_is_settled_or_missed() {
 
 #[test]
 fn fired_slot_is_missed_as_soon_as_all_its_replicas_have_finished() {
-    let mut log = Log::default();
-    let fire = |log: &mut Log, ms, to: &[&str]| {
+    let mut log = TestLog::default();
+    let fire = |log: &mut TestLog, ms, to: &[&str]| {
         let to = to.iter().map(|name| (*name).to_owned()).collect();
         log.add(ms, Source::Runner, Kind::SlotFired { slot: slot(1), lock: "s".to_owned(), to });
     };
@@ -58,7 +58,7 @@ fn fired_slot_is_missed_as_soon_as_all_its_replicas_have_finished() {
 
 #[test]
 fn slot_stays_open_while_a_link_holds_the_effect_of_a_killed_sender() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     let hold = Fault::Hold { replica: "A".to_owned(), endpoint: Endpoint::Bank, direction: Direction::Request };
     log.due(0, "A.1.1", 1).fault(5, hold.clone());
     send_effect(&mut log, 10, "A.1.1");
@@ -76,7 +76,7 @@ fn slot_stays_open_while_a_link_holds_the_effect_of_a_killed_sender() {
 
 #[test]
 fn slot_is_missed_after_its_effect_was_rejected() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.fault(1, Fault::Cut { replica: "B".to_owned(), endpoint: Endpoint::Bank }).due(2, "A.1.1", 1);
     send_effect(&mut log, 10, "A.1.1");
     log.settled(11, "A.1.1", 1, EffectAnswer::Rejected(crate::guard::Guard::UniqueSlot));

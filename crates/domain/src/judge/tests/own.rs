@@ -5,7 +5,7 @@ use super::*;
 const NODE: Endpoint = Endpoint::Redis(1);
 const TOKEN: &str = "5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e";
 
-impl Log {
+impl TestLog {
     /// Make the latest command send a token.
     fn with_token(&mut self, token: &str) -> &mut Self {
         let sent = self.events.iter_mut().rev().find_map(|event| match &mut event.kind {
@@ -25,8 +25,8 @@ impl Log {
 }
 
 /// The Redis node loses A's key. B sets the key, times out waiting for the reply, and releases the key.
-fn release_after_lost_reply() -> Log {
-    let mut log = Log::default();
+fn release_after_lost_reply() -> TestLog {
+    let mut log = TestLog::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
     log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1).acquired(12, "A.1.1", None, Some(900)).at(NODE);
     log.command_to(NODE, "acquire", "B.1.1", [20, 40], Some(21), 1).unanswered();
@@ -55,7 +55,7 @@ fn release_without_a_token_after_a_lost_reply_is_uncertain() {
 #[test]
 fn release_of_a_failed_try_is_not_foreign() {
     // A's key is lost while A holds the lock. B sets the key, abandons the acquisition, and releases the key.
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
     log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1).acquired(12, "A.1.1", Some(1), Some(900)).at(NODE);
     log.command_to(NODE, "acquire", "B.1.1", [20, 22], Some(21), 1);
@@ -65,7 +65,7 @@ fn release_of_a_failed_try_is_not_foreign() {
 
 #[test]
 fn expiry_set_on_another_attempts_key_is_foreign() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     log.due(1, "A.1.1", 1).due(1, "B.1.1", 1);
     log.command_to(NODE, "acquire", "A.1.1", [10, 12], Some(11), 1);
     log.command_to(NODE, "acquire", "B.1.1", [20, 22], Some(21), 1).acquired(22, "B.1.1", None, Some(900)).at(NODE);

@@ -8,8 +8,8 @@ use super::*;
 
 /// Builds a log in which nine replicas run every slot at once, without a lock. That gives 36 overlapping pairs per
 /// slot.
-fn crowd(events: usize) -> Log {
-    let mut log = Log::default();
+fn crowd(events: usize) -> TestLog {
+    let mut log = TestLog::default();
     let mut n: u32 = 0;
     while log.events.len() < events {
         n += 1;
@@ -52,7 +52,7 @@ fn time_grows_no_faster_than_the_log() {
 
 #[test]
 fn number_of_overlaps_is_limited() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     for n in 1..=3000 {
         log.entered(n, &format!("A.1.{n}"));
     }

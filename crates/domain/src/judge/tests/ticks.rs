@@ -5,10 +5,10 @@ use crate::event::{Blame, Problem};
 use crate::guard::Guard;
 use crate::outcome::TickOutcome;
 
-impl Log {
+impl TestLog {
     /// A has the lock, and is running tick 1.
-    fn running() -> Log {
-        let mut log = Log::default();
+    fn running() -> TestLog {
+        let mut log = TestLog::default();
         log.process(0, "A.1.1", ProcessState::Started).process(0, "B.1.1", ProcessState::Started).takes(0, "A.1.1");
         log
     }
@@ -55,32 +55,32 @@ impl Log {
 
 #[test]
 fn a_payment_is_late_a_lease_after_its_normal_time() {
-    assert_eq!(Log::running().pays(3199, "A.1.1").says(), "paid once");
-    assert_eq!(Log::running().pays(3200, "A.1.1").says(), "paid late");
+    assert_eq!(TestLog::running().pays(3199, "A.1.1").says(), "paid once");
+    assert_eq!(TestLog::running().pays(3200, "A.1.1").says(), "paid late");
 }
 
 #[test]
 fn skipped_time_counts_if_it_came_before_the_payment() {
-    assert_eq!(Log::running().skips_time(100, 3000).pays(210, "A.1.1").says(), "paid late");
-    assert_eq!(Log::running().pays(210, "A.1.1").skips_time(300, 3000).says(), "paid once");
+    assert_eq!(TestLog::running().skips_time(100, 3000).pays(210, "A.1.1").says(), "paid late");
+    assert_eq!(TestLog::running().pays(210, "A.1.1").skips_time(300, 3000).says(), "paid once");
     let failed = Kind::StepEnded { step: 1, problem: Some(Problem { whose: Blame::Fault, text: String::new() }) };
     assert_eq!(
-        Log::running().skips_time(100, 3000).add(101, Source::Runner, failed).pays(210, "A.1.1").says(),
+        TestLog::running().skips_time(100, 3000).add(101, Source::Runner, failed).pays(210, "A.1.1").says(),
         "paid once"
     );
 }
 
 #[test]
 fn a_retry_is_late_however_soon_it_pays() {
-    assert_eq!(Log::running().crashes(50, "A.1.1").takes(60, "B.1.1").pays(270, "B.1.1").says(), "paid late");
-    assert_eq!(Log::default().plans_retry(0, "B.1.1").takes(60, "B.1.2").pays(270, "B.1.2").says(), "paid late");
-    let beside = Log::running().takes(10, "B.1.1").crashes(50, "A.1.1").pays(270, "B.1.1").says();
+    assert_eq!(TestLog::running().crashes(50, "A.1.1").takes(60, "B.1.1").pays(270, "B.1.1").says(), "paid late");
+    assert_eq!(TestLog::default().plans_retry(0, "B.1.1").takes(60, "B.1.2").pays(270, "B.1.2").says(), "paid late");
+    let beside = TestLog::running().takes(10, "B.1.1").crashes(50, "A.1.1").pays(270, "B.1.1").says();
     assert_eq!(beside, "paid once (both ran)");
 }
 
 #[test]
 fn a_tick_is_never_paid_only_when_nobody_will_try_again() {
-    let waiting = || std::mem::take(Log::running().plans_retry(10, "B.1.1").crashes(50, "A.1.1"));
+    let waiting = || std::mem::take(TestLog::running().plans_retry(10, "B.1.1").crashes(50, "A.1.1"));
     assert_eq!(waiting().says(), "open");
     assert_eq!(waiting().crashes(60, "B.1.1").says(), "never paid");
     let dropped = Kind::RetryDropped { attempt: id("B.1.1"), slot: slot(1), is_done: false };
@@ -90,7 +90,7 @@ fn a_tick_is_never_paid_only_when_nobody_will_try_again() {
 
 #[test]
 fn a_paid_tick_is_over_when_its_last_replica_is() {
-    let mut log = Log::running();
+    let mut log = TestLog::running();
     assert!(!log.takes(3100, "B.1.1").pays(3310, "B.1.1").verdict().ticks[0].is_over);
     assert!(log.pays(3400, "A.1.1").verdict().ticks[0].is_over);
     assert_eq!(log.says(), "paid twice (both ran, by a former holder)");
@@ -100,7 +100,7 @@ fn a_paid_tick_is_over_when_its_last_replica_is() {
 fn only_a_known_key_is_an_ignored_repeat() {
     let repeat = |guard| {
         let answer = EffectAnswer::Rejected(guard);
-        Log::running().pays(210, "A.1.1").takes(300, "B.1.1").settled(510, "B.1.1", 1, answer).says()
+        TestLog::running().pays(210, "A.1.1").takes(300, "B.1.1").settled(510, "B.1.1", 1, answer).says()
     };
     assert_eq!(repeat(Guard::UniqueSlot), "paid once (repeat ignored)");
     assert_eq!(repeat(Guard::MaxSeen), "paid once");
@@ -108,7 +108,7 @@ fn only_a_known_key_is_an_ignored_repeat() {
 
 #[test]
 fn several_ticks_show_the_worst_and_its_count() {
-    let mut log = Log::running();
+    let mut log = TestLog::running();
     log.pays(210, "A.1.1").due(300, "A.1.2", 2).due(300, "A.1.3", 3).ended(900);
     assert_eq!(log.says(), "never paid (2 of 3 ticks)");
     assert_eq!(log.accepted(500, "B.1.1", 1, None).says(), "paid twice (1 of 3 ticks)");
@@ -116,7 +116,7 @@ fn several_ticks_show_the_worst_and_its_count() {
 
 #[test]
 fn a_fault_is_named_after_the_moment_at_which_it_struck() {
-    let told = |log: &mut Log| log.verdict().disturbances_in_words();
+    let told = |log: &mut TestLog| log.verdict().disturbances_in_words();
     let sent = Kind::EffectSent {
         attempt: id("A.1.1"),
         slot: slot(1),
@@ -126,17 +126,17 @@ fn a_fault_is_named_after_the_moment_at_which_it_struck() {
         text: String::new(),
     };
     let pause = || Fault::Pause { process: ProcessName::Replica("A".to_owned()) };
-    assert_eq!(told(Log::running().pays(210, "A.1.1")), "No fault");
-    assert_eq!(told(Log::running().crashes(50, "A.1.1").crashes(60, "B.1.1")), "Crash before paying, Crash");
-    assert_eq!(told(Log::running().add(210, by("A.1.1"), sent).crashes(220, "A.1.1")), "Crash after paying");
-    assert_eq!(told(Log::running().fault(50, pause()).ended(100)), "Pause");
-    assert_eq!(told(Log::running().fault(50, pause()).skips_time(60, 3000).ended(100)), "Long pause");
-    assert_eq!(told(Log::running().pays(210, "A.1.1").fired(300, "B.1.1")), "B’s timer is late");
+    assert_eq!(told(TestLog::running().pays(210, "A.1.1")), "No fault");
+    assert_eq!(told(TestLog::running().crashes(50, "A.1.1").crashes(60, "B.1.1")), "Crash before paying, Crash");
+    assert_eq!(told(TestLog::running().add(210, by("A.1.1"), sent).crashes(220, "A.1.1")), "Crash after paying");
+    assert_eq!(told(TestLog::running().fault(50, pause()).ended(100)), "Pause");
+    assert_eq!(told(TestLog::running().fault(50, pause()).skips_time(60, 3000).ended(100)), "Long pause");
+    assert_eq!(told(TestLog::running().pays(210, "A.1.1").fired(300, "B.1.1")), "B’s timer is late");
 }
 
 #[test]
 fn a_takeover_lasts_as_long_as_the_time_that_was_skipped() {
-    let verdict = Log::running().crashes(50, "A.1.1").skips_time(60, 3000).takes(149, "B.1.1").verdict();
+    let verdict = TestLog::running().crashes(50, "A.1.1").skips_time(60, 3000).takes(149, "B.1.1").verdict();
     assert_eq!(verdict.takeover_with_skips_ms, [Some(3100)]);
     assert_eq!(verdict.takeover_ms, [Some(100)]);
 }
@@ -158,7 +158,7 @@ fn a_reset_in_a_scenario_file_hides_no_tick() {
             catalog: Vec::new(),
             is_live,
         };
-        let mut log = Log::default();
+        let mut log = TestLog::default();
         log.add(0, Source::Runner, began).takes(0, "A.1.1").pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1");
         log.add(600, Source::Runner, Kind::StepBegan { step: 1, action: Action::Reset });
         assert_eq!(log.due(700, "A.2.1", 2).accepted(910, "A.2.1", 2, None).says(), outcome);
@@ -167,7 +167,7 @@ fn a_reset_in_a_scenario_file_hides_no_tick() {
 
 #[test]
 fn what_was_undone_does_not_count() {
-    let mut log = Log::running();
+    let mut log = TestLog::running();
     log.pays(210, "A.1.1").takes(300, "B.1.1").pays(510, "B.1.1").crashes(550, "A.1.1");
     log.add(600, Source::Runner, Kind::Undone { wall_ms: 0, setup: Box::default(), catalog: Vec::new() });
     assert_eq!(log.takes(700, "A.1.1").pays(910, "A.1.1").says(), "paid once");
@@ -176,21 +176,24 @@ fn what_was_undone_does_not_count() {
 
 #[test]
 fn a_run_that_is_left_judges_only_what_nobody_could_still_pay() {
-    let leave = |log: &mut Log, living: &str| {
+    let leave = |log: &mut TestLog, living: &str| {
         log.add(100, Source::Runner, Kind::BrokenOff { cause: None }).process(101, living, ProcessState::Gone);
         log.add(102, Source::Runner, Kind::Ended { why: EndReason::Closed });
         (log.says(), log.verdict().missed_slots.len())
     };
-    assert_eq!(leave(&mut Log::running(), "A.1.1"), ("open".to_owned(), 0));
-    assert_eq!(leave(Log::running().plans_retry(10, "B.1.1").crashes(50, "A.1.1"), "B.1.1"), ("open".to_owned(), 0));
-    assert_eq!(leave(Log::running().crashes(50, "A.1.1"), "B.1.1"), ("never paid".to_owned(), 1));
+    assert_eq!(leave(&mut TestLog::running(), "A.1.1"), ("open".to_owned(), 0));
+    assert_eq!(
+        leave(TestLog::running().plans_retry(10, "B.1.1").crashes(50, "A.1.1"), "B.1.1"),
+        ("open".to_owned(), 0)
+    );
+    assert_eq!(leave(TestLog::running().crashes(50, "A.1.1"), "B.1.1"), ("never paid".to_owned(), 1));
 }
 
 #[test]
 fn a_tick_that_nobody_has_begun_is_lost_with_its_last_replica() {
     let fired = |to: Vec<String>| Kind::SlotFired { slot: slot(1), lock: "s".to_owned(), to };
-    assert_eq!(Log::default().add(0, Source::Runner, fired(Vec::new())).says(), "never paid");
-    let mut log = Log::running();
+    assert_eq!(TestLog::default().add(0, Source::Runner, fired(Vec::new())).says(), "never paid");
+    let mut log = TestLog::running();
     log.add(5, Source::Runner, fired(vec!["B".to_owned()])).crashes(50, "A.1.1").skips_time(5000, 1);
     assert_eq!(log.says(), "open");
     assert_eq!(log.crashes(6000, "B.1.1").says(), "never paid");
@@ -198,7 +201,8 @@ fn a_tick_that_nobody_has_begun_is_lost_with_its_last_replica() {
 
 #[test]
 fn a_payment_is_late_by_the_scripted_clock_too() {
-    let paid_at = |time_ms| Log::running().add(5, Source::Runner, Kind::TimeSet { time_ms }).pays(210, "A.1.1").says();
+    let paid_at =
+        |time_ms| TestLog::running().add(5, Source::Runner, Kind::TimeSet { time_ms }).pays(210, "A.1.1").says();
     assert_eq!([paid_at(2000), paid_at(600_000)], ["paid once", "paid late"]);
 }
 
@@ -209,7 +213,7 @@ fn a_failure_of_the_lab_leaves_an_outcome_only_to_ticks_that_were_over() {
         (Blame::Lab, 300, None),
         (Blame::Yours, 300, Some(TickOutcome::Once)),
     ] {
-        let mut log = Log::running();
+        let mut log = TestLog::running();
         log.pays(200, "A.1.1");
         log.add(failed_ms, Source::Runner, Kind::Trouble { problem: Problem { whose, text: "full".to_owned() } });
         let verdict = log.verdict();

@@ -93,9 +93,9 @@ pub(super) enum DriverMessage {
 
 enum StoreSession {
     Adapter(session::adapter::AdapterSession),
-    Postgres(session::Session<PostgresClient>),
-    Redis(session::Session<RedisClient>),
-    Coordinator(session::Session<session::coordinator::CoordinatorClient>),
+    Postgres(session::SessionHandle<PostgresClient>),
+    Redis(session::SessionHandle<RedisClient>),
+    Coordinator(session::SessionHandle<session::coordinator::CoordinatorClient>),
 }
 
 struct Driver {

@@ -8,7 +8,7 @@ use domain::event::{Binding, CommandName, EffectAnswer, Kind, Param, Reply, Stor
 use domain::ids::{At, AttemptId, CommandId, Endpoint, Gate};
 use domain::machine::TaskState;
 use domain::strategy::own;
-use strategies::{Input, Language, Output, Session};
+use strategies::{CommandLanguage, Input, Output, Session};
 use tokio::time::Instant;
 
 use super::retry::DoneMarkState;
@@ -241,7 +241,7 @@ impl Driver {
         };
         let keys = wire.params.iter().filter(|param| matches!(param, Param::Key(_))).count();
         let params: Vec<Param> = wire.params.into_iter().map(fill_in).collect();
-        let request = (wire.language == Language::Adapter).then(|| own::protocol::request(wire.text, &params));
+        let request = (wire.language == CommandLanguage::Adapter).then(|| own::protocol::request(wire.text, &params));
         let params = if request.is_some() { Vec::new() } else { params };
         self.has_sent = true;
         let sent_us = context.emit_buffered(Kind::Sent {

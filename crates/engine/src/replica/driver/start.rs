@@ -20,7 +20,7 @@ use crate::replica::process::Error;
 use crate::replica::session::coordinator::CoordinatorClient;
 use crate::replica::session::postgres::{PostgresClient, PostgresSettings};
 use crate::replica::session::redis::RedisClient;
-use crate::replica::session::{self, Session};
+use crate::replica::session::{self, SessionHandle};
 
 /// What a driver needs to start.
 pub(in crate::replica) struct DriverSpec {
@@ -111,14 +111,14 @@ impl DriverSpec {
             }
             if matches!(to, Endpoint::Redis(_)) {
                 let client = RedisClient::new(&context, to, &name, prepare, needs_all_keys).ok_or(Error::NoLink(to))?;
-                let (store, first) = Session::start(context.clone(), client, spec);
+                let (store, first) = SessionHandle::start(context.clone(), client, spec);
                 openings.push(OpeningSession { first, limit: Some(NODE_LIMIT) });
                 stores.insert(session, StoreSession::Redis(store));
                 continue;
             }
             if to.is_coordinator() {
                 let client = CoordinatorClient::new(&context, to, &name).ok_or(Error::NoLink(to))?;
-                let (store, first) = Session::start(context.clone(), client, spec);
+                let (store, first) = SessionHandle::start(context.clone(), client, spec);
                 openings.push(OpeningSession { first, limit: Some(NODE_LIMIT) });
                 stores.insert(session, StoreSession::Coordinator(store));
                 continue;
@@ -130,7 +130,7 @@ impl DriverSpec {
             let settings =
                 PostgresSettings { from_strategy, is_pooled: variant == Some(SHARED_SESSION), ..settings.clone() };
             let client = PostgresClient::new(&context, &name, &settings, prepare).ok_or(Error::NoLink(to))?;
-            let (store, first) = Session::start(context.clone(), client, spec);
+            let (store, first) = SessionHandle::start(context.clone(), client, spec);
             openings.push(OpeningSession { first, limit: None });
             stores.insert(session, StoreSession::Postgres(store));
         }

@@ -17,7 +17,7 @@ use super::context::ReplicaContext;
 use super::process::Error;
 use super::session::bank::BankClient;
 use super::session::postgres::{PostgresCall, PostgresClient, PostgresSettings};
-use super::session::{self, Session};
+use super::session::{self, SessionHandle};
 use crate::protocol::bank::{SETTLEMENTS_PATH, Settlement};
 pub(super) use ledger::LEDGER;
 
@@ -40,8 +40,8 @@ pub(super) struct Sink {
 }
 
 enum SinkSession {
-    Bank(Session<BankClient>),
-    Ledger(Session<PostgresClient>, Vec<Guard>),
+    Bank(SessionHandle<BankClient>),
+    Ledger(SessionHandle<PostgresClient>, Vec<Guard>),
 }
 
 pub(super) enum SinkRequest {
@@ -80,14 +80,14 @@ impl Sink {
             SinkName::Bank => {
                 let name = format!("{schedule}/{BANK_SESSION}");
                 let bank = BankClient::new(context, &name).ok_or(Error::NoLink(Endpoint::Bank))?;
-                let (session, opened) = Session::start(context.clone(), bank, spec(Endpoint::Bank, &name));
+                let (session, opened) = SessionHandle::start(context.clone(), bank, spec(Endpoint::Bank, &name));
                 (SinkSession::Bank(session), opened)
             }
             SinkName::Ledger => {
                 let name = format!("{schedule}/{LEDGER_SESSION}");
                 let client = PostgresClient::new(context, &name, settings, vec![LEDGER])
                     .ok_or(Error::NoLink(Endpoint::Postgres))?;
-                let (session, opened) = Session::start(context.clone(), client, spec(Endpoint::Postgres, &name));
+                let (session, opened) = SessionHandle::start(context.clone(), client, spec(Endpoint::Postgres, &name));
                 (SinkSession::Ledger(session, setup.guard.clone()), opened)
             }
         };
@@ -111,7 +111,7 @@ impl Sink {
     pub(super) fn send(
         &self,
         request: SinkRequest,
-        transaction: Option<&Session<PostgresClient>>,
+        transaction: Option<&SessionHandle<PostgresClient>>,
         answered: impl FnOnce(EffectAnswer) + 'static,
     ) {
         let deadline = Instant::now() + self.timeout;

@@ -48,15 +48,15 @@ pub(super) trait Client: 'static {
 }
 
 /// Handle of a session. The connection is closed when the last handle is dropped.
-pub(super) struct Session<C: Client> {
+pub(super) struct SessionHandle<C: Client> {
     requests: mpsc::UnboundedSender<SessionRequest<C>>,
     /// Number of the connection that carried the latest call, from 1.
     last_used: Rc<Cell<u64>>,
 }
 
-impl<C: Client> Clone for Session<C> {
+impl<C: Client> Clone for SessionHandle<C> {
     fn clone(&self) -> Self {
-        Session { requests: self.requests.clone(), last_used: self.last_used.clone() }
+        SessionHandle { requests: self.requests.clone(), last_used: self.last_used.clone() }
     }
 }
 
@@ -68,7 +68,7 @@ pub(super) struct SessionConfig {
     pub(super) limit: Duration,
     /// The session's settings, for the event log.
     pub(super) settings: BTreeMap<String, String>,
-    /// Called when the connection is lost unexpectedly. `Session::discard` does not trigger it.
+    /// Called when the connection is lost unexpectedly. `SessionHandle::discard` does not trigger it.
     pub(super) on_lost: Box<dyn Fn()>,
 }
 
@@ -108,17 +108,17 @@ pub(super) async fn yield_to_ready_tasks() {
     }
 }
 
-impl<C: Client> Session<C> {
+impl<C: Client> SessionHandle<C> {
     /// Spawns the session's task. The returned receiver completes after the first successful connection.
     pub(super) fn start(
         context: Rc<ReplicaContext>,
         client: C,
         spec: SessionConfig,
-    ) -> (Session<C>, oneshot::Receiver<()>) {
+    ) -> (SessionHandle<C>, oneshot::Receiver<()>) {
         let (requests, inbox) = mpsc::unbounded_channel();
         let (opened, first) = oneshot::channel();
         let last_used = Rc::new(Cell::new(0));
-        let session = Session { requests, last_used: last_used.clone() };
+        let session = SessionHandle { requests, last_used: last_used.clone() };
         let task = SessionTask {
             context,
             client,
@@ -177,7 +177,7 @@ struct SessionTask<C: Client> {
     opened: Option<oneshot::Sender<()>>,
     /// Number of the current connection, from 1.
     number: u64,
-    /// The sequence number of the connection that carried the latest call. Shared with the `Session` handles.
+    /// The sequence number of the connection that carried the latest call. Shared with the `SessionHandle` handles.
     last_used: Rc<Cell<u64>>,
 }
 
@@ -231,7 +231,7 @@ impl<C: Client> SessionTask<C> {
         }
     }
 
-    /// Sends calls until the connection closes, and returns why it closed. Returns `None` if all `Session` handles were
+    /// Sends calls until the connection closes, and returns why it closed. Returns `None` if all `SessionHandle` handles were
     /// dropped.
     async fn serve(&mut self, mut conn: C::Conn) -> Option<String> {
         loop {

@@ -9,7 +9,7 @@ use domain::event::{CommandName, Param, Reply};
 use domain::ids::Endpoint;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, RedisConnectionInfo, RedisError, Script, Value};
-use strategies::Language;
+use strategies::CommandLanguage;
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
@@ -38,7 +38,7 @@ pub(in crate::replica) struct RedisClient {
 pub(in crate::replica) struct RedisCall {
     pub(in crate::replica) name: CommandName,
     /// Whether `text` is a plain Redis command or a Lua script.
-    pub(in crate::replica) language: Language,
+    pub(in crate::replica) language: CommandLanguage,
     /// A space-separated Redis command, or the source of a Lua script.
     pub(in crate::replica) text: &'static str,
     /// The parameters, with the `WallClock` and `Key` placeholders already resolved. A script's keys come first.
@@ -146,12 +146,12 @@ impl Client for RedisClient {
                 .map(shortened_reply);
         }
         let whole = match language {
-            Language::Redis | Language::Sql | Language::Etcd | Language::ZooKeeper => {
+            CommandLanguage::Redis | CommandLanguage::Sql | CommandLanguage::Etcd | CommandLanguage::ZooKeeper => {
                 return reply(conn.redis.send_packed_command(&command(text, &params)).await);
             }
-            Language::Lua => true,
-            Language::Adapter => return Ok(Reply::NotSent),
-            Language::LuaByHash => false,
+            CommandLanguage::Lua => true,
+            CommandLanguage::Adapter => return Ok(Reply::NotSent),
+            CommandLanguage::LuaByHash => false,
         };
         // If the script was not preloaded, send an empty hash, which makes Redis reply with `NOSCRIPT`.
         let hash = self.scripts.iter().find(|(known, _)| *known == text).map_or("", |(_, hash)| hash);

@@ -7,7 +7,7 @@ use domain::action::{ANSWER_LIMIT_MS, Call, Request};
 use domain::ids::CommandId;
 
 use crate::clock::now_us;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::adapters::log_hang;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
@@ -41,7 +41,7 @@ pub(super) async fn run(env: &Environment, call: &Call) -> Result<(), ActionErro
     }
     // The page pairs a request with its answer by this number. A position in the log is never used twice.
     let command = CommandId(u32::MAX - u32::try_from(env.recorder.log().newest()).unwrap_or_default());
-    env.replicas.send_control(name, Control::Call { request: call.request, lock, command })?;
+    env.replicas.send_control(name, ControlMessage::Call { request: call.request, lock, command })?;
     if !until(env, name, ANSWER_LIMIT, |caller| caller.sent > before.sent).await {
         return Err(ActionError::Inconclusive(format!("{name} did not pass the call on to its adapter")));
     }

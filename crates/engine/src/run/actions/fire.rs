@@ -8,7 +8,7 @@ use domain::event::Kind;
 use domain::ids::Slot;
 use tokio::time::sleep;
 
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use crate::run::lockstep;
@@ -28,7 +28,7 @@ pub(super) async fn run(env: &Environment, fire: &Fire) -> Result<(), ActionErro
     env.recorder.note(Kind::SlotFired { slot: slot.clone(), lock, to: to.clone() });
     for name in &to {
         let lock = env.lock_of(&slot, Some(name))?;
-        env.replicas.send_control(name, Control::Fire { slot: slot.clone(), lock })?;
+        env.replicas.send_control(name, ControlMessage::Fire { slot: slot.clone(), lock })?;
         // Some commands come before the first gate, such as the read that creates a claim's row. They must not race.
         if env.is_in_lockstep() {
             lockstep::wait_for_first_answers(env, name).await;

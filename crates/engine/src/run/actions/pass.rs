@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use domain::ids::{AttemptId, Gate};
 use domain::machine::Outcome;
 
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use crate::run::state::{AttemptState, ReplicaState};
@@ -41,5 +41,5 @@ pub(super) fn pass(env: &Environment, waiting: GateStop) -> Result<(), ActionErr
     let GateStop { attempt, gate, number, .. } = waiting;
     env.state().passed.insert(attempt.clone(), number);
     let name = attempt.replica.clone();
-    env.replicas.send_control(&name, Control::Pass { attempt, gate: Some(gate) })
+    env.replicas.send_control(&name, ControlMessage::Pass { attempt, gate: Some(gate) })
 }

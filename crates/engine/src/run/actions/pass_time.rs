@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::elapse::{SHIFT, StoppedClocks};
 use super::pass_lease::{EXPIRY_SLACK_MS, has_own_lock, leases_ms};
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use crate::run::move_list::InexactReason;
@@ -177,7 +177,7 @@ impl TimeSkipper<'_> {
         let has_enforced = enforcer.enforce(env).await?;
         // The replicas take turns, so that chance does not decide who is first.
         for name in &names {
-            env.replicas.send_control(name, Control::Elapsed)?;
+            env.replicas.send_control(name, ControlMessage::Elapsed)?;
             if has_enforced || env.ms_to_timer(name) == Some(0) {
                 clocks.restart(|other| other == name)?;
                 self.wait_for_due_work(name).await;

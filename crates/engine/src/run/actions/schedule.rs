@@ -7,7 +7,7 @@ use domain::action::CatalogUpdate;
 use domain::event::Kind;
 use domain::setup::Setup;
 
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use crate::run::{catalog, connections};
@@ -38,7 +38,7 @@ pub(super) async fn publish(env: &Environment, setup: &Setup, to: Option<&[Strin
     env.recorder.note(Kind::CatalogChanged { catalog: catalog.clone() });
     let alive = || env.replicas.alive().into_iter().map(|(name, ..)| name).collect();
     let names: Vec<String> = to.map_or_else(alive, <[String]>::to_vec);
-    names.iter().try_for_each(|name| env.replicas.send_control(name, Control::Rebind))?;
+    names.iter().try_for_each(|name| env.replicas.send_control(name, ControlMessage::Rebind))?;
     let bound = env.state_watch.until(BIND_LIMIT, |run| {
         let mut reachable =
             names.iter().filter(|name| env.stores.can_be_ready(run, name)).filter_map(|name| run.replicas.get(name));

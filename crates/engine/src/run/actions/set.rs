@@ -4,7 +4,7 @@ use domain::event::Kind;
 use domain::setup::{Gated, Setup, SetupChange};
 use domain::strategy;
 
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use crate::run::{connections, coordinators, open, redis_nodes};
@@ -36,7 +36,7 @@ pub(super) async fn run(env: &Environment, change: &SetupChange) -> Result<(), A
     if change.guard.is_some() {
         env.bank.set_guards(&setup.guard);
     }
-    env.replicas.send_to_all(&Control::Set { setup: Box::new(setup.clone()) });
+    env.replicas.send_to_all(&ControlMessage::Set { setup: Box::new(setup.clone()) });
     if change.every_s.is_some() {
         super::schedule::publish(env, &setup, None).await?;
     }

@@ -25,7 +25,7 @@ use super::pass::{GateStop, gate_of, pass};
 use super::pass_lease::{leases_ms, skip_time};
 use super::waiters::{self, NOTICE_LIMIT};
 use crate::clock::now_us;
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::adapters::wait_for_hang;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
@@ -336,7 +336,7 @@ impl<'a> ReplicaStepper<'a> {
         let left_ms = end_ms.unwrap_or(0).saturating_sub(now_ms);
         skip_time(env, left_ms).await?;
         if pending.attempt.works_until_us.is_some() {
-            env.replicas.send_control(name, Control::EndWork)?;
+            env.replicas.send_control(name, ControlMessage::EndWork)?;
         }
         let is_over = |run: &RunState| {
             let attempt = run.replicas.get(name)?.attempts.get(&pending.id);

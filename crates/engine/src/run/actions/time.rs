@@ -7,7 +7,7 @@ use domain::catalog::Schedule;
 use domain::event::Kind;
 use scenario::cron::timetable::parse_time;
 
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 
@@ -32,7 +32,7 @@ pub(super) async fn run(env: &Environment, time: &str) -> Result<(), ActionError
 /// Sends the scripted time, if there is one, to a running replica. Waits until the replica has fired its due slots.
 pub(super) async fn sync(env: &Environment, name: &str) -> Result<(), ActionError> {
     let Some(time_ms) = scripted_ms(env).filter(|_| env.runs(name)) else { return Ok(()) };
-    env.replicas.send_control(name, Control::Time { time_ms })?;
+    env.replicas.send_control(name, ControlMessage::Time { time_ms })?;
     let fired = env.state_watch.until(TIME_LIMIT, |run| {
         run.replicas
             .get(name)
@@ -65,7 +65,7 @@ pub(super) async fn catch_up(env: &Environment, name: &str) -> Result<(), Action
     let is_unchanged = |old: &Schedule| catalog.iter().any(|new| new.has_same_timer(old));
     let schedules: Vec<String> = before.into_iter().filter(is_unchanged).map(|old| old.name).collect();
     if !schedules.is_empty() {
-        env.replicas.send_control(name, Control::CatchUp { schedules, since_ms })?;
+        env.replicas.send_control(name, ControlMessage::CatchUp { schedules, since_ms })?;
     }
     sync(env, name).await
 }

@@ -9,7 +9,7 @@ use domain::machine::LockState;
 use domain::setup::Setup;
 use tokio::time::sleep;
 
-use crate::protocol::control::Control;
+use crate::protocol::control::ControlMessage;
 use crate::run::environment::Environment;
 use crate::run::error::ActionError;
 use crate::run::lockstep;
@@ -66,7 +66,7 @@ async fn give_turn(env: &Environment, id: &AttemptId) -> Result<(), ActionError>
         Some((attempt.sent, attempt.is_waiting, attempt.at.len()))
     };
     let before = env.state_watch.read(progress);
-    env.replicas.send_control(&id.replica, Control::Pass { attempt: id.clone(), gate: None })?;
+    env.replicas.send_control(&id.replica, ControlMessage::Pass { attempt: id.clone(), gate: None })?;
     env.state_watch.until(NOTICE_LIMIT, |run| (progress(run) != before).then_some(())).await;
     Ok(())
 }

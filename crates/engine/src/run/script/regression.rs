@@ -8,7 +8,7 @@ use domain::action::Action;
 use domain::event::{EffectAnswer, Event, Kind, in_force};
 use domain::judge::{Finding, Judge, Verdict};
 use domain::setup::Setup;
-use scenario::{Bound, Expect, Problem, Scenario, Step};
+use scenario::{Bound, Expect, FileProblem, Scenario, Step};
 use tokio_util::sync::CancellationToken;
 
 use super::incident::{self, IncidentAttempt, RecordedIncident, findings};
@@ -48,7 +48,7 @@ pub enum ReplayError {
     #[error("it involves more than {} replicas", Setup::MAX_LIVE_REPLICAS)]
     TooManyReplicas,
     #[error("{}", .0.first().map_or("", |problem| &problem.what))]
-    Invalid(Vec<Problem>),
+    Invalid(Vec<FileProblem>),
     #[error("the test took too long")]
     Interrupted,
     #[error("the test takes more than {} s", .0.as_secs())]

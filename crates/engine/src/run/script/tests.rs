@@ -11,7 +11,7 @@ use crate::run::ActionError;
 /// Builds a log from events with times in milliseconds.
 #[derive(Default)]
 struct LogBuilder {
-    written: test_log::Log,
+    written: test_log::TestLog,
     step: u32,
 }
 

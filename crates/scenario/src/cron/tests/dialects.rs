@@ -2,7 +2,7 @@ use domain::catalog::{Dialect, Schedule};
 
 use crate::cron::timetable::{Timetable, parse_time};
 use crate::cron::{InvalidSchedule, parse, warnings};
-use crate::{Problem, Scenario};
+use crate::{FileProblem, Scenario};
 
 /// Computes the last column of `answers.tsv`.
 fn answer(dialect: &str, cron: &str, zone: &str, start_s: &str) -> String {
@@ -125,7 +125,7 @@ fn edit_is_checked_against_the_dialect_and_expression_that_it_keeps() {
             "name = 'x'\ntitle = 'x'\nschedule = [{{ name = 'a', cron = '0 0 9 ? * 2 *', dialect = 'quartz' }}]\n\
              step = [{{ schedule = {{ edit = 'a', {change} }} }}]"
         );
-        Scenario::parse(&text).err().map(|problems| Problem::render_all(&problems, "x")).unwrap_or_default()
+        Scenario::parse(&text).err().map(|problems| FileProblem::render_all(&problems, "x")).unwrap_or_default()
     };
     assert_eq!(edited("cron = '0 0 22-2 * * ? *'"), "");
     assert_eq!(edited("cron = '0 9 * * *', dialect = 'default'"), "");

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use testers::lock_test::{LockFinding, RunSource};
 
 use super::status::TestStatus;
-use super::{Report, unconfirmed_sentence};
+use super::{LockTestReport, unconfirmed_sentence};
 
-impl Report<'_> {
+impl LockTestReport<'_> {
     pub(super) fn to_json(&self) -> Value {
         let results = self.results;
         let promises = Promise::ALL.map(|promise| {

@@ -4,11 +4,11 @@
 use domain::promise::Promise;
 use testers::lock_test::LockFinding;
 
-use super::Report;
+use super::LockTestReport;
 use super::status::TestStatus;
 use crate::cli::junit::{JunitCase, JunitStatus};
 
-impl Report<'_> {
+impl LockTestReport<'_> {
     pub(super) fn to_junit_cases(&self) -> Vec<JunitCase> {
         let mut cases = Vec::from(Promise::ALL.map(|promise| self.promise_case(promise)));
         if !self.protocol_problems.is_empty() {

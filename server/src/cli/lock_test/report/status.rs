@@ -4,7 +4,7 @@ use domain::promise::Promise;
 use serde::Serialize;
 use testers::lock_test::{LockFinding, LockTestResults, RunSource};
 
-use super::Report;
+use super::LockTestReport;
 
 /// The result for one promise, or for the whole lock. The worst comes last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -28,7 +28,7 @@ pub(super) struct PromiseResult {
     pub broken_along_with: Option<Promise>,
 }
 
-impl Report<'_> {
+impl LockTestReport<'_> {
     pub(super) fn overall_status(&self) -> TestStatus {
         let protocol = if self.protocol_problems.is_empty() { TestStatus::Ok } else { TestStatus::Broken };
         Promise::ALL.into_iter().map(|promise| self.promise_result(promise).exit_status).fold(protocol, TestStatus::max)

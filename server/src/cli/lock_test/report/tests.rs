@@ -24,8 +24,8 @@ fn seen_once(promise: Promise) -> Vec<LockFinding> {
     }]
 }
 
-fn report<'a>(profile: &'a AdapterProfile, options: &'a Options, results: &'a LockTestResults) -> Report<'a> {
-    Report {
+fn report<'a>(profile: &'a AdapterProfile, options: &'a Options, results: &'a LockTestResults) -> LockTestReport<'a> {
+    LockTestReport {
         profile,
         strategy: "own/mine".into(),
         lock_option: String::new(),
@@ -45,7 +45,7 @@ fn report<'a>(profile: &'a AdapterProfile, options: &'a Options, results: &'a Lo
 fn result(results: &LockTestResults, protocol_problems: &[String]) -> (u8, usize, usize) {
     let profile = AdapterProfile::default();
     let options = Options::default();
-    let report = Report { protocol_problems, ..report(&profile, &options, results) };
+    let report = LockTestReport { protocol_problems, ..report(&profile, &options, results) };
     let text = report.text();
     let json = report.json();
     let cases = report.cases();
@@ -104,7 +104,7 @@ fn an_allowed_finding_is_reported_and_other_problems_still_count() {
         (LockTestResults { unconfirmed: seen_once(Promise::Freed), ..known() }, 3, JunitStatus::Skipped),
         (LockTestResults { interrupted: true, ..known() }, 3, JunitStatus::Error),
     ] {
-        let report = Report { allowed: &[Promise::OneHolder], ..report(&profile, &options, &results) };
+        let report = LockTestReport { allowed: &[Promise::OneHolder], ..report(&profile, &options, &results) };
         assert_eq!(report.exit_code(), code);
         assert_eq!(report.json()["result"] == "ok", code == 0);
         assert_eq!(report.json()["promises"][0]["broken"], !results.findings.is_empty());
@@ -129,7 +129,8 @@ fn the_text_begins_with_the_worst_finding_that_is_not_allowed() {
     ];
     let results = LockTestResults { findings, ..LockTestResults::default() };
     let profile = AdapterProfile { title: "Mine".to_owned(), ..AdapterProfile::default() };
-    let text = Report { allowed: &[Promise::OneHolder], ..report(&profile, &Options::default(), &results) }.text();
+    let text =
+        LockTestReport { allowed: &[Promise::OneHolder], ..report(&profile, &Options::default(), &results) }.text();
     assert_eq!(
         Vec::from_iter(text.lines().take(3)),
         [
@@ -150,7 +151,10 @@ fn a_finding_names_what_else_its_run_breaks() {
     assert!(text.contains("BROKEN truthful") && text.contains("/diagnose?symptom=twice"), "{text}");
     let profile = AdapterProfile::default();
     let options = Options::default();
-    assert_eq!(Report { allowed: &[Promise::HandsOff], ..report(&profile, &options, &results) }.exit_code(), EXIT_OK);
+    assert_eq!(
+        LockTestReport { allowed: &[Promise::HandsOff], ..report(&profile, &options, &results) }.exit_code(),
+        EXIT_OK
+    );
 }
 
 #[test]
@@ -158,7 +162,7 @@ fn a_lock_that_stayed_held_in_the_protocol_check_breaks_the_promise_freed() {
     let profile = AdapterProfile::default();
     let options = Options::default();
     let results = LockTestResults::default();
-    let report = Report { never_freed: Some("B was refused."), ..report(&profile, &options, &results) };
+    let report = LockTestReport { never_freed: Some("B was refused."), ..report(&profile, &options, &results) };
     assert!(report.text().contains("BROKEN freed") && report.text().contains("B was refused."));
     assert_eq!(report.exit_code(), EXIT_MISMATCH);
 }
@@ -193,7 +197,7 @@ fn what_the_check_saw_of_the_lock_is_not_blamed_on_the_protocol() {
     let options = Options::default();
     let results = LockTestResults::default();
     let protocol_problems = ["B got the lock.\n    replica:  B".to_owned()];
-    let text = Report { protocol_problems: &protocol_problems, ..report(&profile, &options, &results) }.text();
+    let text = LockTestReport { protocol_problems: &protocol_problems, ..report(&profile, &options, &results) }.text();
     assert_eq!(Vec::from_iter(text.lines().skip(1).take(2)), ["Most important: B got the lock.", ""]);
     assert!(text.contains("WRONG  B got the lock.\n    replica:  B") && !text.contains("protocol"), "{text}");
 }

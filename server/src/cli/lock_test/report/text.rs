@@ -5,9 +5,9 @@ use lock_rules::judge::BreachHarm;
 use testers::lock_test::LockFinding;
 
 use super::status::TestStatus;
-use super::{Report, reliability, unconfirmed_sentence};
+use super::{LockTestReport, reliability, unconfirmed_sentence};
 
-impl Report<'_> {
+impl LockTestReport<'_> {
     pub(super) fn to_text(&self) -> String {
         let promises = Promise::ALL.map(|promise| self.promise_line(promise));
         let mut paragraphs = vec![self.opening_paragraph(), promises.join("\n")];
