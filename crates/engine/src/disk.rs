@@ -28,6 +28,11 @@ pub fn explained(failure: String, folder: &Path) -> String {
     }
 }
 
+/// The message for a full disk, with the evidence for it.
+pub(crate) fn full_because(evidence: &str) -> String {
+    format!("the disk with the lab's data is full ({evidence}). {REMEDY}")
+}
+
 const REMEDY: &str = "Free some space, or choose another folder with --data-dir";
 
 fn below(folder: &Path, least_bytes: u64) -> Option<String> {
@@ -42,5 +47,5 @@ fn below(folder: &Path, least_bytes: u64) -> Option<String> {
     } else {
         return None;
     };
-    Some(format!("the disk with the lab's data is full ({left}). {REMEDY}"))
+    Some(full_because(&left))
 }
