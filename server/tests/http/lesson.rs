@@ -266,7 +266,7 @@ async fn only_one_own_scenario_runs_at_a_time() {
     });
     taken.sort_unstable();
     assert_eq!(taken, [303, 422, 422, 422, 422, 422]);
-    until("the run is over", || learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held"))
+    until("the run is over", || learner.page("/lesson/7?scene=a").contains("With pg-lease: all expectations held"))
         .await;
     let runs: Value = serde_json::from_str(&learner.page("/api/runs")).unwrap();
     assert_eq!(runs.as_array().unwrap().len(), 1);
@@ -287,10 +287,10 @@ async fn own_scenario_can_be_stopped() {
     assert_eq!(run("{ lock = \"expired\", limit_ms = 86400000 }"), 303);
     assert!(learner.page("/lesson/7?scene=a").contains("Your scenario is running with the strategy pg-lease"));
     assert_eq!(learner.press("/lesson/7", "run=own&strategy=pg-lease&script=").status, 303);
-    until("the run is over", || learner.page("/lesson/7?scene=a").contains("Under pg-lease: stopped by you")).await;
+    until("the run is over", || learner.page("/lesson/7?scene=a").contains("With pg-lease: stopped by you")).await;
     assert_eq!(run("{ ms = 10 }"), 303);
     until("the next run is over", || {
-        learner.page("/lesson/7?scene=a").contains("Under pg-lease: all expectations held")
+        learner.page("/lesson/7?scene=a").contains("With pg-lease: all expectations held")
     })
     .await;
 }
