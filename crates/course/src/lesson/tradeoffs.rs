@@ -36,7 +36,7 @@ pub const WITHOUT_RETRY: &str =
 pub const WITH_RETRY: &str = "Now only the claim loses a tick. The others pay twice more often, but a bank can ignore a \
     repeat, and it can’t make up for a payment that never comes.";
 pub const CAPTION: &str = "The bank checks nothing, and the row lock has a limit of 30 minutes. In a failover, the \
-    store’s standby takes over without having heard of A’s lock. Dashed outcomes depend on a condition.";
+    store’s standby takes over without having heard of A’s lock. Dashed outcomes have a caveat.";
 /// Stands below an outcome that is good without Retry, and bad with it.
 pub const NOBODY_ASKED: &str = "nobody retries";
 
