@@ -28,6 +28,7 @@ pub struct RunPage {
     pub previous_run: Option<PreviousRun>,
     /// Whether a watcher can go on to the present lab of the run's owner.
     pub has_successor: bool,
+    /// What this server lacks for some set-ups, such as a store that is not installed.
     pub lacks: MissingCapabilities,
 }
 
@@ -113,8 +114,9 @@ impl RunPage {
     pub fn new(id: String, log: &[domain::event::Event], live: bool, owner: bool) -> RunPage {
         let state = RunProjection::of(log);
         let heading = RunHeading::of(log, &state);
-        let is_on_board = |first: &domain::event::Event| matches!(&first.kind, domain::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
-        let owner = owner && !log.first().is_some_and(is_on_board);
+        // A live puzzle's run is driven only by its board, so its own page shows it read-only.
+        let is_live_puzzle = |first: &domain::event::Event| matches!(&first.kind, domain::event::Kind::Began { tag, .. } if live && course::lesson::puzzle::is_tag(tag.as_deref()));
+        let owner = owner && !log.first().is_some_and(is_live_puzzle);
         let initial_frame =
             serde_json::to_string(&super::presentation::InitialFrame::of(log, &state, &heading.subject))
                 .unwrap_or_default();

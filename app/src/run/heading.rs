@@ -1,4 +1,7 @@
 //! What kind of run a page shows, and the facts that stand above its stage. The server reads both from the log.
+//!
+//! A *night* is one test run of the homework `your-lock`. A *strike* is one injection of a fault into a user's
+//! application. A *breach* is a broken promise of a user's lock.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use domain::grading::Night;
@@ -17,7 +20,7 @@ mod strikes;
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct RunHeading {
     /// The address and the title of the page that the run belongs to.
-    pub back: (String, String),
+    pub back_link: (String, String),
     /// The set-up, as names and values.
     pub facts: Vec<(String, String)>,
     pub subject: Subject,
@@ -38,7 +41,7 @@ pub enum Subject {
         /// The planned time of each tick that the fault struck, and what it did there.
         strikes: Vec<(i64, String)>,
         /// The planned time of the tick that decided the run's outcome.
-        worst_ms: Option<i64>,
+        worst_tick_ms: Option<i64>,
         /// Tells what decided it.
         headline: Option<String>,
     },
@@ -55,16 +58,17 @@ pub struct BreachSummary {
     pub sentence: String,
 }
 
-/// In its texts, backticks mark code.
+/// The result of one night. In its texts, backticks mark code.
 #[derive(Clone, Debug, PartialEq, BorshSerialize, BorshDeserialize)]
 pub struct NightFinding {
     pub night: Night,
     pub is_passed: bool,
-    pub what: String,
-    /// Empty if the night has passed, or if only a setting is to blame. The learner is to find that one.
-    pub why: String,
+    pub summary: String,
+    /// Why the night failed. Empty if the night has passed, or if only a setting is to blame, which the learner is to
+    /// find.
+    pub explanation: String,
     /// The event at which the night went wrong.
-    pub at: Option<u64>,
+    pub failure_seq: Option<u64>,
 }
 
 impl Subject {
@@ -79,8 +83,8 @@ impl Subject {
     /// The ticks among which a stored run opens at the worst.
     pub fn opening_ticks(&self, run: &RunProjection) -> Vec<TickResult> {
         let mut ticks = self.ticks(run).to_vec();
-        if let Subject::Application { worst_ms: Some(worst_ms), .. } = self {
-            let nearest = ticks.iter().map(|tick| tick.slot.fire_ms).min_by_key(|ms| ms.abs_diff(*worst_ms));
+        if let Subject::Application { worst_tick_ms: Some(worst_tick_ms), .. } = self {
+            let nearest = ticks.iter().map(|tick| tick.slot.fire_ms).min_by_key(|ms| ms.abs_diff(*worst_tick_ms));
             ticks.retain(|tick| Some(tick.slot.fire_ms) == nearest);
         }
         ticks

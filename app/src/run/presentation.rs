@@ -20,7 +20,7 @@ pub struct InitialFrame {
     pub outcome_line: Option<OutcomeLine>,
 }
 
-/// The outcome line.
+/// The line below the stage that tells how the shown tick or run has ended.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OutcomeLine {
     pub result: Conclusion,
@@ -48,8 +48,8 @@ impl InitialFrame {
         };
         let mut film = Film::focused(log, &focus, ticks).unwrap_or_else(|| Film::before(&run.setup, run.wall_ms));
         let outcome_line = OutcomeLine::of(&film, &focus, run, subject);
-        let at = subject.first_breach().map_or(film.frames.len() - 1, |breach| film.frame_at(log, breach.seq));
-        film.frames = vec![film.frames.swap_remove(at)];
+        let frame_index = subject.first_breach().map_or(film.frames.len() - 1, |breach| film.frame_at(log, breach.seq));
+        film.frames = vec![film.frames.swap_remove(frame_index)];
         film.timeline = Timeline::default();
         InitialFrame { focus, animation: Animation::of(film), outcome_line }
     }
@@ -62,7 +62,7 @@ pub fn timeline(
     index: &LogIndex,
     ticks: &[TickResult],
     subject: &Subject,
-    shared: Option<&StageClock>,
+    shared_clock: Option<&StageClock>,
 ) -> Option<(Timeline, StageClock)> {
     let has_stopped = |summary: &Summary| summary.outcome == TickOutcome::Stopped;
     let ticks = match subject {
@@ -71,11 +71,11 @@ pub fn timeline(
         }
         _ => ticks,
     };
-    let (mut timeline, clock) = window.timeline(log, index, ticks, shared)?;
+    let (mut timeline, clock) = window.timeline(log, index, ticks, shared_clock)?;
     let breaches = if let Subject::Calls(breaches) = subject { breaches.as_slice() } else { &[] };
     for (index, breach) in breaches.iter().enumerate() {
-        let is_new = breaches[..index].iter().all(|earlier| earlier.promise != breach.promise);
-        if let Some(event) = log.iter().find(|event| event.seq == breach.seq).filter(|_| is_new) {
+        let is_first_for_promise = breaches[..index].iter().all(|earlier| earlier.promise != breach.promise);
+        if let Some(event) = log.iter().find(|event| event.seq == breach.seq).filter(|_| is_first_for_promise) {
             timeline.add_breach(breach.promise, breach.seq, clock.ms(event.at_us));
         }
     }
@@ -85,14 +85,14 @@ pub fn timeline(
 /// The judge reports a schedule that has stopped as a whole, and gives its remaining ticks no outcome.
 fn ticks_after_last_job(log: &[Event]) -> Vec<TickResult> {
     let mut ticks = Vec::new();
-    let begun = log.iter().filter_map(|event| match &event.kind {
+    let due_times = log.iter().filter_map(|event| match &event.kind {
         Kind::SlotDue { slot, .. } => Some(slot.fire_ms),
         _ => None,
     });
-    let last_ms = begun.max();
+    let last_due_ms = due_times.max();
     for event in log {
         if let Kind::SlotFired { slot, .. } = &event.kind
-            && Some(slot.fire_ms) > last_ms
+            && Some(slot.fire_ms) > last_due_ms
         {
             ticks.push(TickResult {
                 slot: slot.clone(),
@@ -140,33 +140,34 @@ impl OutcomeLine {
     /// The tick at which an application's run opens stands for that run. It shows the run's outcome if no single tick
     /// can, as with a stop or a gap.
     fn of_application(focus: &Focus, run: &RunProjection, subject: &Subject) -> Option<OutcomeLine> {
-        let Subject::Application { result, headline, worst_ms: Some(_), .. } = subject else { return None };
-        let opening = subject.opening_ticks(run).into_iter().max_by_key(|tick| tick.outcome)?;
-        if matches!(focus, Focus::Tick(slot) if slot.fire_ms != opening.slot.fire_ms) {
+        let Subject::Application { result, headline, worst_tick_ms: Some(_), .. } = subject else { return None };
+        let opening_tick = subject.opening_ticks(run).into_iter().max_by_key(|tick| tick.outcome)?;
+        if matches!(focus, Focus::Tick(slot) if slot.fire_ms != opening_tick.slot.fire_ms) {
             return None;
         }
         let result = match &result.outcome {
-            Some(summary) if Some(summary.outcome) == opening.outcome && run.trouble.is_none() => return None,
+            Some(summary) if Some(summary.outcome) == opening_tick.outcome && run.trouble.is_none() => return None,
             Some(summary) => Conclusion::Paid(Summary::single(summary.outcome, [].into())),
             None => Conclusion::Inconclusive,
         };
         Some(OutcomeLine { result, sentence: headline.as_ref().map(|text| text.replace('`', "")) })
     }
 
-    /// `None` while the outcome is open.
+    /// Returns the outcome line for the part of the run in `focus`, or `None` while the outcome is open. A failure of
+    /// the lab, a broken promise and the verdict on a whole run come before the outcome of the ticks.
     pub fn of(film: &Film, focus: &Focus, run: &RunProjection, subject: &Subject) -> Option<OutcomeLine> {
         let has_own_verdict = matches!(subject, Subject::Night(_) | Subject::Application { .. });
-        if let Some(why) = run.verdict().lab_failure.as_ref().filter(|_| !has_own_verdict) {
-            let sentence = format!("The lab itself failed, so this run says nothing about the lock: {why}.");
+        if let Some(reason) = run.verdict().lab_failure.as_ref().filter(|_| !has_own_verdict) {
+            let sentence = format!("The lab itself failed, so this run says nothing about the lock: {reason}.");
             return Some(OutcomeLine { result: Conclusion::Inconclusive, sentence: Some(sentence) });
         }
         if let Some(breach) = subject.first_breach() {
             return Some(OutcomeLine { result: Conclusion::PromiseBroken, sentence: Some(breach.sentence.clone()) });
         }
-        if let (Subject::Night(found), Focus::Job(_)) = (subject, focus) {
+        if let (Subject::Night(finding), Focus::Job(_)) = (subject, focus) {
             let outcome = run.verdict().ticks.iter().filter_map(|tick| tick.outcome).max();
-            let result = Conclusion::Night(found.night, found.is_passed, outcome);
-            return Some(OutcomeLine { result, sentence: Some(found.what.replace('`', "")) });
+            let result = Conclusion::Night(finding.night, finding.is_passed, outcome);
+            return Some(OutcomeLine { result, sentence: Some(finding.summary.replace('`', "")) });
         }
         if let Some((_, problem)) = run.trouble.as_ref().filter(|(_, problem)| problem.whose == Blame::Answer) {
             return Some(OutcomeLine {
@@ -177,15 +178,24 @@ impl OutcomeLine {
         if let Some(outcome_line) = OutcomeLine::of_application(focus, run, subject) {
             return Some(outcome_line);
         }
-        let inconclusive = |why: &str| OutcomeLine { result: Conclusion::Inconclusive, sentence: Some(why.to_owned()) };
+
         if matches!(run.ended, Some(EndReason::Inconclusive | EndReason::LabFailed)) {
-            return Some(inconclusive(
+            return Some(OutcomeLine::inconclusive(
                 run.trouble.as_ref().map_or("The run ended early.", |(_, problem)| &problem.text),
             ));
         }
         if matches!(subject, Subject::Calls(_)) {
             return run.ended.map(|_| OutcomeLine { result: Conclusion::NoFinding, sentence: None });
         }
+        OutcomeLine::of_shown_ticks(film, focus, run, subject)
+    }
+
+    fn inconclusive(reason: &str) -> OutcomeLine {
+        OutcomeLine { result: Conclusion::Inconclusive, sentence: Some(reason.to_owned()) }
+    }
+
+    /// Sums up the ticks in `focus`: the latest one while the run is live, and all of them once it has ended.
+    fn of_shown_ticks(film: &Film, focus: &Focus, run: &RunProjection, subject: &Subject) -> Option<OutcomeLine> {
         let is_shown = |tick: &&TickResult| match focus {
             Focus::Job(name) => tick.slot.schedule == *name,
             Focus::Tick(slot) => tick.slot == *slot,
@@ -201,16 +211,16 @@ impl OutcomeLine {
             Some(summary) => {
                 OutcomeLine { result: Conclusion::Paid(summary), sentence: Some(film.outcome_sentence(worst)) }
             }
-            None => inconclusive("The run ended while a replica could still have paid the tick."),
+            None => OutcomeLine::inconclusive("The run ended while a replica could still have paid the tick."),
         })
     }
 }
 
 /// Whether the learner has caused a fault since the film's ticks were over.
 fn has_later_move(film: &Film, run: &RunProjection) -> bool {
-    let over = film.frames.iter().rev().take_while(|frame| frame.bank.outcome.is_some()).last();
-    let latest = run.recent.actions.last().map_or(0, |logged| logged.seq).max(run.recent.tick_seq);
-    run.is_gated() && over.is_some_and(|frame| latest > frame.seq)
+    let first_finished_frame = film.frames.iter().rev().take_while(|frame| frame.bank.outcome.is_some()).last();
+    let latest_move_seq = run.recent.actions.last().map_or(0, |logged| logged.seq).max(run.recent.tick_seq);
+    run.is_gated() && first_finished_frame.is_some_and(|frame| latest_move_seq > frame.seq)
 }
 
 #[cfg(test)]

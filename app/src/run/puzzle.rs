@@ -1,5 +1,8 @@
 //! What a puzzle's board and the server say to each other. One answer has both the new events and how the puzzle
 //! stands after them, so the picture and the goal always describe the same moment.
+//!
+//! In a *puzzle*, the learner makes moves on real replicas to reach a goal, such as a double payment. The *board* is
+//! the puzzle's part of the page, and a *way* is one of the known solutions.
 
 use domain::action::{Direction, NextMove};
 use domain::tool::PuzzleTool;
@@ -37,6 +40,7 @@ pub enum PuzzleMove {
     RestartNode(u8),
 }
 
+/// The server's answer to every [`PuzzleCommand`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PuzzleState {
     pub goal: String,
@@ -78,6 +82,7 @@ pub struct PuzzleState {
     pub events: String,
 }
 
+/// What the learner knows of one way to reach the goal. A known way has its title.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WayStatus {
     Unknown,
@@ -85,6 +90,7 @@ pub enum WayStatus {
     Found(String),
 }
 
+/// How the run stands against the puzzle's goal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GoalStatus {
     #[default]

@@ -15,9 +15,9 @@ use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
 
 /// The bank and the audit table show this many of their latest rows, and count the others.
-const ROWS: usize = 3;
+const MAX_ROWS: usize = 3;
 /// Beside the state machine, the payments are badges in the header.
-const BADGES: usize = 24;
+const MAX_PAYMENT_BADGES: usize = 24;
 
 pub(super) fn bank(stage: StageContext, view: StageView) -> AnyView {
     let bank = memo(move || stage.frame.read().bank.clone());
@@ -33,18 +33,18 @@ pub(super) fn bank(stage: StageContext, view: StageView) -> AnyView {
     // On timers the stage follows one tick, although an older one may still be on a card.
     let is_on_timers = stage.config.read_value().is_on_timers;
     let owed = move || euros(AMOUNT * if is_on_timers { 1 } else { stage.frame.read().ticks.len().max(1) as u64 });
-    let has_euros = stage.workload() == WorkloadKind::Jobs;
-    let owed = (has_euros && view == StageView::Code).then(|| view! { <span>"Owed " {reactive(owed)}</span> });
+    let shows_amounts = stage.workload() == WorkloadKind::Jobs;
+    let owed = (shows_amounts && view == StageView::Code).then(|| view! { <span>"Owed " {reactive(owed)}</span> });
     let chip = move || outcome.get().map(|outcome| Chip::counted(outcome, bank.read().most_per_tick()).view());
     let guards = stage.config.with_value(|config| config.guards.clone());
-    let checks = guards.into_iter().filter(|_| has_euros).map(|guard| {
-        let check = memo(move || check(guard, &stage.frame.read(), is_on_timers));
+    let checks = guards.into_iter().filter(|_| shows_amounts).map(|guard| {
+        let check = memo(move || check_label_and_value(guard, &stage.frame.read(), is_on_timers));
         view! { <p class="st-check">{reactive(move || check.get().0)}<b>{reactive(move || check.get().1)}</b></p> }
             .into_any()
     });
-    let rows = if view == StageView::Machine { BADGES } else { ROWS };
-    let earlier = move || bank.read().payments.len().saturating_sub(rows);
-    let payments = move || bank.get().payments.into_iter().skip(earlier());
+    let max_shown = if view == StageView::Machine { MAX_PAYMENT_BADGES } else { MAX_ROWS };
+    let hidden_count = move || bank.read().payments.len().saturating_sub(max_shown);
+    let payments = move || bank.get().payments.into_iter().skip(hidden_count());
     let unpaid = move || {
         let tick = *bank.read().unpaid.last().filter(|_| outcome.get() == Some(TickOutcome::Never))?;
         let text = format!("{} unpaid", stage.frame.read().tick_name(tick));
@@ -55,18 +55,18 @@ pub(super) fn bank(stage: StageContext, view: StageView) -> AnyView {
     };
     let list = view! {
         <div class="st-payments">
-            <Keyed each=move || payments().zip(std::iter::repeat(has_several_ticks())) key=Clone::clone children=move |(one, names_tick)| payment(stage, one, names_tick) />
+            <Keyed each=move || payments().zip(std::iter::repeat(has_several_ticks())) key=Clone::clone children=move |(snapshot, shows_tick_name)| payment(stage, snapshot, shows_tick_name) />
             {reactive(unpaid)}
             {reactive(move || {
                 bank.read().payments.is_empty().then(|| view! { <p class="st-empty">{if outcome.get().is_some() { "No payment" } else { "No payment yet" }}</p> })
             })}
         </div>
     };
-    let (within, below) = if view == StageView::Machine { (Some(list), None) } else { (None, Some(list)) };
+    let (list_in_header, list_below) = if view == StageView::Machine { (Some(list), None) } else { (None, Some(list)) };
     view! {
         <div class=class>
-            {header("bank", "Bank", (reactive(move || hidden_rows(earlier())), owed, within, reactive(chip)).into_any())}
-            {below}
+            {header("bank", "Bank", (reactive(move || hidden_rows_note(hidden_count())), owed, list_in_header, reactive(chip)).into_any())}
+            {list_below}
             {checks.collect_view()}
         </div>
     }
@@ -75,33 +75,37 @@ pub(super) fn bank(stage: StageContext, view: StageView) -> AnyView {
 
 /// What the bank goes by when it applies a check, as a label and a value. For a fencing token, that is its latest
 /// comparison, once it has made one.
-fn check(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, String) {
-    let or_none = |token: Option<u64>| token.map_or_else(|| "none yet".to_owned(), |token| token.to_string());
-    let (latest, earlier) = frame.bank.payments.split_last().unzip();
-    let compared = |sign: &str, other: Option<u64>| {
-        let PaymentSnapshot { replica, fencing_token, .. } = latest?;
+fn check_label_and_value(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, String) {
+    let token_or_none = |token: Option<u64>| token.map_or_else(|| "none yet".to_owned(), |token| token.to_string());
+    let (latest_payment, earlier_payments) = frame.bank.payments.split_last().unzip();
+    let format_comparison = |sign: &str, other: Option<u64>| {
+        let PaymentSnapshot { replica, fencing_token, .. } = latest_payment?;
         Some(("Fencing token", format!("{replica}’s {} {sign} {}", (*fencing_token)?, other?)))
     };
-    let verdict = latest.map(|payment| payment.nth);
+    let latest_result = latest_payment.map(|payment| payment.nth);
     match guard {
         Guard::MaxSeen => {
-            let accepted = earlier.into_iter().flatten().filter(|payment| payment.nth.is_ok());
-            let comparison = match verdict {
-                Some(Err(BankRefusal::OlderToken)) => compared("< highest seen", frame.bank.highest_token),
-                Some(Ok(_)) => compared("≥ highest seen", accepted.filter_map(|payment| payment.fencing_token).max()),
+            let accepted = earlier_payments.into_iter().flatten().filter(|payment| payment.nth.is_ok());
+            let comparison = match latest_result {
+                Some(Err(BankRefusal::OlderToken)) => format_comparison("< highest seen", frame.bank.highest_token),
+                Some(Ok(_)) => {
+                    format_comparison("≥ highest seen", accepted.filter_map(|payment| payment.fencing_token).max())
+                }
                 _ => None,
             };
-            comparison.unwrap_or_else(|| ("Highest fencing token seen", or_none(frame.bank.highest_token)))
+            comparison.unwrap_or_else(|| ("Highest fencing token seen", token_or_none(frame.bank.highest_token)))
         }
         Guard::CurrentEpoch => {
-            let sent = latest.and_then(|payment| payment.fencing_token);
-            let current = frame.store.fencing_token;
-            let comparison = match verdict {
-                Some(Err(BankRefusal::NotCurrent)) if sent != current => compared("≠ current", current),
-                Some(Ok(_)) if sent == current => compared("= current", current),
+            let sent_token = latest_payment.and_then(|payment| payment.fencing_token);
+            let current_token = frame.store.fencing_token;
+            let comparison = match latest_result {
+                Some(Err(BankRefusal::NotCurrent)) if sent_token != current_token => {
+                    format_comparison("≠ current", current_token)
+                }
+                Some(Ok(_)) if sent_token == current_token => format_comparison("= current", current_token),
                 _ => None,
             };
-            comparison.unwrap_or_else(|| ("Current fencing token", or_none(current)))
+            comparison.unwrap_or_else(|| ("Current fencing token", token_or_none(current_token)))
         }
         Guard::UniqueSlot if is_on_timers => {
             let is_paid = frame.bank.accepted().any(|payment| payment.tick + 1 == frame.ticks.len());
@@ -119,7 +123,7 @@ fn check(guard: Guard, frame: &Frame, is_on_timers: bool) -> (&'static str, Stri
     }
 }
 
-fn hidden_rows(count: usize) -> Option<AnyView> {
+fn hidden_rows_note(count: usize) -> Option<AnyView> {
     (count > 0).then(|| view! { <span>{format!("+{count} earlier")}</span> }.into_any())
 }
 
@@ -127,25 +131,25 @@ fn hidden_rows(count: usize) -> Option<AnyView> {
 fn payment(
     stage: StageContext,
     PaymentSnapshot { replica, tick, time_ms, fencing_token, nth, .. }: PaymentSnapshot,
-    names_tick: bool,
+    shows_tick_name: bool,
 ) -> AnyView {
     let tick = stage.frame.read_untracked().tick_name(tick);
-    let (what, detail) = match fencing_token.filter(|_| stage.config.read_value().is_fenced()) {
+    let (headline, detail) = match fencing_token.filter(|_| stage.config.read_value().is_fenced()) {
         _ if stage.workload() == WorkloadKind::Application => {
             (format!("Tick {tick}"), format!("at {}", &time_of_day(time_ms)[..8]))
         }
         Some(token) => (euros(AMOUNT), format!("fencing token {token}")),
-        None if names_tick => (format!("{tick} tick"), euros(AMOUNT)),
+        None if shows_tick_name => (format!("{tick} tick"), euros(AMOUNT)),
         None => (euros(AMOUNT), format!("{tick} tick")),
     };
-    let (class, what, detail) = match nth {
-        Ok(..=1) => ("st-payment", what, detail),
-        Ok(_) if stage.config.read_value().is_fenced() => ("st-payment again", what, detail),
-        Ok(_) => ("st-payment again", what, detail + ", again"),
+    let (class, headline, detail) = match nth {
+        Ok(..=1) => ("st-payment", headline, detail),
+        Ok(_) if stage.config.read_value().is_fenced() => ("st-payment again", headline, detail),
+        Ok(_) => ("st-payment again", headline, detail + ", again"),
         Err(BankRefusal::Repeat) => ("st-payment refused", "ignored".to_owned(), "a repeat".to_owned()),
         Err(_) => ("st-payment refused", "refused".to_owned(), detail),
     };
-    view! { <p class=class>{badge(&replica)}<b>{what}</b><span>{detail}</span></p> }.into_any()
+    view! { <p class=class>{badge(&replica)}<b>{headline}</b><span>{detail}</span></p> }.into_any()
 }
 
 /// The promise that the lock breaks in this run. It is marked from the event that shows the breach.
@@ -170,12 +174,12 @@ pub(super) fn audit(stage: StageContext, place: Option<&'static str>) -> AnyView
         let rows = &frame.audit;
         rows.iter()
             .enumerate()
-            .skip(rows.len().saturating_sub(ROWS))
+            .skip(rows.len().saturating_sub(MAX_ROWS))
             .map(|(index, row)| (index, frame.tick_name(row.tick), row.clone(), is_repeat(row, rows)))
             .collect::<Vec<_>>()
     });
     let has_repeat = move || rows.read().iter().any(|(.., is_repeat)| *is_repeat);
-    let earlier = move || hidden_rows(stage.frame.read().audit.len().saturating_sub(ROWS));
+    let earlier = move || hidden_rows_note(stage.frame.read().audit.len().saturating_sub(MAX_ROWS));
     let row = move |(_, tick, row, is_repeat): (usize, String, AuditRow, bool)| {
         view! {
             <tr class=classes("", [("again", is_repeat)])>
@@ -237,7 +241,7 @@ mod tests {
             let mut frame = Frame::default();
             frame.bank = film::BankSnapshot { payments, highest_token: Some(2), ..frame.bank };
             frame.store.fencing_token = Some(2);
-            assert_eq!(check(guard, &frame, false).1, shown);
+            assert_eq!(check_label_and_value(guard, &frame, false).1, shown);
         }
     }
 }

@@ -23,15 +23,17 @@ pub(crate) fn Controls(
 ) -> impl IntoView {
     let toggle = move || player.toggle(PlayMode::Reading, is_complete.get_untracked());
     Effect::new(move |_| {
-        let keys = window_event_listener(leptos::ev::keydown, move |event| untrack(|| on_key(player, &event, toggle)));
-        on_cleanup(move || keys.remove());
+        let key_listener =
+            window_event_listener(leptos::ev::keydown, move |event| untrack(|| on_key(player, &event, toggle)));
+        on_cleanup(move || key_listener.remove());
     });
-    let address = move || {
-        let at = player.frame(0).filter(|frame| frame.seq > 0).map(|frame| format!("&at={}", frame.seq));
-        Some(format!("/runs/{}?tab=commands{}", run.get()?, at.unwrap_or_default()))
+    let commands_href = move || {
+        let at_parameter = player.frame(0).filter(|frame| frame.seq > 0).map(|frame| format!("&at={}", frame.seq));
+        Some(format!("/runs/{}?tab=commands{}", run.get()?, at_parameter.unwrap_or_default()))
     };
-    let commands =
-        move || run.read().is_some().then(|| view! { <a href=address target="_blank">"See the real commands"</a> });
+    let commands_link = move || {
+        run.read().is_some().then(|| view! { <a href=commands_href target="_blank">"See the real commands"</a> })
+    };
     view! {
         <div class="st-controls">
             {view.map(ViewChoice::switch)}
@@ -39,7 +41,7 @@ pub(crate) fn Controls(
             <p class="st-caption" aria-live=move || if is_playing(player, is_complete) { "off" } else { "polite" }>
                 {reactive(move || player.caption())}
             </p>
-            <p class="st-sketch"><span>{view.is_some().then_some("The code is a sketch. ")}</span>{reactive(commands)}</p>
+            <p class="st-sketch"><span>{view.is_some().then_some("The code is a sketch. ")}</span>{reactive(commands_link)}</p>
             {scrubber(player, is_complete)}
         </div>
     }
@@ -54,16 +56,16 @@ fn is_playing(player: AnimationPlayer, is_complete: Signal<bool>) -> bool {
 pub(crate) fn scrubber(player: AnimationPlayer, is_complete: Signal<bool>) -> AnyView {
     let toggle = move || player.toggle(PlayMode::Reading, is_complete.get_untracked());
     let is_at_start = Signal::derive(move || player.at.get() == 0);
-    let is_still = Signal::derive(move || player.last() == 0);
+    let has_single_step = Signal::derive(move || player.last() == 0);
     let play = move || {
         let (icon, label) = if is_playing(player, is_complete) { ("pause", "Pause") } else { ("play", "Play") };
         view! { <Icon name=icon /><span class="sr">{label}</span> }
     };
     view! {
         <div class="st-scrubber with-scripts">
-            {button("st-redo", "redo", "Play from the start", is_still, move || player.rewind(PlayMode::Reading))}
+            {button("st-redo", "redo", "Play from the start", has_single_step, move || player.rewind(PlayMode::Reading))}
             {button("st-prev", "right", "One change back", is_at_start, move || player.step(-1))}
-            <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || is_still.get().to_string() on:click=move |_| toggle()>
+            <button type="button" class="btn btn-quiet btn-ic st-play" aria-disabled=move || has_single_step.get().to_string() on:click=move |_| toggle()>
                 {reactive(play)}
             </button>
             {button("st-next", "right", "One change forward", Signal::derive(move || player.is_at_end()), move || player.step(1))}
@@ -77,16 +79,16 @@ fn button(
     class: &'static str,
     icon: &'static str,
     label: &'static str,
-    is_idle: Signal<bool>,
+    is_disabled: Signal<bool>,
     press: impl Fn() + Send + 'static,
 ) -> AnyView {
     let press = move |_| {
-        if !is_idle.get_untracked() {
+        if !is_disabled.get_untracked() {
             press();
         }
     };
     view! {
-        <button type="button" class=format!("btn btn-quiet btn-ic {class}") aria-label=label title=label aria-disabled=move || is_idle.get().to_string() on:click=press>
+        <button type="button" class=format!("btn btn-quiet btn-ic {class}") aria-label=label title=label aria-disabled=move || is_disabled.get().to_string() on:click=press>
             <Icon name=icon />
         </button>
     }
@@ -95,12 +97,12 @@ fn button(
 
 /// Whether a key is free for the page's own use: no modifier is down, and the focused element does not need it.
 pub(crate) fn is_shortcut(event: &web_sys::KeyboardEvent) -> bool {
-    let is_used = event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented();
+    let is_taken = event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented();
     let target = event.target().and_then(|target| target.dyn_into::<web_sys::Element>().ok());
-    let is_on = |css: &str| target.as_ref().is_some_and(|target| matches!(target.closest(css), Ok(Some(_))));
-    !(is_used
-        || is_on("input, select, textarea, dialog, [popover]")
-        || (event.key() == " " && is_on("a, button, summary")))
+    let is_focus_within = |css: &str| target.as_ref().is_some_and(|target| matches!(target.closest(css), Ok(Some(_))));
+    !(is_taken
+        || is_focus_within("input, select, textarea, dialog, [popover]")
+        || (event.key() == " " && is_focus_within("a, button, summary")))
 }
 
 /// While the calling component is shown, a digit presses that one of the sibling `buttons`, which is a CSS selector.
@@ -115,8 +117,8 @@ pub(crate) fn press_by_digit(buttons: &'static str) {
         }
     };
     Effect::new(move |_| {
-        let keys = window_event_listener(leptos::ev::keydown, press);
-        on_cleanup(move || keys.remove());
+        let key_listener = window_event_listener(leptos::ev::keydown, press);
+        on_cleanup(move || key_listener.remove());
     });
 }
 

@@ -1,5 +1,7 @@
 //! The middle of the view "State machine": the large machine with a marker for each replica, and below it the cards of
 //! the replicas with their current lines. Of a fleet, only the selected replica has a card.
+//!
+//! A *fleet* is a run with at least `MIN_FLEET_SIZE` replicas.
 
 use film::{Frame, MIN_FLEET_SIZE, lock_title};
 use leptos::prelude::*;
@@ -17,13 +19,14 @@ pub(super) fn view(stage: StageContext) -> AnyView {
     };
     let is_fleet = memo(move || stage.names().len() >= MIN_FLEET_SIZE);
     let remark = move || match is_fleet.get() {
-        true => counts(&stage.frame.read()),
+        true => tally_text(&stage.frame.read()),
         false => {
             outline.map_or("This is what a replica knows, whatever the store says.", |outline| outline.note).into_any()
         }
     };
-    let running = memo(move || stage.frame.read().running());
-    let overlap_alarm = move || (running.get() > 1).then(|| alarm(&format!("{} in the job at once", running.get())));
+    let running_count = memo(move || stage.frame.read().running());
+    let overlap_alarm =
+        move || (running_count.get() > 1).then(|| alarm(&format!("{} in the job at once", running_count.get())));
     let hint = move || {
         let text =
             if stage.control_slots.replica.is_some() { "Select a replica to move it." } else { "Select a replica." };
@@ -31,9 +34,9 @@ pub(super) fn view(stage: StageContext) -> AnyView {
     };
     let names = move || if is_fleet.get() { stage.selection().into_iter().collect() } else { stage.names() };
     let card = move |name: String| {
-        let own = name.clone();
+        let clicked_name = name.clone();
         let show_code = move |_| {
-            stage.pin_to_card(own.clone());
+            stage.pin_to_card(clicked_name.clone());
             stage.view.chosen.set(Some(StageView::Code));
         };
         let button = view! { <button type="button" class="btn btn-quiet btn-s" on:click=show_code>"Its code"</button> };
@@ -52,18 +55,18 @@ pub(super) fn view(stage: StageContext) -> AnyView {
 }
 
 /// What the latest tick has cost.
-fn counts(frame: &Frame) -> AnyView {
+fn tally_text(frame: &Frame) -> AnyView {
     let tally = frame.tallies.last().copied().unwrap_or_default();
-    let count = |count: u32, one: &str, several: &str| {
-        view! { <b>{count}</b>{format!(" {}", if count == 1 { one } else { several })} }.into_any()
+    let counted_noun = |count: u32, singular: &str, plural: &str| {
+        view! { <b>{count}</b>{format!(" {}", if count == 1 { singular } else { plural })} }.into_any()
     };
     view! {
         // Markers may still be in an earlier tick.
         {(frame.ticks.len() > 1).then_some("In the latest tick: ")}
-        {count(tally.jobs, "job run, ", "jobs run, ")}
-        {count(tally.bank_calls, "call to the bank, ", "calls to the bank, ")}
-        {count(tally.commands, "lock command", "lock commands")}
-        {(tally.retries > 0).then(|| (" with ", count(tally.retries, "retry", "retries")))}
+        {counted_noun(tally.jobs, "job run, ", "jobs run, ")}
+        {counted_noun(tally.bank_calls, "call to the bank, ", "calls to the bank, ")}
+        {counted_noun(tally.commands, "lock command", "lock commands")}
+        {(tally.retries > 0).then(|| (" with ", counted_noun(tally.retries, "retry", "retries")))}
     }
     .into_any()
 }

@@ -25,10 +25,10 @@ struct AnsweredCommand {
 
 pub(super) fn view(stage: StageContext) -> AnyView {
     let StageContext { player, track, .. } = stage;
-    let commands = memo(move || commands(&player.animation.read(), track, player.at.get()));
-    let (list, room) = client::measured::<leptos::html::Div>((0, 0));
+    let commands = memo(move || commands_until(&player.animation.read(), track, player.at.get()));
+    let (list, list_size) = client::measured::<leptos::html::Div>((0, 0));
     Effect::new(move |_| {
-        room.track();
+        list_size.track();
         commands.track();
         if let Some(list) = list.get() {
             request_animation_frame(move || scroll_to_latest(&list));
@@ -41,7 +41,7 @@ pub(super) fn view(stage: StageContext) -> AnyView {
     view! {
         <div class="flow" role="group" aria-label="The commands and their data">
             <div class="st-card flow-commands" node_ref=list tabindex="0" role="group" aria-label="The commands so far">
-                <ol><Keyed each=move || commands.get() key=Clone::clone children=line /></ol>
+                <ol><Keyed each=move || commands.get() key=Clone::clone children=command_item /></ol>
             </div>
             <div class="flow-data">
                 {card("db", "Catalog", "in Postgres".to_owned(), StoreKind::Catalog)}
@@ -65,43 +65,45 @@ fn scroll_to_latest(list: &web_sys::Element) {
 }
 
 /// The commands up to a step, in their order. The replicas have read the catalog before the first frame.
-fn commands(animation: &Animation, track: usize, step: usize) -> Vec<AnsweredCommand> {
-    let last = animation.steps.get(step).and_then(|step| step.frames.get(track));
-    let Some((track, last)) = animation.tracks.get(track).zip(last) else { return Vec::new() };
-    let to_postgres = |senders, purpose, statement: &str| AnsweredCommand {
+fn commands_until(animation: &Animation, track: usize, step: usize) -> Vec<AnsweredCommand> {
+    let last_frame = animation.steps.get(step).and_then(|step| step.frames.get(track));
+    let Some((track, last_frame)) = animation.tracks.get(track).zip(last_frame) else { return Vec::new() };
+    let postgres_command = |senders, purpose, statement: &str| AnsweredCommand {
         senders,
         purpose,
         to: Endpoint::Postgres,
         message: None,
         statement: statement.to_owned(),
     };
-    let mut commands = vec![to_postgres(track.config.replicas.clone(), "read the catalog", READ_CATALOG)];
-    let mut audited = 0;
-    for frame in track.frames.iter().take(last + 1) {
-        let is_answered = |one: &&WireMessage| one.reply.is_some() && frame.who.contains(&one.replica);
-        if let (FrameChange::Replied(..), Some(one)) = (frame.change, frame.messages.iter().find(is_answered)) {
+    let mut commands = vec![postgres_command(track.config.replicas.clone(), "read the catalog", READ_CATALOG)];
+    let mut audit_rows_seen = 0;
+    for frame in track.frames.iter().take(last_frame + 1) {
+        let is_answered =
+            |wire_message: &&WireMessage| wire_message.reply.is_some() && frame.who.contains(&wire_message.replica);
+        if let (FrameChange::Replied(..), Some(wire_message)) = (frame.change, frame.messages.iter().find(is_answered))
+        {
             commands.push(AnsweredCommand {
-                senders: vec![one.replica.clone()],
-                purpose: message::purpose(one, true),
-                to: one.to,
-                message: Some(one.clone()),
-                statement: if one.to == Endpoint::Bank {
+                senders: vec![wire_message.replica.clone()],
+                purpose: message::purpose(wire_message, true),
+                to: wire_message.to,
+                message: Some(wire_message.clone()),
+                statement: if wire_message.to == Endpoint::Bank {
                     format!("pay {}", euros(AMOUNT))
                 } else {
-                    one.statement.clone()
+                    wire_message.statement.clone()
                 },
             });
         }
-        for row in frame.audit.iter().skip(audited) {
+        for row in frame.audit.iter().skip(audit_rows_seen) {
             let statement = track.audit_statements.get(&row.replica).map_or("", String::as_str);
-            commands.push(to_postgres(vec![row.replica.clone()], "write the audit row", statement));
+            commands.push(postgres_command(vec![row.replica.clone()], "write the audit row", statement));
         }
-        audited = frame.audit.len();
+        audit_rows_seen = frame.audit.len();
     }
     commands
 }
 
-fn line(AnsweredCommand { senders, purpose, to, message, statement }: AnsweredCommand) -> AnyView {
+fn command_item(AnsweredCommand { senders, purpose, to, message, statement }: AnsweredCommand) -> AnyView {
     let class = colour(if let [sender] = &senders[..] { sender } else { "" });
     view! {
         <li class=class>

@@ -9,8 +9,8 @@ use crate::ui::icons::Icon;
 use crate::ui::reactive;
 
 pub(super) fn application(stage: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
-    let block = |title: &'static str, tail: fn(&ProgramJournal) -> &Tail| {
-        let rows = move || rows(stage, tail(&replica.read().journal));
+    let block = |title: &'static str, journal_tail: fn(&ProgramJournal) -> &Tail| {
+        let rows = move || rows(stage, journal_tail(&replica.read().journal));
         view! { <div class="st-block"><p class="st-label">{title}</p>{reactive(rows)}</div> }.into_any()
     };
     view! {
@@ -25,19 +25,19 @@ pub(super) fn application(stage: StageContext, replica: Memo<ReplicaSnapshot>) -
 
 pub(super) fn calls(stage: StageContext, replica: Memo<ReplicaSnapshot>) -> AnyView {
     let content = move || {
-        let tail = replica.get().journal.traffic;
-        let remark = match tail.earlier {
-            0 => tail.entries.is_empty().then(|| "No call yet".to_owned()),
+        let journal_tail = replica.get().journal.traffic;
+        let remark = match journal_tail.earlier {
+            0 => journal_tail.entries.is_empty().then(|| "No call yet".to_owned()),
             1 => Some("1 earlier line is in the drawer".to_owned()),
             count => Some(format!("{count} earlier lines are in the drawer")),
         };
-        (rows(stage, &tail), remark.map(|text| view! { <p class="st-empty">{text}</p> }))
+        (rows(stage, &journal_tail), remark.map(|text| view! { <p class="st-empty">{text}</p> }))
     };
     view! { <div class="st-journal">{reactive(content)}</div> }.into_any()
 }
 
-fn rows(stage: StageContext, tail: &Tail) -> AnyView {
-    tail.entries.iter().map(|entry| row(stage, entry.clone())).collect_view().into_any()
+fn rows(stage: StageContext, journal_tail: &Tail) -> AnyView {
+    journal_tail.entries.iter().map(|entry| row(stage, entry.clone())).collect_view().into_any()
 }
 
 fn row(stage: StageContext, JournalEntry { seq, time_ms, kind, text, result, times }: JournalEntry) -> AnyView {

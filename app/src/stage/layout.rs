@@ -1,4 +1,7 @@
 //! The stage: the store, the bank and the audit table, and beside them the replicas in one of the two views.
+//!
+//! A *track* is one run of an animation, which may play several runs side by side. A *frame* is the state of a track at
+//! one moment.
 
 use domain::promise::Promise;
 use film::{Frame, ReplicaSnapshot, StageConfig, StageElement, StoreKind, WorkloadKind};
@@ -93,8 +96,8 @@ pub(crate) fn Stage(
     let names = memo(move || frame.read().replicas.iter().map(|replica| replica.name.clone()).collect::<Vec<_>>());
     let short_names = memo(move || {
         let names = names.read();
-        let all: Vec<&str> = names.iter().map(String::as_str).collect();
-        names.iter().map(|name| (name.clone(), film::short_name(name, &all))).collect()
+        let all_names: Vec<&str> = names.iter().map(String::as_str).collect();
+        names.iter().map(|name| (name.clone(), film::short_name(name, &all_names))).collect()
     });
     let pinned = RwSignal::new(Vec::<String>::new());
     let title = StoredValue::new(title);
@@ -123,7 +126,7 @@ pub(crate) fn Stage(
         };
         match extent {
             StageExtent::Whole => {
-                rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| parts(stage, view, breach))
+                rebuilt(move || (view.shown.get(), view.kind.get()), move |(view, _)| whole_stage(stage, view, breach))
             }
             StageExtent::Store => store::card(stage),
             StageExtent::Flow => flow::view(stage),
@@ -132,9 +135,9 @@ pub(crate) fn Stage(
     view! { <div class="st-box">{rebuilt(config, draw)}</div> }.into_any()
 }
 
-fn parts(stage: StageContext, view: StageView, breach: Option<(Promise, u64)>) -> AnyView {
+fn whole_stage(stage: StageContext, view: StageView, breach: Option<(Promise, u64)>) -> AnyView {
     let replicas = match view {
-        StageView::Code => cards(stage),
+        StageView::Code => replica_cards(stage),
         StageView::Machine => fleet::view(stage),
     };
     let result_cards = match stage.workload() {
@@ -142,40 +145,41 @@ fn parts(stage: StageContext, view: StageView, breach: Option<(Promise, u64)>) -
         WorkloadKind::Application => bank::bank(stage, view),
         WorkloadKind::Calls => bank::promise(stage, breach),
     };
-    let others = move |is_shown: bool| is_shown.then(|| other_replicas::row(stage)).into_any();
+    let other_replicas_row = move |is_shown: bool| is_shown.then(|| other_replicas::row(stage)).into_any();
     view! {
-        <div class=move || layout(stage, view) role="group" aria-label="The stage">
+        <div class=move || layout_classes(stage, view) role="group" aria-label="The stage">
             {replicas}
             {store::card(stage)}
             {result_cards}
-            {rebuilt(move || view == StageView::Code && stage.has_other_replicas.get(), others)}
+            {rebuilt(move || view == StageView::Code && stage.has_other_replicas.get(), other_replicas_row)}
         </div>
     }
     .into_any()
 }
 
 /// The cards of two replicas with their wires, and the listing that they share on a narrow stage.
-fn cards(stage: StageContext) -> AnyView {
+fn replica_cards(stage: StageContext) -> AnyView {
     let card_at = move |side: usize| {
         let draw = move |name: Option<String>| {
-            let Some(one) = name.map(|name| stage.replica(name)) else { return ().into_any() };
+            let Some(snapshot) = name.map(|name| stage.replica(name)) else { return ().into_any() };
             let pin = rebuilt(
                 move || stage.has_other_replicas.get(),
-                move |has_other_replicas| has_other_replicas.then(|| replica::pin(stage, one)).into_any(),
+                move |has_other_replicas| has_other_replicas.then(|| replica::pin(stage, snapshot)).into_any(),
             );
-            (replica::card(stage, ["at-0", "at-1"][side], one, pin), wires::of_replica(stage, side, one)).into_any()
+            (replica::card(stage, ["at-0", "at-1"][side], snapshot, pin), wires::of_replica(stage, side, snapshot))
+                .into_any()
         };
         rebuilt(move || stage.cards.read().get(side).cloned(), draw)
     };
-    let shared = (stage.workload() == WorkloadKind::Jobs).then(|| {
+    let shared_listing = (stage.workload() == WorkloadKind::Jobs).then(|| {
         let listing = rebuilt(move || stage.cards.get(), move |names| listing::listing(stage, names));
         view! { <div class="st-card st-shared">{listing}</div> }
     });
-    (shared, card_at(0), card_at(1)).into_any()
+    (shared_listing, card_at(0), card_at(1)).into_any()
 }
 
 /// The classes by which the style sheets place the parts.
-fn layout(stage: StageContext, view: StageView) -> String {
+fn layout_classes(stage: StageContext, view: StageView) -> String {
     let store = stage.config.read_value().store;
     let motion = stage.player.motion.get();
     classes(
@@ -217,7 +221,7 @@ impl StageContext {
     /// What a marker calls a replica.
     pub(super) fn short_name(self, name: &str) -> String {
         let short_names = self.short_names.read();
-        short_names.iter().find(|(of, _)| of == name).map_or(name, |(_, short)| short).to_owned()
+        short_names.iter().find(|(full_name, _)| full_name == name).map_or(name, |(_, short)| short).to_owned()
     }
 
     /// The selected replica, unless it has left.

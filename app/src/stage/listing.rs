@@ -11,10 +11,10 @@ use crate::ui::icons::Icon;
 use crate::ui::{client, highlight, memo, reactive};
 
 /// A check that lies further back than this is shown with its age.
-pub(super) const OLD_CHECK_MS: i64 = 500;
+pub(super) const STALE_CHECK_AGE_MS: i64 = 500;
 
 /// What the call that asks for the lock does by itself after a timeout.
-const CLEAN_UP: &str = "  ↳ on timeout: cleanUp(JOB, me);";
+const CLEAN_UP_LINE: &str = "  ↳ on timeout: cleanUp(JOB, me);";
 
 /// As a context, marks each line that contains one of these texts as new in the job.
 #[derive(Clone, Copy)]
@@ -34,12 +34,12 @@ pub(super) fn listing(stage: StageContext, names: Vec<String>) -> AnyView {
                 .into_any();
         }
         number += 1;
-        line(stage, names, index, number, text)
+        code_line(stage, names, index, number, text)
     });
     // A low card shows only a part of a long listing.
-    let (element, room) = client::measured::<leptos::html::Div>((0, 0));
+    let (element, size) = client::measured::<leptos::html::Div>((0, 0));
     Effect::new(move |_| {
-        room.track();
+        size.track();
         stage.frame.track();
         if let Some(listing) = element.get() {
             request_animation_frame(move || client::reveal_within(&listing, ".here, .held"));
@@ -55,7 +55,7 @@ pub(super) fn listing(stage: StageContext, names: Vec<String>) -> AnyView {
     .into_any()
 }
 
-fn line(
+fn code_line(
     stage: StageContext,
     names: StoredValue<Vec<String>>,
     index: usize,
@@ -65,57 +65,65 @@ fn line(
     let is_shared = names.read_value().len() > 1;
     let added = use_context::<AddedCode>().map(|added| added.0.get_untracked()).unwrap_or_default();
     let is_added = added.iter().any(|code| text.contains(code));
-    let is_own = move |replica: &&ReplicaSnapshot| names.read_value().contains(&replica.name);
-    let here = memo(move || {
+    let is_listed_replica = move |replica: &&ReplicaSnapshot| names.read_value().contains(&replica.name);
+    let replicas_on_line = memo(move || {
         let frame = stage.frame.read();
-        let is_here =
-            |replica: &&ReplicaSnapshot| stage.config.with_value(|all| marked_line(all, replica)) == Some(index);
+        let is_on_line =
+            |replica: &&ReplicaSnapshot| stage.config.with_value(|config| marked_line(config, replica)) == Some(index);
         frame
             .replicas
             .iter()
-            .filter(is_own)
-            .filter(is_here)
-            .map(|one| (one.name.clone(), one.health))
+            .filter(is_listed_replica)
+            .filter(is_on_line)
+            .map(|replica| (replica.name.clone(), replica.health))
             .collect::<Vec<_>>()
     });
-    let paused = move || {
-        here.get().into_iter().find(|(_, health)| matches!(health, Health::Paused { .. })).map(|(name, _)| name)
+    let paused_replica = move || {
+        replicas_on_line
+            .get()
+            .into_iter()
+            .find(|(_, health)| matches!(health, Health::Paused { .. }))
+            .map(|(name, _)| name)
     };
     let class = move || {
-        let here = here.read();
-        let moving: Vec<&String> =
-            here.iter().filter(|(_, health)| *health == Health::Up).map(|(name, _)| name).collect();
-        let colour = colour(if let [one] = moving[..] { one } else { "" });
-        let states = [("here", !moving.is_empty()), ("held", paused().is_some()), ("added", is_added)];
+        let replicas_on_line = replicas_on_line.read();
+        let running_replicas: Vec<&String> =
+            replicas_on_line.iter().filter(|(_, health)| *health == Health::Up).map(|(name, _)| name).collect();
+        let colour = colour(if let [name] = running_replicas[..] { name } else { "" });
+        let states =
+            [("here", !running_replicas.is_empty()), ("held", paused_replica().is_some()), ("added", is_added)];
         classes(&format!("st-line {colour}"), states)
     };
-    let gutter = move || match here.get().as_slice() {
+    let gutter = move || match replicas_on_line.get().as_slice() {
         [] if is_added => view! { <b role="img" aria-label="New line">"+"</b> }.into_any(),
         [] => number.to_string().into_any(),
-        here if is_shared => here.iter().map(|(name, _)| short_badge(stage, name)).collect_view().into_any(),
+        replicas_on_line if is_shared => {
+            replicas_on_line.iter().map(|(name, _)| short_badge(stage, name)).collect_view().into_any()
+        }
         _ => view! { <i class="st-marker" role="img" aria-label="Next line"></i> }.into_any(),
     };
     let note = memo(move || {
         let frame = stage.frame.read();
-        let mut own = frame.replicas.iter().filter(is_own);
+        let mut listed_replicas = frame.replicas.iter().filter(is_listed_replica);
         if !is_shared {
-            return note(own.next()?, anchor?, frame.time_ms);
+            return result_note(listed_replicas.next()?, anchor?, frame.time_ms);
         }
         // A shared listing has room only for a check that has grown old.
-        own.find_map(|replica| {
-            let (text, is_old) = note(replica, anchor?, frame.time_ms)?;
+        listed_replicas.find_map(|replica| {
+            let (text, is_old) = result_note(replica, anchor?, frame.time_ms)?;
             is_old.then(|| (format!("{}: {text}", replica.name), true))
         })
     });
     let clean_up = move || {
-        let cleans_up = stage.frame.read().replicas.iter().filter(is_own).any(|replica| replica.cleans_up);
-        cleans_up
-            .then(|| view! { <div class="st-line inner"><span class="st-gutter"></span><code>{CLEAN_UP}</code></div> })
+        let cleans_up = stage.frame.read().replicas.iter().filter(is_listed_replica).any(|replica| replica.cleans_up);
+        cleans_up.then(
+            || view! { <div class="st-line inner"><span class="st-gutter"></span><code>{CLEAN_UP_LINE}</code></div> },
+        )
     };
     view! {
         <div class=class data-anchor=anchor.map(|anchor| format!("{anchor:?}").to_lowercase())>
             {reactive(move || {
-                paused().map(|_| view! { <span class="st-pause-bar"><Icon name="snow" />"paused here"</span> })
+                paused_replica().map(|_| view! { <span class="st-pause-bar"><Icon name="snow" />"paused here"</span> })
             })}
             <span class="st-gutter">{reactive(gutter)}</span>
             <code inner_html=highlight::html("java", &text)></code>
@@ -137,14 +145,14 @@ fn marked_line(config: &StageConfig, replica: &ReplicaSnapshot) -> Option<usize>
 }
 
 /// The result beside a line, and whether it is a check that has grown old during a pause.
-fn note(replica: &ReplicaSnapshot, anchor: Anchor, now_ms: i64) -> Option<(String, bool)> {
+fn result_note(replica: &ReplicaSnapshot, anchor: Anchor, now_ms: i64) -> Option<(String, bool)> {
     if anchor == Anchor::Skip && replica.plans_retry && !replica.shown_path().contains(&TaskState::Running) {
         return Some(("will retry".to_owned(), false));
     }
     let text = replica.note(anchor)?;
     let was_paused = anchor == Anchor::Check && (replica.is_paused() || replica.paused_ms.is_some());
     Some(match replica.checked_ms.map(|ms| now_ms - ms) {
-        Some(age_ms) if was_paused && age_ms > OLD_CHECK_MS => (format!("{text}, {} ago", seconds(age_ms)), true),
+        Some(age_ms) if was_paused && age_ms > STALE_CHECK_AGE_MS => (format!("{text}, {} ago", seconds(age_ms)), true),
         _ => (text.to_owned(), false),
     })
 }
@@ -158,7 +166,7 @@ mod tests {
         use TaskState::{Acquiring, Lost, Releasing, Running, Skipped};
         for (path, has_note) in [(vec![Acquiring, Skipped], true), (vec![Acquiring, Running, Releasing, Lost], false)] {
             let replica = ReplicaSnapshot { path, plans_retry: true, ..ReplicaSnapshot::default() };
-            assert_eq!(note(&replica, Anchor::Skip, 0).is_some(), has_note);
+            assert_eq!(result_note(&replica, Anchor::Skip, 0).is_some(), has_note);
         }
     }
 
@@ -171,7 +179,7 @@ mod tests {
         };
         let paused = ReplicaSnapshot { health: Health::Paused { since_ms: 5 }, ..checked.clone() };
         let awake = ReplicaSnapshot { paused_ms: Some(600_000), ..checked.clone() };
-        let texts = [checked, paused, awake].map(|replica| note(&replica, Anchor::Check, 600_005).unwrap().0);
+        let texts = [checked, paused, awake].map(|replica| result_note(&replica, Anchor::Check, 600_005).unwrap().0);
         assert_eq!(texts, ["true", "true, 10 min ago", "true, 10 min ago"]);
     }
 }

@@ -1,5 +1,8 @@
 //! A message beside its wire. It names its purpose, and a reply adds the answer. A command is filled, and a reply is
 //! outlined.
+//!
+//! A *pill* is the rounded label that shows one message. A message stays on the stage after its trip only if it has a
+//! `KeepReason`.
 
 use domain::event::CommandName;
 use film::{KeepReason, MessageVerb, WireMessage};
@@ -63,18 +66,18 @@ pub(super) fn reply(message: &WireMessage) -> Option<AnyView> {
 }
 
 /// Folds the messages to several nodes into one, with a reply such as `OK ×3, nil ×2`.
-pub(super) fn as_one(messages: &[&WireMessage]) -> Option<WireMessage> {
+pub(super) fn merge_messages(messages: &[&WireMessage]) -> Option<WireMessage> {
     let first = *messages.first()?;
-    let mut replies: Vec<&str> = messages.iter().filter_map(|one| one.reply.as_deref()).collect();
+    let mut replies: Vec<&str> = messages.iter().filter_map(|message| message.reply.as_deref()).collect();
     replies.sort_unstable();
-    let counted = |same: &[&str]| format!("{} ×{}", same[0], same.len());
+    let reply_with_count = |equal_replies: &[&str]| format!("{} ×{}", equal_replies[0], equal_replies.len());
     let reply = match replies.len() {
         ..=1 => return Some(first.clone()),
         // A script answers 1 where it has released or renewed the key, and 0 elsewhere.
-        all if replies.iter().all(|reply| matches!(*reply, "0" | "1")) => {
-            format!("{} of {all}", replies.iter().filter(|reply| **reply == "1").count())
+        total if replies.iter().all(|reply| matches!(*reply, "0" | "1")) => {
+            format!("{} of {total}", replies.iter().filter(|reply| **reply == "1").count())
         }
-        _ => replies.chunk_by(PartialEq::eq).map(counted).collect::<Vec<_>>().join(", "),
+        _ => replies.chunk_by(PartialEq::eq).map(reply_with_count).collect::<Vec<_>>().join(", "),
     };
     Some(WireMessage { reply: Some(reply), ..first.clone() })
 }
@@ -97,7 +100,7 @@ mod tests {
                 reply: Some(reply.to_owned()),
                 is_stuck: false,
             });
-            as_one(&messages.each_ref()).unwrap().reply.unwrap()
+            merge_messages(&messages.each_ref()).unwrap().reply.unwrap()
         };
         assert_eq!(folded(["1", "0", "1"]), "2 of 3");
         assert_eq!(folded(["OK", "nil", "OK"]), "OK ×2, nil ×1");

@@ -20,12 +20,14 @@ pub(super) fn row(stage: StageContext) -> AnyView {
         stage.names().into_iter().filter(|name| !cards.contains(name)).collect::<Vec<_>>()
     });
     let is_grouped = move || names.read().len() + stage.cards.read().len() > MAX_UNGROUPED;
-    let list = move |is_grouped| match is_grouped {
+    let list = move |is_grouped| {
+        match is_grouped {
         true => groups(stage, names),
         false => {
-            view! { <Keyed each=move || names.get() key=Clone::clone children=move |name| compact(stage, name) /> }
+            view! { <Keyed each=move || names.get() key=Clone::clone children=move |name| compact_replica(stage, name) /> }
                 .into_any()
         }
+    }
     };
     view! {
         <div class="st-others" role="group" aria-label="Other replicas">
@@ -37,9 +39,9 @@ pub(super) fn row(stage: StageContext) -> AnyView {
     .into_any()
 }
 
-fn compact(stage: StageContext, name: String) -> AnyView {
+fn compact_replica(stage: StageContext, name: String) -> AnyView {
     let replica = stage.replica(name.clone());
-    let state = memo(move || match status_label(&replica.read(), &stage.frame.read(), stage.workload()) {
+    let icon_and_label = memo(move || match status_label(&replica.read(), &stage.frame.read(), stage.workload()) {
         (None, _) if replica.read().paused_ms.is_some() && replica.read().state().is_final() => {
             (Some("snow"), "Was paused")
         }
@@ -48,8 +50,8 @@ fn compact(stage: StageContext, name: String) -> AnyView {
     let class = move || {
         classes("st-card st-other", [("paused", replica.read().is_paused()), ("crashed", !replica.read().is_alive())])
     };
-    let words = view! { {reactive(move || state.get().0.map(|icon| view! { <Icon name=icon /> }))}<span>{reactive(move || state.get().1)}</span> };
-    let button = pin_button(stage, name.clone(), words.into_any());
+    let label = view! { {reactive(move || icon_and_label.get().0.map(|icon| view! { <Icon name=icon /> }))}<span>{reactive(move || icon_and_label.get().1)}</span> };
+    let button = pin_button(stage, name.clone(), label.into_any());
     let menu = stage.control_slots.compact.map(|control_slot| control_slot.run(name.clone()));
     view! { <div class=class data-replica=name>{button}{menu}</div> }.into_any()
 }
@@ -64,22 +66,22 @@ fn groups(stage: StageContext, names: Memo<Vec<String>>) -> AnyView {
         }
         groups
     });
-    let group = move |word: &'static str| {
-        let members = move || groups.read().get(word).cloned().unwrap_or_default();
+    let group = move |status: &'static str| {
+        let members = move || groups.read().get(status).cloned().unwrap_or_default();
         view! {
             <details class="st-group" name="replicas">
-                <summary>{reactive(move || format!("{} {}", members().len(), word.to_lowercase()))}</summary>
+                <summary>{reactive(move || format!("{} {}", members().len(), status.to_lowercase()))}</summary>
                 <div><Keyed each=members key=Clone::clone children=move |name| pin_button(stage, name, ().into_any()) /></div>
             </details>
         }
         .into_any()
     };
-    view! { <Keyed each=move || groups.get().into_keys() key=|word| *word children=group /> }.into_any()
+    view! { <Keyed each=move || groups.get().into_keys() key=|status| *status children=group /> }.into_any()
 }
 
-fn pin_button(stage: StageContext, name: String, words: AnyView) -> AnyView {
+fn pin_button(stage: StageContext, name: String, label: AnyView) -> AnyView {
     let title = format!("Show {name} on a card");
-    let letter = badge(&name);
+    let name_badge = badge(&name);
     let pin = move |_| stage.pin_to_card(name.clone());
-    view! { <button type="button" class="st-seat" title=title on:click=pin>{letter}{words}</button> }.into_any()
+    view! { <button type="button" class="st-seat" title=title on:click=pin>{name_badge}{label}</button> }.into_any()
 }

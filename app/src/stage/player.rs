@@ -10,11 +10,11 @@ use leptos::prelude::*;
 use crate::ui::client::performance_ms;
 
 /// How often the player checks whether the next step is due.
-const TICK: Duration = Duration::from_millis(40);
+const TIMER_INTERVAL: Duration = Duration::from_millis(40);
 /// The shortest time for which a step is shown.
-const STEP_MS: f64 = 1700.0;
+const MIN_STEP_MS: f64 = 1700.0;
 /// A long caption stays for this long per word, which makes 200 words a minute.
-const WORD_MS: f64 = 300.0;
+const READING_MS_PER_WORD: f64 = 300.0;
 /// The time for which a step is shown when the lab replays a tick or plays an incident.
 const QUICK_STEP_MS: f64 = 900.0;
 /// In live mode, all waiting steps together are shown within this time.
@@ -28,7 +28,7 @@ const LOOP_REST_MS: f64 = 4500.0;
 
 /// How long a step with this caption is shown at the default speed.
 pub(crate) fn step_ms(caption: &str) -> f64 {
-    STEP_MS.max(WORD_MS * caption.split_whitespace().count() as f64)
+    MIN_STEP_MS.max(READING_MS_PER_WORD * caption.split_whitespace().count() as f64)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,7 +59,7 @@ pub(crate) struct AnimationPlayer {
     /// The index of the step that is shown.
     pub at: RwSignal<usize>,
     /// The highest index that has been shown.
-    furthest: RwSignal<usize>,
+    furthest_step: RwSignal<usize>,
     pub play_mode: RwSignal<PlayMode>,
     pub motion: RwSignal<StepMotion>,
 }
@@ -69,7 +69,7 @@ impl AnimationPlayer {
     pub(crate) fn new(animation: Animation, play_mode: PlayMode) -> AnimationPlayer {
         AnimationPlayer {
             at: RwSignal::new(animation.last_step()),
-            furthest: RwSignal::new(animation.last_step()),
+            furthest_step: RwSignal::new(animation.last_step()),
             animation: RwSignal::new(animation),
             play_mode: RwSignal::new(play_mode),
             motion: RwSignal::new(StepMotion::Jumped),
@@ -94,7 +94,7 @@ impl AnimationPlayer {
 
     /// Whether the last step has been shown, even if the learner has gone back since.
     pub(crate) fn has_reached_end(self) -> bool {
-        self.furthest.get() >= self.last()
+        self.furthest_step.get() >= self.last()
     }
 
     /// Takes a longer or shorter version of the same animation, and stays at its place.
@@ -104,7 +104,7 @@ impl AnimationPlayer {
             let was_waiting =
                 untrack(|| self.play_mode.get() == PlayMode::Live && self.is_at_end()) && next <= animation.last_step();
             self.at.update(|at| *at = animation.last_step().min(*at));
-            self.furthest.update(|at| *at = animation.last_step().min(*at));
+            self.furthest_step.update(|at| *at = animation.last_step().min(*at));
             self.animation.set(animation);
             if was_waiting {
                 self.jump(next);
@@ -115,7 +115,7 @@ impl AnimationPlayer {
 
     /// Plays from the first step.
     pub(crate) fn rewind(self, play_mode: PlayMode) {
-        self.furthest.set(0);
+        self.furthest_step.set(0);
         self.jump(0);
         self.play_mode.set(play_mode);
     }
@@ -140,25 +140,27 @@ impl AnimationPlayer {
         let step = step.min(untrack(|| self.last()));
         self.motion.set(StepMotion::Jumped);
         self.at.set(step);
-        self.furthest.update(|furthest| *furthest = step.max(*furthest));
+        self.furthest_step.update(|furthest_step| *furthest_step = step.max(*furthest_step));
     }
 
     /// Starts the timer, which runs until its stage is removed. Call this in the browser only.
     pub(crate) fn start(self) {
+        // The step that is shown, and the time at which it appeared.
         let shown = Cell::new((self.at.get_untracked(), performance_ms()));
-        let tick = move || {
-            let (now_ms, at) = (performance_ms(), self.at.get());
+        let on_timer = move || {
+            let (now_ms, step) = (performance_ms(), self.at.get());
+            let (shown_step, shown_since_ms) = shown.get();
             // Nothing plays in a hidden tab, because a result counts only once the learner has seen it.
-            if shown.get().0 != at || self.play_mode.get() == PlayMode::Paused || document().hidden() {
-                shown.set((at, now_ms));
+            if shown_step != step || self.play_mode.get() == PlayMode::Paused || document().hidden() {
+                shown.set((step, now_ms));
             } else if self.is_at_end() && self.play_mode.get() != PlayMode::Looping {
                 // When the next step arrives, the messages of this one still get the time to finish their trip.
-                shown.set((at, shown.get().1.max(now_ms - self.step_ms() + LEAVING_MS)));
+                shown.set((step, shown_since_ms.max(now_ms - self.step_ms() + LEAVING_MS)));
             } else {
-                self.play(now_ms - shown.get().1);
+                self.advance_if_due(now_ms - shown_since_ms);
             }
         };
-        if let Ok(timer) = set_interval_with_handle(move || untrack(&tick), TICK) {
+        if let Ok(timer) = set_interval_with_handle(move || untrack(&on_timer), TIMER_INTERVAL) {
             on_cleanup(move || timer.clear());
         }
     }
@@ -172,7 +174,7 @@ impl AnimationPlayer {
     }
 
     /// Moves on if the current step has been shown for long enough.
-    fn play(self, shown_ms: f64) {
+    fn advance_if_due(self, shown_ms: f64) {
         if self.play_mode.get() == PlayMode::Skipping {
             self.jump(self.last());
         } else if self.play_mode.get() == PlayMode::Live && self.last() > self.at.get() + MAX_BACKLOG {

@@ -9,17 +9,19 @@ use crate::ui::{highlight, memo, reactive};
 pub(super) fn script(stage: StageContext, names: StoredValue<Vec<String>>) -> AnyView {
     let call = memo(move || {
         let frame = stage.frame.read();
-        if !matches!(frame.change, FrameChange::Sent(verb) | FrameChange::Replied(verb, _) if verb != MessageVerb::Pay)
-        {
+        let is_lock_message =
+            matches!(frame.change, FrameChange::Sent(verb) | FrameChange::Replied(verb, _) if verb != MessageVerb::Pay);
+        if !is_lock_message {
             return None;
         }
-        let is_meant = |name: &String| names.read_value().contains(name) && frame.who.contains(name);
-        frame.replicas.iter().find(|replica| is_meant(&replica.name))?.script.clone()
+        let is_sender = |name: &String| names.read_value().contains(name) && frame.who.contains(name);
+        let sender = frame.replicas.iter().find(|replica| is_sender(&replica.name))?;
+        sender.script.clone()
     });
-    reactive(move || call.get().map(card))
+    reactive(move || call.get().map(script_card))
 }
 
-fn card(LearnerScriptCall { name, text, reply }: LearnerScriptCall) -> AnyView {
+fn script_card(LearnerScriptCall { name, text, reply }: LearnerScriptCall) -> AnyView {
     let mut code = String::new();
     for (number, (line, html)) in (1..).zip(text.lines().zip(highlight::html("lua", &text).lines())) {
         // The starter's comments would take the room of the code.

@@ -51,30 +51,30 @@ pub(super) fn card(stage: StageContext) -> AnyView {
         _ => None,
     };
     let endpoint = stores.first().copied().unwrap_or(Endpoint::Postgres);
-    let is_single = stores.len() <= 1;
+    let is_single_store = stores.len() <= 1;
     let class = move || {
         let frame = stage.frame.read();
         let states = [
             ("look", stage.is_highlighted(StageElement::Store)),
-            ("crashed", is_single && frame.is_down(endpoint)),
-            ("paused", is_single && frame.is_frozen(endpoint)),
+            ("crashed", is_single_store && frame.is_down(endpoint)),
+            ("paused", is_single_store && frame.is_frozen(endpoint)),
         ];
         classes("st-card st-store", states)
     };
     let icon = if matches!(endpoint, Endpoint::Redis(_)) { "node" } else { "db" };
     let name = if workload == WorkloadKind::Application && stores.is_empty() { "No store" } else { &store_name };
     // In the other view, each node's wires show its vote, and the code tells the runs apart.
-    let aside = move || {
+    let header_note = move || {
         let votes = Some(votes(&stage.frame.read())).filter(|votes| !votes.is_empty());
         votes.or_else(|| stage.title.get_value()).filter(|_| stage.view.shown.get() == StageView::Machine)
     };
-    let past = memo(move || store_history::line(&stage.config.read_value(), &stage.frame.read()));
+    let history_line = memo(move || store_history::line(&stage.config.read_value(), &stage.frame.read()));
     view! {
         <div class=class>
-            {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(aside)).into_any())}
+            {header(icon, name, (table_name.map(|name| view! { <code>{name}</code> }), reactive(header_note)).into_any())}
             {body}
-            {(workload == WorkloadKind::Jobs && kind != StoreKind::Catalog).then(|| command::last(stage))}
-            {reactive(move || past.get().map(|(name, text)| view! { <p class="st-past" data-icon=name><Icon name />{text}</p> }))}
+            {(workload == WorkloadKind::Jobs && kind != StoreKind::Catalog).then(|| command::latest_command(stage))}
+            {reactive(move || history_line.get().map(|(name, text)| view! { <p class="st-past" data-icon=name><Icon name />{text}</p> }))}
             {(!matches!(kind, StoreKind::Catalog | StoreKind::Hidden)).then(|| lock_state(stage))}
             {footer(stage.control_slots.store, ())}
         </div>
@@ -103,7 +103,8 @@ pub(super) fn done_marks(stage: StageContext) -> Option<AnyView> {
 
 /// As in "A has 3 of 5, B has 2 of 5".
 fn votes(Frame { store, replicas, .. }: &Frame) -> String {
-    let voted_for = replicas.iter().map(|one| (&one.name, store.votes(&one.name))).filter(|(_, votes)| *votes > 0);
+    let voted_for =
+        replicas.iter().map(|replica| (&replica.name, store.votes(&replica.name))).filter(|(_, votes)| *votes > 0);
     voted_for.map(|(name, votes)| format!("{name} has {votes} of {}", store.nodes.len())).collect::<Vec<_>>().join(", ")
 }
 
@@ -123,31 +124,31 @@ fn table(columns: Vec<TableColumn>) -> AnyView {
 /// The lock's row, or its key. An expired row keeps its values, and an expired key is gone.
 fn columns(kind: StoreKind, config: &StageConfig, frame: &Frame) -> Vec<TableColumn> {
     let store = &frame.store;
-    let or_else = |word: &'static str, value: Option<AnyView>| {
+    let or_placeholder = |word: &'static str, value: Option<AnyView>| {
         value.unwrap_or_else(|| view! { <span class="muted">{word}</span> }.into_any())
     };
-    let text = |name, value: Option<String>| ("", name, or_else("–", value.map(IntoAny::into_any)));
-    let owner = |name: Option<&String>| ("", "owner", or_else("–", name.map(|name| badge(name))));
+    let text_column = |name, value: Option<String>| ("", name, or_placeholder("–", value.map(IntoAny::into_any)));
+    let owner_column = |name: Option<&String>| ("", "owner", or_placeholder("–", name.map(|name| badge(name))));
     let (holder, last_holder) = (store.holder(), store.last_holder.as_ref());
-    let left = text("expires in", holder.and_then(|holder| holder.left_ms(frame.time_ms)).map(seconds));
+    let expires_in = text_column("expires in", holder.and_then(|holder| holder.left_ms(frame.time_ms)).map(seconds));
     let job = Some(config.schedule.clone());
     let mut columns = match kind {
         StoreKind::Catalog => {
             let heading = if config.ignores_cron { "cron (timers off)" } else { "cron" };
-            return vec![text("name", job), text(heading, Some(config.cron.clone()))];
+            return vec![text_column("name", job), text_column(heading, Some(config.cron.clone()))];
         }
         StoreKind::PlainKey | StoreKind::LeaseKey => {
             let key = if config.workload == WorkloadKind::Calls { job } else { job.map(|job| format!("lock:{job}")) };
             let value = holder.map(|holder| (badge(&holder.replica), format!(" {}", holder.token)).into_any());
-            let mut columns = vec![text("Redis key", key), ("", "owner token", or_else("nil", value))];
-            columns.extend((kind == StoreKind::LeaseKey && !config.is_fenced()).then_some(left));
+            let mut columns = vec![text_column("Redis key", key), ("", "owner token", or_placeholder("nil", value))];
+            columns.extend((kind == StoreKind::LeaseKey && !config.is_fenced()).then_some(expires_in));
             columns
         }
         StoreKind::LeaseRow => {
-            let token = or_else("null", last_holder.map(|holder| holder.token.clone().into_any()));
-            let mut columns = vec![text("name", job), owner(last_holder.map(|holder| &holder.replica))];
+            let token = or_placeholder("null", last_holder.map(|holder| holder.token.clone().into_any()));
+            let mut columns = vec![text_column("name", job), owner_column(last_holder.map(|holder| &holder.replica))];
             columns.extend((!config.is_fenced()).then_some(("st-detail", "owner token", token)));
-            columns.push(text("expires_at", last_holder.and_then(LockHolder::end_ms).map(time_of_day)));
+            columns.push(text_column("expires_at", last_holder.and_then(LockHolder::end_ms).map(time_of_day)));
             columns
         }
         StoreKind::Claim => {
@@ -157,20 +158,20 @@ fn columns(kind: StoreKind, config: &StageConfig, frame: &Frame) -> Vec<TableCol
                 version => format!("{} → {version}", version - 1),
             });
             return vec![
-                text("tick", claim.map(|claim| frame.tick_name(claim.tick))),
-                text("state", claim.map(|claim| claim.state().name().to_owned())),
-                owner(claim.and_then(|claim| claim.owner.as_ref())),
-                ("decides", "version", text("", version).2),
+                text_column("tick", claim.map(|claim| frame.tick_name(claim.tick))),
+                text_column("state", claim.map(|claim| claim.state().name().to_owned())),
+                owner_column(claim.and_then(|claim| claim.owner.as_ref())),
+                ("decides", "version", text_column("", version).2),
             ];
         }
         _ => {
-            let mut columns = vec![text("lock", job), owner(holder.map(|holder| &holder.replica))];
-            columns.extend(config.has_lease.then_some(left));
+            let mut columns = vec![text_column("lock", job), owner_column(holder.map(|holder| &holder.replica))];
+            columns.extend(config.has_lease.then_some(expires_in));
             columns
         }
     };
     if config.is_fenced() {
-        columns.push(text("fencing token", store.fencing_token.map(|token| token.to_string())));
+        columns.push(text_column("fencing token", store.fencing_token.map(|token| token.to_string())));
     }
     columns
 }
@@ -227,8 +228,8 @@ fn node(stage: StageContext, number: u8) -> AnyView {
         _ if is_frozen() => "Paused".into_any(),
         NodeSnapshot { has_voted_twice: true, .. } => alarm("Voted twice"),
         NodeSnapshot { holder: Some(holder), .. } => {
-            let left = holder.left_ms(stage.frame.read().time_ms).map(|ms| format!(", {} left", seconds(ms)));
-            format!("owner token {}{}", holder.token, left.unwrap_or_default()).into_any()
+            let time_left = holder.left_ms(stage.frame.read().time_ms).map(|ms| format!(", {} left", seconds(ms)));
+            format!("owner token {}{}", holder.token, time_left.unwrap_or_default()).into_any()
         }
         NodeSnapshot { lost_key_of: Some(_), .. } => "Restarted, with no keys".into_any(),
         NodeSnapshot { .. } => "No key".into_any(),

@@ -29,21 +29,24 @@ pub(super) fn line(config: &StageConfig, frame: &Frame) -> Option<HistoryLine> {
     if let Some(owner) = &store.lost_session {
         return Some(("open", format!("{owner}’s lock ended with its session")));
     }
-    if let Some(line) = frame.past_faults.iter().rev().find_map(|fault| of_fault(config, frame, fault)) {
+    if let Some(line) = frame.past_faults.iter().rev().find_map(|fault| line_for_fault(config, frame, fault)) {
         return Some(line);
     }
-    if let Some(old) = store.overwritten.as_ref().filter(|_| config.store == StoreKind::PlainKey) {
-        return Some(("open", format!("{}’s owner token {} was overwritten", old.replica, old.token)));
+    if let Some(previous_holder) = store.overwritten.as_ref().filter(|_| config.store == StoreKind::PlainKey) {
+        return Some((
+            "open",
+            format!("{}’s owner token {} was overwritten", previous_holder.replica, previous_holder.token),
+        ));
     }
     let (owner, at_ms) = store.expired.as_ref()?;
-    let what = if config.store == StoreKind::Claim { "claim" } else { "lease" };
-    let when =
+    let expired_thing = if config.store == StoreKind::Claim { "claim" } else { "lease" };
+    let time_suffix =
         if config.workload == WorkloadKind::Calls { String::new() } else { format!(" at {}", time_of_day(*at_ms)) };
-    Some(("clock", format!("{owner}’s {what} expired{when}")))
+    Some(("clock", format!("{owner}’s {expired_thing} expired{time_suffix}")))
 }
 
-fn of_fault(config: &StageConfig, frame: &Frame, fault: &Fault) -> Option<HistoryLine> {
-    let (store, icon, what) = match fault {
+fn line_for_fault(config: &StageConfig, frame: &Frame, fault: &Fault) -> Option<HistoryLine> {
+    let (store, icon, event_text) = match fault {
         Fault::Kill { process: ProcessName::Store(Endpoint::Redis(_)) } if !frame.store.nodes.is_empty() => {
             return restarted_nodes(frame);
         }
@@ -51,11 +54,11 @@ fn of_fault(config: &StageConfig, frame: &Frame, fault: &Fault) -> Option<Histor
             (*store, "power", "restarted, and lost its keys")
         }
         Fault::Kill { process: ProcessName::Store(store) } | Fault::Restart { process: ProcessName::Store(store) } => {
-            let what = match config.store {
+            let event_text = match config.store {
                 StoreKind::LeaseRow | StoreKind::Claim => "restarted, and kept its rows",
                 _ => "restarted",
             };
-            (*store, "power", what)
+            (*store, "power", event_text)
         }
         Fault::Pause { process: ProcessName::Store(store) } => (*store, "snow", "was paused"),
         Fault::Failover { node } => (*node, "redo", "failed over to its standby"),
@@ -75,27 +78,27 @@ fn of_fault(config: &StageConfig, frame: &Frame, fault: &Fault) -> Option<Histor
         Endpoint::Redis(number) if !frame.store.nodes.is_empty() => format!("Node {number}"),
         _ => film::endpoint_title(store).to_owned(),
     };
-    Some((icon, format!("{name} {what}")))
+    Some((icon, format!("{name} {event_text}")))
 }
 
 /// Names the nodes that have lost a key in their restart, or else those that had none to lose.
 fn restarted_nodes(frame: &Frame) -> Option<HistoryLine> {
-    let is_back = |number: u8| {
+    let has_restarted = |number: u8| {
         let store = Endpoint::Redis(number);
         frame.past_faults.contains(&Fault::Kill { process: ProcessName::Store(store) }) && !frame.is_down(store)
     };
-    let back = || (1..).zip(&frame.store.nodes).filter(|(number, _)| is_back(*number));
-    let has_loss = back().any(|(_, node)| node.lost_key_of.is_some());
-    let numbers: Vec<String> = back()
+    let restarted = || (1..).zip(&frame.store.nodes).filter(|(number, _)| has_restarted(*number));
+    let has_loss = restarted().any(|(_, node)| node.lost_key_of.is_some());
+    let numbers: Vec<String> = restarted()
         .filter(|(_, node)| node.lost_key_of.is_some() == has_loss)
         .map(|(number, _)| number.to_string())
         .collect();
     let text = match numbers.as_slice() {
         [] => return None,
-        [one] if has_loss => format!("Node {one} restarted, and lost its key"),
-        [one] => format!("Node {one} was down"),
-        all if has_loss => format!("Nodes {} lost their keys", all.join(", ")),
-        all => format!("Nodes {} were down", all.join(", ")),
+        [number] if has_loss => format!("Node {number} restarted, and lost its key"),
+        [number] => format!("Node {number} was down"),
+        numbers if has_loss => format!("Nodes {} lost their keys", numbers.join(", ")),
+        numbers => format!("Nodes {} were down", numbers.join(", ")),
     };
     Some(("power", text))
 }

@@ -15,8 +15,8 @@ pub enum StageView {
 impl StageView {
     const ALL: [StageView; 2] = [StageView::Code, StageView::Machine];
 
-    /// The name in `?view=`, and the title.
-    fn words(self) -> (&'static str, &'static str) {
+    /// Returns the view's name in `?view=`, and its title.
+    fn url_name_and_title(self) -> (&'static str, &'static str) {
         match self {
             StageView::Code => ("code", "Code"),
             StageView::Machine => ("machine", "State machine"),
@@ -24,13 +24,13 @@ impl StageView {
     }
 
     pub fn named(name: &str) -> Option<StageView> {
-        StageView::ALL.into_iter().find(|view| view.words().0.eq_ignore_ascii_case(name))
+        StageView::ALL.into_iter().find(|view| view.url_name_and_title().0.eq_ignore_ascii_case(name))
     }
 
     /// Adds the view to an address, if one was chosen.
     pub fn link(chosen: Option<StageView>, address: &str) -> String {
         let Some(view) = chosen else { return address.to_owned() };
-        format!("{address}{}view={}", if address.contains('?') { '&' } else { '?' }, view.words().0)
+        format!("{address}{}view={}", if address.contains('?') { '&' } else { '?' }, view.url_name_and_title().0)
     }
 }
 
@@ -78,14 +78,14 @@ impl ViewChoice {
     /// Takes the view from the page's address, and keeps that up to date. Call this in the browser only.
     pub(crate) fn keep_in_address(self) {
         self.chosen.set(client::query_parameter("view").and_then(|name| StageView::named(&name)));
-        let name = move || self.chosen.get().map(|view| view.words().0);
+        let name = move || self.chosen.get().map(|view| view.url_name_and_title().0);
         Effect::watch(name, |name, _, _| client::set_query_parameter("view", *name), false);
     }
 
     pub(crate) fn switch(self) -> AnyView {
         let button = move |view: StageView| {
             let is_shown = move || (self.shown.get() == view).to_string();
-            view! { <button type="button" aria-pressed=is_shown on:click=move |_| self.chosen.set(Some(view))>{view.words().1}</button> }
+            view! { <button type="button" aria-pressed=is_shown on:click=move |_| self.chosen.set(Some(view))>{view.url_name_and_title().1}</button> }
         };
         let switch = move || view! { <span class="seg st-views with-scripts" role="group" aria-label="View">{StageView::ALL.map(button)}</span> };
         reactive(move || self.has_machine.get().then(switch))

@@ -11,7 +11,7 @@ use leptos::prelude::*;
 
 use super::badges::{classes, colour};
 use super::layout::{StageContext, WireTo};
-use super::message::{Pill, as_one};
+use super::message::{Pill, merge_messages};
 use crate::ui::icons::Icon;
 use crate::ui::keyed::Keyed;
 use crate::ui::{memo, reactive};
@@ -28,14 +28,14 @@ enum WireTarget {
 #[derive(Clone, Default, PartialEq, Eq)]
 struct WireState {
     /// The wire carries a message, or the target has something of this replica.
-    is_live: bool,
+    is_active: bool,
     obstacle: Option<WireObstacle>,
     /// Names the latest fault on the wire.
     fault: Option<String>,
     /// The message that is on its way, or else the reply that has kept the replica out.
-    passing: Option<Pill>,
+    passing_message: Option<Pill>,
     /// The message that a fault has stopped.
-    stopped: Option<Pill>,
+    stopped_message: Option<Pill>,
 }
 
 /// What is drawn into a wire.
@@ -76,14 +76,14 @@ fn wire(stage: StageContext, side: usize, replica: Memo<ReplicaSnapshot>, target
         WireTarget::Bank => ("to-bank", menu_button(WireTo::Bank)),
         WireTarget::Node(_) => ("to-node", ().into_any()),
     };
-    let base = format!("st-wire {kind} from-{side} {}", colour(&name));
+    let base_class = format!("st-wire {kind} from-{side} {}", colour(&name));
     let class = move || {
         let wire = wire.read();
         let is_highlighted = side == 0 && target == WireTarget::Store && stage.is_highlighted(StageElement::Wire);
         classes(
-            &base,
+            &base_class,
             [
-                ("live", wire.is_live),
+                ("live", wire.is_active),
                 ("broken", wire.obstacle.is_some()),
                 ("cut", wire.obstacle == Some(WireObstacle::Cut)),
                 ("look", is_highlighted),
@@ -98,18 +98,18 @@ fn wire(stage: StageContext, side: usize, replica: Memo<ReplicaSnapshot>, target
         };
         Some(view! { <i class="st-break">{icon.map(|name| view! { <Icon name /> })}</i> })
     };
-    let pill = move |of: fn(WireState) -> Option<Pill>| {
-        view! { <Keyed each=move || of(wire.get()) key=Clone::clone children=Pill::view /> }.into_any()
+    let pill = move |select: fn(WireState) -> Option<Pill>| {
+        view! { <Keyed each=move || select(wire.get()) key=Clone::clone children=Pill::view /> }.into_any()
     };
     view! {
         <div class=class>
             {control}
             {reactive(obstacle)}
             <div class="st-traffic">
-                <div class="st-passing">{pill(|wire| wire.passing)}</div>
+                <div class="st-passing">{pill(|wire| wire.passing_message)}</div>
                 <div class="st-stopped">
                     {reactive(move || wire.get().fault.map(|text| view! { <span class="st-fault">{text}</span> }))}
-                    {pill(|wire| wire.stopped)}
+                    {pill(|wire| wire.stopped_message)}
                 </div>
             </div>
         </div>
@@ -117,7 +117,7 @@ fn wire(stage: StageContext, side: usize, replica: Memo<ReplicaSnapshot>, target
     .into_any()
 }
 
-fn label(fault: &Fault) -> Option<String> {
+fn fault_label(fault: &Fault) -> Option<String> {
     Some(match fault {
         Fault::Cut { .. } => "cut off".to_owned(),
         Fault::Delay { ms, jitter_ms, .. } => format!("+{}", span(ms.saturating_add(*jitter_ms))),
@@ -148,8 +148,8 @@ impl WireTarget {
 impl WireState {
     fn of(config: &StageConfig, frame: &Frame, replica: &ReplicaSnapshot, target: WireTarget) -> WireState {
         let name = &replica.name;
-        let (passing, stopped) = pills(frame, replica, target);
-        let has_something = match target {
+        let (passing_message, stopped_message) = pills(frame, replica, target);
+        let has_lock_or_payment = match target {
             WireTarget::Bank => frame.bank.has_paid(name),
             WireTarget::Store => frame.store.is_held_by(name),
             WireTarget::Node(number) => {
@@ -163,7 +163,7 @@ impl WireState {
         };
         let is_cut = |fault: &&Fault| is_on_wire(fault) && matches!(fault, Fault::Cut { .. });
         let fault = frame.faults.iter().find(is_cut).or(frame.faults.iter().rfind(is_on_wire));
-        let obstacle = match (fault, &stopped) {
+        let obstacle = match (fault, &stopped_message) {
             (Some(Fault::Cut { .. }), _) => Some(WireObstacle::Cut),
             (Some(Fault::Hold { .. }), _) | (_, Some(Pill { keep_reason: None, .. })) => Some(WireObstacle::Hold),
             (_, Some(Pill { keep_reason: Some(KeepReason::Lost), .. })) => Some(WireObstacle::Loss),
@@ -175,16 +175,16 @@ impl WireState {
                 Some(format!("{cut_nodes} of {} cut off", frame.store.nodes.len()))
             }
             // The message says so itself.
-            (_, Some(WireObstacle::Hold | WireObstacle::Loss)) if stopped.is_some() => None,
-            (Some(fault), _) => label(fault),
+            (_, Some(WireObstacle::Hold | WireObstacle::Loss)) if stopped_message.is_some() => None,
+            (Some(fault), _) => fault_label(fault),
             (None, _) => frame.past_faults.iter().find(is_cut).map(|_| "was cut off".to_owned()),
         };
         WireState {
-            is_live: has_something || passing.is_some() || stopped.is_some(),
+            is_active: has_lock_or_payment || passing_message.is_some() || stopped_message.is_some(),
             obstacle,
             fault,
-            passing,
-            stopped,
+            passing_message,
+            stopped_message,
         }
     }
 }
@@ -194,16 +194,18 @@ fn pills(frame: &Frame, replica: &ReplicaSnapshot, target: WireTarget) -> (Optio
     let pill = |keep_reason: Option<KeepReason>, is_stuck: bool| {
         let kept = frame.kept_messages.iter().map(|(keep_reason, message)| (Some(*keep_reason), message));
         let all = frame.messages.iter().map(|message| (None, message)).chain(kept);
-        let alike = all.filter(|(of, one)| *of == keep_reason && one.is_stuck == is_stuck).map(|(_, one)| one);
-        let own: Vec<&WireMessage> =
-            alike.filter(|one| one.replica == replica.name && target.includes(one.to)).collect();
+        let matching = all
+            .filter(|(reason, message)| *reason == keep_reason && message.is_stuck == is_stuck)
+            .map(|(_, message)| message);
+        let on_this_wire: Vec<&WireMessage> =
+            matching.filter(|message| message.replica == replica.name && target.includes(message.to)).collect();
         let seq = if keep_reason.is_none() && !is_stuck { frame.seq } else { 0 };
-        Some(Pill { seq, message: as_one(&own)?, keep_reason, has_grant: replica.has_grant })
+        Some(Pill { seq, message: merge_messages(&on_this_wire)?, keep_reason, has_grant: replica.has_grant })
     };
     let moving = pill(None, false);
     let refused = pill(Some(KeepReason::Decisive), false);
     let late = pill(Some(KeepReason::Late), false).filter(|late| !frame.messages.contains(&late.message));
     // The reason for an ending matters more than the reply to the tidying up that followed it.
-    let passing = if replica.state().is_final() { refused.or(moving) } else { moving.or(refused) };
-    (passing, pill(None, true).or(pill(Some(KeepReason::Lost), false)).or(late))
+    let passing_message = if replica.state().is_final() { refused.or(moving) } else { moving.or(refused) };
+    (passing_message, pill(None, true).or(pill(Some(KeepReason::Lost), false)).or(late))
 }

@@ -3,75 +3,75 @@
 use film::StageElement;
 use leptos::prelude::*;
 
-use super::{TimelineControl, TimelineRow, Timelines, of_tracks};
+use super::{TimelineControl, TimelineRow, Timelines, timelines_for_tracks};
 use crate::stage::player::AnimationPlayer;
 use crate::stage::{Stage, ViewChoice};
 use crate::ui::icons::Icon;
 use crate::ui::{client, rebuilt};
 
 /// Below a stage, there is room for the timelines of so many runs. Of more, only that of the stage's run stays.
-const BELOW_STAGE: usize = 2;
+const MAX_TIMELINES_BELOW_STAGE: usize = 2;
 
 /// What a page says about one of the runs.
 pub(crate) struct RunDescription {
     pub title: String,
-    pub why: AnyView,
+    pub explanation: AnyView,
     pub result: AnyView,
     /// As in [`TimelineRow`].
     pub class: Signal<&'static str>,
     /// The part of its stage that a question points at.
-    pub look: Signal<Option<StageElement>>,
+    pub highlighted: Signal<Option<StageElement>>,
 }
 
-/// Takes one run for each of the player's tracks. `opened` is the one on the stage.
+/// Draws the stack of timelines. `runs` has one description for each of the player's tracks.
 pub(crate) fn comparison(
     player: AnimationPlayer,
     view: ViewChoice,
-    opened: RwSignal<Option<usize>>,
+    track_on_stage: RwSignal<Option<usize>>,
     runs: Vec<RunDescription>,
 ) -> AnyView {
-    let stages: Vec<_> = runs.iter().map(|run| (run.title.clone(), run.look)).collect();
+    let stages: Vec<_> = runs.iter().map(|run| (run.title.clone(), run.highlighted)).collect();
     // The nodes of a quorum lock leave room for no second timeline.
     let has_nodes = player.animation.read_untracked().tracks.iter().any(|track| track.config.stores.len() > 1);
-    let is_crowded = runs.len() > BELOW_STAGE || has_nodes;
+    let is_crowded = runs.len() > MAX_TIMELINES_BELOW_STAGE || has_nodes;
     let row = |(track, run): (usize, RunDescription)| {
-        let is_open = move || (opened.get() == Some(track)).to_string();
+        let is_open = move || (track_on_stage.get() == Some(track)).to_string();
         let title = view! {
-            <button type="button" class="link" title="Show this run on the stage" data-run=track aria-pressed=is_open on:click=move |_| opened.set(Some(track))>
+            <button type="button" class="link" title="Show this run on the stage" data-run=track aria-pressed=is_open on:click=move |_| track_on_stage.set(Some(track))>
                 {run.title}
             </button>
         };
-        let class = move || match opened.get() {
+        let class = move || match track_on_stage.get() {
             None => run.class.get(),
             Some(other) if other == track => "picked",
             Some(_) if is_crowded => "left-out",
             Some(_) => "",
         };
         TimelineRow {
-            head: view! { <h2>{title}</h2>{run.why} }.into_any(),
+            head: view! { <h2>{title}</h2>{run.explanation} }.into_any(),
             result: run.result,
             class: Signal::derive(class),
         }
     };
     let rows = runs.into_iter().enumerate().map(row).collect();
     let stage = move |track: Option<usize>| {
-        let (title, look) = stages.get(track?)?.clone();
-        Some(view! { <Stage player track=track? view title highlighted=look /> })
+        let (title, highlighted) = stages.get(track?)?.clone();
+        Some(view! { <Stage player track=track? view title highlighted /> })
     };
     let hint = move |track: Option<usize>| {
         let Some(track) = track else {
             return view! { <p class="tl-hint with-scripts">"Select a name to see its stage."</p> }.into_any();
         };
         let close = move |_| {
-            opened.set(None);
+            track_on_stage.set(None);
             client::focus(&format!(".tl-head [data-run='{track}']"));
         };
         view! { <button type="button" class="link tl-hint with-scripts" on:click=close><Icon name="prev" small=true />"All runs"</button> }.into_any()
     };
     view! {
         <div class="tl-runs">
-            {rebuilt(move || opened.get(), move |track| stage(track).into_any())}
-            <Timelines timelines=of_tracks(player) rows control=TimelineControl::of_tracks(player, true) hint=rebuilt(move || opened.get(), hint) />
+            {rebuilt(move || track_on_stage.get(), move |track| stage(track).into_any())}
+            <Timelines timelines=timelines_for_tracks(player) rows control=TimelineControl::of_tracks(player, true) hint=rebuilt(move || track_on_stage.get(), hint) />
         </div>
     }
     .into_any()

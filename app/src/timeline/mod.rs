@@ -3,6 +3,8 @@
 //!
 //! The server does not know how wide the picture will be, so it draws it for three widths, and the style sheet shows
 //! one of them. In the browser, a single drawing for the measured width takes their place.
+//!
+//! A *stack* is the layout of all timelines on their shared axis. A *lane* is one row of a timeline.
 
 pub(crate) mod comparison;
 mod svg;
@@ -18,7 +20,7 @@ use crate::ui::html::Html;
 use crate::ui::{memo, reactive};
 
 /// The class of each drawing that the server makes, and the least width at which `timeline.css` shows it.
-const WIDTHS: [(&str, i32); 3] = [("tl-narrow", 290), ("tl-medium", 600), ("tl-wide", 900)];
+const SERVER_RENDERED_WIDTHS: [(&str, i32); 3] = [("tl-narrow", 290), ("tl-medium", 600), ("tl-wide", 900)];
 
 /// What stands beside the lanes of one of several runs.
 pub(crate) struct TimelineRow {
@@ -43,12 +45,15 @@ pub(crate) struct TimelineControl {
 }
 
 impl TimelineControl {
-    /// For the timelines of a player's tracks. They grow with the film. Unless they `keep_secret` what follows, they
-    /// are whole while it is paused, so that any moment can be clicked.
-    pub(crate) fn of_tracks(player: AnimationPlayer, keep_secret: bool) -> TimelineControl {
+    /// Returns the control for the timelines of a player's tracks, which grow with the film. While the film is paused
+    /// they are whole, so that any moment can be clicked, unless `hides_future` is set.
+    pub(crate) fn of_tracks(player: AnimationPlayer, hides_future: bool) -> TimelineControl {
         let position = move |track| {
             let position = player.animation.read().position(track, player.at.get())?;
-            Some(TimelinePosition { hides_rest: keep_secret || player.play_mode.get() != PlayMode::Paused, ..position })
+            Some(TimelinePosition {
+                hides_rest: hides_future || player.play_mode.get() != PlayMode::Paused,
+                ..position
+            })
         };
         TimelineControl {
             player,
@@ -63,8 +68,7 @@ impl TimelineControl {
     }
 }
 
-/// The timelines of a player's tracks.
-pub(crate) fn of_tracks(player: AnimationPlayer) -> Memo<Vec<Timeline>> {
+pub(crate) fn timelines_for_tracks(player: AnimationPlayer) -> Memo<Vec<Timeline>> {
     memo(move || player.animation.read().tracks.iter().map(|track| track.timeline.clone()).collect())
 }
 
@@ -98,20 +102,24 @@ pub(crate) fn Timelines(
     let (axis, size) = client::measured((0, 0));
     let width = memo(move || size.get().0);
     let stacks = memo(move || {
-        let widths = if width.get() > 0 { vec![("", width.get())] } else { WIDTHS.to_vec() };
+        let widths = if width.get() > 0 { vec![("", width.get())] } else { SERVER_RENDERED_WIDTHS.to_vec() };
         let stack = |width: i32| {
-            TimelineStack::aligned(&timelines.read(), (width as f32 - svg::MARGINS).max(100.0), alignment.get())
+            TimelineStack::aligned(
+                &timelines.read(),
+                (width as f32 - svg::TOTAL_MARGIN_WIDTH).max(100.0),
+                alignment.get(),
+            )
         };
         widths.into_iter().map(|(class, width)| (class, stack(width))).collect::<Vec<_>>()
     });
-    let picture = TimelineView { timelines, stacks, control, shows_list, axis };
+    let timeline_view = TimelineView { timelines, stacks, control, shows_list, axis };
     let class = if rows.is_empty() { "tl" } else { "tl tl-compares" };
     let rows: Vec<Option<TimelineRow>> =
         if rows.is_empty() { vec![None] } else { rows.into_iter().map(Some).collect() };
-    let rows = rows.into_iter().enumerate().map(|(run, row)| picture.row(run, row, addresses.get(run).cloned()));
+    let rows = rows.into_iter().enumerate().map(|(run, row)| timeline_view.row(run, row, addresses.get(run).cloned()));
     view! {
         <div class=class>
-            <div class="tl-row">{hint}{picture.axis()}</div>
+            <div class="tl-row">{hint}{timeline_view.axis()}</div>
             {rows.collect_view()}
         </div>
     }
@@ -137,8 +145,8 @@ pub(crate) fn fetched(path: String, address: Option<String>) -> AnyView {
     });
     reactive(move || match answer.get() {
         Some(Ok(timeline)) => still(timeline, address.clone()),
-        Some(Err(why)) => {
-            view! { <p class="tl-note" role="alert">"The timeline could not be loaded. "{why}</p> }.into_any()
+        Some(Err(reason)) => {
+            view! { <p class="tl-note" role="alert">"The timeline could not be loaded. "{reason}</p> }.into_any()
         }
         None => view! { <p class="tl-note tl-loading">"Loading the timeline …"</p> }.into_any(),
     })
@@ -156,7 +164,7 @@ struct TimelineView {
 
 impl TimelineView {
     /// The markup of one part, for each width.
-    fn markup(self, draw: impl Fn(&TimelineStack) -> String) -> String {
+    fn markup_per_width(self, draw: impl Fn(&TimelineStack) -> String) -> String {
         let mut html = Html::new();
         for (class, stack) in self.stacks.read().iter() {
             html.class("div", class).raw(&draw(stack)).close();
@@ -181,11 +189,11 @@ impl TimelineView {
     /// With a film, the axis is the slider that stands for the whole picture.
     fn axis(self) -> AnyView {
         let element = self.axis;
-        let markup = move || self.markup(|stack| svg::axis(stack, self.control.is_some(), self.clock(stack)));
+        let markup = move || self.markup_per_width(|stack| svg::axis(stack, self.control.is_some(), self.clock(stack)));
         let Some(TimelineControl { player, step, .. }) = self.control else {
             return view! { <div class="tl-axis" node_ref=element inner_html=markup></div> }.into_any();
         };
-        let press = move |event: web_sys::KeyboardEvent| {
+        let on_key = move |event: web_sys::KeyboardEvent| {
             match event.key().as_str() {
                 _ if event.ctrl_key() || event.meta_key() || event.alt_key() => return,
                 "ArrowLeft" | "ArrowDown" => step.run(-1),
@@ -208,15 +216,15 @@ impl TimelineView {
                 aria-valuetext=move || player.caption()
                 node_ref=element
                 inner_html=markup
-                on:keydown=press
-                on:click=move |event| self.click(0, &event)
-                on:mousemove=move |event| if event.buttons() == 1 { self.click(0, &event) }
+                on:keydown=on_key
+                on:click=move |event| self.seek_to_click(0, &event)
+                on:mousemove=move |event| if event.buttons() == 1 { self.seek_to_click(0, &event) }
             ></div>
         }
         .into_any()
     }
 
-    fn click(self, run: usize, event: &web_sys::MouseEvent) {
+    fn seek_to_click(self, run: usize, event: &web_sys::MouseEvent) {
         let target = event_target::<web_sys::Element>(event).closest("[data-event]").ok().flatten();
         let number = |name| target.as_ref()?.get_attribute(name)?.parse::<u64>().ok();
         if let (Some(control), Some(seq), Some(frame)) = (self.control, number("data-event"), number("data-frame")) {
@@ -226,14 +234,14 @@ impl TimelineView {
     }
 
     /// Says what the picture does not show.
-    fn left_out(self, timeline: &Timeline) -> Option<String> {
+    fn omissions_note(self, timeline: &Timeline) -> Option<String> {
         let mut notes = Vec::new();
         if timeline.store.is_none() && !timeline.marks.is_empty() {
             notes.push("Aegis cannot see this program’s locks in the store.".to_owned());
         }
         // A page with a film has buttons for the other ticks.
         if self.control.is_none() {
-            notes.extend(other_ticks(timeline));
+            notes.extend(other_ticks_note(timeline));
         }
         (!notes.is_empty()).then(|| notes.join(" "))
     }
@@ -246,7 +254,7 @@ impl TimelineView {
         });
         let address = StoredValue::new(address);
         let lanes = move || {
-            self.markup(|stack| {
+            self.markup_per_width(|stack| {
                 svg::run(stack, &stack.draw(run, position.get()), shows_now.get(), address.read_value().as_deref())
             })
         };
@@ -258,15 +266,15 @@ impl TimelineView {
             }
             html.finish()
         };
-        let left_out = move || self.left_out(self.timelines.read().get(run)?);
+        let omissions_note = move || self.omissions_note(self.timelines.read().get(run)?);
         let class = row.as_ref().map(|row| row.class).unwrap_or_default();
-        let beside =
+        let head_and_result =
             row.map(|row| view! { <div class="tl-head">{row.head}</div><div class="tl-result">{row.result}</div> });
         view! {
             <div class=move || format!("tl-row {}", class.get())>
-                {beside}
-                <div class="tl-lanes" inner_html=lanes on:click=move |event| self.click(run, &event) on:mousemove=move |event| if event.buttons() == 1 { self.click(run, &event) }></div>
-                {reactive(move || left_out().map(|note| view! { <p class="tl-note">{note}</p> }))}
+                {head_and_result}
+                <div class="tl-lanes" inner_html=lanes on:click=move |event| self.seek_to_click(run, &event) on:mousemove=move |event| if event.buttons() == 1 { self.seek_to_click(run, &event) }></div>
+                {reactive(move || omissions_note().map(|note| view! { <p class="tl-note">{note}</p> }))}
                 <ol
                     class=move || if self.shows_list.get() { "tl-list" } else { "tl-list sr" }
                     aria-label="The timeline as a list"
@@ -284,7 +292,7 @@ pub(crate) fn ticks(count: usize, side: &str) -> String {
     format!("{count} {side} {}", if count == 1 { "tick" } else { "ticks" })
 }
 
-fn other_ticks(timeline: &Timeline) -> Option<String> {
+fn other_ticks_note(timeline: &Timeline) -> Option<String> {
     let more = match timeline.ticks_left_out {
         (0, 0) => return None,
         (earlier, 0) => ticks(earlier, "earlier"),

@@ -1,5 +1,7 @@
 //! Writes the axis and the drawings of a stack as SVG. Places are percentages, so a drawing stretches to its box while
 //! its text keeps its size. The names of the lanes stand in the margin to the left of the box.
+//!
+//! A *moment* is a stretch of the axis that belongs to one event. A click on it moves the film to that event.
 
 use film::timeline::{
     Drawing, LANE_HEIGHT, LabelPlacement, LaneName, MarkKind, NAME_CHARS, Shape, TextAnchor, TimelineLabel,
@@ -10,7 +12,7 @@ use crate::ui::html::Html;
 use crate::ui::hue;
 
 /// The width of both margins together. `timeline.css` has the same number.
-pub(super) const MARGINS: f32 = 74.0;
+pub(super) const TOTAL_MARGIN_WIDTH: f32 = 74.0;
 const AXIS_HEIGHT: f32 = 20.0;
 
 struct Svg {
@@ -19,27 +21,30 @@ struct Svg {
 }
 
 /// A click on the axis means the moment of the first run that lies below it. Other words give way to the `clock`.
-pub(super) fn axis(stack: &TimelineStack, takes_clicks: bool, clock: Option<(f32, String)>) -> String {
+pub(super) fn axis(stack: &TimelineStack, is_clickable: bool, clock: Option<(f32, String)>) -> String {
     let mut svg = Svg::new(stack, AXIS_HEIGHT);
-    let half = |text: &str| text_width(text) / 2.0 + 4.0;
-    let clock = clock.map(|(x, text)| (x.min(stack.width() - half(&text)), text));
-    let is_free =
-        |middle: f32, text: &str| clock.as_ref().is_none_or(|(x, now)| (middle - x).abs() > half(text) + half(now));
-    let mut words = Vec::new();
+    let half_width = |text: &str| text_width(text) / 2.0 + 4.0;
+    let clock = clock.map(|(x, text)| (x.min(stack.width() - half_width(&text)), text));
+    let is_clear_of_clock = |middle: f32, text: &str| {
+        clock.as_ref().is_none_or(|(x, now)| (middle - x).abs() > half_width(text) + half_width(now))
+    };
+    let mut axis_labels = Vec::new();
     for (zoom, middle) in stack.zooms() {
         svg.rect("tl-zoom", zoom, 2.0, AXIS_HEIGHT - 2.0);
-        words.extend(middle.filter(|x| is_free(*x, ZOOM)).map(|x| ("tl-zoom-name", x, ZOOM.to_owned())));
+        axis_labels
+            .extend(middle.filter(|x| is_clear_of_clock(*x, ZOOM)).map(|x| ("tl-zoom-name", x, ZOOM.to_owned())));
     }
     for (x, text) in stack.times() {
-        let (class, middle) = if stack.is_scaled() { ("tl-time", x) } else { ("tl-time tl-start", x + half(&text)) };
-        words.extend(is_free(middle, &text).then_some((class, x, text)));
+        let (class, middle) =
+            if stack.is_scaled() { ("tl-time", x) } else { ("tl-time tl-start", x + half_width(&text)) };
+        axis_labels.extend(is_clear_of_clock(middle, &text).then_some((class, x, text)));
     }
-    for (class, x, text) in words.into_iter().chain(clock.map(|(x, text)| ("tl-clock", x, text))) {
-        svg.at(class, x, 0.0);
+    for (class, x, text) in axis_labels.into_iter().chain(clock.map(|(x, text)| ("tl-clock", x, text))) {
+        svg.open_group_at(class, x, 0.0);
         svg.text(0.0, AXIS_HEIGHT / 2.0 + 1.0, &text).close();
     }
-    if takes_clicks {
-        svg.moments(&stack.moments(0), AXIS_HEIGHT, None);
+    if is_clickable {
+        svg.clickable_moments(&stack.moments(0), AXIS_HEIGHT, None);
     }
     svg.html.finish()
 }
@@ -61,12 +66,12 @@ pub(super) fn run(stack: &TimelineStack, drawing: &Drawing, shows_now: bool, add
         }
     }
     drawing.labels.iter().for_each(|label| svg.label(label));
-    svg.moments(&drawing.moments, drawing.height, address);
+    svg.clickable_moments(&drawing.moments, drawing.height, address);
     for label in &drawing.labels {
         let frame = drawing.moments.iter().find(|(_, seq, _)| *seq == label.seq).map_or(0, |(.., frame)| *frame);
-        svg.target(label.seq, frame, address);
-        svg.at("", label.x, label.y);
-        svg.plate("tl-moment", label.offset, label.width, LANE_HEIGHT - 4.0).close().close();
+        svg.open_click_target(label.seq, frame, address);
+        svg.open_group_at("", label.x, label.y);
+        svg.centred_rect("tl-moment", label.offset, label.width, LANE_HEIGHT - 4.0).close().close();
     }
     let mut markup = svg.html.finish();
     if drawing.missing_labels > 0 {
@@ -76,13 +81,13 @@ pub(super) fn run(stack: &TimelineStack, drawing: &Drawing, shows_now: bool, add
     markup
 }
 
-fn number(value: f32) -> String {
+fn format_number(value: f32) -> String {
     // Formatting a float would make the wasm larger.
     let tenths = (value * 10.0).round() as i64;
     format!("{}{}.{}", if tenths < 0 { "-" } else { "" }, tenths.abs() / 10, tenths.abs() % 10)
 }
 
-fn class(base: &str, kind: MarkKind, replica: Option<&String>) -> String {
+fn mark_class(base: &str, kind: MarkKind, replica: Option<&String>) -> String {
     let colour = replica.map(|name| format!(" c-{}", hue(name))).unwrap_or_default();
     format!("{base} is-{}{colour}", <&str>::from(kind))
 }
@@ -104,7 +109,7 @@ fn icon(kind: MarkKind) -> Option<&'static str> {
 impl Svg {
     fn new(stack: &TimelineStack, height: f32) -> Svg {
         let mut html = Html::new();
-        html.open("svg").attr("height", &number(height)).attr("aria-hidden", "true");
+        html.open("svg").attr("height", &format_number(height)).attr("aria-hidden", "true");
         Svg { html, width: stack.width() }
     }
 
@@ -114,20 +119,20 @@ impl Svg {
     }
 
     /// Opens a group whose parts are measured in pixels from a place.
-    fn at(&mut self, class: &str, x: f32, y: f32) {
+    fn open_group_at(&mut self, class: &str, x: f32, y: f32) {
         let x = self.percent(x);
-        self.html.class("svg", class).attr("x", &x).attr("y", &number(y));
+        self.html.class("svg", class).attr("x", &x).attr("y", &format_number(y));
     }
 
-    fn moments(&mut self, moments: &[(f32, u64, usize)], height: f32, address: Option<&str>) {
+    fn clickable_moments(&mut self, moments: &[(f32, u64, usize)], height: f32, address: Option<&str>) {
         let ends = moments.iter().skip(1).map(|(x, ..)| *x).chain([self.width]);
         for (&(x, seq, frame), end) in moments.iter().zip(ends).filter(|((x, ..), end)| end > x) {
-            self.target(seq, frame, address);
+            self.open_click_target(seq, frame, address);
             self.rect("tl-moment", x..end, 0.0, height).close();
         }
     }
 
-    fn target(&mut self, seq: u64, frame: usize, address: Option<&str>) {
+    fn open_click_target(&mut self, seq: u64, frame: usize, address: Option<&str>) {
         match address {
             Some(run) => self.html.open("a").attr("href", &format!("{run}?at={seq}")).attr("tabindex", "-1"),
             None => self.html.open("g").attr("data-event", &seq.to_string()).attr("data-frame", &frame.to_string()),
@@ -135,29 +140,33 @@ impl Svg {
     }
 
     fn text(&mut self, x: f32, y: f32, text: &str) -> &mut Html {
-        self.html.open("text").attr("x", &number(x)).attr("y", &number(y + 4.0)).text(text).close()
+        self.html.open("text").attr("x", &format_number(x)).attr("y", &format_number(y + 4.0)).text(text).close()
     }
 
     fn line(&mut self, class: &str, from: (f32, f32), to: (f32, f32)) {
         let (x1, x2) = (self.percent(from.0), self.percent(to.0));
         self.html.class("line", class).attr("x1", &x1).attr("x2", &x2);
-        self.html.attr("y1", &number(from.1)).attr("y2", &number(to.1)).close();
+        self.html.attr("y1", &format_number(from.1)).attr("y2", &format_number(to.1)).close();
     }
 
     fn rect(&mut self, class: &str, x: std::ops::Range<f32>, y: f32, height: f32) -> &mut Html {
         let (left, width) = (self.percent(x.start), self.percent((x.end - x.start).max(2.0)));
         self.html.class("rect", class).attr("x", &left).attr("width", &width);
-        self.html.attr("y", &number(y)).attr("height", &number(height)).attr("rx", "3").close()
+        self.html.attr("y", &format_number(y)).attr("height", &format_number(height)).attr("rx", "3").close()
     }
 
     /// A box within a group, centred on its height.
-    fn plate(&mut self, class: &str, x: f32, width: f32, height: f32) -> &mut Html {
-        self.html.class("rect", class).attr("x", &number(x)).attr("width", &number(width));
-        self.html.attr("y", &number(-height / 2.0)).attr("height", &number(height)).attr("rx", "4").close()
+    fn centred_rect(&mut self, class: &str, x: f32, width: f32, height: f32) -> &mut Html {
+        self.html.class("rect", class).attr("x", &format_number(x)).attr("width", &format_number(width));
+        self.html
+            .attr("y", &format_number(-height / 2.0))
+            .attr("height", &format_number(height))
+            .attr("rx", "4")
+            .close()
     }
 
     fn icon(&mut self, name: &str, x: f32) {
-        self.html.class("use", "tl-icon").attr("href", &format!("#i-{name}")).attr("x", &number(x));
+        self.html.class("use", "tl-icon").attr("href", &format!("#i-{name}")).attr("x", &format_number(x));
         self.html.attr("y", "-6").attr("width", "12").attr("height", "12").close();
     }
 
@@ -171,12 +180,12 @@ impl Svg {
         };
         match replicas.first().filter(|_| chars == 1) {
             Some(replica) => {
-                self.at(&format!("tl-badge c-{}", hue(replica)), 0.0, middle);
-                self.plate("", -26.0, 18.0, height - 2.0);
+                self.open_group_at(&format!("tl-badge c-{}", hue(replica)), 0.0, middle);
+                self.centred_rect("", -26.0, 18.0, height - 2.0);
                 self.text(-17.0, 0.0, &name);
             }
             None => {
-                self.at("tl-end", 0.0, middle);
+                self.open_group_at("tl-end", 0.0, middle);
                 self.text(-8.0, 0.0, &name);
             }
         }
@@ -188,7 +197,7 @@ impl Svg {
 
     fn shape(&mut self, shape: &Shape) {
         let Shape { kind, x, y, height, replica, is_ahead, is_open, is_earlier } = shape.clone();
-        let class = class(if is_ahead { "tl-shape tl-ahead" } else { "tl-shape" }, kind, replica.as_ref());
+        let class = mark_class(if is_ahead { "tl-shape tl-ahead" } else { "tl-shape" }, kind, replica.as_ref());
         let middle = y + height / 2.0;
         match kind {
             MarkKind::Fault | MarkKind::Down => {
@@ -201,16 +210,20 @@ impl Svg {
             MarkKind::Release => {}
             MarkKind::ClockSet => {
                 let zigzag = "l4 5l-4 5".repeat((height / 10.0) as usize);
-                self.at(&class, x.start, y);
+                self.open_group_at(&class, x.start, y);
                 self.html.open("path").attr("d", &format!("M-5 0{zigzag}M-1 0{zigzag}")).close().close();
             }
             MarkKind::Pause => _ = self.rect(&class, x.clone(), y + 2.0, height - 4.0),
             _ if kind.is_bar() => _ = self.rect(&class, x.clone(), y, height),
             _ => {
-                self.at(&class, if kind == MarkKind::Renewal { (x.start - 7.0).max(0.0) } else { x.start }, middle);
+                self.open_group_at(
+                    &class,
+                    if kind == MarkKind::Renewal { (x.start - 7.0).max(0.0) } else { x.start },
+                    middle,
+                );
                 match icon(kind) {
                     Some(name) => {
-                        self.plate("", 0.0, 14.0, 16.0);
+                        self.centred_rect("", 0.0, 14.0, 16.0);
                         self.icon(name, 1.0);
                     }
                     None if kind == MarkKind::InstantFault => {
@@ -222,16 +235,16 @@ impl Svg {
             }
         }
         if let Some(name) = icon(kind).filter(|_| kind.is_bar() && x.end - x.start >= 18.0) {
-            self.at(&class, x.start, middle);
+            self.open_group_at(&class, x.start, middle);
             self.icon(name, 4.0);
             self.html.close();
         }
         if is_earlier {
-            self.at("tl-on", x.start, middle);
+            self.open_group_at("tl-on", x.start, middle);
             self.html.open("path").attr("d", "M-1-5l-5 5 5 5").close().close();
         }
         if is_open {
-            self.at("tl-on", x.end, middle);
+            self.open_group_at("tl-on", x.end, middle);
             self.html.open("path").attr("d", "M-1-5l5 5-5 5").close().close();
         }
     }
@@ -244,8 +257,8 @@ impl Svg {
             Some((TextAnchor::Right, x)) => (" tl-end", x),
             None => ("", label.offset + label.width / 2.0),
         };
-        self.at(&(class(base, label.kind, label.replica.as_ref()) + anchor), label.x, label.y);
-        self.plate(
+        self.open_group_at(&(mark_class(base, label.kind, label.replica.as_ref()) + anchor), label.x, label.y);
+        self.centred_rect(
             "",
             label.offset,
             label.width,

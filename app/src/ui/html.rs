@@ -13,9 +13,9 @@
 #[derive(Debug, Default)]
 pub struct Html {
     out: String,
-    open: Vec<&'static str>,
+    open_tags: Vec<&'static str>,
     /// Whether the start tag of the last element is still open for attributes.
-    in_tag: bool,
+    is_in_start_tag: bool,
 }
 
 impl Html {
@@ -23,19 +23,19 @@ impl Html {
         Html::default()
     }
 
-    fn end_tag(&mut self) {
-        if self.in_tag {
-            self.in_tag = false;
+    fn finish_start_tag(&mut self) {
+        if self.is_in_start_tag {
+            self.is_in_start_tag = false;
             self.out.push('>');
         }
     }
 
     pub fn open(&mut self, tag: &'static str) -> &mut Html {
-        self.end_tag();
+        self.finish_start_tag();
         self.out.push('<');
         self.out.push_str(tag);
-        self.open.push(tag);
-        self.in_tag = true;
+        self.open_tags.push(tag);
+        self.is_in_start_tag = true;
         self
     }
 
@@ -47,32 +47,32 @@ impl Html {
 
     /// Add an attribute to the element that was just opened.
     pub fn attr(&mut self, name: &'static str, value: &str) -> &mut Html {
-        debug_assert!(self.in_tag, "attribute {name} must follow `open` or another attribute");
+        debug_assert!(self.is_in_start_tag, "attribute {name} must follow `open` or another attribute");
         self.out.push(' ');
         self.out.push_str(name);
         self.out.push_str("=\"");
-        self.push(value);
+        self.push_escaped(value);
         self.out.push('"');
         self
     }
 
     /// Add text, escaped.
     pub fn text(&mut self, text: &str) -> &mut Html {
-        self.end_tag();
-        self.push(text);
+        self.finish_start_tag();
+        self.push_escaped(text);
         self
     }
 
     /// Add markup without escaping it. Text in the markup must already be escaped.
     pub fn raw(&mut self, markup: &str) -> &mut Html {
-        self.end_tag();
+        self.finish_start_tag();
         self.out.push_str(markup);
         self
     }
 
     pub fn close(&mut self) -> &mut Html {
-        self.end_tag();
-        if let Some(tag) = self.open.pop() {
+        self.finish_start_tag();
+        if let Some(tag) = self.open_tags.pop() {
             self.out.push_str("</");
             self.out.push_str(tag);
             self.out.push('>');
@@ -87,13 +87,13 @@ impl Html {
 
     /// Return the markup, after closing all open elements.
     pub fn finish(mut self) -> String {
-        while !self.open.is_empty() {
+        while !self.open_tags.is_empty() {
             self.close();
         }
         self.out
     }
 
-    fn push(&mut self, text: &str) {
+    fn push_escaped(&mut self, text: &str) {
         escape(text, &mut self.out);
     }
 }

@@ -38,35 +38,35 @@ impl Markup<'_> {
         let options = Options::ENABLE_WIKILINKS | Options::ENABLE_TABLES | Options::ENABLE_SMART_PUNCTUATION;
         let mut events: Vec<Event> = Parser::new_ext(text, options).collect();
         let mut is_in_term = false;
-        for at in 0..events.len() {
+        for index in 0..events.len() {
             // A `matrix:` link needs its text (an outcome), which is in the next Markdown event.
-            let words = match events.get(at + 1) {
-                Some(Event::Text(words)) => words.to_string(),
+            let link_text = match events.get(index + 1) {
+                Some(Event::Text(link_text)) => link_text.to_string(),
                 _ => String::new(),
             };
-            match &mut events[at] {
+            match &mut events[index] {
                 Event::Start(Tag::Link { link_type: LinkType::WikiLink { .. }, dest_url, .. }) => {
                     if !self.terms.iter().any(|term| term == &**dest_url) {
                         problems.push(format!("the glossary has no term {dest_url:?}"));
                     }
                     let id = escaped(&term_id(dest_url));
                     let open = format!("<button type=\"button\" class=\"term\" popovertarget=\"term-{id}\">");
-                    events[at] = Event::InlineHtml(open.into());
+                    events[index] = Event::InlineHtml(open.into());
                     is_in_term = true;
                 }
                 Event::End(TagEnd::Link) if is_in_term => {
-                    events[at] = Event::InlineHtml("</button>".into());
+                    events[index] = Event::InlineHtml("</button>".into());
                     is_in_term = false;
                 }
                 Event::Start(Tag::Link { dest_url, .. }) if dest_url.starts_with("matrix:") => {
-                    match claim(&dest_url["matrix:".len()..], &words) {
+                    match parse_claim(&dest_url["matrix:".len()..], &link_text) {
                         Some(claim) => {
                             *dest_url = CowStr::from(claim.href());
                             claims.push(claim);
                         }
                         None => problems.push(format!(
                             "a claim must be `[paid once](matrix:strategy/fault)`, or name another outcome, not \
-                                 `[{words}]({dest_url})`"
+                                 `[{link_text}]({dest_url})`"
                         )),
                     }
                 }
@@ -78,13 +78,13 @@ impl Markup<'_> {
             }
         }
         let mut out = String::new();
-        html::push_html(&mut out, marked(events).into_iter());
+        html::push_html(&mut out, with_scrollable_blocks(events).into_iter());
         out
     }
 }
 
 /// Makes wide code blocks and tables scrollable, including by keyboard.
-fn marked(events: Vec<Event>) -> Vec<Event> {
+fn with_scrollable_blocks(events: Vec<Event>) -> Vec<Event> {
     let mut out = Vec::with_capacity(events.len());
     for event in events {
         match event {
@@ -92,10 +92,10 @@ fn marked(events: Vec<Event>) -> Vec<Event> {
                 out.push(Event::Html("<pre class=\"code\" tabindex=\"0\" role=\"group\" aria-label=\"Code\">".into()));
             }
             Event::End(TagEnd::CodeBlock) => out.push(Event::Html("</pre>\n".into())),
-            Event::Start(Tag::Table(of)) => {
+            Event::Start(Tag::Table(alignments)) => {
                 let open = "<div class=\"scroll-x\" tabindex=\"0\" role=\"group\" aria-label=\"Table\">";
                 out.push(Event::Html(open.into()));
-                out.push(Event::Start(Tag::Table(of)));
+                out.push(Event::Start(Tag::Table(alignments)));
             }
             Event::End(TagEnd::Table) => {
                 out.push(Event::End(TagEnd::Table));
@@ -107,8 +107,8 @@ fn marked(events: Vec<Event>) -> Vec<Event> {
     out
 }
 
-fn claim(cell: &str, words: &str) -> Option<MatrixClaim> {
-    let outcome = TickOutcome::OF_A_TICK.into_iter().find(|outcome| outcome.to_string() == words)?;
+fn parse_claim(cell: &str, link_text: &str) -> Option<MatrixClaim> {
+    let outcome = TickOutcome::OF_A_TICK.into_iter().find(|outcome| outcome.to_string() == link_text)?;
     let (cell, guard) = match cell.split_once('+') {
         Some((cell, guard)) => (cell, Some(guard.to_owned())),
         None => (cell, None),

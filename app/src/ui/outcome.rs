@@ -10,10 +10,10 @@ use super::icons::Icon;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Chip {
     Tick(TickOutcome),
-    /// One tick was paid so often, which is more than twice.
-    Times(u32),
-    /// Several ticks were paid again, and the worst of them so often.
-    UpTo(u32),
+    /// One tick was paid this many times, which is more than twice.
+    PaidTimes(u32),
+    /// Several ticks were paid more than once, and the worst of them this many times.
+    PaidUpTo(u32),
     /// The tick that a fault struck was paid, but the next was not.
     NextSkipped,
     Inconclusive,
@@ -26,12 +26,12 @@ pub enum Chip {
 impl Chip {
     /// The chip of one tick with so many payments.
     pub fn counted(outcome: TickOutcome, payments: u32) -> Chip {
-        if outcome == TickOutcome::Twice && payments > 2 { Chip::Times(payments) } else { Chip::Tick(outcome) }
+        if outcome == TickOutcome::Twice && payments > 2 { Chip::PaidTimes(payments) } else { Chip::Tick(outcome) }
     }
 
     pub fn of(summary: &Summary) -> Chip {
         match summary.up_to {
-            Some(payments) => Chip::UpTo(payments),
+            Some(payments) => Chip::PaidUpTo(payments),
             None => Chip::counted(summary.outcome, summary.times.unwrap_or_default()),
         }
     }
@@ -41,8 +41,8 @@ impl Chip {
             Chip::Tick(TickOutcome::Once) | Chip::NoFinding | Chip::Passed => "check",
             Chip::Tick(TickOutcome::Late) => "clock",
             Chip::Tick(TickOutcome::Twice | TickOutcome::Overlap)
-            | Chip::Times(_)
-            | Chip::UpTo(_)
+            | Chip::PaidTimes(_)
+            | Chip::PaidUpTo(_)
             | Chip::PromiseBroken
             | Chip::Failed => "oct",
             Chip::Tick(TickOutcome::Never) | Chip::NextSkipped => "never",
@@ -58,11 +58,10 @@ impl Chip {
 
     /// The chip is drawn large inside an element with the class `oc-big`.
     pub fn view(self) -> AnyView {
-        self.titled(self.class_and_title().1)
+        self.view_with_label(self.class_and_title().1)
     }
 
-    /// The chip with other words.
-    pub fn titled(self, title: String) -> AnyView {
+    pub fn view_with_label(self, title: String) -> AnyView {
         let (class, _) = self.class_and_title();
         view! { <span class=format!("oc oc-{class}")><Icon name=self.icon() />{title}</span> }.into_any()
     }
@@ -70,8 +69,8 @@ impl Chip {
     fn class_and_title(self) -> (&'static str, String) {
         match self {
             Chip::Tick(outcome) => (outcome.name(), outcome.title().to_owned()),
-            Chip::Times(payments) => (TickOutcome::Twice.name(), TickOutcome::Twice.counted(payments)),
-            Chip::UpTo(payments) => ("twice oc-long", TickOutcome::paid_up_to(payments)),
+            Chip::PaidTimes(payments) => (TickOutcome::Twice.name(), TickOutcome::Twice.counted(payments)),
+            Chip::PaidUpTo(payments) => ("twice oc-long", TickOutcome::paid_up_to(payments)),
             Chip::NextSkipped => ("skips", "Skips next".to_owned()),
             Chip::Inconclusive => ("unsure", "Inconclusive".to_owned()),
             Chip::PromiseBroken => ("broken", "Promise broken".to_owned()),
@@ -84,9 +83,11 @@ impl Chip {
 
 /// Joins the notes below a chip. The reports' "by a former holder" needs a subject here, where it follows other notes.
 pub fn notes(notes: &[String]) -> String {
-    let former = TickNote::ByFormerHolder.title();
-    let whole = |note: &String| if note == former { format!("one payment {former}") } else { note.clone() };
-    notes.iter().map(whole).collect::<Vec<_>>().join(" · ")
+    let former_holder_note = TickNote::ByFormerHolder.title();
+    let with_subject = |note: &String| {
+        if note == former_holder_note { format!("one payment {former_holder_note}") } else { note.clone() }
+    };
+    notes.iter().map(with_subject).collect::<Vec<_>>().join(" · ")
 }
 
 /// The chip of a summary, followed by its count and notes.

@@ -105,11 +105,11 @@ pub fn guard_text(guard: Guard) -> &'static str {
 }
 
 /// Help text for the `renew` setting.
-pub const RENEW: &str =
+pub const RENEW_HELP: &str =
     "The lease is renewed while the job runs. Without renewal, a job that outlasts its lease loses the lock";
 
 /// Help text for the `lock_at_least_ms` setting.
-pub const KEEP: &str = "The lock stays taken for at least this long, even if the job ends sooner, so a \
+pub const LOCK_AT_LEAST_HELP: &str = "The lock stays taken for at least this long, even if the job ends sooner, so a \
                         replica whose timer is a little late skips the tick";
 
 /// Summarise a change of the set-up in a few words.
@@ -118,11 +118,11 @@ pub fn change(change: &SetupChange) -> String {
     if let Some(strategy) = &change.strategy {
         parts.push(strategy.to_string());
     }
-    if let Some(list) = &change.guard {
-        parts.push(checks(list));
+    if let Some(guards) = &change.guard {
+        parts.push(checks(guards));
     }
-    if let Some(how) = change.handler {
-        parts.push(how.name().to_owned());
+    if let Some(handler) = change.handler {
+        parts.push(handler.name().to_owned());
     }
     if let Some(renew) = change.renew {
         parts.push(if renew { "renew".to_owned() } else { "no renewal".to_owned() });

@@ -28,17 +28,17 @@ pub(crate) struct BoardHooks {
     pub next_button: Option<Callback<(), AnyView>>,
 }
 
-pub(crate) fn board(id: &str, hooks: BoardHooks) -> AnyView {
-    let board = PuzzleBoard::new(id);
+pub(crate) fn board(puzzle_id: &str, hooks: BoardHooks) -> AnyView {
+    let board = PuzzleBoard::new(puzzle_id);
     let state = board.stage;
     Effect::new(move |_| untrack(|| connect(board, hooks)));
-    let has_run = move || state.log_complete.get();
+    let has_run = move || state.is_log_complete.get();
     let stage = move |has_run| {
         let control_slots = if has_run { controls::control_slots(state) } else { ControlSlots::default() };
-        view! { <Stage player=state.player view=state.view selected=state.selected control_slots /> }.into_any()
+        view! { <Stage player=state.player view=state.view selected=state.selected_replica control_slots /> }.into_any()
     };
     view! {
-        <div class="lab pz with-scripts" data-puzzle=id.to_owned() data-ready=move || has_run() && board.is_at_rest()>
+        <div class="lab pz with-scripts" data-puzzle=puzzle_id.to_owned() data-ready=move || has_run() && board.is_at_rest()>
             {goal::bar(board, hooks)}
             <section class="panel stage" class:lab-waits=move || board.busy_text().is_some() aria-label="The puzzle’s run">
                 {rebuilt(has_run, stage)}
@@ -47,7 +47,7 @@ pub(crate) fn board(id: &str, hooks: BoardHooks) -> AnyView {
             </section>
             {menu::open_menu(state)}
         </div>
-        <form class="panel pz-plain without-scripts" method="post" action=format!("/puzzles/{id}/solution")>
+        <form class="panel pz-plain without-scripts" method="post" action=format!("/puzzles/{puzzle_id}/solution")>
             <p>"You need JavaScript to make your own moves."</p>
             <button class="btn btn-main">"Play a solution"</button>
         </form>
@@ -60,8 +60,13 @@ fn timeline(board: PuzzleBoard) -> AnyView {
     let player = board.stage.player;
     let timelines = memo(move || {
         let latest = board.latest.read();
-        let moves =
-            || latest.move_seqs.iter().zip(&latest.moves).map(|(seq, (who, label))| (*seq, who.clone(), label.clone()));
+        let moves = || {
+            latest
+                .move_seqs
+                .iter()
+                .zip(&latest.moves)
+                .map(|(seq, (replica, label))| (*seq, replica.clone(), label.clone()))
+        };
         player.animation.read().tracks.iter().map(|track| track.timeline_with(moves())).collect()
     });
     let alignment = memo(move || {
@@ -89,15 +94,15 @@ fn connect(board: PuzzleBoard, hooks: BoardHooks) {
             untrack(|| on_solved.run(board.shown.get()));
         }
     });
-    let keys = window_event_listener(leptos::ev::keydown, move |event| {
+    let key_listener = window_event_listener(leptos::ev::keydown, move |event| {
         if is_shortcut(&event) {
-            untrack(|| press(board, &event.key()));
+            untrack(|| handle_key(board, &event.key()));
         }
     });
-    on_cleanup(move || keys.remove());
+    on_cleanup(move || key_listener.remove());
 }
 
-fn press(board: PuzzleBoard, key: &str) {
+fn handle_key(board: PuzzleBoard, key: &str) {
     let state = board.stage;
     match key {
         _ if state.menu.read().is_some() || state.is_replaying() => {}

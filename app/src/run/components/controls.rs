@@ -19,7 +19,7 @@ use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive};
 
 pub(super) fn control_slots(state: ViewState) -> ControlSlots {
-    if !state.owner {
+    if !state.is_owner {
         return ControlSlots::default();
     }
     let wire = move |(name, to): (String, WireTo)| {
@@ -27,22 +27,27 @@ pub(super) fn control_slots(state: ViewState) -> ControlSlots {
             WireTo::Store => MenuTarget::StoreWire(name.clone()),
             WireTo::Bank => MenuTarget::BankWire(name.clone()),
         };
-        when(move || state.with_live(|run| run.replicas.contains_key(&name)), move || more(state, "", target.clone()))
+        when(
+            move || state.with_live(|run| run.replicas.contains_key(&name)),
+            move || more_menu_button(state, "", target.clone()),
+        )
     };
     let add = move |()| control_button(state, "btn-quiet", || appearance("plus", "Add"), controls::add_replica);
     ControlSlots {
-        replica: Some(Callback::new(move |name| of_replica(state, name))),
-        store: Some(Callback::new(move |()| of_store(state))),
-        node: Some(Callback::new(move |node| of_node(state, node))),
-        compact: Some(Callback::new(move |name| more(state, "btn btn-quiet lab-more", MenuTarget::Replica(name)))),
+        replica: Some(Callback::new(move |name| replica_buttons(state, name))),
+        store: Some(Callback::new(move |()| store_buttons(state))),
+        node: Some(Callback::new(move |node| node_button(state, node))),
+        compact: Some(Callback::new(move |name| {
+            more_menu_button(state, "btn btn-quiet lab-more", MenuTarget::Replica(name))
+        })),
         add: Some(Callback::new(add)),
         wire: state.offers(PuzzleTool::Menus).then(|| Callback::new(wire)),
     }
 }
 
 /// The buttons act on the present, and say what they would do there. During a replay they keep to the picture instead.
-fn with_shown<R>(state: ViewState, read: impl FnOnce(&RunProjection) -> R) -> R {
-    if state.is_replaying() { state.with(read) } else { state.with_live(read) }
+fn with_displayed_run<R>(state: ViewState, read: impl FnOnce(&RunProjection) -> R) -> R {
+    if state.is_replaying() { state.with_playhead_state(read) } else { state.with_live(read) }
 }
 
 fn can_act(state: ViewState) -> bool {
@@ -50,7 +55,7 @@ fn can_act(state: ViewState) -> bool {
 }
 
 /// Why a control is disabled, as a sentence.
-fn why_not(state: ViewState, control: impl FnOnce(&RunProjection) -> ActionOrReason) -> Option<String> {
+fn disabled_reason(state: ViewState, control: impl FnOnce(&RunProjection) -> ActionOrReason) -> Option<String> {
     if !state.is_live() {
         return Some("This run has ended.".to_owned());
     }
@@ -59,7 +64,7 @@ fn why_not(state: ViewState, control: impl FnOnce(&RunProjection) -> ActionOrRea
             "The stage is still playing earlier moves. Wait for them to finish, or skip to the end.".to_owned(),
         );
     }
-    state.with_live(control).err().map(|why| capitalized(&why) + ".")
+    state.with_live(control).err().map(|reason| capitalized(&reason) + ".")
 }
 
 pub(super) fn control_button(
@@ -68,49 +73,61 @@ pub(super) fn control_button(
     base_appearance: impl Fn() -> Appearance + Send + Sync + 'static,
     control: impl Fn(&RunProjection) -> ActionOrReason + Clone + Send + Sync + 'static,
 ) -> AnyView {
-    let shown = control.clone();
+    let control_for_appearance = control.clone();
     let press = move || {
         if let Ok(Action::Pause(names) | Action::Resume(names) | Action::Kill(names) | Action::Start(names)) =
-            state.peek(&control)
+            state.with_live_untracked(&control)
         {
-            state.selected.set(names.first().cloned());
+            state.selected_replica.set(names.first().cloned());
         }
         state.press(control.clone());
     };
-    button(class, move || base_appearance().unless(why_not(state, &shown)).waiting_if(state.is_busy()), press)
+    button(
+        class,
+        move || {
+            base_appearance()
+                .disabled_because(disabled_reason(state, &control_for_appearance))
+                .queueable_if(state.is_busy())
+        },
+        press,
+    )
 }
 
 /// Selects a replica, and lets it make its next move if it waits for one.
 pub(super) fn step(state: ViewState, name: &str) {
     let name = name.to_owned();
-    state.selected.set(Some(name.clone()));
-    if state.is_by_hand.get_untracked() && (state.is_busy() || state.peek(|run| controls::step(run, &name)).is_ok()) {
+    state.selected_replica.set(Some(name.clone()));
+    if state.is_by_hand.get_untracked()
+        && (state.is_busy() || state.with_live_untracked(|run| controls::step(run, &name)).is_ok())
+    {
         state.press(move |run| controls::step(run, &name));
     }
 }
 
-fn of_replica(state: ViewState, name: String) -> AnyView {
-    let menu = more(state, "btn lab-more", MenuTarget::Replica(name.clone()));
+fn replica_buttons(state: ViewState, name: String) -> AnyView {
+    let menu = more_menu_button(state, "btn lab-more", MenuTarget::Replica(name.clone()));
     // A click may wait in the queue for longer than this card exists.
-    let of_card = |control: fn(&RunProjection, &str) -> ActionOrReason| {
+    let bind_to_replica = |control: fn(&RunProjection, &str) -> ActionOrReason| {
         let name = name.clone();
         move |run: &RunProjection| control(run, &name)
     };
     let name = StoredValue::new(name.clone());
-    let process = memo(move || with_shown(state, |run| run.replicas.get(&*name.read_value()).map(|one| one.process)));
+    let process = memo(move || {
+        with_displayed_run(state, |run| run.replicas.get(&*name.read_value()).map(|replica| replica.process))
+    });
     let is_paused = move || process.get() == Some(ProcessStatus::Stopped);
     let is_dead = move || process.get() == Some(ProcessStatus::Dead);
     let pause = control_button(
         state,
         "lab-pause",
         move || if is_paused() { appearance("play", "Resume") } else { appearance("snow", "Pause") },
-        of_card(controls::pause_or_resume),
+        bind_to_replica(controls::pause_or_resume),
     );
     let crash = control_button(
         state,
         "lab-crash",
         move || appearance("power", if is_dead() { "Start" } else { "Crash" }),
-        of_card(controls::crash_or_start),
+        bind_to_replica(controls::crash_or_start),
     );
     let step = when(move || state.is_by_hand.get(), move || step_button(state, name));
     let lose = state.offers(PuzzleTool::LoseMessage).then(|| lose_buttons(state, name));
@@ -128,27 +145,29 @@ fn lose_buttons(state: ViewState, name: StoredValue<String>) -> AnyView {
     let has_message = move |run: &RunProjection| {
         run.replicas.get(&*name.read_value()).and_then(LabReplica::next_move).is_some_and(sends_message)
     };
-    let lose = move |label, what| {
+    let lose = move |label, direction| {
         let lose_appearance = move || {
             appearance("", label)
-                .enabled_if(can_act(state) && with_shown(state, has_message))
-                .waiting_if(state.is_busy())
+                .enabled_if(can_act(state) && with_displayed_run(state, has_message))
+                .queueable_if(state.is_busy())
         };
-        button("pz-lose", lose_appearance, move || state.click(PuzzleMove::Lose { replica: name.get_value(), what }))
+        button("pz-lose", lose_appearance, move || {
+            state.send_puzzle_move(PuzzleMove::Lose { replica: name.get_value(), what: direction })
+        })
     };
     (lose("Lose request", Direction::Request), lose("Lose reply", Direction::Reply)).into_any()
 }
 
-fn of_node(state: ViewState, node: u8) -> AnyView {
+fn node_button(state: ViewState, node: u8) -> AnyView {
     if !state.offers(PuzzleTool::RestartNode) {
-        return more(state, "btn btn-quiet lab-more", MenuTarget::Node(node));
+        return more_menu_button(state, "btn btn-quiet lab-more", MenuTarget::Node(node));
     }
     view! {
         <button
             class="btn pz-restart"
             aria-label=format!("Restart node {node}")
             aria-disabled=move || (!can_act(state)).then_some("true")
-            on:click=move |_| if can_act(state) { state.click(PuzzleMove::RestartNode(node)) }
+            on:click=move |_| if can_act(state) { state.send_puzzle_move(PuzzleMove::RestartNode(node)) }
         >
             "Restart"
         </button>
@@ -157,39 +176,43 @@ fn of_node(state: ViewState, node: u8) -> AnyView {
 }
 
 fn step_button(state: ViewState, name: StoredValue<String>) -> AnyView {
-    let label = memo(move || with_shown(state, |run| controls::step_label(run, &name.read_value())));
-    let why = memo(move || why_not(state, |run| controls::step(run, &name.read_value())));
+    let label = memo(move || with_displayed_run(state, |run| controls::step_label(run, &name.read_value())));
+    let reason = memo(move || disabled_reason(state, |run| controls::step(run, &name.read_value())));
     // The move after the payment runs two lines.
     let marker = memo(move || state.player.frame(0)?.replica(&name.read_value())?.marker);
-    let sets_mark = move || marker.get() == Some(Anchor::Mark) && state.player.is_at_end() && why.read().is_none();
+    let sets_done_mark =
+        move || marker.get() == Some(Anchor::Mark) && state.player.is_at_end() && reason.read().is_none();
     view! {
         <button
             class="btn btn-main lab-step"
             data-step=name.get_value()
-            aria-disabled=move || why.read().is_some().then_some("true")
-            title=why
-            on:click=move |_| if why.read().is_none() || state.is_busy() { step(state, &name.get_value()) } else { state.why_not.set(why.get()) }
+            aria-disabled=move || reason.read().is_some().then_some("true")
+            title=reason
+            on:click=move |_| if reason.read().is_none() || state.is_busy() { step(state, &name.get_value()) } else { state.disabled_reason.set(reason.get()) }
         >
             <Icon name="play" />"Step"<span class="sr">{format!(" {}: ", name.get_value())}</span>
-            <small>{reactive(move || sets_mark().then_some("mark done, "))}{reactive(move || label.get())}</small>
+            <small>{reactive(move || sets_done_mark().then_some("mark done, "))}{reactive(move || label.get())}</small>
         </button>
     }
     .into_any()
 }
 
-fn of_store(state: ViewState) -> AnyView {
-    let pass =
+fn store_buttons(state: ViewState) -> AnyView {
+    let expire_lease_button =
         move || control_button(state, "lab-lease", || appearance("ff", "Let the lease run out"), controls::pass_lease);
     let has_lease = move || state.player.animation.read().tracks.iter().any(|track| track.config.has_lease);
-    (state.offers(PuzzleTool::Lease).then(|| when(has_lease, pass)), more(state, "btn lab-more", MenuTarget::Store))
+    (
+        state.offers(PuzzleTool::Lease).then(|| when(has_lease, expire_lease_button)),
+        more_menu_button(state, "btn lab-more", MenuTarget::Store),
+    )
         .into_any()
 }
 
-fn more(state: ViewState, class: &'static str, target: MenuTarget) -> AnyView {
+fn more_menu_button(state: ViewState, class: &'static str, target: MenuTarget) -> AnyView {
     if !state.offers(PuzzleTool::Menus) {
         return ().into_any();
     }
-    let label = format!("{}: more", state.peek(|run| target.title(run)));
+    let label = format!("{}: more", state.with_live_untracked(|run| target.title(run)));
     menu_button(
         state,
         Menu::Of(target),

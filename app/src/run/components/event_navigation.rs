@@ -18,10 +18,10 @@ pub(crate) fn EventNavigation() -> impl IntoView {
     };
     view! {
         <div class="transport" role="group" aria-label="Events">
-            {button("first", "To the start (Home)", |state| state.seek(state.peek(|run| run.undone_seq)))}
+            {button("first", "To the start (Home)", |state| state.seek(state.with_live_untracked(|run| run.undone_seq)))}
             {button("prev", "One event back (left arrow)", |state| state.step(-1))}
             {button("next", "One event forward (right arrow)", |state| state.step(1))}
-            {button("last", "To the end (End)", ViewState::follow)}
+            {button("last", "To the end (End)", ViewState::follow_end)}
         </div>
     }
     .into_any()
@@ -39,7 +39,7 @@ pub(crate) fn PlayheadPosition() -> impl IntoView {
         }
     };
     view! {
-        <button class="btn btn-s" aria-pressed=move || state.is_at_end().to_string() on:click=move |_| state.follow()>
+        <button class="btn btn-s" aria-pressed=move || state.is_at_end().to_string() on:click=move |_| state.follow_end()>
             <span class="num">{reactive(position)}</span>
             <Show when=move || !state.is_at_end()>
                 <kbd class="hide-s">"End"</kbd>

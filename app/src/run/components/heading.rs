@@ -12,7 +12,7 @@ use crate::ui::icons::Icon;
 use crate::ui::{advice_text, with_code};
 
 pub(super) fn title(heading: &RunHeading, title: AnyView) -> AnyView {
-    let (href, text) = heading.back.clone();
+    let (href, text) = heading.back_link.clone();
     view! { <div class="run-title"><a href=href><Icon name="right" />{text}</a><h1>{title}</h1></div> }.into_any()
 }
 
@@ -38,25 +38,27 @@ pub(super) fn findings(state: ViewState, heading: RunHeading) -> AnyView {
             "The whole run",
             view! { <AppSummary result=(*result).clone() /><div><AppSentences result=*result /></div> }.into_any(),
         )),
-        Subject::Night(found) => Some(row(if found.why.is_empty() { "The rule" } else { "Why" }, night(state, found))),
+        Subject::Night(finding) => {
+            Some(row(if finding.explanation.is_empty() { "The rule" } else { "Why" }, night_footer(state, finding)))
+        }
         _ => None,
     };
     let advice = heading.advice.map(|advice| row("What helps", view! { <p>{advice_text(&advice)}</p> }.into_any()));
     (verdict, advice).into_any()
 }
 
-fn night(state: ViewState, NightFinding { night, why, at, .. }: NightFinding) -> AnyView {
-    let text = with_code(if why.is_empty() { night.rule() } else { &why });
-    let jump =
-        at.map(|seq| button("btn-s with-scripts", || appearance("", "Where it went wrong"), move || state.seek(seq)));
-    let after = format!("/after/{}", state.id.get_untracked());
-    let (next, label) = match night {
+fn night_footer(state: ViewState, NightFinding { night, explanation, failure_seq, .. }: NightFinding) -> AnyView {
+    let text = with_code(if explanation.is_empty() { night.rule() } else { &explanation });
+    let jump_button = failure_seq
+        .map(|seq| button("btn-s with-scripts", || appearance("", "Where it went wrong"), move || state.seek(seq)));
+    let after_run_path = format!("/after/{}", state.id.get_untracked());
+    let (next_suffix, label) = match night {
         Night::BusyLock => ("#h-report".to_owned(), "To the result".to_owned()),
         Night::LongPause | Night::LostReplyWithKey => ("#h-told".to_owned(), "What you proved".to_owned()),
-        Night::LostReply => (after, "The same night with a key".to_owned()),
-        _ => (after, format!("On to night {}", night.number() + 1)),
+        Night::LostReply => (after_run_path, "The same night with a key".to_owned()),
+        _ => (after_run_path, format!("On to night {}", night.number() + 1)),
     };
-    let next = format!("/homework/your-lock{next}");
-    view! { <div class="night-foot"><p>{text}</p>{jump}<a class="btn btn-s btn-main" href=next>{label}</a></div> }
+    let next_href = format!("/homework/your-lock{next_suffix}");
+    view! { <div class="night-foot"><p>{text}</p>{jump_button}<a class="btn btn-s btn-main" href=next_href>{label}</a></div> }
         .into_any()
 }

@@ -38,9 +38,9 @@ impl TraceCache {
 pub(super) fn positions(state: ViewState) -> Memo<Positions> {
     let cache = StoredValue::new(TraceCache::default());
     memo(move || {
-        let (seq, schedule) = (state.with(|run| run.seq as usize), state.schedule.get());
+        let (seq, schedule) = (state.with_playhead_state(|run| run.seq as usize), state.schedule.get());
         let trace = state.with_log(|events| cache.write_value().trace(events.get(..seq).unwrap_or_default(), schedule));
-        Positions::new(trace, &state.selected.get().unwrap_or_default())
+        Positions::new(trace, &state.selected_replica.get().unwrap_or_default())
     })
 }
 

@@ -16,42 +16,42 @@ use crate::ui::{memo, reactive, words};
 pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) -> impl IntoView {
     let previous_run = RwSignal::new(previous_run);
     let state = view_state();
-    let tells_end = RwSignal::new(has_successor || state.stream.get_untracked() != StreamStatus::None);
-    let closed_seq = RwSignal::new(0_u64);
+    let shows_end_notice = RwSignal::new(has_successor || state.stream.get_untracked() != StreamStatus::None);
+    let dismissed_problem_seq = RwSignal::new(0_u64);
     Effect::watch(
         move || state.id.track(),
         move |_, _, _| {
-            closed_seq.set(0);
+            dismissed_problem_seq.set(0);
             previous_run.set(None);
         },
         false,
     );
     // A mistake in a learner's answer, or a failure of the lab, is the run's ending, and stands below the stage.
-    let trouble = memo(move || {
+    let latest_problem = memo(move || {
         state.with_live(|run| {
-            let is_ending = |text: &String| run.verdict().lab_failure.as_ref() == Some(text);
-            run.trouble.clone().filter(|(_, problem)| problem.whose != Blame::Answer && !is_ending(&problem.text))
+            let is_lab_failure = |text: &String| run.verdict().lab_failure.as_ref() == Some(text);
+            run.trouble.clone().filter(|(_, problem)| problem.whose != Blame::Answer && !is_lab_failure(&problem.text))
         })
     });
-    let ended = memo(move || state.with_live(|run| run.ended));
+    let end_reason = memo(move || state.with_live(|run| run.ended));
     view! {
         <div class="notices">
             <PauseNotice />
-            {why_not(state)}
-            {late_repeat(state)}
+            {disabled_reason_notice(state)}
+            {late_repeat_notice(state)}
             {reactive(move || {
                 state.notice
                     .get()
-                    .map(|Notice { title, detail }| message("oct", title, detail, Some(Box::new(move || state.notice.set(None)))))
+                    .map(|Notice { title, detail }| alert_notice("oct", title, detail, Some(Box::new(move || state.notice.set(None)))))
             })}
-            {reactive(move || previous_run.get().map(|run| new_lab(run, previous_run)))}
+            {reactive(move || previous_run.get().map(|run| new_run_notice(run, previous_run)))}
             {reactive(move || {
-                trouble
+                latest_problem
                     .get()
-                    .filter(|(seq, _)| *seq > closed_seq.get() && state.notice.read().is_none())
+                    .filter(|(seq, _)| *seq > dismissed_problem_seq.get() && state.notice.read().is_none())
                     .map(|(seq, problem)| {
                         let title = words::blame_heading(problem.whose).to_owned();
-                        message("oct", title, problem.text, Some(Box::new(move || closed_seq.set(seq))))
+                        alert_notice("oct", title, problem.text, Some(Box::new(move || dismissed_problem_seq.set(seq))))
                     })
             })}
             {reactive(move || {
@@ -59,16 +59,16 @@ pub(crate) fn Notices(previous_run: Option<PreviousRun>, has_successor: bool) ->
                     .then(|| {
                         let title = "The connection to the lab was lost".to_owned();
                         let detail = "Reconnecting. If this message stays, reload the page.";
-                        message("oct", title, detail.to_owned(), None)
+                        alert_notice("oct", title, detail.to_owned(), None)
                     })
             })}
-            {reactive(move || ended.get().filter(|_| tells_end.get()).and_then(|why| end_notice(state, why, tells_end)))}
+            {reactive(move || end_reason.get().filter(|_| shows_end_notice.get()).and_then(|reason| end_notice(state, reason, shows_end_notice)))}
         </div>
     }
     .into_any()
 }
 
-fn new_lab(PreviousRun { id, idle }: PreviousRun, previous_run: RwSignal<Option<PreviousRun>>) -> AnyView {
+fn new_run_notice(PreviousRun { id, idle }: PreviousRun, previous_run: RwSignal<Option<PreviousRun>>) -> AnyView {
     let title = match idle {
         None | Some(IdleEnd { moves: 0, .. }) => "A new run has started with the same set-up".to_owned(),
         Some(IdleEnd { moves, repeated, .. }) if repeated == moves => "Your moves are back, in a new run".to_owned(),
@@ -89,31 +89,34 @@ fn new_lab(PreviousRun { id, idle }: PreviousRun, previous_run: RwSignal<Option<
     .into_any()
 }
 
-fn end_notice(state: ViewState, why: EndReason, is_shown: RwSignal<bool>) -> Option<AnyView> {
-    let latest = format!("/runs/{}/latest", state.id.get_untracked());
-    let (title, detail, next) = match (why, state.owner) {
-        (EndReason::Segment, owner) => (
+fn end_notice(state: ViewState, reason: EndReason, is_shown: RwSignal<bool>) -> Option<AnyView> {
+    let latest_run_href = format!("/runs/{}/latest", state.id.get_untracked());
+    let (title, detail, next) = match (reason, state.is_owner) {
+        (EndReason::Segment, is_owner) => (
             "This run reached the maximum number of events and was saved",
             "The lab continues as a new run.",
-            Some(if owner { "/lab".to_owned() } else { latest }),
+            Some(if is_owner { "/lab".to_owned() } else { latest_run_href }),
         ),
         (EndReason::Closed | EndReason::Interrupted, true) => {
-            let cause =
-                if why == EndReason::Closed { state.peek(|run| run.closing) } else { Some(CloseReason::ServerStopped) };
-            let (title, detail) = closing_words(cause);
+            let cause = if reason == EndReason::Closed {
+                state.with_live_untracked(|run| run.close_reason)
+            } else {
+                Some(CloseReason::ServerStopped)
+            };
+            let (title, detail) = closing_title_and_detail(cause);
             (title, detail, Some("/lab".to_owned()))
         }
-        (EndReason::Closed, false) if state.peek(|run| run.is_lab) => (
+        (EndReason::Closed, false) if state.with_live_untracked(|run| run.is_lab) => (
             "This run has ended",
             "Its link still works. If its owner has started the lab again, you can follow them.",
-            Some(latest),
+            Some(latest_run_href),
         ),
         (EndReason::Closed | EndReason::Interrupted, false) => ("This run has ended", "Its link still works.", None),
         _ => return None,
     };
     let next = next.map(|href| view! { <a class="btn" href=href rel="external">"Go on"</a> });
     let close =
-        (!state.owner).then(|| view! { <button class="btn" on:click=move |_| is_shown.set(false)>"Close"</button> });
+        (!state.is_owner).then(|| view! { <button class="btn" on:click=move |_| is_shown.set(false)>"Close"</button> });
     let notice = view! {
         <div class="msg-b" role="status">
             <Icon name="clock" />
@@ -125,10 +128,10 @@ fn end_notice(state: ViewState, why: EndReason, is_shown: RwSignal<bool>) -> Opt
     Some(notice.into_any())
 }
 
-fn closing_words(cause: Option<CloseReason>) -> (&'static str, &'static str) {
-    const STORED: &str = "You can find it under Runs. “Go on” starts a new one with the same set-up.";
+fn closing_title_and_detail(cause: Option<CloseReason>) -> (&'static str, &'static str) {
+    const STORED_RUN_DETAIL: &str = "You can find it under Runs. “Go on” starts a new one with the same set-up.";
     match cause {
-        Some(CloseReason::EndedByOwner) => ("You have ended this run", STORED),
+        Some(CloseReason::EndedByOwner) => ("You have ended this run", STORED_RUN_DETAIL),
         Some(CloseReason::Replaced) => (
             "You have started a new run in another tab",
             "You can have only one lab at a time. “Go on” shows the new run here.",
@@ -137,39 +140,41 @@ fn closing_words(cause: Option<CloseReason>) -> (&'static str, &'static str) {
             "This run was closed because it was idle",
             "You can find it under Runs. “Go on” brings back the moves that you made by hand.",
         ),
-        Some(CloseReason::ServerStopped) => ("This run ended when the server was stopped", STORED),
-        Some(CloseReason::StoresLost) => ("This run was closed because its stores could not be started again", STORED),
-        None => ("This run was closed", STORED),
+        Some(CloseReason::ServerStopped) => ("This run ended when the server was stopped", STORED_RUN_DETAIL),
+        Some(CloseReason::StoresLost) => {
+            ("This run was closed because its stores could not be started again", STORED_RUN_DETAIL)
+        }
+        None => ("This run was closed", STORED_RUN_DETAIL),
     }
 }
 
-fn why_not(state: ViewState) -> AnyView {
-    let explain = move |why: String| {
+fn disabled_reason_notice(state: ViewState) -> AnyView {
+    let explain = move |reason: String| {
         view! {
             <div class="msg-b" role="status">
                 <Icon name="oct" />
                 <p class="b">"That is not possible right now"</p>
-                <p>{why}</p>
-                <button class="btn btn-s" on:click=move |_| state.why_not.set(None)>"Close"</button>
+                <p>{reason}</p>
+                <button class="btn btn-s" on:click=move |_| state.disabled_reason.set(None)>"Close"</button>
             </div>
         }
     };
-    reactive(move || state.why_not.get().map(explain))
+    reactive(move || state.disabled_reason.get().map(explain))
 }
 
 /// On timers the stage follows the latest tick, so it would never show that an older one was paid again.
-fn late_repeat(state: ViewState) -> AnyView {
-    let seen = RwSignal::new(None);
+fn late_repeat_notice(state: ViewState) -> AnyView {
+    let dismissed_repeat = RwSignal::new(None);
     let repeat =
         memo(move || state.with_live(|run| run.late_repeat.clone().filter(|_| !run.is_gated() && run.ended.is_none())));
     let announce = move |(_, slot): (u64, Slot)| {
-        let payments = state.peek(|run| {
+        let payments = state.with_live_untracked(|run| {
             run.verdict().ticks.iter().rfind(|tick| tick.slot == slot).map_or(0, |tick| tick.payments.len())
         });
         let paid = TickOutcome::Twice.counted(payments as u32).to_lowercase();
         let title = format!("The tick of {} was {paid}", words::clock(slot.fire_ms - slot.fire_ms.rem_euclid(1000)));
         let watch = move |_| {
-            seen.set(repeat.get());
+            dismissed_repeat.set(repeat.get());
             state.replay_tick(slot.clone());
         };
         view! {
@@ -179,12 +184,12 @@ fn late_repeat(state: ViewState) -> AnyView {
                 <p>"The last payment came when the stage had already moved on to a later tick."</p>
                 <p class="row">
                     <button class="btn btn-s" on:click=watch>"Watch that tick"</button>
-                    <button class="btn btn-s" on:click=move |_| seen.set(repeat.get())>"Close"</button>
+                    <button class="btn btn-s" on:click=move |_| dismissed_repeat.set(repeat.get())>"Close"</button>
                 </p>
             </div>
         }
     };
-    reactive(move || repeat.get().filter(|_| repeat.get() != seen.get()).map(announce))
+    reactive(move || repeat.get().filter(|_| repeat.get() != dismissed_repeat.get()).map(announce))
 }
 
 /// Offers to start the timers again after the server has paused an idle lab.
@@ -200,14 +205,19 @@ fn PauseNotice() -> impl IntoView {
                 <Icon name="pause" />
                 <p class="b">"This run is paused"</p>
                 <p>"The lab was idle, so it stopped triggering jobs. Your set-up, stores and faults are unchanged."</p>
-                {state.owner.then(|| view! { <button class="btn btn-main" on:click=go_on>"Go on"</button> })}
+                {state.is_owner.then(|| view! { <button class="btn btn-main" on:click=go_on>"Go on"</button> })}
             </div>
         </Show>
     }
     .into_any()
 }
 
-fn message(icon: &'static str, title: String, detail: String, close: Option<Box<dyn Fn() + Send + Sync>>) -> AnyView {
+fn alert_notice(
+    icon: &'static str,
+    title: String,
+    detail: String,
+    close: Option<Box<dyn Fn() + Send + Sync>>,
+) -> AnyView {
     view! {
         <div class="msg-b" role="alert">
             <Icon name=icon />

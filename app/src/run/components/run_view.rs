@@ -9,7 +9,7 @@ use super::view_state::ViewState;
 use super::{animation_loop, controls, heading, incidents, keys, menu, setup, strip, tools};
 use crate::run::data::RunPage;
 use crate::stage::Stage;
-use crate::timeline::{TimelineControl, below_stage, of_tracks};
+use crate::timeline::{TimelineControl, below_stage, timelines_for_tracks};
 #[cfg(feature = "ssr")]
 use crate::ui::frame::IslandRoot;
 use crate::ui::memo;
@@ -38,22 +38,22 @@ fn RunView(page: RunPage) -> impl IntoView {
     provide_context(state);
     Effect::new(move |_| untrack(|| connect(state)));
     let breach = heading.subject.first_breach().map(|breach| (breach.promise, breach.seq));
-    let (above, below) = match state.owner {
+    let (above_stage, below_stage_row) = match state.is_owner {
         true => (setup::bar(state), incidents::incidents(state)),
         false => (heading::header(state, &heading), heading::findings(state, heading)),
     };
-    let is_ready = move || state.log_complete.get() && !state.is_busy();
+    let is_ready = move || state.is_log_complete.get() && !state.is_busy();
     view! {
         <div class="lab" data-ready=is_ready data-at-end=move || state.player.is_at_end() data-seq=move || state.with_live(|run| run.seq)>
-            {above}
+            {above_stage}
             <section class="panel stage" class:lab-waits=move || state.busy_text().is_some() aria-label="The run">
                 {strip::job_tabs(state)}
                 {strip::strip(state)}
-                <Stage player=state.player control_slots=controls::control_slots(state) view=state.view selected=state.selected breach />
-                {below_stage(of_tracks(state.player), Signal::default(), TimelineControl::of_tracks(state.player, false))}
+                <Stage player=state.player control_slots=controls::control_slots(state) view=state.view selected=state.selected_replica breach />
+                {below_stage(timelines_for_tracks(state.player), Signal::default(), TimelineControl::of_tracks(state.player, false))}
                 <CaptionLine />
             </section>
-            {below}
+            {below_stage_row}
             <Drawer />
             {without_scripts(state)}
             <Notices previous_run has_successor />
@@ -72,7 +72,7 @@ fn connect(state: ViewState) {
     keys::listen(state);
     Effect::new(move |_| state.sync_playhead());
     let steps = memo(move || state.with_live(|run| run.steps));
-    Effect::watch(move || steps.get(), move |_, _, _| state.count_moves(), false);
+    Effect::watch(move || steps.get(), move |_, _, _| state.refresh_move_history(), false);
 }
 
 /// Scripts read the id of their session from the first link to a run, so this one is always in the page.
@@ -81,7 +81,7 @@ fn without_scripts(state: ViewState) -> AnyView {
         <div class="row without-scripts">
             <a class="btn run-id" href=move || format!("/runs/{}", state.id.get())>"Update the picture"</a>
             <a class="btn" href=format!("/runs/compare?run={}", state.id.get_untracked())>"Compare with …"</a>
-            {state.owner.then(|| tools::end(state))}
+            {state.is_owner.then(|| tools::end_run_form(state))}
         </div>
     }
     .into_any()

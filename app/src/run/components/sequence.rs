@@ -19,18 +19,22 @@ pub(crate) fn Sequence(
 ) -> impl IntoView {
     let mut replicas = Vec::from_iter(steps.iter().filter_map(|step| step.replica.clone()).collect::<BTreeSet<_>>());
     replicas.truncate(3);
-    let head =
+    let lane_heading =
         |icon, name: String| view! { <div class="seq-thing"><span><Icon name=icon />{name}</span></div> }.into_any();
-    let mut heads: Vec<AnyView> = replicas.iter().cloned().map(replica_head).collect();
-    heads.insert(heads.len().min(1), head("db", steps.first().map(|step| step.store.name.clone()).unwrap_or_default()));
+    let mut lane_headings: Vec<AnyView> = replicas.iter().cloned().map(replica_head).collect();
+    lane_headings.insert(
+        lane_headings.len().min(1),
+        lane_heading("db", steps.first().map(|step| step.store.name.clone()).unwrap_or_default()),
+    );
     if steps.iter().any(|step| step.payment.is_some()) {
-        heads.push(head("bank", "Bank".to_owned()));
+        lane_headings.push(lane_heading("bank", "Bank".to_owned()));
     }
-    let class = format!("seq seq-{}", heads.len());
-    let rows = (1..).zip(steps).map(|(number, step)| row(number, step, &replicas, mistake.as_deref())).collect_view();
+    let class = format!("seq seq-{}", lane_headings.len());
+    let rows =
+        (1..).zip(steps).map(|(number, step)| step_row(number, step, &replicas, mistake.as_deref())).collect_view();
     view! {
         <div class=class>
-            <div class="seq-lanes" aria-hidden="true">{heads}</div>
+            <div class="seq-lanes" aria-hidden="true">{lane_headings}</div>
             <ol role="list" aria-label="The steps of the test case">{rows}</ol>
         </div>
     }
@@ -42,62 +46,63 @@ fn replica_head(name: String) -> AnyView {
     view! { <div class=class>{badge(&name)}</div> }.into_any()
 }
 
-fn row(number: usize, step: StepLine, replicas: &[String], mistake: Option<&str>) -> AnyView {
+fn step_row(number: usize, step: StepLine, replicas: &[String], mistake: Option<&str>) -> AnyView {
     let lane = replicas.iter().position(|name| step.replica.as_ref() == Some(name));
-    let place =
+    let lane_class =
         lane.map_or_else(|| "seq-outside".to_owned(), |lane| format!("seq-lane-{lane} seq-{}", hue(&replicas[lane])));
-    let class = format!("{place}{}", if step.violation.is_some() { " fail" } else { "" });
-    let action = action(&step);
-    let store = (step.kind != StepKind::Session).then(|| store(step.store));
+    let class = format!("{lane_class}{}", if step.violation.is_some() { " fail" } else { "" });
+    let action = action_cell(&step);
+    let store = (step.kind != StepKind::Session).then(|| store_lane(step.store));
     let payment = step.payment.map(|text| {
         view! { <div class="seq-pay"><i class="seq-arrow"></i><p><Icon name="bank" />{text}</p></div> }.into_any()
     });
-    let violation = step.violation.map(|why| {
-        view! { <p class="viol"><Icon name="oct" /><span>{with_code(mistake.unwrap_or(&why))}</span></p> }.into_any()
+    let violation = step.violation.map(|reason| {
+        view! { <p class="viol"><Icon name="oct" /><span>{with_code(mistake.unwrap_or(&reason))}</span></p> }.into_any()
     });
     view! { <li class=class><span class="seq-n num" aria-hidden="true">{number}</span>{action}{store}{payment}{violation}</li> }.into_any()
 }
 
-fn action(step: &StepLine) -> AnyView {
+fn action_cell(step: &StepLine) -> AnyView {
     let (class, icon) = match step.kind {
         StepKind::Time => ("seq-time", Some("clock")),
         StepKind::Crash => ("seq-crash", Some("power")),
         StepKind::Request | StepKind::Reply | StepKind::Session => ("", None),
     };
-    let who = match step.replica.clone() {
+    let actor = match step.replica.clone() {
         Some(name) => badge(&name),
         None => (step.kind != StepKind::Time).then_some("The grader").into_any(),
     };
     let arrow = (step.kind == StepKind::Request && step.replica.is_some()).then(|| view! { <i class="seq-arrow"></i> });
     let calls = step.calls.iter().cloned().map(|call| view! { <p class="seq-call">{call}</p> }).collect_view();
-    let waits = step.waits.clone().map(|why| view! { <p class="seq-waits"><Icon name="pause" small=true />{why}</p> });
-    let reply = |text: &String| view! { <div>{fields(&[("reply".to_owned(), text.clone())])}<i class="seq-arrow seq-back"></i></div> };
+    let waits =
+        step.waits.clone().map(|reason| view! { <p class="seq-waits"><Icon name="pause" small=true />{reason}</p> });
+    let reply = |text: &String| view! { <div>{field_list(&[("reply".to_owned(), text.clone())])}<i class="seq-arrow seq-back"></i></div> };
     view! {
         <div class="seq-act">
-            <p class=class>{who}{icon.map(|name| view! { <Icon name /> })}{format!(" {}", step.action)}</p>
-            {fields(&step.arguments)}{arrow}{calls}{waits}{step.replies.iter().map(reply).collect_view()}
+            <p class=class>{actor}{icon.map(|name| view! { <Icon name /> })}{format!(" {}", step.action)}</p>
+            {field_list(&step.arguments)}{arrow}{calls}{waits}{step.replies.iter().map(reply).collect_view()}
         </div>
     }
     .into_any()
 }
 
-fn store(StoreLane { name, records, notes }: StoreLane) -> AnyView {
+fn store_lane(StoreLane { name, records, notes }: StoreLane) -> AnyView {
     let notes = notes.into_iter().map(|note| view! { <p class="seq-note">{note}</p> }).collect_view();
-    let records = records.into_iter().map(record).collect_view();
+    let records = records.into_iter().map(record_box).collect_view();
     view! { <div class="seq-store"><span class="sr">{format!("{name} then holds:")}</span>{records}{notes}</div> }
         .into_any()
 }
 
-fn record(record: StoreRecord) -> AnyView {
+fn record_box(record: StoreRecord) -> AnyView {
     let owner = record.owner.map(|name| format!(" seq-{}", hue(&name))).unwrap_or_default();
     let class = format!("seq-record{owner}{}", if record.is_changed { " changed" } else { "" });
     let gone = record.fields.is_empty().then_some(" is gone");
     let changed = record.is_changed.then(|| view! { <span class="sr">" (changed)"</span> });
-    view! { <div class=class><b><span class="verbatim">{record.name}</span>{gone}{changed}</b>{fields(&record.fields)}</div> }.into_any()
+    view! { <div class=class><b><span class="verbatim">{record.name}</span>{gone}{changed}</b>{field_list(&record.fields)}</div> }.into_any()
 }
 
-fn fields(all: &[(String, String)]) -> AnyView {
+fn field_list(fields: &[(String, String)]) -> AnyView {
     let field =
         |(name, value): &(String, String)| view! { <span>{format!(" {name}: ")}<code>{value.clone()}</code></span> };
-    view! { <p class="seq-fields">{all.iter().map(field).collect_view()}</p> }.into_any()
+    view! { <p class="seq-fields">{fields.iter().map(field).collect_view()}</p> }.into_any()
 }

@@ -25,32 +25,32 @@ pub(super) fn bar(state: ViewState) -> AnyView {
     view! {
         <h1 class="sr">"The lab"</h1>
         <section class="lab-setup" aria-label="Set-up">
-            {field("lab-wide", "Lock", locks(state))}
-            {field("lab-narrow grow", "Lock", picker(state, Menu::Of(MenuTarget::AllLocks), "btn lab-pick", lock))}
-            {field("lab-wide", "Replicas", sizes(state))}
-            {field("lab-narrow", "Replicas", picker(state, Menu::Of(MenuTarget::Sizes), "btn lab-pick", count))}
-            {field("lab-check", "Bank’s check", picker(state, Menu::Of(MenuTarget::Checks), "btn lab-pick", check))}
-            {retry(state)}
+            {labelled_control("lab-wide", "Lock", lock_buttons(state))}
+            {labelled_control("lab-narrow grow", "Lock", picker(state, Menu::Of(MenuTarget::AllLocks), "btn lab-pick", lock))}
+            {labelled_control("lab-wide", "Replicas", replica_count_buttons(state))}
+            {labelled_control("lab-narrow", "Replicas", picker(state, Menu::Of(MenuTarget::Sizes), "btn lab-pick", count))}
+            {labelled_control("lab-check", "Bank’s check", picker(state, Menu::Of(MenuTarget::Checks), "btn lab-pick", check))}
+            {retry_switch(state)}
             {menu_button(state, Menu::Setup, "btn lab-tune", view! { <Icon name="sliders" /><span>"Set-up"</span> }.into_any())}
-            {field("lab-ticks hide-s", "Ticks", ticks(state))}
+            {labelled_control("lab-ticks hide-s", "Ticks", tick_mode_buttons(state))}
             {picker(state, Menu::ThisRun, "btn lab-pick hide-s", "This run".into_any())}
         </section>
     }
     .into_any()
 }
 
-fn field(class: &str, label: &'static str, control: AnyView) -> AnyView {
+fn labelled_control(class: &str, label: &'static str, control: AnyView) -> AnyView {
     view! { <div class=format!("lab-field {class}") role="group" aria-label=label><span>{label}</span>{control}</div> }
         .into_any()
 }
 
 /// One button of a form that also works without scripts. `field` is its name and value there.
-fn segment(state: ViewState, title: &str, field: [&str; 2], start: Start, is_chosen: Signal<bool>) -> AnyView {
-    let lack = untrack(|| state.lack_of(&start));
+fn segment_button(state: ViewState, title: &str, field: [&str; 2], start: Start, is_chosen: Signal<bool>) -> AnyView {
+    let missing_capability = untrack(|| state.missing_capability_for(&start));
     let choose = move |event: web_sys::MouseEvent| {
         event.prevent_default();
         if !is_chosen.get() {
-            state.start(start.clone());
+            state.restart_lab(start.clone());
         }
     };
     let [name, value] = field.map(str::to_owned);
@@ -59,8 +59,8 @@ fn segment(state: ViewState, title: &str, field: [&str; 2], start: Start, is_cho
             name=name
             value=value
             aria-pressed=move || is_chosen.get().to_string()
-            aria-disabled=lack.is_some().then_some("true")
-            title=lack.map(MissingCapability::text)
+            aria-disabled=missing_capability.is_some().then_some("true")
+            title=missing_capability.map(MissingCapability::text)
             on:click=choose
         >
             {title.to_owned()}
@@ -69,48 +69,54 @@ fn segment(state: ViewState, title: &str, field: [&str; 2], start: Start, is_cho
     .into_any()
 }
 
-fn locks(state: ViewState) -> AnyView {
+fn lock_buttons(state: ViewState) -> AnyView {
     let is_chosen = move |name: &str| state.setup.read().strategy == name.into();
-    let first = FIRST_VIEW.map(|name| {
+    let main_lock_buttons = FIRST_VIEW.map(|name| {
         let title = strategy_title(name).unwrap_or(name);
-        segment(state, title, ["strategy", name], Start::lock(name), Signal::derive(move || is_chosen(name)))
+        segment_button(state, title, ["strategy", name], Start::lock(name), Signal::derive(move || is_chosen(name)))
     });
     let is_other = move || !FIRST_VIEW.into_iter().any(is_chosen);
     let title = move || if is_other() { lock_title(&state.setup.read().strategy) } else { "More".to_owned() };
     view! {
         <form class="seg" class:lab-other=is_other method="post" action="/lab">
-            {first}{picker(state, Menu::Of(MenuTarget::MoreLocks), "lab-pick", title.into_any())}
+            {main_lock_buttons}{picker(state, Menu::Of(MenuTarget::MoreLocks), "lab-pick", title.into_any())}
         </form>
     }
     .into_any()
 }
 
 /// A number that was chosen elsewhere gets a button too.
-fn sizes(state: ViewState) -> AnyView {
+fn replica_count_buttons(state: ViewState) -> AnyView {
     let count = move || state.setup.read().replicas.len();
     let offered = move || SIZES.into_iter().chain([count()]).collect::<BTreeSet<_>>();
     let button = move |size: usize| {
         let text = size.to_string();
-        segment(state, &text, ["replicas", &text], Start::Replicas(size), Signal::derive(move || count() == size))
+        segment_button(
+            state,
+            &text,
+            ["replicas", &text],
+            Start::Replicas(size),
+            Signal::derive(move || count() == size),
+        )
     };
     view! { <form class="seg lab-sizes" method="post" action="/lab"><Keyed each=offered key=|size| *size children=button /></form> }.into_any()
 }
 
-fn ticks(state: ViewState) -> AnyView {
+fn tick_mode_buttons(state: ViewState) -> AnyView {
     let is_on_timers = move || state.setup.read().gated == Gated::No;
     view! {
         <form class="seg" method="post" action="/lab">
-            {segment(state, "By hand", ["gated", "true"], Start::Ticks(Ticks::ByHand), Signal::derive(move || !is_on_timers()))}
-            {segment(state, "On timers", ["gated", "false"], Start::Ticks(Ticks::OnTimers), Signal::derive(is_on_timers))}
+            {segment_button(state, "By hand", ["gated", "true"], Start::Ticks(Ticks::ByHand), Signal::derive(move || !is_on_timers()))}
+            {segment_button(state, "On timers", ["gated", "false"], Start::Ticks(Ticks::OnTimers), Signal::derive(is_on_timers))}
         </form>
     }
     .into_any()
 }
 
-fn retry(state: ViewState) -> AnyView {
-    let is_fixed = move || state.setup.read().retries_by_itself();
-    let is_on = move || is_fixed() || state.setup.read().retry;
-    let note = move || match (is_fixed(), is_on()) {
+fn retry_switch(state: ViewState) -> AnyView {
+    let always_retries = move || state.setup.read().retries_by_itself();
+    let is_on = move || always_retries() || state.setup.read().retry;
+    let note = move || match (always_retries(), is_on()) {
         (true, _) => "this lock always retries",
         (_, true) => "another replica retries",
         (_, false) => "nobody tries again",
@@ -124,8 +130,8 @@ fn retry(state: ViewState) -> AnyView {
                 aria-labelledby="retry-label"
                 title=note
                 aria-checked=move || is_on().to_string()
-                aria-disabled=move || is_fixed().then_some("true")
-                on:click=move |_| if !is_fixed() { state.start(Start::with(|set| set.retry = Some(!is_on()))) }
+                aria-disabled=move || always_retries().then_some("true")
+                on:click=move |_| if !always_retries() { state.restart_lab(Start::with(|setup_change| setup_change.retry = Some(!is_on()))) }
             >
                 <i class="lab-toggle"></i>{reactive(move || if is_on() { "On" } else { "Off" })}
             </button>
@@ -135,88 +141,97 @@ fn retry(state: ViewState) -> AnyView {
 }
 
 pub(super) fn panel(state: ViewState) -> AnyView {
-    let can_keep = state.peek(|run| run.strategy().is_some_and(|info| info.can_keep_lock()));
-    let keep = || {
-        seconds(
+    let can_keep = state.with_live_untracked(|run| run.strategy().is_some_and(|info| info.can_keep_lock()));
+    let lock_at_least_field = || {
+        seconds_field(
             state,
             "Keep the lock at least",
             0..=Setup::MAX_DURATION_MS,
             |setup| setup.lock_at_least_ms,
-            |set, ms| set.lock_at_least_ms = Some(ms),
+            |setup_change, ms| setup_change.lock_at_least_ms = Some(ms),
         )
     };
-    let line = || view! { <hr /> }.into_any();
-    let again = move |_| {
-        state.start(Start::with(|_| ()));
+    let divider = || view! { <hr /> }.into_any();
+    let start_again = move |_| {
+        state.restart_lab(Start::with(|_| ()));
         super::menu::close(state);
     };
-    let on_phones = view! {
+    let phone_only_rows = view! {
         <div class="show-s">
             <hr />
-            <div class="pop-row">"Ticks"{ticks(state)}</div>
-            <button class="pop-row" on:click=again>"Start again"</button>
+            <div class="pop-row">"Ticks"{tick_mode_buttons(state)}</div>
+            <button class="pop-row" on:click=start_again>"Start again"</button>
             {link_to(state, Menu::ThisRun, "This run")}
         </div>
     };
     vec![
-        replicas(state),
-        seconds(
+        replica_stepper(state),
+        seconds_field(
             state,
             "The job takes",
             0..=Setup::MAX_DURATION_MS,
             |setup| setup.work_ms,
-            |set, ms| set.work_ms = Some(ms),
+            |setup_change, ms| setup_change.work_ms = Some(ms),
         ),
-        seconds(
+        seconds_field(
             state,
             "On timers, a tick every",
             1000..=60_000,
             |setup| setup.every_s * 1000,
-            |set, ms| set.every_s = Some(ms / 1000),
+            |setup_change, ms| setup_change.every_s = Some(ms / 1000),
         ),
-        line(),
-        seconds(
+        divider(),
+        seconds_field(
             state,
             "Lease",
             100..=Setup::MAX_DURATION_MS,
             |setup| setup.lease_ms,
-            |set, ms| set.lease_ms = Some(ms),
+            |setup_change, ms| setup_change.lease_ms = Some(ms),
         ),
-        can_keep.then(keep).into_any(),
-        switch(state, "Renew the lease", |setup| setup.renew, |setup, set| set.renew = Some(!setup.renew)),
-        line(),
-        switch(
+        can_keep.then(lock_at_least_field).into_any(),
+        switch_row(
+            state,
+            "Renew the lease",
+            |setup| setup.renew,
+            |setup, setup_change| setup_change.renew = Some(!setup.renew),
+        ),
+        divider(),
+        switch_row(
             state,
             "The job checks its lease",
             |setup| !setup.handler.is_stubborn(),
-            |setup, set| set.handler = handler(!setup.handler.is_stubborn(), setup.handler.blocks()),
+            |setup, setup_change| {
+                setup_change.handler = find_handler(!setup.handler.is_stubborn(), setup.handler.blocks())
+            },
         ),
-        switch(
+        switch_row(
             state,
             "The job blocks renewals",
             |setup| setup.handler.blocks(),
-            |setup, set| set.handler = handler(setup.handler.is_stubborn(), !setup.handler.blocks()),
+            |setup, setup_change| {
+                setup_change.handler = find_handler(setup.handler.is_stubborn(), !setup.handler.blocks())
+            },
         ),
-        on_phones.into_any(),
+        phone_only_rows.into_any(),
     ]
     .into_any()
 }
 
-fn handler(is_stubborn: bool, blocks: bool) -> Option<Handler> {
+fn find_handler(is_stubborn: bool, blocks: bool) -> Option<Handler> {
     Handler::ALL.into_iter().find(|handler| handler.is_stubborn() == is_stubborn && handler.blocks() == blocks)
 }
 
-fn replicas(state: ViewState) -> AnyView {
+fn replica_stepper(state: ViewState) -> AnyView {
     let count = move || state.setup.read().replicas.len();
     let fewer = button(
         "lab-page",
         move || appearance("minus", "Fewer replicas").enabled_if(count() > 1),
-        move || state.start(Start::Replicas(count() - 1)),
+        move || state.restart_lab(Start::Replicas(count() - 1)),
     );
     let more = button(
         "lab-page",
         move || appearance("plus", "More replicas").enabled_if(count() < Setup::MAX_LIVE_REPLICAS),
-        move || state.start(Start::Replicas(count() + 1)),
+        move || state.restart_lab(Start::Replicas(count() + 1)),
     );
     view! {
         <div class="pop-row">
@@ -226,13 +241,13 @@ fn replicas(state: ViewState) -> AnyView {
     .into_any()
 }
 
-fn switch(
+fn switch_row(
     state: ViewState,
     label: &'static str,
     is_on: fn(&Setup) -> bool,
     flip: fn(&Setup, &mut SetupChange),
 ) -> AnyView {
-    let flip = move |_| state.start(Start::with(|set| flip(&state.setup.get(), set)));
+    let flip = move |_| state.restart_lab(Start::with(|setup_change| flip(&state.setup.get(), setup_change)));
     view! {
         <button class="pop-row" role="switch" aria-checked=move || is_on(&state.setup.read()).to_string() on:click=flip>
             {label}<i class="lab-toggle"></i>
@@ -242,7 +257,7 @@ fn switch(
 }
 
 /// A field in seconds for a setting in milliseconds.
-fn seconds(
+fn seconds_field(
     state: ViewState,
     label: &'static str,
     range: RangeInclusive<u64>,
@@ -255,7 +270,7 @@ fn seconds(
         let input: web_sys::HtmlInputElement = event_target(&event);
         let ms = (input.value_as_number() * 1000.0).round();
         if ms >= 0.0 && range.contains(&(ms as u64)) {
-            state.start(Start::with(|set| write(set, ms as u64)));
+            state.restart_lab(Start::with(|setup_change| write(setup_change, ms as u64)));
         } else {
             let detail = format!("Enter a time from {} to {} seconds.", text(*range.start()), text(*range.end()));
             state.notice.set(Some(Notice { title: format!("“{label}” was not changed"), detail }));

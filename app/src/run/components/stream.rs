@@ -46,20 +46,20 @@ impl Drop for OpenStream {
 #[derive(Clone)]
 pub(crate) struct StreamListener {
     run: String,
-    stream: RwSignal<StreamStatus>,
+    status: RwSignal<StreamStatus>,
     /// Returns the sequence number of the last applied event.
     last_seq: Rc<dyn Fn() -> u64>,
-    open: Rc<RefCell<Option<OpenStream>>>,
+    connection: Rc<RefCell<Option<OpenStream>>>,
     inbox: Rc<RefCell<Vec<Event>>>,
     /// When the server last answered, on the page's clock.
     last_response_ms: Rc<Cell<f64>>,
 }
 
 impl StreamListener {
-    /// Opens a run's event stream. The connection status is written to the `stream` signal.
-    pub(crate) fn new(run: String, stream: RwSignal<StreamStatus>, last_seq: Rc<dyn Fn() -> u64>) -> StreamListener {
-        let (open, inbox, last_response_ms) = (Rc::default(), Rc::default(), Rc::default());
-        let listener = StreamListener { run, stream, last_seq, open, inbox, last_response_ms };
+    /// Opens a run's event stream. The connection status is written to the `status` signal.
+    pub(crate) fn new(run: String, status: RwSignal<StreamStatus>, last_seq: Rc<dyn Fn() -> u64>) -> StreamListener {
+        let (connection, inbox, last_response_ms) = (Rc::default(), Rc::default(), Rc::default());
+        let listener = StreamListener { run, status, last_seq, connection, inbox, last_response_ms };
         listener.open();
         listener
     }
@@ -70,31 +70,31 @@ impl StreamListener {
     }
 
     /// Close the stream when the tab is hidden, and reopen it when the tab becomes visible.
-    pub(crate) fn open_or_close(&self) {
+    pub(crate) fn match_tab_visibility(&self) {
         if document().hidden() {
             self.close();
-        } else if self.open.borrow().is_none() && self.stream.get_untracked() != StreamStatus::None {
+        } else if self.connection.borrow().is_none() && self.status.get_untracked() != StreamStatus::None {
             self.open();
         }
     }
 
     pub(crate) fn close(&self) {
-        self.open.borrow_mut().take();
+        self.connection.borrow_mut().take();
     }
 
     /// Called some time after a connection error. Report the stream as lost if the browser has not reconnected. Open a
     /// new stream if the browser gave up, which it does when the server answers with an error.
     fn recover(&self) {
-        let ready_state = self.open.borrow().as_ref().map(|open| open.source.ready_state());
-        if ready_state.is_none() || self.stream.get_untracked() == StreamStatus::None {
+        let ready_state = self.connection.borrow().as_ref().map(|open| open.source.ready_state());
+        if ready_state.is_none() || self.status.get_untracked() == StreamStatus::None {
             return;
         }
         if performance_ms() - self.last_response_ms.get() >= LOST_AFTER_MS as f64 {
-            self.stream.set(StreamStatus::Lost);
+            self.status.set(StreamStatus::Lost);
         }
         if ready_state == Some(web_sys::EventSource::CLOSED) {
             self.close();
-            self.open_or_close();
+            self.match_tab_visibility();
         }
     }
 
@@ -103,7 +103,7 @@ impl StreamListener {
         let Ok(source) = web_sys::EventSource::new(&format!("/api/runs/{id}/events?after={after}&packed=true")) else {
             return;
         };
-        let (stream, inbox, last_response_ms) = (self.stream, self.inbox.clone(), self.last_response_ms.clone());
+        let (status, inbox, last_response_ms) = (self.status, self.inbox.clone(), self.last_response_ms.clone());
         let on_events = Closure::<dyn FnMut(_)>::new(move |message: web_sys::MessageEvent| {
             let text = message.data().as_string().unwrap_or_default();
             match unpack_text::<Vec<Event>>(&text) {
@@ -113,8 +113,8 @@ impl StreamListener {
         });
         let on_open = Closure::<dyn FnMut(_)>::new(move |_: web_sys::Event| {
             last_response_ms.set(performance_ms());
-            if stream.get_untracked() == StreamStatus::Lost {
-                stream.set(StreamStatus::Open);
+            if status.get_untracked() == StreamStatus::Lost {
+                status.set(StreamStatus::Open);
             }
         });
         let listener = self.clone();
@@ -127,6 +127,6 @@ impl StreamListener {
         source.set_onopen(Some(on_open.as_ref().unchecked_ref()));
         source.set_onerror(Some(on_error.as_ref().unchecked_ref()));
         let open = OpenStream { source, _on_events: on_events, _on_open: on_open, _on_error: on_error };
-        *self.open.borrow_mut() = Some(open);
+        *self.connection.borrow_mut() = Some(open);
     }
 }

@@ -17,7 +17,7 @@ use crate::ui::outcome::{self, Chip};
 use crate::ui::{memo, reactive, words};
 
 /// How many ticks the strip shows at a time.
-const TICKS: usize = 8;
+const VISIBLE_TICKS: usize = 8;
 const DAY_MS: i64 = 86_400_000;
 
 pub(super) fn job_tabs(state: ViewState) -> AnyView {
@@ -27,16 +27,17 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
         })
     });
     // The strip cannot show all ticks of a long run, so even a single job gets a tab with their summary.
-    let is_long =
-        state.peek(|run| run.ended.is_some() && !run.is_of_application() && run.verdict().ticks.len() > TICKS);
+    let is_long = state.with_live_untracked(|run| {
+        run.ended.is_some() && !run.is_of_application() && run.verdict().ticks.len() > VISIBLE_TICKS
+    });
     let tab = move |job: String| {
         let job = StoredValue::new(job);
-        let counts = move |tick: &&TickResult| tick.slot.schedule == *job.read_value();
-        let summary = memo(move || state.with_ticks(|ticks| Summary::of(ticks.iter().filter(counts))));
+        let is_of_job = move |tick: &&TickResult| tick.slot.schedule == *job.read_value();
+        let summary = memo(move || state.with_ticks(|ticks| Summary::of(ticks.iter().filter(is_of_job))));
         let is_shown = move || (*state.schedule.read() == *job.read_value()).to_string();
         view! {
             <button aria-pressed=is_shown on:click=move |_| state.show_job(&job.get_value())>
-                <span>{job.get_value()}</span>{reactive(move || summary.get().map(|all| outcome::summary(&Summary { notes: Default::default(), ..all })))}
+                <span>{job.get_value()}</span>{reactive(move || summary.get().map(|summary| outcome::summary(&Summary { notes: Default::default(), ..summary })))}
             </button>
         }
     };
@@ -50,7 +51,7 @@ pub(super) fn job_tabs(state: ViewState) -> AnyView {
 
 pub(super) fn strip(state: ViewState) -> AnyView {
     if let Subject::Calls(breaches) = &*state.subject.read_value() {
-        return promises(state, breaches);
+        return promise_strip(state, breaches);
     }
     let slots = memo(move || {
         let job = state.schedule.read();
@@ -58,24 +59,28 @@ pub(super) fn strip(state: ViewState) -> AnyView {
             ticks.iter().map(|tick| &tick.slot).filter(|slot| slot.schedule == *job).cloned().collect::<Vec<_>>()
         })
     });
-    when(move || slots.read().len() > 1 || (state.is_live() && !state.is_by_hand.get()), move || ticks(state, slots))
+    when(
+        move || slots.read().len() > 1 || (state.is_live() && !state.is_by_hand.get()),
+        move || tick_strip(state, slots),
+    )
 }
 
-fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
-    let current = memo(move || match state.focus.get() {
+fn tick_strip(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
+    let current_fire_ms = memo(move || match state.focus.get() {
         Focus::Tick(slot) => Some(slot.fire_ms),
         Focus::Job(_) => state.player.frame(0)?.ticks.last().copied(),
     });
-    let last_start = move || slots.read().len().saturating_sub(TICKS);
-    let index = memo(move || slots.read().iter().position(|slot| Some(slot.fire_ms) == current.get()));
-    let centred =
-        move || index.get().map_or(usize::MAX, |index| index.saturating_sub(TICKS / 2)).min(untrack(last_start));
-    let start = RwSignal::new(untrack(centred));
+    let max_first_index = move || slots.read().len().saturating_sub(VISIBLE_TICKS);
+    let index = memo(move || slots.read().iter().position(|slot| Some(slot.fire_ms) == current_fire_ms.get()));
+    let centred_first_index = move || {
+        index.get().map_or(usize::MAX, |index| index.saturating_sub(VISIBLE_TICKS / 2)).min(untrack(max_first_index))
+    };
+    let first_index = RwSignal::new(untrack(centred_first_index));
     Effect::new(move |_| {
         state.schedule.track();
-        let from = start.get_untracked();
-        if index.get().is_none_or(|index| !(from..from + TICKS).contains(&index)) {
-            start.set(centred());
+        let window_start = first_index.get_untracked();
+        if index.get().is_none_or(|index| !(window_start..window_start + VISIBLE_TICKS).contains(&index)) {
+            first_index.set(centred_first_index());
         }
         request_animation_frame(scroll_to_current);
     });
@@ -98,7 +103,7 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
                 }
             })
         });
-        let so_far = memo(move || {
+        let progress_text = memo(move || {
             let is_replayed = state.player.play_mode.get() != PlayMode::Live && !state.player.is_at_end();
             let is_on_stage = match &*state.focus.read() {
                 Focus::Tick(shown) => shown.fire_ms == fire_ms,
@@ -108,14 +113,16 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
                 return None;
             }
             let frame = state.player.frame(0)?;
-            state.with_ticks(|ticks| progress(&frame, ticks.iter().rfind(|tick| tick.slot == *slot.read_value())?))
+            state.with_ticks(|ticks| {
+                replay_progress(&frame, ticks.iter().rfind(|tick| tick.slot == *slot.read_value())?)
+            })
         });
         let payments = memo(move || {
             state.with_ticks(|ticks| {
                 ticks.iter().rfind(|tick| tick.slot == *slot.read_value()).map_or(0, |tick| tick.payments.len())
             })
         });
-        let result = move || match (so_far.get(), outcome.get()) {
+        let result = move || match (progress_text.get(), outcome.get()) {
             (Some(text), _) => view! { <em>{text}</em> }.into_any(),
             (None, Some(chip)) => chip.view(),
             (None, None) => view! { <em>{paid_so_far(payments.get())}</em> }.into_any(),
@@ -126,37 +133,44 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
             if spans_days() { words::date(time_ms) } else { words::clock(time_ms - time_ms.rem_euclid(1000)) }
         };
         view! {
-            <button class="lab-tick" aria-pressed=move || (current.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>
+            <button class="lab-tick" aria-pressed=move || (current_fire_ms.get() == Some(fire_ms)).to_string() on:click=move |_| state.replay_tick(slot.get_value())>
                 <span>{reactive(time)}{strike.map(|label| view! { <b>{format!(" · {label}")}</b> })}</span>
                 {reactive(result)}
             </button>
         }
     };
-    let earlier = move || {
+    let earlier_button = move || {
         button(
             "btn-quiet lab-page",
-            move || appearance("prev", "Earlier ticks").enabled_if(start.get() > 0),
-            move || start.set(start.get().saturating_sub(TICKS)),
+            move || appearance("prev", "Earlier ticks").enabled_if(first_index.get() > 0),
+            move || first_index.set(first_index.get().saturating_sub(VISIBLE_TICKS)),
         )
     };
-    let later = move || {
+    let later_button = move || {
         button(
             "btn-quiet lab-page",
-            move || appearance("next", "Later ticks").enabled_if(start.get() < last_start()),
-            move || start.set(last_start().min(start.get() + TICKS)),
+            move || appearance("next", "Later ticks").enabled_if(first_index.get() < max_first_index()),
+            move || first_index.set(max_first_index().min(first_index.get() + VISIBLE_TICKS)),
         )
     };
-    let next = move || button("btn-quiet", || appearance("", "Next tick"), move || state.next_tick());
-    let has_pages = move || last_start() > 0;
-    let shown =
-        move || slots.read().iter().skip(start.get().min(last_start())).take(TICKS).cloned().collect::<Vec<_>>();
+    let next_tick_button = move || button("btn-quiet", || appearance("", "Next tick"), move || state.next_tick());
+    let has_pages = move || max_first_index() > 0;
+    let shown_slots = move || {
+        slots
+            .read()
+            .iter()
+            .skip(first_index.get().min(max_first_index()))
+            .take(VISIBLE_TICKS)
+            .cloned()
+            .collect::<Vec<_>>()
+    };
     view! {
         <div class="lab-strip" role="group" aria-label="Ticks">
             <span class="lab-kicker">"Ticks"</span>
-            {when(has_pages, earlier)}
-            <div><Keyed each=shown key=Slot::clone children=cell /></div>
-            {when(has_pages, later)}
-            {when(move || state.owner && !state.is_by_hand.get(), next)}
+            {when(has_pages, earlier_button)}
+            <div><Keyed each=shown_slots key=Slot::clone children=cell /></div>
+            {when(has_pages, later_button)}
+            {when(move || state.is_owner && !state.is_by_hand.get(), next_tick_button)}
         </div>
     }
     .into_any()
@@ -164,7 +178,7 @@ fn ticks(state: ViewState, slots: Memo<Vec<Slot>>) -> AnyView {
 
 /// How a tick stands in a frame of its replay. `None` once the frame has all of its payments, so that the strip never
 /// says more than the bank below it.
-fn progress(frame: &Frame, tick: &TickResult) -> Option<String> {
+fn replay_progress(frame: &Frame, tick: &TickResult) -> Option<String> {
     let Some(index) = frame.ticks.iter().position(|fire_ms| *fire_ms == tick.slot.fire_ms) else {
         return Some("Not due yet".to_owned());
     };
@@ -191,7 +205,7 @@ fn scroll_to_current() {
     }
 }
 
-fn promises(state: ViewState, breaches: &[BreachSummary]) -> AnyView {
+fn promise_strip(state: ViewState, breaches: &[BreachSummary]) -> AnyView {
     let cell = |promise: Promise| {
         match breaches.iter().position(|breach| breach.promise == promise) {
         Some(index) => {

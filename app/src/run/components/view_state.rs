@@ -8,6 +8,9 @@
 //! | `playhead` | chooses the event that the drawer shows |
 //! | `queue` | keeps the learner's clicks in order |
 //! | `requests` | sends them, and loads the log |
+//!
+//! The *film* is the series of frames that the stage shows. The *focus* is the job or tick that the film is about, and
+//! the *playhead* is the event that the drawer shows.
 
 use std::pin::Pin;
 
@@ -68,17 +71,17 @@ pub(super) struct ViewState {
     pub id: RwSignal<String>,
     pub title: RwSignal<String>,
     /// Whether the user may send actions to the run.
-    pub owner: bool,
+    pub is_owner: bool,
     pub can_rename: bool,
-    pub lacks: StoredValue<MissingCapabilities>,
+    pub missing_capabilities: StoredValue<MissingCapabilities>,
     pub subject: StoredValue<Subject>,
     /// The run's state after its latest event. Finished runs use this field too.
     live: RwSignal<RunProjection>,
     /// The run's state at the playhead. `None` while the playhead is at the end of the run.
-    scrubbed: RwSignal<Option<RunProjection>>,
+    playhead_state: RwSignal<Option<RunProjection>>,
     history: StoredValue<SeekableLog>,
     /// Whether the whole log is in memory.
-    pub log_complete: RwSignal<bool>,
+    pub is_log_complete: RwSignal<bool>,
     pub stream: RwSignal<StreamStatus>,
 
     pub player: AnimationPlayer,
@@ -97,14 +100,14 @@ pub(super) struct ViewState {
     pub tab: RwSignal<Option<Tab>>,
     pub playhead: RwSignal<Playhead>,
     /// Whether the drawer shows all jobs, and not only the one on the stage.
-    pub all_schedules: RwSignal<bool>,
+    pub shows_all_schedules: RwSignal<bool>,
     /// The replica that keyboard shortcuts act on.
-    pub selected: RwSignal<Option<String>>,
+    pub selected_replica: RwSignal<Option<String>>,
     pub menu: RwSignal<Option<Menu>>,
     /// The notice to show, such as the reason why the last action was rejected.
     pub notice: RwSignal<Option<Notice>>,
     /// Why the button that was pressed last is disabled. A finger cannot hover to find that out.
-    pub why_not: RwSignal<Option<String>>,
+    pub disabled_reason: RwSignal<Option<String>>,
     pub requests: RwSignal<RequestQueue>,
     /// The run's set-up, with the choices that are still on their way to the server.
     pub setup: Memo<Setup>,
@@ -127,14 +130,14 @@ impl ViewState {
         ViewState {
             id: RwSignal::new(page.id),
             title,
-            owner: page.owner && page.live,
+            is_owner: page.owner && page.live,
             can_rename: page.owner,
-            lacks: StoredValue::new(page.lacks),
+            missing_capabilities: StoredValue::new(page.lacks),
             subject: StoredValue::new(page.heading.subject),
             live,
-            scrubbed: RwSignal::new(None),
+            playhead_state: RwSignal::new(None),
             history,
-            log_complete: RwSignal::new(false),
+            is_log_complete: RwSignal::new(false),
             stream: RwSignal::new(if page.live { StreamStatus::Open } else { StreamStatus::None }),
             player,
             view: ViewChoice::new(player),
@@ -146,11 +149,11 @@ impl ViewState {
             outcome_line: RwSignal::new(initial_frame.outcome_line),
             tab: RwSignal::new(None),
             playhead: RwSignal::new(Playhead::End),
-            all_schedules: RwSignal::new(false),
-            selected: RwSignal::new(None),
+            shows_all_schedules: RwSignal::new(false),
+            selected_replica: RwSignal::new(None),
             menu: RwSignal::new(None),
             notice: RwSignal::new(None),
-            why_not: RwSignal::new(None),
+            disabled_reason: RwSignal::new(None),
             requests,
             setup: memo(move || requests::chosen_setup(&live.read(), &requests.read())),
             is_by_hand: memo(move || live.read().is_gated()),
@@ -166,7 +169,12 @@ impl ViewState {
             state: RunProjection::default(),
             live: true,
             owner: true,
-            heading: RunHeading { back: Default::default(), facts: Vec::new(), subject: Subject::Jobs, advice: None },
+            heading: RunHeading {
+                back_link: Default::default(),
+                facts: Vec::new(),
+                subject: Subject::Jobs,
+                advice: None,
+            },
             initial_frame: String::new(),
             previous_run: None,
             has_successor: false,
@@ -186,27 +194,27 @@ impl ViewState {
     }
 
     /// Read the run's state at the playhead, and subscribe the caller to changes.
-    pub(super) fn with<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
-        match self.scrubbed.read().as_ref() {
+    pub(super) fn with_playhead_state<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
+        match self.playhead_state.read().as_ref() {
             Some(run) => read(run),
             None => self.with_live(read),
         }
     }
 
-    /// Like [`ViewState::with`], but reads the run's latest state regardless of the playhead.
+    /// Like [`ViewState::with_playhead_state`], but reads the run's latest state regardless of the playhead.
     pub(super) fn with_live<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
         read(&self.live.read())
     }
 
     /// Like [`ViewState::with_live`], but does not subscribe the caller to changes.
-    pub(super) fn peek<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
+    pub(super) fn with_live_untracked<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
         read(&self.live.read_untracked())
     }
 
     /// The owner of a live run gets the latest state, because edits apply there. Everyone else gets the state at the
     /// playhead.
     pub(super) fn with_setup<R>(self, read: impl FnOnce(&RunProjection) -> R) -> R {
-        if self.owner { self.with_live(read) } else { self.with(read) }
+        if self.is_owner { self.with_live(read) } else { self.with_playhead_state(read) }
     }
 
     pub(super) fn with_ticks<R>(self, read: impl FnOnce(&[TickResult]) -> R) -> R {
@@ -216,7 +224,7 @@ impl ViewState {
     /// Read the events that have been fetched so far.
     pub(super) fn with_log<R>(self, read: impl FnOnce(&[Event]) -> R) -> R {
         self.live.track();
-        self.log_complete.track();
+        self.is_log_complete.track();
         read(self.history.read_value().events())
     }
 
@@ -233,7 +241,7 @@ impl ViewState {
         self.rewind_to(u64::MAX);
         if events.last().is_some_and(|event| event.seq > self.last_seq()) {
             self.live.write().extend(&events);
-            if self.peek(|run| run.ended.is_some()) {
+            if self.with_live_untracked(|run| run.ended.is_some()) {
                 self.stream.set(StreamStatus::None);
             }
         }
@@ -244,12 +252,12 @@ impl ViewState {
     pub(super) fn show_before(self, count: usize) {
         let seq = self.history.read_value().seq_before(count);
         self.rewind_to(seq.unwrap_or(u64::MAX));
-        self.follow();
+        self.follow_end();
     }
 
     fn rewind_to(self, seq: u64) {
         let history = self.history.read_value();
-        if self.log_complete.get_untracked()
+        if self.is_log_complete.get_untracked()
             && self.last_seq() <= history.len()
             && self.last_seq() != seq.min(history.len())
         {
@@ -259,11 +267,11 @@ impl ViewState {
 
     /// The number of the last event of the run.
     pub(super) fn last_seq(self) -> u64 {
-        self.peek(|run| run.seq)
+        self.with_live_untracked(|run| run.seq)
     }
 
     /// The address of one of the run's routes in the API.
-    pub(super) fn api(self, route: &str) -> String {
+    pub(super) fn api_path(self, route: &str) -> String {
         format!("/api/runs/{}/{route}", self.id.get_untracked())
     }
 }

@@ -18,24 +18,24 @@ use crate::ui::words;
 
 impl RunHeading {
     pub fn of(log: &[Event], run: &RunProjection) -> RunHeading {
-        let back = log.first().and_then(origin).unwrap_or_else(|| pair("/runs", "All runs"));
-        let plain = RunHeading { back, facts: Vec::new(), subject: Subject::Jobs, advice: None };
+        let back_link = log.first().and_then(origin_page).unwrap_or_else(|| pair("/runs", "All runs"));
+        let base = RunHeading { back_link, facts: Vec::new(), subject: Subject::Jobs, advice: None };
         if let Some(night) = log.first().and_then(night_of).filter(|_| your_lock::nights::is_current(&run.setup)) {
-            return plain.of_night(log, run, night);
+            return base.with_night(log, run, night);
         }
         if let Some(history) = History::of(log) {
-            return plain.of_application(log, run, &history);
+            return base.with_application(log, run, &history);
         }
         if let Some(steps) = test_case::steps(log.iter()) {
-            return RunHeading { subject: Subject::Steps(steps), ..plain };
+            return RunHeading { subject: Subject::Steps(steps), ..base };
         }
         match run.slots.is_empty().then(|| Transcript::of(log)).filter(Transcript::has_calls) {
-            Some(transcript) => plain.of_calls(run, &transcript),
-            None => RunHeading { facts: facts_of_jobs(log, run), ..plain },
+            Some(transcript) => base.with_lock_calls(run, &transcript),
+            None => RunHeading { facts: job_facts(log, run), ..base },
         }
     }
 
-    fn of_night(self, log: &[Event], run: &RunProjection, night: Night) -> RunHeading {
+    fn with_night(self, log: &[Event], run: &RunProjection, night: Night) -> RunHeading {
         let setup = &run.setup;
         let mut facts = vec![
             pair("Lease", &duration_label(setup.lease_ms)),
@@ -48,12 +48,18 @@ impl RunHeading {
         let NightJudgement { is_passed, what, causes, at, .. } = judge(night, setup, log, run.verdict());
         RunHeading {
             facts,
-            subject: Subject::Night(NightFinding { night, is_passed, what, why: causes.join(" "), at }),
+            subject: Subject::Night(NightFinding {
+                night,
+                is_passed,
+                summary: what,
+                explanation: causes.join(" "),
+                failure_seq: at,
+            }),
             ..self
         }
     }
 
-    fn of_application(self, log: &[Event], run: &RunProjection, history: &History) -> RunHeading {
+    fn with_application(self, log: &[Event], run: &RunProjection, history: &History) -> RunHeading {
         let verdict = AppVerdict::of(history);
         let check = if verdict.sends_idempotency_key { "Idempotency key" } else { "None: no key was sent" };
         let name = run.setup.strategy.variant.as_deref().unwrap_or_default();
@@ -62,7 +68,7 @@ impl RunHeading {
             pair("Bank’s check", check),
             pair("Ticks", &format!("Every {} s", history.profile.period_s)),
         ];
-        let back = match log.first().map(|first| &first.kind) {
+        let back_link = match log.first().map(|first| &first.kind) {
             Some(Kind::Began { tag: Some(tag), .. }) if tag == scheduler_rules::gallery::TAG => {
                 facts.push(pair("Commands and output", "Kept only around the worst strike"));
                 match RecipeVariant::all().any(|form| form.name() == name) {
@@ -73,27 +79,27 @@ impl RunHeading {
             _ => {
                 facts.insert(1, pair("Lock", "Your application’s"));
                 facts.insert(3, pair("Retry", "Up to the application"));
-                self.back
+                self.back_link
             }
         };
         let advice = scheduler_rules::advice::remedy(&verdict, "");
         let subject = Subject::Application {
             result: Box::new(AppResult::of(&verdict)),
             strikes: super::strikes::labels(log, run, history, &verdict),
-            worst_ms: verdict.worst_tick,
+            worst_tick_ms: verdict.worst_tick,
             headline: verdict.sentences.first().cloned(),
             ticks: verdict.ticks,
         };
-        RunHeading { back, facts, subject, advice }
+        RunHeading { back_link, facts, subject, advice }
     }
 
-    fn of_calls(self, run: &RunProjection, transcript: &Transcript) -> RunHeading {
-        let all = lock_rules::judge::scenario(transcript).breaches;
-        let first = lock_rules::judge::first_breach(transcript).or_else(|| all.first().cloned());
-        let advice = first
+    fn with_lock_calls(self, run: &RunProjection, transcript: &Transcript) -> RunHeading {
+        let all_breaches = lock_rules::judge::scenario(transcript).breaches;
+        let first_breach = lock_rules::judge::first_breach(transcript).or_else(|| all_breaches.first().cloned());
+        let advice = first_breach
             .as_ref()
             .map(|breach| breach.remedy(transcript).unwrap_or_else(|| breach.symptom.harm().without_remedy("")));
-        let breaches = first.into_iter().chain(all).map(|breach| {
+        let breaches = first_breach.into_iter().chain(all_breaches).map(|breach| {
             let mut sentence = breach.consequence() + ".";
             sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
             BreachSummary { promise: breach.symptom.promise(), seq: breach.seq, sentence }
@@ -104,8 +110,8 @@ impl RunHeading {
     }
 }
 
-fn facts_of_jobs(log: &[Event], run: &RunProjection) -> Vec<(String, String)> {
-    let in_turn = |mut titles: Vec<String>| {
+fn job_facts(log: &[Event], run: &RunProjection) -> Vec<(String, String)> {
+    let join_in_order = |mut titles: Vec<String>| {
         titles.dedup();
         titles.join(", then ")
     };
@@ -116,8 +122,14 @@ fn facts_of_jobs(log: &[Event], run: &RunProjection) -> Vec<(String, String)> {
         None => "Off".to_owned(),
     };
     vec![
-        pair("Lock", &in_turn(run.history.iter().map(|period| film::lock_title(&period.strategy)).collect())),
-        pair("Bank’s check", &in_turn(run.history.iter().map(|period| words::checks(&period.guard)).collect())),
+        pair(
+            "Lock",
+            &join_in_order(run.setup_periods.iter().map(|period| film::lock_title(&period.strategy)).collect()),
+        ),
+        pair(
+            "Bank’s check",
+            &join_in_order(run.setup_periods.iter().map(|period| words::checks(&period.guard)).collect()),
+        ),
         pair("Retry", &retry),
     ]
 }
@@ -137,28 +149,31 @@ fn night_of(first: &Event) -> Option<Night> {
 }
 
 /// The page that started the run whose first event this is.
-fn origin(first: &Event) -> Option<(String, String)> {
+fn origin_page(first: &Event) -> Option<(String, String)> {
     let Kind::Began { tag, setup, .. } = &first.kind else { return None };
     let kind = RunKind::of(tag.as_deref())?;
-    let part = kind.subject(tag.as_deref())?.split('/').next()?;
+    let tag_subject = kind.subject(tag.as_deref())?.split('/').next()?;
     let check = domain::guard::guard_name(setup.guard.first().copied());
     Some(match kind {
-        RunKind::Lesson if part.parse::<u8>().is_ok() => {
-            (format!("/lesson/{part}"), format!("Step {part} of the lesson"))
+        RunKind::Lesson if tag_subject.parse::<u8>().is_ok() => {
+            (format!("/lesson/{tag_subject}"), format!("Step {tag_subject} of the lesson"))
         }
-        RunKind::Lesson if part == "fix" => pair("/lesson/fix", "Fix the job"),
+        RunKind::Lesson if tag_subject == "fix" => pair("/lesson/fix", "Fix the job"),
         RunKind::Lesson => pair("/lesson/guide", "Your own job"),
         // Whoever has watched a night that follows the guess is not asked to guess again.
         RunKind::Homework if night_of(first).is_some_and(|night| !night.is_graded()) => {
             pair("/homework/your-lock#h-told", "Back to the exercise")
         }
-        RunKind::Homework => pair(&format!("/homework/{part}"), "Back to the exercise"),
+        RunKind::Homework => pair(&format!("/homework/{tag_subject}"), "Back to the exercise"),
         RunKind::Matrix => {
-            let is_off = !setup.retry && domain::incident::Incident::named(part).is_some();
+            let is_off = !setup.retry && domain::incident::Incident::named(tag_subject).is_some();
             let retry = if is_off { "&retry=off" } else { "" };
-            pair(&format!("/matrix?guard={check}{retry}&cell={}/{part}", setup.strategy), "This cell of the matrix")
+            pair(
+                &format!("/matrix?guard={check}{retry}&cell={}/{tag_subject}", setup.strategy),
+                "This cell of the matrix",
+            )
         }
-        RunKind::Race => pair(&format!("/matrix?guard={check}&race={part}"), "The race"),
+        RunKind::Race => pair(&format!("/matrix?guard={check}&race={tag_subject}"), "The race"),
         RunKind::Search => pair("/lab", "Back to the lab"),
     })
 }

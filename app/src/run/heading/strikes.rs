@@ -1,4 +1,6 @@
 //! Says in a few words what a fault did to an application, for the strip of its ticks.
+//!
+//! A *strike* is one injection of the fault. Each strike gets a label on the tick that it hit.
 
 use domain::application::{AppPhase, Strike, Trial};
 use domain::event::{Event, Kind};
@@ -14,22 +16,24 @@ pub(super) fn labels(
     history: &History,
     verdict: &AppVerdict,
 ) -> Vec<(i64, String)> {
-    let ticks = || verdict.ticks.iter().map(|tick| tick.slot.fire_ms);
+    let tick_times = || verdict.ticks.iter().map(|tick| tick.slot.fire_ms);
     // The tick of a strike is an estimate if the job does not follow the clock.
-    let of_strike = |struck: &StrikeResult| {
-        let aim_ms = struck.tick_ms?;
-        let nearest = ticks().min_by_key(|ms| ms.abs_diff(aim_ms));
-        let tick = nearest.filter(|ms| ms.abs_diff(aim_ms) < history.profile.period_ms().unsigned_abs())?;
-        Some((tick, label(history.trial, struck.strike.as_ref()?, struck.replica.as_deref())?))
+    let labelled_tick = |result: &StrikeResult| {
+        let target_ms = result.tick_ms?;
+        let nearest = tick_times().min_by_key(|ms| ms.abs_diff(target_ms));
+        let tick_ms = nearest.filter(|ms| ms.abs_diff(target_ms) < history.profile.period_ms().unsigned_abs())?;
+        let strike = result.strike.as_ref()?;
+        Some((tick_ms, label(history.trial, strike, result.replica.as_deref())?))
     };
-    if verdict.strikes.iter().any(|struck| struck.strike.is_some()) {
-        return verdict.strikes.iter().filter_map(of_strike).collect();
+    if verdict.strikes.iter().any(|result| result.strike.is_some()) {
+        return verdict.strikes.iter().filter_map(labelled_tick).collect();
     }
     // The log of an earlier release has one fault, and names no strike.
     Vec::from_iter(log.iter().find_map(|event| {
         let Kind::FaultBegan { what, .. } = &event.kind else { return None };
         let at_ms = run.wall_ms.saturating_add_unsigned(event.at_us.saturating_sub(run.origin_us) / 1000);
-        Some((ticks().rfind(|ms| *ms <= at_ms)?, label(history.trial, &Strike::InJob, what.replica())?))
+        let tick_ms = tick_times().rfind(|ms| *ms <= at_ms)?;
+        Some((tick_ms, label(history.trial, &Strike::InJob, what.replica())?))
     }))
 }
 

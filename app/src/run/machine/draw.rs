@@ -51,22 +51,22 @@ impl MachineDrawing {
             Orientation::Across => Layout::new(&graph, width_of, BOX_HEIGHT),
             Orientation::Down => Layout::new(&graph, |_| BOX_HEIGHT, widest),
         };
-        let turn = |(along, across): (f64, f64)| match orientation {
+        let to_xy = |(along, across): (f64, f64)| match orientation {
             Orientation::Across => (along, across),
             Orientation::Down => (across, along),
         };
         let arrows = graph.edges.iter().zip(&layout.routes).map(|(edge, corners)| {
-            let corners: Vec<_> = corners.iter().copied().map(turn).collect();
+            let corners: Vec<_> = corners.iter().copied().map(to_xy).collect();
             let transition = (graph.states[edge.from], edge.on, graph.states[edge.to]);
-            DrawnArrow { transition, line: path(&corners), head: head(&corners) }
+            DrawnArrow { transition, line: rounded_path(&corners), head: arrow_head(&corners) }
         });
         let states = layout.boxes.iter().enumerate().map(|(state, placed)| StateBox {
             name: graph.states[state],
             key: graph.key(state),
-            corner: turn((placed.along, placed.across)),
-            size: turn((placed.length, placed.breadth)),
+            corner: to_xy((placed.along, placed.across)),
+            size: to_xy((placed.length, placed.breadth)),
         });
-        let (width, height) = turn(layout.size);
+        let (width, height) = to_xy(layout.size);
         MachineDrawing {
             width: width.round(),
             height: height.round(),
@@ -77,36 +77,46 @@ impl MachineDrawing {
 }
 
 /// The SVG path of a transition, with rounded corners.
-fn path(corners: &[(f64, f64)]) -> String {
-    let mut d = String::new();
+fn rounded_path(corners: &[(f64, f64)]) -> String {
+    let mut svg_path = String::new();
     for (i, (x, y)) in corners.iter().enumerate() {
         match (i.checked_sub(1).and_then(|before| corners.get(before)), corners.get(i + 1)) {
-            (None, _) => _ = write!(d, "M{x:.1} {y:.1}"),
-            (_, None) => _ = write!(d, "L{x:.1} {y:.1}"),
+            (None, _) => _ = write!(svg_path, "M{x:.1} {y:.1}"),
+            (_, None) => _ = write!(svg_path, "L{x:.1} {y:.1}"),
             (Some(before), Some(after)) => {
                 let here = (*x, *y);
-                let (a, b) = (toward(here, *before), toward(here, *after));
-                _ = write!(d, "L{:.1} {:.1}Q{x:.1} {y:.1} {:.1} {:.1}", a.0, a.1, b.0, b.1);
+                let (curve_start, curve_end) = (corner_end(here, *before), corner_end(here, *after));
+                _ = write!(
+                    svg_path,
+                    "L{:.1} {:.1}Q{x:.1} {y:.1} {:.1} {:.1}",
+                    curve_start.0, curve_start.1, curve_end.0, curve_end.1
+                );
             }
         }
     }
-    d
+    svg_path
 }
 
 /// Returns the point on the line from `here` to `there` where the rounded corner at `here` ends. The point is one
 /// corner radius from `here`, but at most halfway to `there`.
-fn toward(here: (f64, f64), there: (f64, f64)) -> (f64, f64) {
+fn corner_end(here: (f64, f64), there: (f64, f64)) -> (f64, f64) {
     let (dx, dy) = (there.0 - here.0, there.1 - here.1);
     let length = dx.abs().max(dy.abs());
-    let part = if length > 0.0 { CORNER_RADIUS.min(length / 2.0) / length } else { 0.0 };
-    (here.0 + dx * part, here.1 + dy * part)
+    let fraction = if length > 0.0 { CORNER_RADIUS.min(length / 2.0) / length } else { 0.0 };
+    (here.0 + dx * fraction, here.1 + dy * fraction)
 }
 
 /// The arrow head at the end of a transition.
-fn head(corners: &[(f64, f64)]) -> String {
+fn arrow_head(corners: &[(f64, f64)]) -> String {
     let [.., before, (x, y)] = corners else { return String::new() };
     let (dx, dy) = ((x - before.0).signum() * f64::from((x - before.0).abs() > 0.05), (y - before.1).signum());
     let dy = if dx == 0.0 { dy } else { 0.0 };
-    let (bx, by) = (x - dx * 5.5, y - dy * 5.5);
-    format!("M{x:.1} {y:.1}L{:.1} {:.1}L{:.1} {:.1}z", bx - dy * 3.0, by - dx * 3.0, bx + dy * 3.0, by + dx * 3.0)
+    let (base_x, base_y) = (x - dx * 5.5, y - dy * 5.5);
+    format!(
+        "M{x:.1} {y:.1}L{:.1} {:.1}L{:.1} {:.1}z",
+        base_x - dy * 3.0,
+        base_y - dx * 3.0,
+        base_x + dy * 3.0,
+        base_y + dx * 3.0
+    )
 }

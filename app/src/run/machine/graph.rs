@@ -24,7 +24,7 @@ pub(super) struct Edge {
 pub(super) struct GridPosition {
     pub column: usize,
     /// Whether the state is on the spine, the longest path from start to end.
-    pub spine: bool,
+    pub is_on_spine: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -45,10 +45,10 @@ impl Graph {
             }
         }
         let end = states.len();
-        let number = |name: &str| states.iter().position(|state| *state == name).unwrap_or(end);
+        let index_of = |name: &str| states.iter().position(|state| *state == name).unwrap_or(end);
         let edge = |(from, on, to): &TransitionRow| {
-            let to = number(to);
-            Edge { from: number(from), to: if to == 0 { end } else { to }, on }
+            let to = index_of(to);
+            Edge { from: index_of(from), to: if to == 0 { end } else { to }, on }
         };
         let edges: Vec<Edge> = rows.iter().map(edge).collect();
         if let Some(first) = states.first().copied() {
@@ -73,33 +73,36 @@ impl Graph {
     }
 }
 
-fn grid_positions(edges: &[Edge], states: usize) -> Vec<GridPosition> {
-    let Some(end) = states.checked_sub(1) else { return Vec::new() };
+fn grid_positions(edges: &[Edge], state_count: usize) -> Vec<GridPosition> {
+    let Some(end) = state_count.checked_sub(1) else { return Vec::new() };
     let spine = LongestPathSearch::new(edges, end).longest();
-    let mut columns: Vec<Option<usize>> = vec![None; states];
+    let mut columns: Vec<Option<usize>> = vec![None; state_count];
     for (column, state) in spine.iter().enumerate() {
         columns[*state] = Some(column);
     }
-    let mut taken: Vec<usize> = Vec::new();
-    for state in (0..states).filter(|state| !spine.contains(state)) {
+    let mut used_columns: Vec<usize> = Vec::new();
+    for state in (0..state_count).filter(|state| !spine.contains(state)) {
         // Place the state near its neighbours. Ignore the end state, because almost every state leads to it.
         let neighbours = edges.iter().filter_map(|edge| match (edge.from == state, edge.to == state) {
             (true, false) => Some(edge.to),
             (false, true) => Some(edge.from),
             _ => None,
         });
-        let mut near: Vec<usize> = neighbours.filter(|other| *other != end).filter_map(|n| columns[n]).collect();
-        near.sort_unstable();
-        let middle = near.get(near.len() / 2).copied().unwrap_or(1);
+        let mut neighbour_columns: Vec<usize> =
+            neighbours.filter(|other| *other != end).filter_map(|neighbour| columns[neighbour]).collect();
+        neighbour_columns.sort_unstable();
+        let median_column = neighbour_columns.get(neighbour_columns.len() / 2).copied().unwrap_or(1);
         // Pick the nearest column that still has room beside the main path.
-        let free = (0..states).flat_map(|by| [middle + by, middle.saturating_sub(by)]).find(|c| !taken.contains(c));
-        let column = free.unwrap_or(middle);
-        taken.push(column);
+        let free_column = (0..state_count)
+            .flat_map(|distance| [median_column + distance, median_column.saturating_sub(distance)])
+            .find(|column| !used_columns.contains(column));
+        let column = free_column.unwrap_or(median_column);
+        used_columns.push(column);
         columns[state] = Some(column);
     }
     let grid_position = |(state, column): (usize, Option<usize>)| GridPosition {
         column: column.unwrap_or(0),
-        spine: spine.contains(&state),
+        is_on_spine: spine.contains(&state),
     };
     columns.into_iter().enumerate().map(grid_position).collect()
 }
@@ -110,38 +113,41 @@ struct LongestPathSearch<'a> {
     edges: &'a [Edge],
     end: usize,
     path: Vec<usize>,
-    best: Vec<usize>,
-    left: u32,
+    longest_path: Vec<usize>,
+    steps_left: u32,
 }
 
 impl LongestPathSearch<'_> {
     fn new(edges: &[Edge], end: usize) -> LongestPathSearch<'_> {
-        LongestPathSearch { edges, end, path: vec![0], best: Vec::new(), left: MAX_SEARCH_STEPS }
+        LongestPathSearch { edges, end, path: vec![0], longest_path: Vec::new(), steps_left: MAX_SEARCH_STEPS }
     }
 
     fn longest(mut self) -> Vec<usize> {
         self.extend_path();
-        self.best
+        self.longest_path
     }
 
     /// Counts the transitions that point backward along the path `path`.
-    fn back(&self, path: &[usize]) -> usize {
-        let at = |state: usize| path.iter().position(|other| *other == state);
-        self.edges.iter().filter(|edge| at(edge.from).zip(at(edge.to)).is_some_and(|(from, to)| from > to)).count()
+    fn count_backward_edges(&self, path: &[usize]) -> usize {
+        let position_of = |state: usize| path.iter().position(|other| *other == state);
+        self.edges
+            .iter()
+            .filter(|edge| position_of(edge.from).zip(position_of(edge.to)).is_some_and(|(from, to)| from > to))
+            .count()
     }
 
     fn extend_path(&mut self) {
-        let Some(at) = self.path.last().copied() else { return };
-        self.left = self.left.saturating_sub(1);
-        if at == self.end {
-            let better = (self.path.len(), std::cmp::Reverse(self.back(&self.path)));
-            if better > (self.best.len(), std::cmp::Reverse(self.back(&self.best))) {
-                self.best.clone_from(&self.path);
+        let Some(current_state) = self.path.last().copied() else { return };
+        self.steps_left = self.steps_left.saturating_sub(1);
+        if current_state == self.end {
+            let score = (self.path.len(), std::cmp::Reverse(self.count_backward_edges(&self.path)));
+            if score > (self.longest_path.len(), std::cmp::Reverse(self.count_backward_edges(&self.longest_path))) {
+                self.longest_path.clone_from(&self.path);
             }
             return;
         }
-        for edge in self.edges.iter().filter(|edge| edge.from == at) {
-            if self.left > 0 && !self.path.contains(&edge.to) {
+        for edge in self.edges.iter().filter(|edge| edge.from == current_state) {
+            if self.steps_left > 0 && !self.path.contains(&edge.to) {
                 self.path.push(edge.to);
                 self.extend_path();
                 self.path.pop();

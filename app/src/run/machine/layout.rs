@@ -73,7 +73,7 @@ enum Routing {
 }
 
 fn routing(from: GridPosition, to: GridPosition) -> Routing {
-    match (from.spine && to.spine, from.column, to.column) {
+    match (from.is_on_spine && to.is_on_spine, from.column, to.column) {
         (true, from, to) if to == from + 1 => Routing::Straight,
         (true, ..) => Routing::Outer,
         (false, a, b) if a == b => Routing::Facing,
@@ -84,9 +84,11 @@ fn routing(from: GridPosition, to: GridPosition) -> Routing {
 /// A routing track that is shared by transitions with the same target state.
 struct RoutingLane {
     routing: Routing,
-    to: usize,
-    from: f64,
-    until: f64,
+    target_state: usize,
+    /// Where the lane begins and ends, along the spine.
+    start: f64,
+    end: f64,
+    /// 0 for the lane that is nearest to the spine's boxes.
     level: usize,
 }
 
@@ -94,49 +96,53 @@ struct RoutingLane {
 struct BoxPort {
     state: usize,
     /// Whether the port is on the box's outer edge, which faces away from the second row of states.
-    outer: bool,
+    is_outer: bool,
     lane: usize,
     /// Whether the line ends at this port. Otherwise it begins here.
-    enters: bool,
+    is_entry: bool,
     /// The sort key for ports on the same edge of a box. Negative if the line leads back toward the start state.
-    towards: f64,
+    sort_key: f64,
 }
 
 impl Layout {
     /// Computes the layout of a graph. `length` gives each box's size parallel to the main path. `breadth` is the size
     /// perpendicular to the main path, and is the same for all boxes.
     pub fn new(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Layout {
-        let boxes = boxes(graph, length, breadth);
-        let routings: Vec<Routing> =
-            graph.edges.iter().map(|e| routing(graph.grid_positions[e.from], graph.grid_positions[e.to])).collect();
-        let lanes = lanes(graph, &boxes, &routings);
-        let depth = |routing: Routing| {
+        let boxes = place_boxes(graph, length, breadth);
+        let routings: Vec<Routing> = graph
+            .edges
+            .iter()
+            .map(|edge| routing(graph.grid_positions[edge.from], graph.grid_positions[edge.to]))
+            .collect();
+        let lanes = build_lanes(graph, &boxes, &routings);
+        let lanes_breadth = |routing: Routing| {
             let levels =
                 lanes.iter().filter(|lane| lane.routing == routing).map(|lane| lane.level + 1).max().unwrap_or(0);
             if levels == 0 { 0.0 } else { LANE_MARGIN + (levels - 1) as f64 * LANE_SPACING }
         };
-        let spine = MARGIN + depth(Routing::Outer);
-        let is_two = graph.grid_positions.iter().any(|grid_position| !grid_position.spine);
-        let beside = spine + breadth + depth(Routing::Inner) + LANE_MARGIN;
-        let place = |(state, one): (usize, &PlacedBox)| PlacedBox {
-            across: if graph.grid_positions[state].spine { spine } else { beside },
-            ..*one
+        let spine_across = MARGIN + lanes_breadth(Routing::Outer);
+        let has_second_row = graph.grid_positions.iter().any(|grid_position| !grid_position.is_on_spine);
+        let second_row_across = spine_across + breadth + lanes_breadth(Routing::Inner) + LANE_MARGIN;
+        let place = |(state, state_box): (usize, &PlacedBox)| PlacedBox {
+            across: if graph.grid_positions[state].is_on_spine { spine_across } else { second_row_across },
+            ..*state_box
         };
         let boxes: Vec<PlacedBox> = boxes.iter().enumerate().map(place).collect();
-        let ports = ports(graph, &boxes, &routings, &lanes);
-        let lane_at = |lane: &RoutingLane| match lane.routing {
-            Routing::Outer => spine - LANE_MARGIN - lane.level as f64 * LANE_SPACING,
-            _ => spine + breadth + LANE_MARGIN + lane.level as f64 * LANE_SPACING,
+        let ports = place_ports(graph, &boxes, &routings, &lanes);
+        let lane_across = |lane: &RoutingLane| match lane.routing {
+            Routing::Outer => spine_across - LANE_MARGIN - lane.level as f64 * LANE_SPACING,
+            _ => spine_across + breadth + LANE_MARGIN + lane.level as f64 * LANE_SPACING,
         };
-        let port = |state: usize, lane: usize, enters: bool| {
-            let own = |port: &&(BoxPort, f64)| (port.0.state, port.0.lane, port.0.enters) == (state, lane, enters);
-            ports.iter().find(own).map_or(boxes[state].middle(), |(_, along)| *along)
+        let port = |state: usize, lane: usize, is_entry: bool| {
+            let is_wanted =
+                |port: &&(BoxPort, f64)| (port.0.state, port.0.lane, port.0.is_entry) == (state, lane, is_entry);
+            ports.iter().find(is_wanted).map_or(boxes[state].middle(), |(_, along)| *along)
         };
         // Returns the position, perpendicular to the main path, of the box edge where a transition's line attaches.
-        let side = |state: usize, routing: Routing| {
-            let one = boxes[state];
-            let far = graph.grid_positions[state].spine && routing != Routing::Outer;
-            if far { one.across + one.breadth } else { one.across }
+        let box_edge_across = |state: usize, routing: Routing| {
+            let state_box = boxes[state];
+            let is_far_edge = graph.grid_positions[state].is_on_spine && routing != Routing::Outer;
+            if is_far_edge { state_box.across + state_box.breadth } else { state_box.across }
         };
         let routes = graph.edges.iter().zip(&routings).map(|(edge, routing)| {
             let (from, to) = (boxes[edge.from], boxes[edge.to]);
@@ -146,27 +152,36 @@ impl Layout {
                     vec![(from.along + from.length, across), (to.along, across)]
                 }
                 Routing::Facing => {
-                    let along =
-                        from.middle() + if graph.grid_positions[edge.from].spine { -PAIR_OFFSET } else { PAIR_OFFSET };
-                    vec![(along, side(edge.from, Routing::Inner)), (along, side(edge.to, Routing::Inner))]
+                    let along = from.middle()
+                        + if graph.grid_positions[edge.from].is_on_spine { -PAIR_OFFSET } else { PAIR_OFFSET };
+                    vec![
+                        (along, box_edge_across(edge.from, Routing::Inner)),
+                        (along, box_edge_across(edge.to, Routing::Inner)),
+                    ]
                 }
                 _ => {
-                    let is_its = |lane: &RoutingLane| lane.routing == *routing && lane.to == edge.to;
-                    let at = lanes.iter().position(is_its).unwrap_or(0);
-                    let level = lanes.get(at).map_or(0.0, lane_at);
-                    let (a, b) = (port(edge.from, at, false), port(edge.to, at, true));
-                    vec![(a, side(edge.from, *routing)), (a, level), (b, level), (b, side(edge.to, *routing))]
+                    let is_lane_of_edge = |lane: &RoutingLane| lane.routing == *routing && lane.target_state == edge.to;
+                    let lane_index = lanes.iter().position(is_lane_of_edge).unwrap_or(0);
+                    let level = lanes.get(lane_index).map_or(0.0, lane_across);
+                    let (start_along, end_along) =
+                        (port(edge.from, lane_index, false), port(edge.to, lane_index, true));
+                    vec![
+                        (start_along, box_edge_across(edge.from, *routing)),
+                        (start_along, level),
+                        (end_along, level),
+                        (end_along, box_edge_across(edge.to, *routing)),
+                    ]
                 }
             }
         });
         let routes = routes.collect();
-        let end = boxes.iter().map(|one| one.along + one.length).fold(0.0, f64::max);
-        let far = if is_two { beside + breadth } else { spine + breadth };
-        Layout { boxes, routes, size: (end + MARGIN, far + MARGIN) }
+        let end = boxes.iter().map(|state_box| state_box.along + state_box.length).fold(0.0, f64::max);
+        let total_breadth = if has_second_row { second_row_across + breadth } else { spine_across + breadth };
+        Layout { boxes, routes, size: (end + MARGIN, total_breadth + MARGIN) }
     }
 }
 
-fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<PlacedBox> {
+fn place_boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<PlacedBox> {
     let mut widest = vec![0.0_f64; graph.columns()];
     for (state, grid_position) in graph.grid_positions.iter().enumerate() {
         widest[grid_position.column] = widest[grid_position.column].max(length(state));
@@ -191,82 +206,96 @@ fn boxes(graph: &Graph, length: impl Fn(usize) -> f64, breadth: f64) -> Vec<Plac
 
 /// Builds the routing lanes for transition lines. Shorter lanes are placed first, each as close to the state boxes as
 /// possible without overlapping another lane.
-fn lanes(graph: &Graph, boxes: &[PlacedBox], routings: &[Routing]) -> Vec<RoutingLane> {
+fn build_lanes(graph: &Graph, boxes: &[PlacedBox], routings: &[Routing]) -> Vec<RoutingLane> {
     let mut lanes: Vec<RoutingLane> = Vec::new();
     for (edge, routing) in graph.edges.iter().zip(routings) {
         if !matches!(routing, Routing::Outer | Routing::Inner) {
             continue;
         }
         let (a, b) = (boxes[edge.from].middle(), boxes[edge.to].middle());
-        match lanes.iter_mut().find(|lane| lane.routing == *routing && lane.to == edge.to) {
-            Some(lane) => (lane.from, lane.until) = (lane.from.min(a).min(b), lane.until.max(a).max(b)),
-            None => {
-                lanes.push(RoutingLane { routing: *routing, to: edge.to, from: a.min(b), until: a.max(b), level: 0 })
-            }
+        match lanes.iter_mut().find(|lane| lane.routing == *routing && lane.target_state == edge.to) {
+            Some(lane) => (lane.start, lane.end) = (lane.start.min(a).min(b), lane.end.max(a).max(b)),
+            None => lanes.push(RoutingLane {
+                routing: *routing,
+                target_state: edge.to,
+                start: a.min(b),
+                end: a.max(b),
+                level: 0,
+            }),
         }
     }
-    lanes.sort_by(|a, b| (a.until - a.from).total_cmp(&(b.until - b.from)));
+    lanes.sort_by(|a, b| (a.end - a.start).total_cmp(&(b.end - b.start)));
     for at in 0..lanes.len() {
         let (before, rest) = lanes.split_at_mut(at);
         let lane = &mut rest[0];
         // A lane is measured between box centres, but its line may attach anywhere on the target box. So extend the
         // other lane by half a box at each end before testing for overlap.
-        let meets = |other: &&RoutingLane| {
-            let reach = LANE_END_GAP + boxes[other.to].length / 2.0;
-            other.routing == lane.routing && other.from - reach < lane.until && lane.from < other.until + reach
+        let overlaps = |other: &&RoutingLane| {
+            let reach = LANE_END_GAP + boxes[other.target_state].length / 2.0;
+            other.routing == lane.routing && other.start - reach < lane.end && lane.start < other.end + reach
         };
-        let taken: Vec<usize> = before.iter().filter(meets).map(|other| other.level).collect();
-        lane.level = (0..=taken.len()).find(|level| !taken.contains(level)).unwrap_or(taken.len());
+        let used_levels: Vec<usize> = before.iter().filter(overlaps).map(|other| other.level).collect();
+        lane.level = (0..=used_levels.len()).find(|level| !used_levels.contains(level)).unwrap_or(used_levels.len());
     }
     lanes
 }
 
 /// Places the ports, where lines attach to state boxes. On each box edge, ports of backward lines come before ports of
 /// forward lines. Within each group, they are ordered so that their lines do not cross.
-fn ports(graph: &Graph, boxes: &[PlacedBox], routings: &[Routing], lanes: &[RoutingLane]) -> Vec<(BoxPort, f64)> {
+fn place_ports(graph: &Graph, boxes: &[PlacedBox], routings: &[Routing], lanes: &[RoutingLane]) -> Vec<(BoxPort, f64)> {
     let mut ports: Vec<BoxPort> = Vec::new();
     for (edge, routing) in graph.edges.iter().zip(routings) {
-        let Some(lane) = lanes.iter().position(|lane| lane.routing == *routing && lane.to == edge.to) else { continue };
-        let mut add = |state: usize, other: usize, enters: bool| {
-            if ports.iter().any(|port| (port.state, port.lane, port.enters) == (state, lane, enters)) {
+        let Some(lane) = lanes.iter().position(|lane| lane.routing == *routing && lane.target_state == edge.to) else {
+            continue;
+        };
+        let mut add = |state: usize, other: usize, is_entry: bool| {
+            if ports.iter().any(|port| (port.state, port.lane, port.is_entry) == (state, lane, is_entry)) {
                 return;
             }
             let level = lanes[lane].level as f64 + 1.0;
             let is_forward = boxes[other].middle() > boxes[state].middle();
             // The farther a lane is from the box, the nearer its port is to the box's centre. This keeps the lines of
             // different lanes from crossing.
-            let towards = if is_forward { 1.0 / level } else { -1.0 / level };
-            let outer = *routing == Routing::Outer;
-            ports.push(BoxPort { state, outer, lane, enters, towards });
+            let sort_key = if is_forward { 1.0 / level } else { -1.0 / level };
+            let is_outer = *routing == Routing::Outer;
+            ports.push(BoxPort { state, is_outer, lane, is_entry, sort_key });
         };
         add(edge.from, edge.to, false);
         add(edge.to, edge.from, true);
     }
     let is_facing = |state: usize| {
-        let of = |(edge, routing): (&super::graph::Edge, &Routing)| {
+        let is_facing_edge = |(edge, routing): (&super::graph::Edge, &Routing)| {
             *routing == Routing::Facing && (edge.from == state || edge.to == state)
         };
-        graph.edges.iter().zip(routings).any(of)
+        graph.edges.iter().zip(routings).any(is_facing_edge)
     };
     let mut placed = Vec::with_capacity(ports.len());
-    for (state, one) in boxes.iter().enumerate() {
-        for outer in [true, false] {
-            let here = |port: &BoxPort| port.state == state && port.outer == outer;
-            let (mut own, rest): (Vec<BoxPort>, Vec<BoxPort>) = ports.into_iter().partition(here);
+    for (state, state_box) in boxes.iter().enumerate() {
+        for is_outer in [true, false] {
+            let is_on_this_edge = |port: &BoxPort| port.state == state && port.is_outer == is_outer;
+            let (mut edge_ports, rest): (Vec<BoxPort>, Vec<BoxPort>) = ports.into_iter().partition(is_on_this_edge);
             ports = rest;
-            own.sort_by(|a, b| a.towards.total_cmp(&b.towards));
-            let back = own.iter().filter(|port| port.towards < 0.0).count();
-            let free = if !outer && is_facing(state) { PAIR_OFFSET + 3.0 } else { 0.0 };
-            let half = one.length / 2.0 - 3.0;
-            let count = own.len();
-            for (nth, port) in own.into_iter().enumerate() {
-                let along = if free > 0.0 {
+            edge_ports.sort_by(|a, b| a.sort_key.total_cmp(&b.sort_key));
+            let backward_count = edge_ports.iter().filter(|port| port.sort_key < 0.0).count();
+            let centre_gap = if !is_outer && is_facing(state) { PAIR_OFFSET + 3.0 } else { 0.0 };
+            let half_length = state_box.length / 2.0 - 3.0;
+            let count = edge_ports.len();
+            for (nth, port) in edge_ports.into_iter().enumerate() {
+                let along = if centre_gap > 0.0 {
                     // Keep the centre of the box edge free for lines between states in the same column.
-                    let (nth, count) = if nth < back { (nth, back) } else { (nth - back, count - back) };
-                    let part = (nth as f64 + 0.5) / count as f64 * (half - free);
-                    if port.towards < 0.0 { one.middle() - half + part } else { one.middle() + free + part }
+                    let (nth, count) = if nth < backward_count {
+                        (nth, backward_count)
+                    } else {
+                        (nth - backward_count, count - backward_count)
+                    };
+                    let offset = (nth as f64 + 0.5) / count as f64 * (half_length - centre_gap);
+                    if port.sort_key < 0.0 {
+                        state_box.middle() - half_length + offset
+                    } else {
+                        state_box.middle() + centre_gap + offset
+                    }
                 } else {
-                    one.middle() - half + (nth as f64 + 0.5) / count as f64 * 2.0 * half
+                    state_box.middle() - half_length + (nth as f64 + 0.5) / count as f64 * 2.0 * half_length
                 };
                 placed.push((port, along));
             }

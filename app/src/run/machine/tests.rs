@@ -31,7 +31,7 @@ fn the_spine_shows_a_complete_attempt() {
     for info in ALL {
         let graph = Graph::new(info.transitions);
         let mut spine: Vec<usize> =
-            (0..graph.states.len()).filter(|state| graph.grid_positions[*state].spine).collect();
+            (0..graph.states.len()).filter(|state| graph.grid_positions[*state].is_on_spine).collect();
         spine.sort_by_key(|state| graph.grid_positions[*state].column);
         let names: Vec<&str> = spine.iter().map(|state| graph.states[*state]).collect();
         assert_eq!((names.first(), names.last()), (Some(&"idle"), Some(&"idle")), "{}", info.name);

@@ -47,7 +47,7 @@ pub struct MachineTrace {
     /// Replicas by name.
     pub by_replica: BTreeMap<String, ReplicaTrace>,
     /// The replica that most recently entered its critical section.
-    entered: Option<String>,
+    last_entered: Option<String>,
 }
 
 impl MachineTrace {
@@ -63,7 +63,7 @@ impl MachineTrace {
     pub(crate) fn push(&mut self, event: &Event, schedule: &str) {
         match (&event.source, &event.kind) {
             (_, Kind::Began { setup, .. } | Kind::Undone { setup, .. }) => {
-                self.entered = None;
+                self.last_entered = None;
                 self.setup = Setup::clone(setup);
                 self.by_replica = setup.replicas.iter().map(|name| (name.clone(), ReplicaTrace::default())).collect();
             }
@@ -94,11 +94,11 @@ impl MachineTrace {
                 let attempt_path =
                     self.by_replica.get_mut(name).and_then(|replica_trace| replica_trace.attempt_path.as_mut());
                 if let Some(attempt_path) = attempt_path.filter(|attempt_path| attempt_path.attempt == *id) {
-                    attempt_path.go(event.seq, from, to);
+                    attempt_path.record_transition(event.seq, from, to);
                 }
             }
             (Source::Replica { name, .. }, Kind::Entered { lock, .. }) if lock.split('@').next() == Some(schedule) => {
-                self.entered = Some(name.clone());
+                self.last_entered = Some(name.clone());
             }
             _ => {}
         }
@@ -107,8 +107,8 @@ impl MachineTrace {
     /// Returns the replica to highlight: `chosen` if it exists, otherwise the last replica to enter its critical
     /// section.
     pub fn highlighted_replica(&self, chosen: &str) -> Option<&str> {
-        let known = |name: &&str| self.by_replica.contains_key(*name);
-        let chosen = Some(chosen).filter(known).or(self.entered.as_deref().filter(known));
+        let is_known = |name: &&str| self.by_replica.contains_key(*name);
+        let chosen = Some(chosen).filter(is_known).or(self.last_entered.as_deref().filter(is_known));
         let name = chosen.or(self.by_replica.keys().next().map(String::as_str))?;
         self.by_replica.get_key_value(name).map(|(name, _)| name.as_str())
     }
@@ -121,26 +121,26 @@ impl MachineTrace {
 }
 
 impl ReplicaTrace {
-    /// Returns the name of the replica's current state. Before any transition, returns `first`, the initial state.
-    pub fn key<'a>(&'a self, first: &'a str) -> &'a str {
-        self.attempt_path
-            .as_ref()
-            .map_or(first, |attempt_path| if attempt_path.at.is_empty() { first } else { &attempt_path.at })
+    /// Returns the name of the replica's current state, which is `initial_state` before any transition.
+    pub fn key<'a>(&'a self, initial_state: &'a str) -> &'a str {
+        self.attempt_path.as_ref().map_or(initial_state, |attempt_path| {
+            if attempt_path.at.is_empty() { initial_state } else { &attempt_path.at }
+        })
     }
 }
 
 impl AttemptPath {
-    fn go(&mut self, seq: u64, from: &str, to: &str) {
-        match self.moves.iter_mut().find(|one| one.from == from && one.to == to) {
-            Some(again) => (again.times, again.seq) = (again.times + 1, seq),
+    fn record_transition(&mut self, seq: u64, from: &str, to: &str) {
+        match self.moves.iter_mut().find(|taken| taken.from == from && taken.to == to) {
+            Some(repeated) => (repeated.times, repeated.seq) = (repeated.times + 1, seq),
             None => self.moves.push(TakenTransition { from: from.to_owned(), to: to.to_owned(), times: 1, seq }),
         }
-        let ended = self.moves.first().is_some_and(|first| first.from == to);
-        self.at = if ended { END.to_owned() } else { to.to_owned() };
+        let has_ended = self.moves.first().is_some_and(|first| first.from == to);
+        self.at = if has_ended { END.to_owned() } else { to.to_owned() };
     }
 
     /// Looks up the transition `from` → `to`. Returns `None` if this attempt never took it.
     pub fn took(&self, from: &str, to: &str) -> Option<&TakenTransition> {
-        self.moves.iter().find(|one| one.from == from && one.to == to)
+        self.moves.iter().find(|taken| taken.from == from && taken.to == to)
     }
 }

@@ -32,8 +32,11 @@ const KEYS: [(&str, &str); 19] = [
 /// Returns the definitions that the help dialog gives for settings and metrics.
 fn terms() -> impl Iterator<Item = (&'static str, &'static str)> {
     let checks = Guard::ALL.map(|guard| (film::guard_title(Some(guard)), words::guard_text(guard)));
-    let others =
-        [("Renew the lease", words::RENEW), ("Keep the lock at least", words::KEEP), ("Takeover", counters::TAKEOVER)];
+    let others = [
+        ("Renew the lease", words::RENEW_HELP),
+        ("Keep the lock at least", words::LOCK_AT_LEAST_HELP),
+        ("Takeover", counters::TAKEOVER_TOOLTIP),
+    ];
     checks.into_iter().chain(others)
 }
 

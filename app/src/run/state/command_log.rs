@@ -38,7 +38,7 @@ pub struct CommandRecord {
     pub incarnation: u32,
     pub attempt: Option<AttemptId>,
     /// The lock's name for a store command, or the schedule's name for a side effect.
-    pub about: String,
+    pub lock_or_schedule: String,
     /// The command's id. `None` for an effect.
     pub command: Option<CommandId>,
     pub name: String,
@@ -56,14 +56,14 @@ pub struct CommandRecord {
 }
 
 impl CommandRecord {
-    fn new(event: &Event, replica: &str, about: &str) -> CommandRecord {
+    fn new(event: &Event, replica: &str, lock_or_schedule: &str) -> CommandRecord {
         CommandRecord {
             seq: event.seq,
             at_us: event.at_us,
             replica: replica.to_owned(),
             incarnation: 0,
             attempt: None,
-            about: about.to_owned(),
+            lock_or_schedule: lock_or_schedule.to_owned(),
             command: None,
             name: String::new(),
             to: Endpoint::Bank,
@@ -97,9 +97,9 @@ impl CommandLog {
         self.unanswered += 1;
     }
 
-    fn answer(&mut self, is_it: impl Fn(&CommandRecord) -> bool, answer: CommandReply, took_us: u64) {
+    fn record_reply(&mut self, is_request: impl Fn(&CommandRecord) -> bool, answer: CommandReply, took_us: u64) {
         self.unanswered = self.unanswered.saturating_sub(1);
-        if let Some(row) = self.rows.iter_mut().rev().find(|row| row.answer.is_none() && is_it(row)) {
+        if let Some(row) = self.rows.iter_mut().rev().find(|row| row.answer.is_none() && is_request(row)) {
             row.answer = Some((answer, took_us));
         }
     }
@@ -108,11 +108,11 @@ impl CommandLog {
     /// new request.
     pub(super) fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32, machine: Option<String>) {
         let machine = machine.unwrap_or_default();
-        let row = |about: &str, attempt: Option<&AttemptId>| CommandRecord {
+        let row = |lock_or_schedule: &str, attempt: Option<&AttemptId>| CommandRecord {
             incarnation,
             attempt: attempt.cloned(),
             machine: machine.clone(),
-            ..CommandRecord::new(event, name, about)
+            ..CommandRecord::new(event, name, lock_or_schedule)
         };
         match &event.kind {
             Kind::Sent { attempt, lock, command } => self.push(CommandRecord {
@@ -129,13 +129,13 @@ impl CommandLog {
                 ..row(lock, attempt.as_ref())
             }),
             Kind::Answered { lock, command, reply, took_us, .. } => {
-                let is_it = |row: &CommandRecord| {
+                let is_request = |row: &CommandRecord| {
                     row.command == Some(*command)
                         && row.replica == name
                         && row.incarnation == incarnation
-                        && row.about == *lock
+                        && row.lock_or_schedule == *lock
                 };
-                self.answer(is_it, CommandReply::Store(reply.clone()), *took_us);
+                self.record_reply(is_request, CommandReply::Store(reply.clone()), *took_us);
             }
             Kind::EffectSent { attempt, slot, sink, text, .. } => {
                 let to = if *sink == SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres };
@@ -147,12 +147,12 @@ impl CommandLog {
                 });
             }
             Kind::EffectAnswered { attempt, answer, took_us } => {
-                let is_it = |row: &CommandRecord| row.command.is_none() && row.attempt.as_ref() == Some(attempt);
-                self.answer(is_it, CommandReply::Sink(answer.clone()), *took_us);
+                let is_request = |row: &CommandRecord| row.command.is_none() && row.attempt.as_ref() == Some(attempt);
+                self.record_reply(is_request, CommandReply::Sink(answer.clone()), *took_us);
             }
             Kind::Task { attempt, from, to } => {
-                let is_its = |row: &&mut CommandRecord| row.attempt.as_ref() == Some(attempt);
-                if let Some(row) = self.rows.iter_mut().rev().find(is_its) {
+                let is_of_attempt = |row: &&mut CommandRecord| row.attempt.as_ref() == Some(attempt);
+                if let Some(row) = self.rows.iter_mut().rev().find(is_of_attempt) {
                     row.task = Some((row.task.map_or(*from, |(first, _)| first), *to));
                 }
             }
@@ -166,13 +166,14 @@ impl CommandLog {
         let Kind::AdapterTraffic { connection, nth, direction, text, .. } = &event.kind else { return };
         let route = CommandRoute::AdapterToStore { connection: *connection, nth: *nth };
         if *direction == Direction::Request {
-            let named = catalog.iter().map(|schedule| schedule.name.as_str()).filter(|name| text.contains(name));
-            let about = named.max_by_key(|name| name.len()).unwrap_or_default();
+            let mentioned_names =
+                catalog.iter().map(|schedule| schedule.name.as_str()).filter(|name| text.contains(name));
+            let lock_or_schedule = mentioned_names.max_by_key(|name| name.len()).unwrap_or_default();
             return self.push(CommandRecord {
                 to,
                 route,
                 text: text.clone(),
-                ..CommandRecord::new(event, replica, about)
+                ..CommandRecord::new(event, replica, lock_or_schedule)
             });
         }
         // No request has the number 0. It marks the error with which a store ends an idle connection.
@@ -186,6 +187,6 @@ impl CommandLog {
         }
         let sent_us = self.rows.iter().rfind(|row| row.route == route).map_or(event.at_us, |row| row.at_us);
         let reply = Reply::Adapter { line: text.clone(), valid_until: None };
-        self.answer(|row| row.route == route, CommandReply::Store(reply), event.at_us.saturating_sub(sent_us));
+        self.record_reply(|row| row.route == route, CommandReply::Store(reply), event.at_us.saturating_sub(sent_us));
     }
 }

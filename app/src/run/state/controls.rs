@@ -15,7 +15,8 @@ use crate::run::presentation::final_outcome;
 /// The action of an enabled control, or the reason why it is disabled.
 pub type ActionOrReason = Result<Action, String>;
 
-pub fn of(run: &RunProjection, action: Action) -> ActionOrReason {
+/// Returns the action, or the first obstacle that prevents it.
+pub fn if_possible(run: &RunProjection, action: Action) -> ActionOrReason {
     match run.situation.obstacles(&action, &run.setup).first() {
         Some(obstacle) => Err(obstacle.to_string()),
         None => Ok(action),
@@ -35,30 +36,31 @@ pub fn request(action: &Action) -> Value {
 }
 
 pub fn step(run: &RunProjection, name: &str) -> ActionOrReason {
-    let action = of(run, Action::Step { replica: name.to_owned(), until: None })?;
+    let action = if_possible(run, Action::Step { replica: name.to_owned(), until: None })?;
     let Some(replica) = run.replicas.get(name).filter(|replica| replica.process == ProcessStatus::Running) else {
         return Err(format!("{name} is still connecting to its stores"));
     };
     let waits_for_timer = replica.attempts.values().any(|attempt| attempt.machine == "waiting");
-    let is_held_up = run.lock_stores().iter().chain(&[Endpoint::Bank]).any(|to| !run.situation.reaches(name, *to));
+    let is_blocked_by_fault =
+        run.lock_stores().iter().chain(&[Endpoint::Bank]).any(|to| !run.situation.reaches(name, *to));
     match replica.next_move() {
         None => Err(format!("{name} has finished this tick; fire the next one")),
-        Some(NextMove::Wait) if is_held_up && !waits_for_timer => {
+        Some(NextMove::Wait) if is_blocked_by_fault && !waits_for_timer => {
             Err(format!("{name} is waiting for an answer that a fault holds back"))
         }
         // These moves skip time.
-        Some(NextMove::Wait | NextMove::FinishJob) => of(run, Action::PassLease).and(Ok(action)),
+        Some(NextMove::Wait | NextMove::FinishJob) => if_possible(run, Action::PassLease).and(Ok(action)),
         Some(_) => Ok(action),
     }
 }
 
 /// One move of each replica that has one, in order of name.
 pub fn step_all(run: &RunProjection) -> ActionOrReason {
-    let movers: Vec<String> = run.replicas.keys().filter(|name| step(run, name).is_ok()).cloned().collect();
-    if movers.is_empty() {
+    let movable_replicas: Vec<String> = run.replicas.keys().filter(|name| step(run, name).is_ok()).cloned().collect();
+    if movable_replicas.is_empty() {
         return Err("no replica can move right now; fire the next tick, or end a fault".to_owned());
     }
-    Ok(Action::step(&movers, None))
+    Ok(Action::step(&movable_replicas, None))
 }
 
 /// What stands beside "Step".
@@ -80,24 +82,26 @@ pub fn as_named(run: &RunProjection, next: NextMove) -> NextMove {
 
 pub fn pause_or_resume(run: &RunProjection, name: &str) -> ActionOrReason {
     let action = if run.situation.replica(name) == Some(Status::Paused) { Action::Resume } else { Action::Pause };
-    of(run, action(vec![name.to_owned()]))
+    if_possible(run, action(vec![name.to_owned()]))
 }
 
 pub fn crash_or_start(run: &RunProjection, name: &str) -> ActionOrReason {
     let action = if run.situation.replica(name) == Some(Status::Killed) { Action::Start } else { Action::Kill };
-    of(run, action(vec![name.to_owned()]))
+    if_possible(run, action(vec![name.to_owned()]))
 }
 
 pub fn pass_lease(run: &RunProjection) -> ActionOrReason {
     if !run.may_have_lease() {
         return Err("nobody has a lease right now".to_owned());
     }
-    of(run, Action::PassLease)
+    if_possible(run, Action::PassLease)
 }
 
 pub fn add_replica(run: &RunProjection) -> ActionOrReason {
     match ('A'..='Z').map(String::from).find(|name| run.situation.replica(name).is_none()) {
-        Some(name) if run.situation.names().count() < Setup::MAX_LIVE_REPLICAS => of(run, Action::Add(vec![name])),
+        Some(name) if run.situation.names().count() < Setup::MAX_LIVE_REPLICAS => {
+            if_possible(run, Action::Add(vec![name]))
+        }
         _ => Err(format!("a lab has {} replicas at most", Setup::MAX_LIVE_REPLICAS)),
     }
 }

@@ -25,14 +25,14 @@ impl RunProjection {
         self.verdict.take();
         self.track_lease(&event.kind);
         if matches!(event.kind, Kind::Undone { .. }) {
-            self.forget();
+            self.reset_after_undo();
         }
         self.situation.observe(event);
         match &event.source {
-            Source::Runner => self.push_of_runner(event),
+            Source::Runner => self.push_runner_event(event),
             Source::Replica { name, incarnation } => self.push_replica_event(event, name, *incarnation),
-            Source::Store(endpoint) => self.push_of_store(event, *endpoint),
-            Source::Sink(_) => self.push_of_sink(event),
+            Source::Store(endpoint) => self.push_store_event(event, *endpoint),
+            Source::Sink(_) => self.push_sink_event(event),
             Source::Link { replica, endpoint } => {
                 self.command_log.push_adapter_event(event, replica, *endpoint, &self.catalog)
             }
@@ -40,7 +40,7 @@ impl RunProjection {
     }
 
     /// Keeps only what names the run, and its place in the log.
-    fn forget(&mut self) {
+    fn reset_after_undo(&mut self) {
         let RunProjection { run, title, is_lab, incident, origin_us, wall_ms, seq, at_us, judge, steps, .. } =
             std::mem::take(self);
         *self = RunProjection {
@@ -59,9 +59,9 @@ impl RunProjection {
         };
     }
 
-    fn begin(&mut self, at_us: u64, setup: &Setup, catalog: &[Schedule]) {
-        self.store_us = at_us;
-        self.history = vec![SetupPeriod::new(at_us, setup)];
+    fn apply_initial_setup(&mut self, at_us: u64, setup: &Setup, catalog: &[Schedule]) {
+        self.lock_store_since_us = at_us;
+        self.setup_periods = vec![SetupPeriod::new(at_us, setup)];
         self.setup = setup.clone();
         self.catalog = catalog.to_vec();
         for name in &setup.replicas {
@@ -81,34 +81,34 @@ impl RunProjection {
         };
     }
 
-    fn push_of_runner(&mut self, event: &Event) {
-        let at = event.at_us;
+    fn push_runner_event(&mut self, event: &Event) {
+        let at_us = event.at_us;
         match &event.kind {
             Kind::Began { run, name, tag, title, wall_ms, setup, catalog, is_live, .. } => {
                 self.run.clone_from(run);
                 self.title.clone_from(title);
-                self.origin_us = at;
+                self.origin_us = at_us;
                 self.incident = Incident::named(name);
                 self.is_lab = domain::event::is_lab_run(name, tag.as_deref(), *is_live);
                 self.wall_ms = *wall_ms;
-                self.begin(at, setup, catalog);
+                self.apply_initial_setup(at_us, setup, catalog);
             }
-            Kind::Undone { setup, catalog, .. } => self.begin(at, setup, catalog),
+            Kind::Undone { setup, catalog, .. } => self.apply_initial_setup(at_us, setup, catalog),
             Kind::BrokenOff { cause } => {
                 self.is_broken_off = true;
-                self.closing = *cause;
+                self.close_reason = *cause;
             }
             Kind::Process { .. } if self.is_broken_off => {}
             Kind::Set { setup, .. } => {
-                if self.history.last().is_none_or(|last| !last.has_setup(setup)) {
-                    self.begin_setup_period(at, setup);
+                if self.setup_periods.last().is_none_or(|last| !last.has_setup(setup)) {
+                    self.begin_setup_period(at_us, setup);
                 }
                 self.setup = Setup::clone(setup);
             }
             Kind::CatalogChanged { catalog } => self.catalog.clone_from(catalog),
             Kind::StepBegan { step, action } => {
                 (self.steps, self.step_seq) = (self.steps.max(*step), event.seq);
-                if *action == Action::Reset && self.judge.restarted_us() == at {
+                if *action == Action::Reset && self.judge.restarted_us() == at_us {
                     self.undone_seq = event.seq;
 
                     self.recent = Default::default();
@@ -118,23 +118,23 @@ impl RunProjection {
                 if let Action::Remove(names) | Action::Drain(Drain { replica: names, .. }) = action {
                     for name in names {
                         if let Some(replica) = self.replicas.get_mut(name) {
-                            replica.leaving = true;
+                            replica.is_leaving = true;
                         }
                     }
                 }
-                if let Some(logged) = LoggedAction::of_action(event.seq, at, action) {
+                if let Some(logged) = LoggedAction::of_action(event.seq, at_us, action) {
                     self.recent.add_action(logged);
                 }
             }
-            Kind::SlotFired { slot, .. } => self.note_slot(event, slot),
+            Kind::SlotFired { slot, .. } => self.record_latest_slot(event, slot),
             Kind::Process { process: ProcessName::Replica(name), state, .. } => {
-                self.push_process(event, name, *state);
+                self.push_process_event(event, name, *state);
             }
             Kind::StepEnded { problem: Some(problem), .. } => {
                 // A refused action has changed nothing, so remove it from the moves.
                 if matches!(problem.whose, Blame::Yours | Blame::Nobody) {
                     self.recent.actions.retain(|logged| logged.seq != self.step_seq);
-                    self.replicas.values_mut().for_each(|replica| replica.leaving = false);
+                    self.replicas.values_mut().for_each(|replica| replica.is_leaving = false);
                 }
                 self.trouble = Some((event.seq, problem.clone()));
             }
@@ -149,7 +149,7 @@ impl RunProjection {
         }
     }
 
-    fn push_process(&mut self, event: &Event, name: &str, state: ProcessState) {
+    fn push_process_event(&mut self, event: &Event, name: &str, state: ProcessState) {
         let replica = self.replicas.entry(name.to_owned()).or_default();
         match state {
             ProcessState::Started => *replica = LabReplica::default(),
@@ -158,7 +158,7 @@ impl RunProjection {
             ProcessState::Gone => {
                 replica.process = ProcessStatus::Dead;
                 replica.end_attempts(Moment::of(event));
-                if replica.leaving {
+                if replica.is_leaving {
                     self.replicas.remove(name);
                 }
             }
@@ -166,7 +166,7 @@ impl RunProjection {
     }
 
     /// If `slot` is the newest of its cron schedule, stores it as the latest.
-    fn note_slot(&mut self, event: &Event, slot: &Slot) {
+    fn record_latest_slot(&mut self, event: &Event, slot: &Slot) {
         let latest = self.slots.get(&slot.schedule);
         if latest.is_none_or(|latest| latest.fire_ms < slot.fire_ms) {
             self.slots.insert(slot.schedule.clone(), slot.clone());
@@ -179,7 +179,7 @@ impl RunProjection {
     }
 
     fn push_replica_event(&mut self, event: &Event, name: &str, incarnation: u32) {
-        let at = event.at_us;
+        let at_us = event.at_us;
         let mut machine = None;
         if let Some(attempt) = event.kind.attempt().and_then(|id| self.attempt_mut(id)) {
             attempt.apply(event);
@@ -205,17 +205,16 @@ impl RunProjection {
                 }
             }
             Kind::SlotDue { attempt, slot, lock, .. } => {
-                self.note_slot(event, slot);
+                self.record_latest_slot(event, slot);
                 let replica = self.replicas.entry(name.to_owned()).or_default();
                 // If the replica is still working on the previous slot, it skips the new one. Keep showing the running
                 // attempt.
-                let is_busy = replica
-                    .attempts
-                    .get(&slot.schedule)
-                    .is_some_and(|old| old.finished.is_none() && old.id.incarnation == attempt.incarnation);
+                let is_busy = replica.attempts.get(&slot.schedule).is_some_and(|previous| {
+                    previous.finished.is_none() && previous.id.incarnation == attempt.incarnation
+                });
                 if !is_busy {
-                    let new = AttemptView::new(attempt.clone(), slot.clone(), lock.clone(), at);
-                    replica.attempts.insert(slot.schedule.clone(), new);
+                    let new_attempt = AttemptView::new(attempt.clone(), slot.clone(), lock.clone(), at_us);
+                    replica.attempts.insert(slot.schedule.clone(), new_attempt);
                 }
             }
             Kind::Trouble { problem } => self.trouble = Some((event.seq, problem.clone())),
@@ -223,7 +222,7 @@ impl RunProjection {
         }
     }
 
-    fn push_of_store(&mut self, event: &Event, endpoint: Endpoint) {
+    fn push_store_event(&mut self, event: &Event, endpoint: Endpoint) {
         let Some(reading) = LockReading::of(event) else {
             self.tables.push(event, endpoint);
             return;
@@ -233,7 +232,7 @@ impl RunProjection {
         }
     }
 
-    fn push_of_sink(&mut self, event: &Event) {
+    fn push_sink_event(&mut self, event: &Event) {
         if let Kind::EffectSettled { attempt, slot, epoch, answer, nth, .. } = &event.kind {
             let is_older = self.slots.get(&slot.schedule).is_some_and(|latest| latest.fire_ms > slot.fire_ms);
             if is_older && *nth > 1 && *answer == EffectAnswer::Accepted {
@@ -246,20 +245,20 @@ impl RunProjection {
 
     /// Records a change of strategy or guard.
     fn begin_setup_period(&mut self, at_us: u64, setup: &Setup) {
-        let at_of = |name: &StrategyName| setup.info(name).map(|info| info.lock_at);
-        if at_of(&self.setup.strategy) != at_of(&setup.strategy) {
-            self.store_us = at_us;
+        let lock_place_of = |name: &StrategyName| setup.info(name).map(|info| info.lock_at);
+        if lock_place_of(&self.setup.strategy) != lock_place_of(&setup.strategy) {
+            self.lock_store_since_us = at_us;
             self.locks.clear();
         }
-        self.history.push(SetupPeriod::new(at_us, setup));
+        self.setup_periods.push(SetupPeriod::new(at_us, setup));
     }
 
     /// Whether the current strategy keeps its locks in `endpoint`. Returns false if the run switched to that store only
     /// after `at_us`.
     fn is_lock_store(&self, endpoint: Endpoint, at_us: u64) -> bool {
-        let at = self.strategy().map(|info| info.lock_at);
-        at_us >= self.store_us
-            && match at {
+        let lock_place = self.strategy().map(|info| info.lock_at);
+        at_us >= self.lock_store_since_us
+            && match lock_place {
                 Some(LockAt::LeaseObject | LockAt::EtcdQueue) => endpoint == Endpoint::Etcd,
                 Some(LockAt::ZooKeeperQueue) => endpoint == Endpoint::ZooKeeper,
                 Some(LockAt::Keys { .. } | LockAt::Queue) => matches!(endpoint, Endpoint::Redis(_)),

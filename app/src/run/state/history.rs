@@ -62,9 +62,10 @@ impl SeekableLog {
     /// Like [`SeekableLog::at`], but goes on from an `earlier` state of this log if that is closer than a checkpoint.
     pub fn move_to(&self, seq: u64, earlier: Option<RunProjection>) -> RunProjection {
         let seq = seq.min(self.len());
-        let index = seq.saturating_sub(1) / CHECKPOINT_INTERVAL;
-        let close = earlier.filter(|run| (index * CHECKPOINT_INTERVAL..=seq).contains(&run.seq));
-        let mut run = close.or_else(|| self.checkpoints.get(index as usize).cloned()).unwrap_or_default();
+        let checkpoint_index = seq.saturating_sub(1) / CHECKPOINT_INTERVAL;
+        let nearby_state = earlier.filter(|run| (checkpoint_index * CHECKPOINT_INTERVAL..=seq).contains(&run.seq));
+        let mut run =
+            nearby_state.or_else(|| self.checkpoints.get(checkpoint_index as usize).cloned()).unwrap_or_default();
         let from = run.seq as usize;
         run.extend(self.events.get(from..seq as usize).unwrap_or_default());
         run
@@ -72,16 +73,17 @@ impl SeekableLog {
 
     /// The number of the last event before the latest `count` actions. Refused actions and time do not count.
     pub fn seq_before(&self, count: usize) -> Option<u64> {
-        let mut refused = None;
+        let mut refused_step = None;
         let mut actions = in_force(&self.events).iter().rev().filter(|event| match &event.kind {
             Kind::StepEnded { step: step @ 1.., problem: Some(_) } => {
-                refused = Some(step);
+                refused_step = Some(step);
                 false
             }
-            Kind::StepBegan { step: step @ 1.., action } => refused != Some(step) && !action.is_time(),
+            Kind::StepBegan { step: step @ 1.., action } => refused_step != Some(step) && !action.is_time(),
             Kind::TimePassed { action } => !action.is_time(),
             _ => false,
         });
-        Some(actions.nth(count.checked_sub(1)?)?.seq - 1)
+        let earliest_action = actions.nth(count.checked_sub(1)?)?;
+        Some(earliest_action.seq - 1)
     }
 }

@@ -53,24 +53,24 @@ pub enum MenuItemKind {
 pub struct MenuItem {
     pub label: String,
     /// A short note beside the label.
-    pub how: String,
+    pub note: String,
     pub kind: MenuItemKind,
 }
 
-const DIVIDER: MenuItem = MenuItem { label: String::new(), how: String::new(), kind: MenuItemKind::Divider };
+const DIVIDER: MenuItem = MenuItem { label: String::new(), note: String::new(), kind: MenuItemKind::Divider };
 
-fn entry(label: &str, how: &str, kind: MenuItemKind) -> MenuItem {
-    MenuItem { label: label.to_owned(), how: how.to_owned(), kind }
+fn menu_item(label: &str, note: &str, kind: MenuItemKind) -> MenuItem {
+    MenuItem { label: label.to_owned(), note: note.to_owned(), kind }
 }
 
-fn action(run: &RunProjection, label: &str, how: &str, action: Action) -> MenuItem {
-    of_control(label, how, controls::of(run, action))
+fn action_item(run: &RunProjection, label: &str, note: &str, action: Action) -> MenuItem {
+    control_item(label, note, controls::if_possible(run, action))
 }
 
-fn of_control(label: &str, how: &str, control: ActionOrReason) -> MenuItem {
+fn control_item(label: &str, note: &str, control: ActionOrReason) -> MenuItem {
     match control {
-        Ok(action) => entry(label, how, MenuItemKind::Action(Box::new(action))),
-        Err(why) => entry(label, &why, MenuItemKind::Unavailable),
+        Ok(action) => menu_item(label, note, MenuItemKind::Action(Box::new(action))),
+        Err(reason) => menu_item(label, &reason, MenuItemKind::Unavailable),
     }
 }
 
@@ -78,11 +78,11 @@ fn of_control(label: &str, how: &str, control: ActionOrReason) -> MenuItem {
 fn submenu(label: &str, entries: impl IntoIterator<Item = MenuItem>) -> MenuItem {
     let entries: Vec<MenuItem> = entries.into_iter().collect();
     match entries.first() {
-        None => entry(label, "no replica is left", MenuItemKind::Unavailable),
-        Some(first) if entries.iter().all(|one| one.kind == MenuItemKind::Unavailable) => {
-            entry(label, &first.how, MenuItemKind::Unavailable)
+        None => menu_item(label, "no replica is left", MenuItemKind::Unavailable),
+        Some(first) if entries.iter().all(|candidate| candidate.kind == MenuItemKind::Unavailable) => {
+            menu_item(label, &first.note, MenuItemKind::Unavailable)
         }
-        _ => entry(label, "", MenuItemKind::Submenu(entries)),
+        _ => menu_item(label, "", MenuItemKind::Submenu(entries)),
     }
 }
 
@@ -108,7 +108,7 @@ impl MenuTarget {
         match self {
             MenuTarget::Replica(name) => replica_entries(run, name, job),
             MenuTarget::StoreWire(name) => wire::to_lock(run, name),
-            MenuTarget::BankWire(name) => wire::link_entries(run, name, &[bank(run)]),
+            MenuTarget::BankWire(name) => wire::link_entries(run, name, &[bank_endpoint(run)]),
             MenuTarget::Store => store::of_lock(run),
             MenuTarget::Node(node) => store::entries(run, Endpoint::Redis(*node)),
             MenuTarget::MoreLocks => setup::more_locks(&run.setup),
@@ -155,7 +155,7 @@ fn node_title(store: Endpoint) -> String {
 }
 
 /// Where payments go.
-fn bank(run: &RunProjection) -> Endpoint {
+fn bank_endpoint(run: &RunProjection) -> Endpoint {
     if run.setup.sink == domain::ids::SinkName::Bank { Endpoint::Bank } else { Endpoint::Postgres }
 }
 
@@ -166,7 +166,9 @@ fn other_stores(run: &RunProjection) -> impl Iterator<Item = Endpoint> {
 
 /// The possible actions whose only argument is that replica.
 fn replica_actions(run: &RunProjection, name: &str) -> impl Iterator<Item = Action> {
-    replica_action_kinds().into_iter().filter_map(move |action| controls::of(run, action(vec![name.to_owned()])).ok())
+    replica_action_kinds()
+        .into_iter()
+        .filter_map(move |action| controls::if_possible(run, action(vec![name.to_owned()])).ok())
 }
 
 fn replica_action_kinds() -> impl IntoIterator<Item = fn(Vec<String>) -> Action> {
@@ -194,11 +196,13 @@ pub fn action_of_key(run: &RunProjection, name: &str, key: &str) -> Option<Actio
 }
 
 fn replica_entries(run: &RunProjection, name: &str, job: &str) -> Vec<MenuItem> {
-    let Some(replica) = run.replicas.get(name) else { return vec![submenu("All replicas", all_replicas(run, job))] };
+    let Some(replica) = run.replicas.get(name) else {
+        return vec![submenu("All replicas", all_replicas_entries(run, job))];
+    };
     let names = || vec![name.to_owned()];
-    let mut list = Vec::new();
+    let mut items = Vec::new();
     if controls::step(run, name).is_ok() && replica.attempts.values().any(|attempt| attempt.finished.is_none()) {
-        list.push(action(
+        items.push(action_item(
             run,
             "Run to the end",
             "",
@@ -206,37 +210,39 @@ fn replica_entries(run: &RunProjection, name: &str, job: &str) -> Vec<MenuItem> 
         ));
     }
     let again = Fire { schedule: job.to_owned(), to: Some(names()), again: true };
-    list.push(action(run, "Give it this tick again", "", Action::Fire(again)));
+    items.push(action_item(run, "Give it this tick again", "", Action::Fire(again)));
     let shifts =
         [-60_000, -5000, -1000, 0, 1000, 5000, 60_000].into_iter().filter(|ms| *ms != run.situation.clock(name));
-    let shift =
-        |shift_ms| action(run, &words::signed_duration(shift_ms), "", Action::Clock { replica: names(), shift_ms });
-    list.push(submenu("Shift its clock", shifts.map(shift)));
-    let to_lock = submenu(&stores_title(run.lock_stores()), wire::to_lock(run, name));
-    let to_others = other_stores(run).map(|store| submenu(&node_title(store), wire::link_entries(run, name, &[store])));
-    list.extend([submenu("Its wires", [to_lock].into_iter().chain(to_others)), DIVIDER]);
-    // Of two replicas, each has a card with buttons for these actions.
-    let has_button = |one: &Action| {
-        run.replicas.len() <= 2
-            && matches!(one, Action::Pause(_) | Action::Resume(_) | Action::Kill(_) | Action::Start(_))
+    let shift = |shift_ms| {
+        action_item(run, &words::signed_duration(shift_ms), "", Action::Clock { replica: names(), shift_ms })
     };
-    for one in replica_actions(run, name).filter(|one| !has_button(one)) {
-        list.extend(one.describe().menu.map(|menu| action(run, menu.label, menu.how, one.clone())));
+    items.push(submenu("Shift its clock", shifts.map(shift)));
+    let lock_wire_menu = submenu(&stores_title(run.lock_stores()), wire::to_lock(run, name));
+    let other_wire_menus =
+        other_stores(run).map(|store| submenu(&node_title(store), wire::link_entries(run, name, &[store])));
+    items.extend([submenu("Its wires", [lock_wire_menu].into_iter().chain(other_wire_menus)), DIVIDER]);
+    // Of two replicas, each has a card with buttons for these actions.
+    let has_button = |candidate: &Action| {
+        run.replicas.len() <= 2
+            && matches!(candidate, Action::Pause(_) | Action::Resume(_) | Action::Kill(_) | Action::Start(_))
+    };
+    for candidate in replica_actions(run, name).filter(|candidate| !has_button(candidate)) {
+        items.extend(candidate.describe().menu.map(|menu| action_item(run, menu.label, menu.how, candidate.clone())));
     }
-    list.extend([DIVIDER, submenu("All replicas", all_replicas(run, job))]);
-    list
+    items.extend([DIVIDER, submenu("All replicas", all_replicas_entries(run, job))]);
+    items
 }
 
-fn all_replicas(run: &RunProjection, job: &str) -> Vec<MenuItem> {
+fn all_replicas_entries(run: &RunProjection, job: &str) -> Vec<MenuItem> {
     let fire = |again| Action::Fire(Fire { schedule: job.to_owned(), to: None, again });
-    let mut again = action(run, "Give them the same tick again", "", fire(true));
+    let mut again = action_item(run, "Give them the same tick again", "", fire(true));
     let has_running = run.situation.names().any(|name| run.situation.replica(name) == Some(Status::Running));
     if !run.is_gated() && has_running && again.kind != MenuItemKind::Unavailable {
         again.kind = MenuItemKind::FireAgain;
     }
     vec![
-        action(run, "Give them the next tick now", "", fire(false)),
+        action_item(run, "Give them the next tick now", "", fire(false)),
         again,
-        of_control("Add one", "the run goes on", controls::add_replica(run)),
+        control_item("Add one", "the run goes on", controls::add_replica(run)),
     ]
 }

@@ -70,9 +70,9 @@ pub struct RunProjection {
     /// The event of the last Undo, or 0.
     pub undone_seq: u64,
     /// When a strategy change last moved the locks to another store, table or key.
-    pub store_us: u64,
+    pub lock_store_since_us: u64,
     /// The strategies and guards so far, in order. The last entry is the current one.
-    pub history: Vec<SetupPeriod>,
+    pub setup_periods: Vec<SetupPeriod>,
     pub catalog: Vec<Schedule>,
     pub replicas: BTreeMap<String, LabReplica>,
     /// Locks as their stores report them.
@@ -100,14 +100,14 @@ pub struct RunProjection {
     /// Why the run ended. `None` while it is in progress.
     pub ended: Option<EndReason>,
     is_broken_off: bool,
-    pub closing: Option<CloseReason>,
+    pub close_reason: Option<CloseReason>,
 }
 
 impl RunProjection {
     /// How long the run has lasted, with the time that it has skipped. An Undo repeats the time before it, so that
     /// counts once.
     pub fn ms_with_skips(&self) -> u64 {
-        self.judge.ms_between(self.history.first().map_or(self.origin_us, |period| period.from_us), self.at_us)
+        self.judge.ms_between(self.setup_periods.first().map_or(self.origin_us, |period| period.from_us), self.at_us)
     }
 
     /// Compute a run's state from all of its events.

@@ -31,7 +31,7 @@ pub struct LabReplica {
     /// The cron schedules for which the replica has set timers. `None` if the log has not reported them.
     pub catalog: Option<Vec<Schedule>>,
     /// Whether the replica is being removed from the run.
-    pub leaving: bool,
+    pub is_leaving: bool,
     /// The replica's latest attempt for each cron schedule, by the schedule's name.
     pub attempts: BTreeMap<String, AttemptView>,
     /// The slots that the replica plans to retry.

@@ -20,13 +20,14 @@ pub fn steps<'a>(mut events: impl Iterator<Item = &'a Event>) -> Option<Vec<Step
         settings,
         store: StoreTracker::new(settings),
         clock_offset_ms: wall_ms.saturating_sub((first.at_us / 1000).cast_signed()),
-        in_transaction: BTreeSet::new(),
-        uncommitted: BTreeSet::new(),
+        replicas_in_transaction: BTreeSet::new(),
+        replicas_with_uncommitted_rows: BTreeSet::new(),
     };
     // What the grader finds while it waits belongs to the statement that it waits for.
     let begins_step = |event: &Event| matches!(&event.kind, Kind::StepBegan { action, .. } if !matches!(action, Action::Wait(Wait::Blocked { .. })));
     let events: Vec<&Event> = events.filter(|event| !matches!(event.kind, Kind::Ended { .. })).collect();
-    let steps: Vec<_> = events.chunk_by(|_, next| !begins_step(next)).filter_map(|step| reader.step(step)).collect();
+    let steps: Vec<_> =
+        events.chunk_by(|_, next| !begins_step(next)).filter_map(|step| reader.read_step(step)).collect();
     (!steps.is_empty()).then_some(steps)
 }
 
@@ -35,28 +36,30 @@ struct StepReader {
     store: StoreTracker,
     /// How far the wall clock is ahead of the log's.
     clock_offset_ms: i64,
-    in_transaction: BTreeSet<String>,
+    replicas_in_transaction: BTreeSet<String>,
     /// The replicas that have changed or locked a row in their open transaction.
-    uncommitted: BTreeSet<String>,
+    replicas_with_uncommitted_rows: BTreeSet<String>,
 }
 
 impl StepReader {
-    fn step(&mut self, events: &[&Event]) -> Option<StepLine> {
+    fn read_step(&mut self, events: &[&Event]) -> Option<StepLine> {
         let Kind::StepBegan { action, .. } = &events.first()?.kind else { return None };
         let (verb, mut step) = words::step(action, self.settings);
         let replica = step.replica.clone().unwrap_or_default();
         if verb == StepVerb::Begin {
-            self.in_transaction.insert(replica);
+            self.replicas_in_transaction.insert(replica);
         } else if verb == StepVerb::End {
-            self.in_transaction.remove(&replica);
-            self.uncommitted.remove(&replica);
+            self.replicas_in_transaction.remove(&replica);
+            self.replicas_with_uncommitted_rows.remove(&replica);
         }
         for event in events {
             step.seq = event.seq;
-            self.add(&mut step, verb, event);
+            self.add_event(&mut step, verb, event);
         }
         self.store.end_step(&mut step, self.wall_ms(events.last()?));
-        step.store.notes.extend(self.uncommitted.iter().map(|name| format!("{name} has not committed yet")));
+        step.store
+            .notes
+            .extend(self.replicas_with_uncommitted_rows.iter().map(|name| format!("{name} has not committed yet")));
         step.changes.extend(step.payment.clone());
         Some(step)
     }
@@ -65,18 +68,19 @@ impl StepReader {
         (event.at_us / 1000).cast_signed().saturating_add(self.clock_offset_ms)
     }
 
-    fn add(&mut self, step: &mut StepLine, verb: StepVerb, event: &Event) {
+    fn add_event(&mut self, step: &mut StepLine, verb: StepVerb, event: &Event) {
         match &event.kind {
             Kind::Answered { reply: Reply::Rows { .. }, .. }
                 if matches!(verb, StepVerb::Begin | StepVerb::End | StepVerb::Set) => {}
             Kind::Answered { reply, .. } => {
                 step.replies.push(words::reply(reply));
                 if matches!(reply, Reply::Rows { affected: 1.., .. }) {
-                    self.uncommitted.extend(step.replica.clone().filter(|name| self.in_transaction.contains(name)));
+                    self.replicas_with_uncommitted_rows
+                        .extend(step.replica.clone().filter(|name| self.replicas_in_transaction.contains(name)));
                 }
             }
             Kind::Outsider { to: Endpoint::Bank, answer, .. } => step.payment = Some(answer.clone()),
-            Kind::Outsider { to: Endpoint::Postgres, .. } => step.waits = verb.waiting().map(str::to_owned),
+            Kind::Outsider { to: Endpoint::Postgres, .. } => step.waits = verb.blocked_description().map(str::to_owned),
             Kind::Outsider { text, answer, .. } => {
                 step.calls.push(format!("{text} → {answer}"));
                 if let Source::Replica { name, .. } = &event.source {

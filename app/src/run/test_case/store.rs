@@ -18,13 +18,12 @@ pub(super) struct StoreTracker {
     settings: &'static ExerciseSettings,
     /// Each row or key that has existed, by the number of its latest change.
     records: BTreeMap<usize, StoreRecord>,
-    /// That number for each name.
-    latest: BTreeMap<String, usize>,
-    changes: usize,
-    /// The number of changes before the present step.
-    earlier_changes: usize,
+    /// The key in `records` for the name of each row or key.
+    latest_change_by_name: BTreeMap<String, usize>,
+    change_count: usize,
+    changes_before_step: usize,
     /// The replica that first stored each token in Redis.
-    owners: BTreeMap<String, String>,
+    token_owners: BTreeMap<String, String>,
 }
 
 impl StoreTracker {
@@ -32,10 +31,10 @@ impl StoreTracker {
         StoreTracker {
             settings,
             records: BTreeMap::new(),
-            latest: BTreeMap::new(),
-            changes: 0,
-            earlier_changes: 0,
-            owners: BTreeMap::new(),
+            latest_change_by_name: BTreeMap::new(),
+            change_count: 0,
+            changes_before_step: 0,
+            token_owners: BTreeMap::new(),
         }
     }
 
@@ -52,40 +51,40 @@ impl StoreTracker {
             .cloned();
         let name =
             if key.parse::<i64>().is_ok() { format!("{table} with id {key}") } else { format!("{table} “{key}”") };
-        self.set(name, fields, owner);
+        self.record_change(name, fields, owner);
     }
 
-    pub fn set_key(&mut self, key: &str, value: Option<&str>, pttl_ms: i64, by: Option<&str>) {
-        let Some(token) = value.map(quoted) else { return self.set(quoted(key), Vec::new(), None) };
-        if let Some(by) = by {
-            self.owners.entry(token.clone()).or_insert_with(|| by.to_owned());
+    pub fn set_key(&mut self, key: &str, value: Option<&str>, pttl_ms: i64, replica: Option<&str>) {
+        let Some(token) = value.map(quoted) else { return self.record_change(quoted(key), Vec::new(), None) };
+        if let Some(replica) = replica {
+            self.token_owners.entry(token.clone()).or_insert_with(|| replica.to_owned());
         }
-        let owner = self.owners.get(&token).cloned();
+        let owner = self.token_owners.get(&token).cloned();
         let label = owner.as_ref().map_or_else(|| "value".to_owned(), |name| format!("{name}’s token"));
         let expires =
             u64::try_from(pttl_ms).map_or_else(|_| "never".to_owned(), |ms| format!("in {}", film::exact_span(ms)));
-        self.set(quoted(key), vec![(label, token), ("expires".to_owned(), expires)], owner);
+        self.record_change(quoted(key), vec![(label, token), ("expires".to_owned(), expires)], owner);
     }
 
-    fn set(&mut self, name: String, fields: Vec<(String, String)>, owner: Option<String>) {
-        if let Some(before) = self.latest.insert(name.clone(), self.changes) {
-            self.records.remove(&before);
+    fn record_change(&mut self, name: String, fields: Vec<(String, String)>, owner: Option<String>) {
+        if let Some(previous_change) = self.latest_change_by_name.insert(name.clone(), self.change_count) {
+            self.records.remove(&previous_change);
         }
-        self.records.insert(self.changes, StoreRecord { name, fields, owner, is_changed: false });
-        self.changes += 1;
+        self.records.insert(self.change_count, StoreRecord { name, fields, owner, is_changed: false });
+        self.change_count += 1;
     }
 
     /// Fills in the step's lane with what was changed last.
     pub fn end_step(&mut self, step: &mut StepLine, now_ms: i64) {
         let is_redis = self.settings.endpoint != Endpoint::Postgres;
-        let shown = |(number, record): (&usize, &StoreRecord)| {
+        let to_shown_record = |(number, record): (&usize, &StoreRecord)| {
             let fields = record
                 .fields
                 .iter()
                 .map(|(name, value)| (name.clone(), relative_time(value, now_ms).unwrap_or_else(|| value.clone())));
-            StoreRecord { fields: fields.collect(), is_changed: *number >= self.earlier_changes, ..record.clone() }
+            StoreRecord { fields: fields.collect(), is_changed: *number >= self.changes_before_step, ..record.clone() }
         };
-        let mut records: Vec<StoreRecord> = self.records.iter().rev().take(MAX_RECORDS).map(shown).collect();
+        let mut records: Vec<StoreRecord> = self.records.iter().rev().take(MAX_RECORDS).map(to_shown_record).collect();
         records.sort_by(|a, b| a.name.cmp(&b.name));
         let changed = || records.iter().filter(|record| record.is_changed);
         if step.kind == StepKind::Time && changed().any(|record| record.fields.is_empty()) {
@@ -93,7 +92,7 @@ impl StoreTracker {
         }
         step.changes = changed().map(line).collect();
         for (_, value) in &mut step.arguments {
-            if let Some(owner) = self.owners.get(value) {
+            if let Some(owner) = self.token_owners.get(value) {
                 *value = format!("{value} ({owner}’s)");
             }
         }
@@ -103,7 +102,7 @@ impl StoreTracker {
             count => vec![format!("and {} more", count - MAX_RECORDS)],
         };
         step.store = StoreLane { name: if is_redis { "Redis" } else { "Postgres" }.to_owned(), records, notes };
-        self.earlier_changes = self.changes;
+        self.changes_before_step = self.change_count;
     }
 }
 

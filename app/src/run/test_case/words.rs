@@ -27,7 +27,7 @@ pub(super) enum StepVerb {
 
 impl StepVerb {
     /// What it means that the grader has found the statement blocked.
-    pub fn waiting(self) -> Option<&'static str> {
+    pub fn blocked_description(self) -> Option<&'static str> {
         match self {
             StepVerb::Run => Some("waits for a row that the other replica has locked"),
             StepVerb::RunUntilRead => Some("is held up in the middle of the statement"),
@@ -39,7 +39,7 @@ impl StepVerb {
 
 pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (StepVerb, StepLine) {
     let (kind, action) = match action {
-        Action::Session(fields) => return in_session(fields, settings),
+        Action::Session(fields) => return session_step(fields, settings),
         Action::Wait(Wait::Ms(ms)) | Action::Elapse { ms } => {
             (StepKind::Time, format!("{} pass", film::exact_span(*ms)))
         }
@@ -53,13 +53,14 @@ pub(super) fn step(action: &Action, settings: &ExerciseSettings) -> (StepVerb, S
     (StepVerb::Outside, StepLine { kind, action, ..StepLine::default() })
 }
 
-fn in_session(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -> (StepVerb, StepLine) {
-    let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
+fn session_step(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -> (StepVerb, StepLine) {
+    let field = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
     let is_sql = settings.endpoint == Endpoint::Postgres;
-    let runs = if is_sql { "runs your statement" } else { "runs your script" };
+    let run_description = if is_sql { "runs your statement" } else { "runs your script" };
     let setting = fields.get("set").and_then(Value::as_object).and_then(|set| set.iter().next());
-    let sets = setting.map(|(name, value)| format!("sets {name} to {}", argument(value))).unwrap_or_default();
-    let (verb, kind, action) = match (text("do"), text("until")) {
+    let set_description =
+        setting.map(|(name, value)| format!("sets {name} to {}", argument_text(value))).unwrap_or_default();
+    let (verb, kind, action) = match (field("do"), field("until")) {
         ("begin", _) => (StepVerb::Begin, StepKind::Session, "begins a transaction"),
         ("commit", _) => (StepVerb::End, StepKind::Request, "commits"),
         ("rollback", _) => (StepVerb::End, StepKind::Crash, "crashes, and its transaction rolls back"),
@@ -67,20 +68,20 @@ fn in_session(fields: &BTreeMap<String, Value>, settings: &ExerciseSettings) -> 
         ("answer", _) => (StepVerb::Run, StepKind::Request, "runs the rest of your scripts"),
         ("pass", _) => (StepVerb::Run, StepKind::Request, "goes on"),
         ("send", _) if fields.contains_key("own") => {
-            (StepVerb::Run, StepKind::Request, trace::note(text("sql")).unwrap_or(text("sql")))
+            (StepVerb::Run, StepKind::Request, trace::note(field("sql")).unwrap_or(field("sql")))
         }
-        ("send", LOOK) => (StepVerb::RunUntilRead, StepKind::Request, runs),
-        ("send", WRITE) => (StepVerb::RunUntilWrite, StepKind::Request, runs),
-        ("send" | "submit", _) => (StepVerb::Run, StepKind::Request, runs),
-        _ => (StepVerb::Set, StepKind::Session, sets.as_str()),
+        ("send", LOOK) => (StepVerb::RunUntilRead, StepKind::Request, run_description),
+        ("send", WRITE) => (StepVerb::RunUntilWrite, StepKind::Request, run_description),
+        ("send" | "submit", _) => (StepVerb::Run, StepKind::Request, run_description),
+        _ => (StepVerb::Set, StepKind::Session, set_description.as_str()),
     };
-    let values = fields.get("with").and_then(Value::as_array).into_iter().flatten().map(argument);
+    let values = fields.get("with").and_then(Value::as_array).into_iter().flatten().map(argument_text);
     let arguments = settings.arguments.iter().map(|name| (*name).to_owned()).zip(values).collect();
-    let replica = Some(text("replica").to_owned());
+    let replica = Some(field("replica").to_owned());
     (verb, StepLine { replica, kind, action: action.to_owned(), arguments, ..StepLine::default() })
 }
 
-fn argument(value: &Value) -> String {
+fn argument_text(value: &Value) -> String {
     match value.get("clock_ms").and_then(Value::as_i64) {
         Some(0) => "on time".to_owned(),
         Some(ms) => format!("{} {}", film::exact_span(ms.unsigned_abs()), if ms > 0 { "ahead" } else { "behind" }),

@@ -12,7 +12,7 @@ use crate::ui::{client, memo, reactive, rebuilt};
 
 pub(super) type Point = (i32, i32);
 
-pub(super) const TEXT_LINE: i32 = 15;
+pub(super) const TEXT_LINE_HEIGHT: i32 = 15;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Chart {
@@ -50,12 +50,12 @@ pub(super) struct ChartLabel {
 
 impl ChartLabel {
     pub(super) fn new(text: &str, anchor: &'static str, at: Point, width: i32) -> ChartLabel {
-        ChartLabel { lines: wrapped(text, width), anchor, at }
+        ChartLabel { lines: wrap_text(text, width), anchor, at }
     }
 
     fn view(self) -> AnyView {
         let (x, y) = self.at;
-        let line = |(row, text): (i32, String)| view! { <text x=x y=y + row * TEXT_LINE text-anchor=self.anchor>{text}</text> };
+        let line = |(row, text): (i32, String)| view! { <text x=x y=y + row * TEXT_LINE_HEIGHT text-anchor=self.anchor>{text}</text> };
         (0..).zip(self.lines).map(line).collect_view().into_any()
     }
 }
@@ -64,8 +64,9 @@ pub(super) fn width_of(text: &str) -> i32 {
     film::timeline::text_width(text) as i32
 }
 
-/// The estimate of a width is for bold letters, which those of a label are not.
-pub(super) fn wrapped(text: &str, width: i32) -> Vec<String> {
+/// Breaks a text into lines that fit `width`. Widths are estimated for bold letters, and labels are not bold, so a line
+/// may be a little longer.
+pub(super) fn wrap_text(text: &str, width: i32) -> Vec<String> {
     let width = width + width / 14;
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {
@@ -82,15 +83,15 @@ impl ChartState {
         (self.corner.0 + self.size.0 / 2, self.corner.1 + self.size.1 / 2)
     }
 
-    /// The bottom right corner.
-    pub(super) fn end(&self) -> Point {
+    pub(super) fn bottom_right(&self) -> Point {
         (self.corner.0 + self.size.0, self.corner.1 + self.size.1)
     }
 }
 
 impl Chart {
-    /// Adds the arrows between these states. `route` gets the ends of one, its label, and whether another leads back.
-    pub(super) fn joined(
+    /// Builds a chart of `states` and the machine's arrows between them. `route` gets an arrow's start state, its
+    /// label, its end state, and whether another arrow leads back.
+    pub(super) fn with_arrows(
         size: Point,
         states: Vec<ChartState>,
         machine: &MachineDefinition,
@@ -99,8 +100,8 @@ impl Chart {
         let mut chart = Chart { size, states, arrows: Vec::new() };
         for &(from, text, to) in &machine.arrows {
             let Some((start, end)) = chart.state(from).zip(chart.state(to)) else { continue };
-            let (points, label) =
-                route(start, text, end, machine.arrows.iter().any(|back| (back.2, back.0) == (from, to)));
+            let is_two_way = machine.arrows.iter().any(|back| (back.2, back.0) == (from, to));
+            let (points, label) = route(start, text, end, is_two_way);
             chart.arrows.push(ChartArrow { from, to, points, label });
         }
         chart
@@ -116,8 +117,11 @@ impl Chart {
 
     /// The arrows and the states, lit as far as the markers have come.
     pub(super) fn drawing(self, markers: Memo<Vec<Marker>>) -> AnyView {
-        let arrows = self.arrows.into_iter().map(|one| arrow(one, markers));
-        arrows.chain(self.states.into_iter().map(|one| state(one, markers))).collect_view().into_any()
+        let arrows = self.arrows.into_iter().map(|chart_arrow| draw_arrow(chart_arrow, markers));
+        arrows
+            .chain(self.states.into_iter().map(|chart_state| draw_state(chart_state, markers)))
+            .collect_view()
+            .into_any()
     }
 }
 
@@ -128,13 +132,15 @@ pub(in crate::stage) fn small(
     machine: Memo<MachineDefinition>,
     marker: Memo<Marker>,
 ) -> AnyView {
-    let (element, room) = client::measured((340, 24));
-    let chart =
-        memo(move || layout::small(&machine.read(), layout::zoomed(room.get(), (360, 80)), &marker.read().path));
+    let (element, available_size) = client::measured((340, 24));
+    let chart = memo(move || {
+        layout::small(&machine.read(), layout::zoomed(available_size.get(), (360, 80)), &marker.read().path)
+    });
     let markers = memo(move || vec![marker.get()]);
     let placed = memo(move || {
         let (x, y) = chart.read().state(marker.read().path.last()?)?.corner;
-        (room.get().1 >= TALL_HEIGHT && !marker.read().replica.is_empty()).then(|| (marker.get(), (x + 4, y - 4)))
+        (available_size.get().1 >= TALL_HEIGHT && !marker.read().replica.is_empty())
+            .then(|| (marker.get(), (x + 4, y - 4)))
     });
     let draw = |text: String| {
         let width = 9 + 7 * text.chars().count() as i32;
@@ -154,30 +160,33 @@ pub(in crate::stage) fn small(
     .into_any()
 }
 
-pub(super) fn line(points: impl IntoIterator<Item = Point>) -> String {
+pub(super) fn svg_path(points: impl IntoIterator<Item = Point>) -> String {
     format!("M{}", points.into_iter().map(|(x, y)| format!("{x} {y}")).collect::<Vec<_>>().join("L"))
 }
 
-fn arrow(ChartArrow { from, to, points, label }: ChartArrow, markers: Memo<Vec<Marker>>) -> AnyView {
+fn draw_arrow(ChartArrow { from, to, points, label }: ChartArrow, markers: Memo<Vec<Marker>>) -> AnyView {
     let [.., before, (x, y)] = points[..] else { return ().into_any() };
     let dx = (x - before.0).signum();
     let dy = (y - before.1).signum();
-    let head = line([(x - 4 * dx - 3 * dy, y - 4 * dy - 3 * dx), (x, y), (x - 4 * dx + 3 * dy, y - 4 * dy + 3 * dx)]);
-    let took = move |one: &Marker| (from == to && one.has_looped) || one.path.windows(2).any(|two| two == [from, to]);
-    let is_taken = move || markers.read().iter().any(took);
-    view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=line(points) + &head />{label.view()}</g> }.into_any()
+    let head =
+        svg_path([(x - 4 * dx - 3 * dy, y - 4 * dy - 3 * dx), (x, y), (x - 4 * dx + 3 * dy, y - 4 * dy + 3 * dx)]);
+    let has_taken_arrow = move |marker: &Marker| {
+        (from == to && marker.has_looped) || marker.path.windows(2).any(|pair| pair == [from, to])
+    };
+    let is_taken = move || markers.read().iter().any(has_taken_arrow);
+    view! { <g class=move || classes("st-edge", [("taken", is_taken())])><path d=svg_path(points) + &head />{label.view()}</g> }.into_any()
 }
 
-fn state(
+fn draw_state(
     ChartState { name, corner: (x, y), size: (width, height), label }: ChartState,
     markers: Memo<Vec<Marker>>,
 ) -> AnyView {
     let class = move || {
         let markers = markers.read();
-        let here = || markers.iter().filter(|marker| marker.path.last() == Some(&name));
+        let markers_here = || markers.iter().filter(|marker| marker.path.last() == Some(&name));
         let is_visited = markers.iter().any(|marker| marker.path.contains(&name));
-        let is_wrong = here().any(|marker| marker.is_overlapping);
-        classes("st-state", [("now", here().next().is_some()), ("wrong", is_wrong), ("visited", is_visited)])
+        let is_wrong = markers_here().any(|marker| marker.is_overlapping);
+        classes("st-state", [("now", markers_here().next().is_some()), ("wrong", is_wrong), ("visited", is_visited)])
     };
     view! { <g class=class><rect x=x y=y width=width height=height rx="11" />{label.view()}</g> }.into_any()
 }

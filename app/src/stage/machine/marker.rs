@@ -1,9 +1,11 @@
 //! A marker on a chart, and its way along the arrows.
+//!
+//! A *marker* is the badge that shows which state a replica, or the lock, is in.
 
 use leptos::prelude::*;
 use leptos::svg;
 
-use super::chart::{Chart, Point, line};
+use super::chart::{Chart, Point, svg_path};
 use crate::stage::badges::colour;
 use crate::ui::rebuilt;
 
@@ -26,14 +28,14 @@ type PlacedMarker = Option<(Marker, Point)>;
 
 impl Marker {
     /// The states that lead here from an earlier position. Empty if the marker has gone back.
-    fn path_from(&self, before: &Marker) -> Vec<&'static str> {
+    fn path_from(&self, previous: &Marker) -> Vec<&'static str> {
         // A state stands twice only while its own arrow is being taken.
-        let mut known = before.path.clone();
-        known.dedup();
-        if self.tries > before.tries {
-            before.path.last().into_iter().chain(&self.path).copied().collect()
-        } else if self.tries == before.tries && self.path.starts_with(&known) {
-            self.path[known.len().saturating_sub(1)..].to_vec()
+        let mut previous_path = previous.path.clone();
+        previous_path.dedup();
+        if self.tries > previous.tries {
+            previous.path.last().into_iter().chain(&self.path).copied().collect()
+        } else if self.tries == previous.tries && self.path.starts_with(&previous_path) {
+            self.path[previous_path.len().saturating_sub(1)..].to_vec()
         } else {
             Vec::new()
         }
@@ -41,15 +43,16 @@ impl Marker {
 }
 
 /// The line that a marker follows, measured from where it ends. `None` if it jumps.
-fn route(chart: &Chart, before: &PlacedMarker, now: &PlacedMarker) -> Option<String> {
-    let ((old, start), (new, end)) = before.as_ref().zip(now.as_ref())?;
+fn route(chart: &Chart, previous: &PlacedMarker, current: &PlacedMarker) -> Option<String> {
+    let ((old, start), (new, end)) = previous.as_ref().zip(current.as_ref())?;
     let states = new.path_from(old);
     if states.is_empty() || (states.len() == 1 && start == end) {
         return None;
     }
-    let between = |two: &[&str]| chart.arrows.iter().find(|arrow| two == [arrow.from, arrow.to]);
-    let arrows = states.windows(2).filter_map(between).flat_map(|arrow| arrow.points.clone());
-    Some(line([*start].into_iter().chain(arrows).chain([*end]).map(|(x, y)| (x - end.0, y - end.1))))
+    let arrow_between = |pair: &[&str]| chart.arrows.iter().find(|arrow| pair == [arrow.from, arrow.to]);
+    let arrow_points = states.windows(2).filter_map(arrow_between).flat_map(|arrow| arrow.points.clone());
+    let points = [*start].into_iter().chain(arrow_points).chain([*end]);
+    Some(svg_path(points.map(|(x, y)| (x - end.0, y - end.1))))
 }
 
 /// Draws a marker that travels to each new place. `draw_marker` draws it around the origin, given its replica's name.
@@ -58,15 +61,17 @@ pub(super) fn moving_marker(
     placed: Memo<PlacedMarker>,
     draw_marker: Callback<String, AnyView>,
 ) -> AnyView {
-    let trip = Memo::new(move |before: Option<&(PlacedMarker, Option<String>)>| {
-        let now = placed.get();
-        let route = before.and_then(|(before, _)| route(&chart.read_untracked(), before, &now));
-        (now, route)
+    let placement_and_route = Memo::new(move |previous: Option<&(PlacedMarker, Option<String>)>| {
+        let current = placed.get();
+        let route = previous.and_then(|(previous, _)| route(&chart.read_untracked(), previous, &current));
+        (current, route)
     });
-    let key = move || trip.get().0.map(|(marker, position)| (marker.replica, position, marker.path, marker.tries));
+    let key = move || {
+        placement_and_route.get().0.map(|(marker, position)| (marker.replica, position, marker.path, marker.tries))
+    };
     rebuilt(key, move |key| {
         let Some((replica, (x, y), ..)) = key else { return ().into_any() };
-        let route = trip.get().1;
+        let route = placement_and_route.get().1;
         let badge = NodeRef::<svg::G>::new();
         // The content security policy forbids a style attribute in the HTML.
         Effect::new(move |_| {

@@ -24,25 +24,25 @@ pub(super) use self::chart::small;
 pub(super) use self::marker::Marker;
 pub(super) use self::plot::plot;
 
-const FIRES: &str = "the timer fires";
-const FAILS: &str = "the job or its payment failed";
+const TIMER_FIRES_LABEL: &str = "the timer fires";
+const JOB_FAILS_LABEL: &str = "the job or its payment failed";
 
-const WITH_LOCK: [(TaskState, &str, TaskState); 8] = [
-    (Scheduled, FIRES, Due),
+const TASK_TRANSITIONS_WITH_LOCK: [(TaskState, &str, TaskState); 8] = [
+    (Scheduled, TIMER_FIRES_LABEL, Due),
     (Due, "asks for the lock", Acquiring),
     (Acquiring, "the lock is busy, or no answer", Skipped),
     (Acquiring, "gets it", Running),
     (Running, "leaves the job", Releasing),
     (Releasing, "paid", Executed),
     (Releasing, "saw its lease was over, and didn’t pay", Lost),
-    (Releasing, FAILS, Failed),
+    (Releasing, JOB_FAILS_LABEL, Failed),
 ];
-const WITHOUT_LOCK: [(TaskState, &str, TaskState); 6] = [
-    (Scheduled, FIRES, Due),
+const TASK_TRANSITIONS_WITHOUT_LOCK: [(TaskState, &str, TaskState); 6] = [
+    (Scheduled, TIMER_FIRES_LABEL, Due),
     (Due, "starts the job, without asking anybody", Running),
     (Due, "never starts", Skipped),
     (Running, "returns, after it has paid", Executed),
-    (Running, FAILS, Failed),
+    (Running, JOB_FAILS_LABEL, Failed),
     (Running, "is stopped", Lost),
 ];
 
@@ -63,7 +63,7 @@ impl MachineDefinition {
     fn new(arrows: Vec<LabelledTransition>, is_exit: impl Fn(&str) -> bool) -> MachineDefinition {
         let mut machine = MachineDefinition { main_path: vec![arrows[0].0], exits: Vec::new(), arrows };
         for (.., state) in machine.arrows.clone() {
-            match machine.has(state) {
+            match machine.has_state(state) {
                 true => {}
                 false if is_exit(state) => machine.exits.push(state),
                 false => machine.main_path.push(state),
@@ -80,16 +80,17 @@ impl MachineDefinition {
     ) -> MachineDefinition {
         if let Some(outline) = outline {
             return MachineDefinition::new(
-                [&[(Scheduled.name(), FIRES, outline.first())], outline.arrows].concat(),
+                [&[(Scheduled.name(), TIMER_FIRES_LABEL, outline.first())], outline.arrows].concat(),
                 MachineOutline::is_exit,
             );
         }
         let exits = [Skipped, Lost, Failed];
-        let mut arrows = WITH_LOCK.to_vec();
+        let mut arrows = TASK_TRANSITIONS_WITH_LOCK.to_vec();
         if !config.has_lock() {
             // Without a lock the exit states are rare, so they take no room until they are used.
-            arrows = WITHOUT_LOCK.to_vec();
-            arrows.retain(|(.., to)| !exits.contains(to) || frame.replicas.iter().any(|one| one.state() == *to));
+            arrows = TASK_TRANSITIONS_WITHOUT_LOCK.to_vec();
+            arrows
+                .retain(|(.., to)| !exits.contains(to) || frame.replicas.iter().any(|replica| replica.state() == *to));
         }
         let arrows = arrows.into_iter().map(|(from, label, to)| (from.name(), label, to.name()));
         MachineDefinition::new(arrows.collect(), |state| exits.map(TaskState::name).contains(&state))
@@ -114,7 +115,7 @@ impl MachineDefinition {
         MachineDefinition::new(arrows.into(), |state| [Doubtful.name(), Failed.name()].contains(&state))
     }
 
-    fn has(&self, state: &str) -> bool {
+    fn has_state(&self, state: &str) -> bool {
         self.main_path.contains(&state) || self.exits.contains(&state)
     }
 
@@ -124,28 +125,31 @@ impl MachineDefinition {
         outline: Option<&MachineOutline>,
         config: &StageConfig,
         frame: &Frame,
-        of: &ReplicaSnapshot,
+        replica: &ReplicaSnapshot,
     ) -> Marker {
         let mut path: Vec<&'static str> = match outline {
-            Some(outline) => [vec![Scheduled.name()], outline.path(of)].concat(),
-            None if config.has_lock() || of.path.is_empty() => {
-                of.shown_path().into_iter().map(TaskState::name).collect()
+            Some(outline) => [vec![Scheduled.name()], outline.path(replica)].concat(),
+            None if config.has_lock() || replica.path.is_empty() => {
+                replica.shown_path().into_iter().map(TaskState::name).collect()
             }
             // Without a lock, a replica that waits before its first line has not begun the job.
-            None => of.path.iter().map(|state| state.name()).collect(),
+            None => replica.path.iter().map(|state| state.name()).collect(),
         };
-        path.retain(|state| self.has(state));
+        path.retain(|state| self.has_state(state));
         // A replica that died in an earlier tick has no part in this one, unless the store still counts on it.
-        if !of.is_alive() && of.tick < frame.ticks.len().checked_sub(1) && !frame.store.is_held_by(&of.name) {
+        if !replica.is_alive()
+            && replica.tick < frame.ticks.len().checked_sub(1)
+            && !frame.store.is_held_by(&replica.name)
+        {
             path.truncate(1);
         }
         // A retry needs no timer. It takes the arrow that leads back, if there is one.
-        if of.is_retry && path.len() > 1 {
-            let back = self.arrows.iter().skip(1).find(|(.., to)| *to == path[1] && of.tries > 1);
-            path.splice(..1, back.map(|(from, ..)| *from));
+        if replica.is_retry && path.len() > 1 {
+            let retry_arrow = self.arrows.iter().skip(1).find(|(.., to)| *to == path[1] && replica.tries > 1);
+            path.splice(..1, retry_arrow.map(|(from, ..)| *from));
         }
-        let is_overlapping = of.is_running && frame.running() > 1;
-        Marker { replica: of.name.clone(), path, has_looped: false, tries: of.tries, is_overlapping }
+        let is_overlapping = replica.is_running && frame.running() > 1;
+        Marker { replica: replica.name.clone(), path, has_looped: false, tries: replica.tries, is_overlapping }
     }
 }
 

@@ -19,7 +19,7 @@ use crate::ui::keyed::Keyed;
 use crate::ui::{client, memo, reactive, rebuilt};
 
 /// The room in a low desktop window, for which the server draws.
-const USUAL_ROOM: Point = (900, 220);
+const DEFAULT_SIZE: Point = (900, 220);
 /// On a phone, two wider markers do not fit side by side, so the states need more height.
 const USUAL_MARKER_WIDTH: i32 = 38;
 
@@ -51,21 +51,22 @@ pub(in crate::stage) fn plot(stage: StageContext, outline: Option<&'static Machi
         let letters = stage.short_names.read().iter().map(|(_, name)| name.chars().count()).max();
         17 + 7 * letters.unwrap_or(1) as i32
     });
-    let (element, room) = client::measured(USUAL_ROOM);
+    let (element, available_size) = client::measured(DEFAULT_SIZE);
     let count = memo(move || markers.read().len() as i32);
     let grid = move || MarkerGrid { count: count.get(), marker_width: marker_width.get() };
-    let chart = memo(move || layout::large(&machine.read(), room.get(), grid()));
+    let chart = memo(move || layout::large(&machine.read(), available_size.get(), grid()));
     let marker_layout = memo(move || marker_layout(stage, &chart.read(), grid(), &markers.read()));
     let plot = Plot { stage, markers, marker_layout, marker_width };
     let marker = move |name: String| {
-        let own = name.clone();
-        let placed = memo(move || Some((plot.marker(&own)?, marker_layout.read().positions.get(&own)?.0)));
+        let replica_name = name.clone();
+        let placed =
+            memo(move || Some((plot.marker(&replica_name)?, marker_layout.read().positions.get(&replica_name)?.0)));
         plot.button(name, moving_marker(chart, placed, Callback::new(move |name| plot.badge(name))))
     };
     let has_wide_markers = move || marker_width.get() > USUAL_MARKER_WIDTH;
     view! {
         <div class=move || classes("fleet-plot", [("wide-markers", has_wide_markers())]) node_ref=element>
-            <ul class="sr" aria-label="States">{reactive(move || plot.in_words(&machine.read()))}</ul>
+            <ul class="sr" aria-label="States">{reactive(move || plot.screen_reader_list(&machine.read()))}</ul>
             <svg class="chart" viewBox=move || chart.read().view_box() role="toolbar" aria-label="Replicas">
                 <g aria-hidden="true">{reactive(move || chart.get().drawing(markers))}</g>
                 <Keyed each=move || stage.names() key=Clone::clone children=marker />
@@ -76,12 +77,12 @@ pub(in crate::stage) fn plot(stage: StageContext, outline: Option<&'static Machi
     .into_any()
 }
 
-fn names_in(markers: &[Marker], state: &str) -> Vec<String> {
+fn replicas_in_state(markers: &[Marker], state: &str) -> Vec<String> {
     markers.iter().filter(|marker| marker.path.last() == Some(&state)).map(|marker| marker.replica.clone()).collect()
 }
 
 /// The icon and the word of a fault that has struck the replica.
-fn fault(stage: StageContext, name: &str) -> Option<(&'static str, &'static str)> {
+fn fault_icon_and_label(stage: StageContext, name: &str) -> Option<(&'static str, &'static str)> {
     let frame = stage.frame.read();
     let (icon, word) = status_label(frame.replica(name)?, &frame, stage.workload());
     let has_faulty_wire = frame.faults.iter().filter_map(film::link_of).any(|(from, _)| from == name);
@@ -92,15 +93,15 @@ fn fault(stage: StageContext, name: &str) -> Option<(&'static str, &'static str)
 fn marker_layout(stage: StageContext, chart: &Chart, grid: MarkerGrid, markers: &[Marker]) -> MarkerLayout {
     let mut marker_layout = MarkerLayout::default();
     for state in &chart.states {
-        let mut names = names_in(markers, state.name);
+        let mut names = replicas_in_state(markers, state.name);
         let positions = grid.positions(state, names.len());
         if let Some(last) = positions.last().filter(|_| positions.len() < names.len()) {
             let mut ranked = names.clone();
-            ranked.sort_by_key(|name| Reverse((stage.is_selected(name), fault(stage, name).is_some())));
-            let counted = ranked.split_off(positions.len() - 1);
+            ranked.sort_by_key(|name| Reverse((stage.is_selected(name), fault_icon_and_label(stage, name).is_some())));
+            let overflow_names = ranked.split_off(positions.len() - 1);
             names.retain(|name| ranked.contains(name));
-            marker_layout.positions.extend(counted.iter().map(|name| (name.clone(), (*last, false))));
-            marker_layout.overflow_badges.push((*last, counted));
+            marker_layout.positions.extend(overflow_names.iter().map(|name| (name.clone(), (*last, false))));
+            marker_layout.overflow_badges.push((*last, overflow_names));
         }
         marker_layout
             .positions
@@ -115,13 +116,14 @@ impl Plot {
     }
 
     fn title(self, name: &str) -> String {
-        fault(self.stage, name).map_or_else(|| name.to_owned(), |(_, word)| format!("{name} ({})", word.to_lowercase()))
+        fault_icon_and_label(self.stage, name)
+            .map_or_else(|| name.to_owned(), |(_, word)| format!("{name} ({})", word.to_lowercase()))
     }
 
-    fn in_words(self, machine: &MachineDefinition) -> AnyView {
+    fn screen_reader_list(self, machine: &MachineDefinition) -> AnyView {
         let item = |state: &&str| {
             let names: Vec<String> =
-                names_in(&self.markers.read(), state).iter().map(|name| self.title(name)).collect();
+                replicas_in_state(&self.markers.read(), state).iter().map(|name| self.title(name)).collect();
             let names = if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };
             view! { <li>{format!("{state}: {names}")}</li> }.into_any()
         };
@@ -135,8 +137,12 @@ impl Plot {
         let name = StoredValue::new(name);
         let marker = memo(move || self.marker(&name.read_value()).unwrap_or_default());
         let class = move || {
-            let is_counted =
-                self.marker_layout.read().positions.get(&*name.read_value()).is_some_and(|(_, is_own)| !is_own);
+            let is_in_overflow = self
+                .marker_layout
+                .read()
+                .positions
+                .get(&*name.read_value())
+                .is_some_and(|(_, has_own_marker)| !has_own_marker);
             let replica = replica.read();
             classes(
                 "fleet-marker",
@@ -144,7 +150,7 @@ impl Plot {
                     ("paused", replica.is_paused()),
                     ("crashed", !replica.is_alive()),
                     ("wrong", marker.read().is_overlapping),
-                    ("counted", is_counted),
+                    ("counted", is_in_overflow),
                 ],
             )
         };
@@ -174,9 +180,11 @@ impl Plot {
             let sign = fault.map(|(icon, _)| {
                 view! { <circle cx=width / 2 - 2 cy="-10" r="7" /><use class="fleet-sign" href=format!("#i-{icon}") x=width / 2 - 7 y="-15" width="10" height="10" /> }
             });
-            (square("fleet-ring", width, 3), square("", width, 0), view! { <text y="5">{text}</text> }, sign).into_any()
+            (marker_rect("fleet-ring", width, 3), marker_rect("", width, 0), view! { <text y="5">{text}</text> }, sign)
+                .into_any()
         };
-        let key = move || (self.stage.short_name(&name), self.marker_width.get(), fault(self.stage, &name));
+        let key =
+            move || (self.stage.short_name(&name), self.marker_width.get(), fault_icon_and_label(self.stage, &name));
         rebuilt(key, draw)
     }
 
@@ -191,14 +199,14 @@ impl Plot {
         };
         view! {
             <g class="fleet-crowd" transform=format!("translate({x} {y})") aria-hidden="true" on:click=select>
-                {square("", self.marker_width.get_untracked(), 1)}<text y="4">{count}</text>
+                {marker_rect("", self.marker_width.get_untracked(), 1)}<text y="4">{count}</text>
             </g>
         }
         .into_any()
     }
 }
 
-fn square(class: &'static str, width: i32, margin: i32) -> AnyView {
+fn marker_rect(class: &'static str, width: i32, margin: i32) -> AnyView {
     let width = width + 2 * margin;
     let height = MARKER_HEIGHT + 2 * margin;
     view! { <rect class=class x=-width / 2 y=-height / 2 width=width height=height rx=6 + margin /> }.into_any()
@@ -206,17 +214,17 @@ fn square(class: &'static str, width: i32, margin: i32) -> AnyView {
 
 fn on_key(stage: StageContext, name: &str, event: &KeyboardEvent) {
     let names = stage.names();
-    let Some(at) = names.iter().position(|other| other == name) else { return };
-    let to = match event.key().as_str() {
+    let Some(current_index) = names.iter().position(|other| other == name) else { return };
+    let next_index = match event.key().as_str() {
         _ if event.alt_key() || event.ctrl_key() || event.meta_key() => return,
-        "Enter" | " " => at,
-        "ArrowRight" | "ArrowDown" => (at + 1) % names.len(),
-        "ArrowLeft" | "ArrowUp" => (at + names.len() - 1) % names.len(),
+        "Enter" | " " => current_index,
+        "ArrowRight" | "ArrowDown" => (current_index + 1) % names.len(),
+        "ArrowLeft" | "ArrowUp" => (current_index + names.len() - 1) % names.len(),
         "Home" => 0,
         "End" => names.len() - 1,
         _ => return,
     };
     event.prevent_default();
-    stage.selected.set(Some(names[to].clone()));
-    client::focus(&format!(".fleet-marker[data-replica={:?}]", names[to]));
+    stage.selected.set(Some(names[next_index].clone()));
+    client::focus(&format!(".fleet-marker[data-replica={:?}]", names[next_index]));
 }

@@ -32,34 +32,34 @@ pub(crate) enum RequestBody<'a> {
 /// Sends a request and returns the response body. The `Accept` header asks for JSON, because some routes can also
 /// return HTML.
 pub(crate) async fn send(method: &str, path: &str, body: RequestBody<'_>) -> Result<String, Notice> {
-    text_of(&accepted(fetch(method, path, body)).await?).await
+    response_text(&successful_response(fetch(method, path, body)).await?).await
 }
 
 /// Sends a GET request at once, so that the server works on it before the response is awaited.
 pub(crate) fn get_ahead(path: &str) -> impl Future<Output = Result<Vec<u8>, Notice>> + use<> {
-    let sent = fetch("GET", path, RequestBody::Empty);
+    let pending = fetch("GET", path, RequestBody::Empty);
     async {
-        let body = accepted(sent).await?.array_buffer().map_err(no_answer)?;
-        Ok(js_sys::Uint8Array::new(&JsFuture::from(body).await.map_err(no_answer)?).to_vec())
+        let body = successful_response(pending).await?.array_buffer().map_err(no_answer_notice)?;
+        Ok(js_sys::Uint8Array::new(&JsFuture::from(body).await.map_err(no_answer_notice)?).to_vec())
     }
 }
 
 fn fetch(method: &str, path: &str, body: RequestBody<'_>) -> Result<JsFuture, JsValue> {
-    Ok(window().fetch_with_request(&request(method, path, body)?).into())
+    Ok(window().fetch_with_request(&build_request(method, path, body)?).into())
 }
 
-async fn accepted(sent: Result<JsFuture, JsValue>) -> Result<web_sys::Response, Notice> {
-    let response = sent.map_err(no_answer)?.await.map_err(no_answer)?;
-    let response: web_sys::Response = response.dyn_into().map_err(no_answer)?;
-    if response.ok() { Ok(response) } else { Err(refusal(response.status(), &text_of(&response).await?)) }
+async fn successful_response(pending: Result<JsFuture, JsValue>) -> Result<web_sys::Response, Notice> {
+    let response = pending.map_err(no_answer_notice)?.await.map_err(no_answer_notice)?;
+    let response: web_sys::Response = response.dyn_into().map_err(no_answer_notice)?;
+    if response.ok() { Ok(response) } else { Err(error_notice(response.status(), &response_text(&response).await?)) }
 }
 
-async fn text_of(response: &web_sys::Response) -> Result<String, Notice> {
-    let text = JsFuture::from(response.text().map_err(no_answer)?).await.map_err(no_answer)?;
+async fn response_text(response: &web_sys::Response) -> Result<String, Notice> {
+    let text = JsFuture::from(response.text().map_err(no_answer_notice)?).await.map_err(no_answer_notice)?;
     Ok(text.as_string().unwrap_or_default())
 }
 
-fn no_answer(_: JsValue) -> Notice {
+fn no_answer_notice(_: JsValue) -> Notice {
     Notice {
         title: "The lab did not answer".to_owned(),
         detail: "Check your connection and that the server is still running. If your click had no effect, try again."
@@ -89,7 +89,7 @@ pub(crate) fn form_fields(event: &web_sys::SubmitEvent) -> Fields {
     fields.chain(button).collect()
 }
 
-fn request(method: &str, path: &str, body: RequestBody<'_>) -> Result<web_sys::Request, JsValue> {
+fn build_request(method: &str, path: &str, body: RequestBody<'_>) -> Result<web_sys::Request, JsValue> {
     let (init, headers) = (web_sys::RequestInit::new(), web_sys::Headers::new()?);
     init.set_method(method);
     headers.set("accept", JSON)?;
@@ -114,7 +114,7 @@ fn request(method: &str, path: &str, body: RequestBody<'_>) -> Result<web_sys::R
 }
 
 /// Builds a notice from an error response. Uses the problem details (RFC 9457) in the body, if present.
-fn refusal(status: u16, text: &str) -> Notice {
+fn error_notice(status: u16, text: &str) -> Notice {
     let problem: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
     let field = |name: &str| problem[name].as_str().map(str::to_owned);
     Notice {

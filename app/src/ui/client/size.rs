@@ -5,14 +5,14 @@ use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, ResizeObserver};
 
-/// Returns a reference to give to an element, and that element's width and height. They are `usual` until the browser has
-/// measured them.
-pub(crate) fn measured<E>(usual: (i32, i32)) -> (NodeRef<E>, RwSignal<(i32, i32)>)
+/// Returns a reference to give to an element, and that element's width and height. They are `default_size` until the
+/// browser has measured them.
+pub(crate) fn measured<E>(default_size: (i32, i32)) -> (NodeRef<E>, RwSignal<(i32, i32)>)
 where
     E: ElementType + 'static,
     E::Output: JsCast + Clone + AsRef<Element> + 'static,
 {
-    let (element, size) = (NodeRef::<E>::new(), RwSignal::new(usual));
+    let (element, size) = (NodeRef::<E>::new(), RwSignal::new(default_size));
     Effect::new(move |_| element.get().map(|element| SizeWatch::new(element.as_ref(), size)));
     (element, size)
 }

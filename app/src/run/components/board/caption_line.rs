@@ -12,8 +12,8 @@ use crate::ui::{memo, reactive};
 
 pub(super) fn caption(board: PuzzleBoard) -> AnyView {
     let state = board.stage;
-    let is_present = move || state.player.is_at_end() && board.busy_text().is_none();
-    let goal_status = memo(move || if is_present() { board.shown.read().goal_status } else { GoalStatus::Open });
+    let is_idle_at_end = move || state.player.is_at_end() && board.busy_text().is_none();
+    let goal_status = memo(move || if is_idle_at_end() { board.shown.read().goal_status } else { GoalStatus::Open });
     // Beside a dead end, a good outcome would look like a win.
     let has_result = move || !matches!(goal_status.get(), GoalStatus::Open | GoalStatus::DeadEnd);
     let result =
@@ -25,13 +25,13 @@ pub(super) fn caption(board: PuzzleBoard) -> AnyView {
     };
     let text = memo(move || {
         // The frames of a move pass too quickly to be read, so one sentence sums them up once they have been shown.
-        let shown = board.shown.read();
+        let puzzle = board.shown.read();
         let sentence = if state.is_behind() {
             None
-        } else if shown.is_won() || shown.text.is_none() {
-            shown.last_move.clone()
+        } else if puzzle.is_won() || puzzle.text.is_none() {
+            puzzle.last_move.clone()
         } else {
-            shown.text.clone()
+            puzzle.text.clone()
         };
         board.busy_text().or(sentence).unwrap_or_else(|| state.player.caption())
     });
@@ -39,8 +39,8 @@ pub(super) fn caption(board: PuzzleBoard) -> AnyView {
         let notice = state.notice.get()?;
         Some(view! { <p class="pz-alert" role="alert"><Icon name="oct" /><b>{notice.title}</b>{notice.detail}</p> })
     };
-    let replay = move || {
-        let skip = button("btn-quiet lab-replay", || appearance("last", "Skip to the end"), move || state.follow());
+    let replay_controls = move || {
+        let skip = button("btn-quiet lab-replay", || appearance("last", "Skip to the end"), move || state.follow_end());
         (scrubber(state.player, Signal::stored(true)), skip).into_any()
     };
     view! {
@@ -52,7 +52,7 @@ pub(super) fn caption(board: PuzzleBoard) -> AnyView {
                 <p><b>{reactive(setback_text)}</b>{text}</p>
             </div>
             <div class="lab-tools">
-                {when(move || state.is_behind(), replay)}
+                {when(move || state.is_behind(), replay_controls)}
                 {button("lab-undo", move || appearance("undo", "Undo").enabled_if(state.can_undo()), move || state.undo())}
                 {button("btn-quiet pz-again", || appearance("", "Start again"), move || board.send(PuzzleCommand::StartAgain))}
             </div>

@@ -17,8 +17,8 @@ use crate::ui::client::{performance_ms, reveal, sleep};
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// After this long without a command, the board lets its session close. That makes room for others, and happens well
 /// before a lease would run out by itself. The next move opens another session.
-const IDLE_LIMIT_MS: f64 = 120_000.0;
-const HIDDEN_WAIT_MS: i32 = 500;
+const IDLE_TIMEOUT_MS: f64 = 120_000.0;
+const HIDDEN_TAB_RECHECK_MS: i32 = 500;
 
 #[derive(Clone, Copy)]
 pub(super) struct PuzzleBoard {
@@ -28,35 +28,42 @@ pub(super) struct PuzzleBoard {
     pub latest: RwSignal<PuzzleState>,
     /// The latest answer whose last frame the stage has reached. Results come from here, so that none is given away.
     pub shown: Memo<PuzzleState>,
-    wait: RwSignal<Option<RunStatus>>,
+    /// Why the server's session is not ready yet. `None` unless a request is waiting for the session.
+    wait_status: RwSignal<Option<RunStatus>>,
     last_command_ms: StoredValue<f64>,
 }
 
 impl PuzzleBoard {
     pub fn new(id: &str) -> PuzzleBoard {
         let latest = RwSignal::new(PuzzleState::default());
-        let itself = StoredValue::new(None::<PuzzleBoard>);
+        // The stage needs `send`, and `send` needs the board that holds the stage, so the board is filled in below.
+        let board_cell = StoredValue::new(None::<PuzzleBoard>);
         let send = Callback::new(move |request| -> PendingRequest {
-            let board = itself.get_value().expect("a board exists before it sends anything");
-            Box::pin(board.exchange(request))
+            let board = board_cell.get_value().expect("a board exists before it sends anything");
+            Box::pin(board.send_and_apply(request))
         });
         let stage = ViewState::of_puzzle(PuzzleConnection { latest, send });
-        let shown = Memo::new(move |before: Option<&PuzzleState>| match (before, latest.get()) {
-            (Some(before), now) if !stage.player.is_at_end() && before.run == now.run => before.clone(),
-            (Some(before), now) if !stage.player.is_at_end() => {
-                PuzzleState { goal: now.goal, round: now.round, goal_status: Default::default(), ..before.clone() }
+        let shown = Memo::new(move |previous: Option<&PuzzleState>| match (previous, latest.get()) {
+            (Some(previous), latest_state) if !stage.player.is_at_end() && previous.run == latest_state.run => {
+                previous.clone()
             }
-            (_, now) => now,
+            (Some(previous), latest_state) if !stage.player.is_at_end() => PuzzleState {
+                goal: latest_state.goal,
+                round: latest_state.round,
+                goal_status: Default::default(),
+                ..previous.clone()
+            },
+            (_, latest_state) => latest_state,
         });
         let board = PuzzleBoard {
             id: StoredValue::new(id.to_owned()),
             stage,
             latest,
             shown,
-            wait: RwSignal::new(None),
+            wait_status: RwSignal::new(None),
             last_command_ms: StoredValue::new(0.0),
         };
-        itself.set_value(Some(board));
+        board_cell.set_value(Some(board));
         board
     }
 
@@ -66,19 +73,20 @@ impl PuzzleBoard {
         Effect::new(move |_| self.stage.sync_playhead());
         self.send(PuzzleCommand::Look);
         self.send(PuzzleCommand::Open);
-        let look = move || {
-            let is_in_use = performance_ms() - self.last_command_ms.get_value() < IDLE_LIMIT_MS && !document().hidden();
+        let poll = move || {
+            let is_in_use =
+                performance_ms() - self.last_command_ms.get_value() < IDLE_TIMEOUT_MS && !document().hidden();
             if is_in_use && self.stage.requests.read_untracked().is_empty() {
                 self.send(PuzzleCommand::Look);
             }
         };
-        if let Ok(timer) = set_interval_with_handle(look, POLL_INTERVAL) {
+        if let Ok(timer) = set_interval_with_handle(poll, POLL_INTERVAL) {
             on_cleanup(move || timer.clear());
         }
     }
 
     pub fn send(self, command: PuzzleCommand) {
-        self.stage.request(QueuedRequest::Puzzle(command));
+        self.stage.enqueue(QueuedRequest::Puzzle(command));
     }
 
     pub fn is_at_rest(self) -> bool {
@@ -87,7 +95,7 @@ impl PuzzleBoard {
 
     /// What the learner is waiting for.
     pub fn busy_text(self) -> Option<String> {
-        let text = match (self.stage.requests.read().pending().next()?, self.wait.get()) {
+        let text = match (self.stage.requests.read().pending().next()?, self.wait_status.get()) {
             (_, Some(status @ RunStatus::InLine(_))) => return status.notice(),
             (request, None) if request.is_move() => return None,
             (QueuedRequest::Undo(_), _) => "Taking that move back …",
@@ -97,7 +105,7 @@ impl PuzzleBoard {
         Some(text.to_owned())
     }
 
-    async fn exchange(self, request: QueuedRequest) -> Result<(), Notice> {
+    async fn send_and_apply(self, request: QueuedRequest) -> Result<(), Notice> {
         let (command, count) = match &request {
             QueuedRequest::Puzzle(command) => (command, 1),
             QueuedRequest::Undo(count) => (&PuzzleCommand::Undo, *count),
@@ -106,16 +114,16 @@ impl PuzzleBoard {
                 return Ok(());
             }
         };
-        let Some(answer) = self.ask(&request, command, count).await else { return Ok(()) };
+        let Some(answer) = self.post_until_ready(&request, command, count).await else { return Ok(()) };
         if !request.is_poll() {
             self.last_command_ms.set_value(performance_ms());
         }
-        self.wait.set(None);
-        untrack(|| self.take(answer?, command))
+        self.wait_status.set(None);
+        untrack(|| self.apply_answer(answer?, command))
     }
 
     /// Asks until the session is ready. Returns `None` if the board has been removed meanwhile.
-    async fn ask(
+    async fn post_until_ready(
         self,
         request: &QueuedRequest,
         mut command: &PuzzleCommand,
@@ -124,7 +132,7 @@ impl PuzzleBoard {
         loop {
             // A learner has one session, and a hidden tab must not take it from the one in use.
             while document().hidden() {
-                sleep(HIDDEN_WAIT_MS).await;
+                sleep(HIDDEN_TAB_RECHECK_MS).await;
             }
             let id = self.id.try_get_value()?;
             let run = self.stage.id.get_untracked();
@@ -132,7 +140,7 @@ impl PuzzleBoard {
             let answer = http::json("POST", &path, RequestBody::Json(&json!(command).to_string())).await;
             match answer {
                 _ if self.id.is_disposed() => return None,
-                Ok(PuzzleState { wait: Some(status), .. }) if !request.is_poll() => self.wait.set(Some(status)),
+                Ok(PuzzleState { wait: Some(status), .. }) if !request.is_poll() => self.wait_status.set(Some(status)),
                 answer => return Some(answer),
             }
             if request.is_start() {
@@ -141,7 +149,7 @@ impl PuzzleBoard {
         }
     }
 
-    fn take(self, mut answer: PuzzleState, command: &PuzzleCommand) -> Result<(), Notice> {
+    fn apply_answer(self, mut answer: PuzzleState, command: &PuzzleCommand) -> Result<(), Notice> {
         let Some(run) = answer.run.clone() else {
             if self.latest.read().run.is_none() {
                 self.stage.player.update(answer.idle.take().unwrap_or_default());
@@ -155,7 +163,7 @@ impl PuzzleBoard {
             stage.replace_run(&run, events);
         } else {
             if matches!(command, PuzzleCommand::Move(_)) {
-                stage.follow();
+                stage.follow_end();
             }
             stage.extend(events);
             stage.advance_film();

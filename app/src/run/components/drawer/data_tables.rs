@@ -13,8 +13,8 @@ use crate::ui::{memo, reactive};
 pub(super) fn DataTables() -> impl IntoView {
     let state = view_state();
     let data_tables = memo(move || {
-        let schedule = (!state.all_schedules.get()).then(|| state.schedule.get());
-        state.with(|run| rows::data_tables(run, schedule.as_deref()))
+        let schedule = (!state.shows_all_schedules.get()).then(|| state.schedule.get());
+        state.with_playhead_state(|run| rows::data_tables(run, schedule.as_deref()))
     });
     view! {
         <div class="rk">
@@ -55,7 +55,9 @@ fn DataTableView(data_table: DataTable) -> impl IntoView {
 fn DataCellView(cell: DataCell) -> impl IntoView {
     match cell.replica {
         Some(name) => view! { <td>{badge(&name)}</td> }.into_any(),
-        None if cell.harm => view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any(),
-        None => view! { <td class=cell.number.then_some("r num")>{cell.text}</td> }.into_any(),
+        None if cell.is_violation => {
+            view! { <td class="bad b"><Icon name="oct" small=true />{cell.text}</td> }.into_any()
+        }
+        None => view! { <td class=cell.is_number.then_some("r num")>{cell.text}</td> }.into_any(),
     }
 }

@@ -18,19 +18,20 @@ pub(super) fn is_output(event: &Event) -> bool {
     matches!(event.kind, Kind::Application { note: Note::Output { .. } } | Kind::AdapterOutput { .. })
 }
 
-/// Lists the events for which `keeps` is true.
+/// Lists the events for which `is_listed` is true.
 #[component]
-pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
+pub(super) fn Log(is_listed: fn(&Event) -> bool) -> impl IntoView {
     let state = view_state();
     let filter = RwSignal::new(String::new());
     let rows = memo(move || {
         let pattern = filter.read().to_ascii_lowercase();
-        let (seq, origin) = state.with(|run| (run.seq, run.origin_us));
+        let (seq, origin_us) = state.with_playhead_state(|run| (run.seq, run.origin_us));
         state.with_log(|events| {
-            let past = events.get(..(seq as usize).min(events.len())).unwrap_or_default();
-            let lines = past.iter().rev().filter(|event| keeps(event)).map(|event| rows::log_line(event, origin));
-            let found = lines.filter(|line| matches(line, &pattern)).take(MAX_LINES);
-            found.map(|line| (line.seq == seq, line)).collect::<Vec<_>>()
+            let past_events = events.get(..(seq as usize).min(events.len())).unwrap_or_default();
+            let lines =
+                past_events.iter().rev().filter(|event| is_listed(event)).map(|event| rows::log_line(event, origin_us));
+            let matching_lines = lines.filter(|line| matches_filter(line, &pattern)).take(MAX_LINES);
+            matching_lines.map(|line| (line.seq == seq, line)).collect::<Vec<_>>()
         })
     });
     view! {
@@ -46,7 +47,7 @@ pub(super) fn Log(keeps: fn(&Event) -> bool) -> impl IntoView {
             </label>
             <span class="muted num">
                 {reactive(move || {
-                    match (state.log_complete.get(), rows.read().len()) {
+                    match (state.is_log_complete.get(), rows.read().len()) {
                         (false, _) => "loading the log".to_owned(),
                         (true, 0) if filter.read().is_empty() => "Nothing has been logged up to this moment.".to_owned(),
                         (true, 0) => "No event matches. Filter by an event type or a replica name.".to_owned(),
@@ -97,7 +98,7 @@ fn LogRow(line: LogLine, is_current: bool) -> impl IntoView {
     .into_any()
 }
 
-fn matches(line: &LogLine, pattern: &str) -> bool {
+fn matches_filter(line: &LogLine, pattern: &str) -> bool {
     pattern.is_empty()
         || [&line.source, &line.kind, &line.text].iter().any(|text| text.to_ascii_lowercase().contains(pattern))
 }

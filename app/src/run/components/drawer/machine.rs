@@ -12,8 +12,8 @@ pub(super) fn Machine() -> impl IntoView {
     let positions = positions(state);
     view! {
         <div class="mach scroll-x" role="group" aria-label="State machine">
-            {reactive(move || (!state.log_complete.get()).then(|| view! { <p class="empty">"Loading the log …"</p> }))}
-            <StateMachine positions selected=state.selected />
+            {reactive(move || (!state.is_log_complete.get()).then(|| view! { <p class="empty">"Loading the log …"</p> }))}
+            <StateMachine positions selected=state.selected_replica />
         </div>
     }
     .into_any()

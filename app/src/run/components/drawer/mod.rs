@@ -4,7 +4,7 @@ use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 
 use super::button::{appearance, button};
-use super::menu::visible;
+use super::menu::visible_elements;
 use super::view_state::view_state;
 use crate::run::heading::Subject;
 use crate::ui::{client, rebuilt};
@@ -30,7 +30,7 @@ pub(super) enum Tab {
 }
 
 impl Tab {
-    fn of(subject: &Subject) -> &'static [Tab] {
+    fn all_for(subject: &Subject) -> &'static [Tab] {
         use Tab::*;
         match subject {
             Subject::Application { .. } => &[Timeline, Commands, Output, Log],
@@ -41,8 +41,8 @@ impl Tab {
         }
     }
 
-    /// The tab's name in `?tab=`, and its title.
-    fn words(self) -> (&'static str, &'static str) {
+    /// Returns the tab's name in `?tab=`, and its title.
+    fn url_name_and_title(self) -> (&'static str, &'static str) {
         match self {
             Tab::Timeline => ("timeline", "Timeline"),
             Tab::Commands => ("commands", "Commands"),
@@ -56,7 +56,7 @@ impl Tab {
     }
 
     fn id(self) -> String {
-        format!("tab-{}", self.words().0)
+        format!("tab-{}", self.url_name_and_title().0)
     }
 
     fn panel(self) -> AnyView {
@@ -66,8 +66,8 @@ impl Tab {
             Tab::Rows => view! { <data_tables::DataTables /> }.into_any(),
             Tab::Machine => view! { <machine::Machine /> }.into_any(),
             Tab::Schedules => view! { <schedules::Schedules /> }.into_any(),
-            Tab::Output => view! { <log::Log keeps=log::is_output /> }.into_any(),
-            Tab::Log => view! { <log::Log keeps=|_| true /> }.into_any(),
+            Tab::Output => view! { <log::Log is_listed=log::is_output /> }.into_any(),
+            Tab::Log => view! { <log::Log is_listed=|_| true /> }.into_any(),
             Tab::Scenario => view! { <scenario::Scenario /> }.into_any(),
         };
         view! { <div class="tab-p" id="tab-panel" role="tabpanel" tabindex="0" aria-labelledby=self.id()>{content}</div> }.into_any()
@@ -77,28 +77,29 @@ impl Tab {
 #[component]
 pub(super) fn Drawer() -> impl IntoView {
     let state = view_state();
-    let tabs = Tab::of(&state.subject.read_value());
-    let latest = Memo::new(move |before: Option<&Tab>| state.tab.get().or(before.copied()).unwrap_or(Tab::Timeline));
+    let tabs = Tab::all_for(&state.subject.read_value());
+    let last_opened_tab =
+        Memo::new(move |previous: Option<&Tab>| state.tab.get().or(previous.copied()).unwrap_or(Tab::Timeline));
     let open = move |tab: Tab| {
         state.tab.set(Some(tab));
         request_animation_frame(|| client::reveal(".lab-drawer"));
     };
     Effect::new(move |_| {
-        let asked = client::query_parameter("tab");
-        tabs.iter().copied().filter(|tab| asked.as_deref() == Some(tab.words().0)).for_each(open);
+        let requested_tab = client::query_parameter("tab");
+        tabs.iter().copied().filter(|tab| requested_tab.as_deref() == Some(tab.url_name_and_title().0)).for_each(open);
     });
     let on_key = move |event: KeyboardEvent| {
-        let at = tabs.iter().position(|tab| *tab == latest.get()).unwrap_or(0);
-        let to = match event.key().as_str() {
-            "ArrowRight" => (at + 1) % tabs.len(),
-            "ArrowLeft" => (at + tabs.len() - 1) % tabs.len(),
+        let current_index = tabs.iter().position(|tab| *tab == last_opened_tab.get()).unwrap_or(0);
+        let next_index = match event.key().as_str() {
+            "ArrowRight" => (current_index + 1) % tabs.len(),
+            "ArrowLeft" => (current_index + tabs.len() - 1) % tabs.len(),
             "Home" => 0,
             "End" => tabs.len() - 1,
             _ => return,
         };
         event.prevent_default();
-        open(tabs[to]);
-        _ = visible(".lab-drawer [role=tab]").get(to).map(|tab| tab.focus());
+        open(tabs[next_index]);
+        _ = visible_elements(".lab-drawer [role=tab]").get(next_index).map(|tab| tab.focus());
     };
     let tab_button = move |&tab: &Tab| {
         let is_open = move || state.tab.get() == Some(tab);
@@ -108,17 +109,17 @@ pub(super) fn Drawer() -> impl IntoView {
                 id=tab.id()
                 aria-controls=move || is_open().then_some("tab-panel")
                 aria-selected=move || is_open().to_string()
-                tabindex=move || if latest.get() == tab { "0" } else { "-1" }
+                tabindex=move || if last_opened_tab.get() == tab { "0" } else { "-1" }
                 on:click=move |_| open(tab)
             >
-                {tab.words().1}
+                {tab.url_name_and_title().1}
             </button>
         }
     };
     let toggle = button(
         "btn-quiet lab-handle",
         move || if state.tab.get().is_some() { appearance("down", "Close") } else { appearance("up", "Open") },
-        move || if state.tab.get().is_some() { state.tab.set(None) } else { open(latest.get()) },
+        move || if state.tab.get().is_some() { state.tab.set(None) } else { open(last_opened_tab.get()) },
     );
     view! {
         <section class="panel lab-drawer with-scripts" aria-label="Details">

@@ -11,16 +11,16 @@ use crate::ui::{client, memo, reactive};
 pub(super) fn Scenario() -> impl IntoView {
     let state = view_state();
     let text = RwSignal::new(String::new());
-    let copied = RwSignal::new(false);
+    let is_copied = RwSignal::new(false);
     let steps = memo(move || state.with_live(|run| run.steps));
     let path = format!("/api/runs/{}/scenario", state.id.get_untracked());
-    let (source, file) = (path.clone(), path);
+    let (fetch_path, scenario_path) = (path.clone(), path);
     // Fetch the scenario again after each action.
     Effect::new(move |_| {
         steps.track();
-        let source = source.clone();
+        let fetch_path = fetch_path.clone();
         leptos::task::spawn_local(async move {
-            match send("GET", &source, RequestBody::Empty).await {
+            match send("GET", &fetch_path, RequestBody::Empty).await {
                 // Use `try_set`: the user may have left this tab during the request, which disposes of the
                 // signal.
                 Ok(toml) => _ = text.try_set(toml),
@@ -28,11 +28,11 @@ pub(super) fn Scenario() -> impl IntoView {
             }
         });
     });
-    let export = format!("/api/runs/{}/export", state.id.get_untracked());
-    let needs_scripts = state.peek(|run| run.setup.needs_scripts());
+    let export_path = format!("/api/runs/{}/export", state.id.get_untracked());
+    let needs_scripts = state.with_live_untracked(|run| run.setup.needs_scripts());
     // A strategy comparison replays the run's scenario. While the run is live, only its owner may start one.
-    let can_race = !needs_scripts && (state.owner || state.stream.get_untracked() == StreamStatus::None);
-    let race = move || {
+    let can_race = !needs_scripts && (state.is_owner || state.stream.get_untracked() == StreamStatus::None);
+    let race_href = move || {
         steps.track();
         let guard = state.with_live(|run| run.setup.guard.first().map(ToString::to_string));
         format!("/matrix?guard={}&race={}#race", guard.as_deref().unwrap_or("none"), state.id.get_untracked())
@@ -43,20 +43,20 @@ pub(super) fn Scenario() -> impl IntoView {
                 class="btn btn-s"
                 on:click=move |_| {
                     client::copy_to_clipboard(&text.read_untracked());
-                    copied.set(true);
+                    is_copied.set(true);
                 }
             >
                 <Icon name="copy" />
-                {reactive(move || if copied.get() { "Copied" } else { "Copy" })}
+                {reactive(move || if is_copied.get() { "Copied" } else { "Copy" })}
             </button>
-            <a class="btn btn-s" href=file rel="external" download="live.toml">
+            <a class="btn btn-s" href=scenario_path rel="external" download="live.toml">
                 <Icon name="file" />
                 "Save as a file"
             </a>
-            <a class="btn btn-s" href=export rel="external" download="run.json">
+            <a class="btn btn-s" href=export_path rel="external" download="run.json">
                 "Export the run"
             </a>
-            {can_race.then(|| view! { <a class="btn btn-s" href=race rel="external">"Run under every lock"</a> })}
+            {can_race.then(|| view! { <a class="btn btn-s" href=race_href rel="external">"Run under every lock"</a> })}
             <span class="muted hide-s">
                 "Repeat this run with "
                 <code>{if needs_scripts { "aegis grade your-lock your-lock.toml" } else { "aegis run live.toml" }}</code>

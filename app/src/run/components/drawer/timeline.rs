@@ -16,98 +16,113 @@ use crate::ui::icons::Icon;
 use crate::ui::{client, memo, reactive, rebuilt};
 
 /// How many ticks the timeline shows at a time, and how many on a narrow screen.
-const TICKS: usize = 6;
-const TICKS_IF_NARROW: usize = 3;
+const VISIBLE_TICKS: usize = 6;
+const VISIBLE_TICKS_IF_NARROW: usize = 3;
 /// How many other jobs "All jobs" shows. Each of them may have three times as many ticks as the job on the stage.
-const OTHER_JOBS: usize = 8;
+const MAX_OTHER_JOBS: usize = 8;
 
 /// The timelines of the job on the stage, and of any others.
 #[derive(Clone, Default, PartialEq)]
 struct ShownTimelines {
     jobs: Vec<(String, Timeline, StageClock)>,
     /// How many more jobs have ticks in that time.
-    more_jobs: usize,
+    hidden_jobs: usize,
 }
 
 #[component]
 pub(super) fn TimelinePanel() -> impl IntoView {
     let state = view_state();
-    let count = if client::is_narrow() { TICKS_IF_NARROW } else { TICKS };
+    let visible_ticks = if client::is_narrow() { VISIBLE_TICKS_IF_NARROW } else { VISIBLE_TICKS };
     // A memo that is only tracked never runs, so the others read this one.
-    let filmed = memo(move || state.filmed());
-    let all = memo(move || {
-        filmed.get();
+    let filmed_seq = memo(move || state.last_filmed_seq());
+    let tick_index = memo(move || {
+        filmed_seq.get();
         state.with_filmed(|log, index, _| TickIndex::of(log, index))
     });
-    let selected =
-        memo(move || (state.schedule.get(), all.read().number(&state.focus.read(), state.with(|run| run.seq))));
+    let selected_tick = memo(move || {
+        (state.schedule.get(), tick_index.read().number(&state.focus.read(), state.with_playhead_state(|run| run.seq)))
+    });
     // The window stays as it is while the selection moves within it.
-    let centre = RwSignal::new(selected.get_untracked().1);
-    let window = memo(move || all.read().around(&state.schedule.read(), centre.get(), count));
-    let follow = move |(_, number): &(String, usize), _: Option<&_>, _| {
+    let centre_tick = RwSignal::new(selected_tick.get_untracked().1);
+    let window = memo(move || tick_index.read().around(&state.schedule.read(), centre_tick.get(), visible_ticks));
+    let keep_selection_in_window = move |(_, number): &(String, usize), _: Option<&_>, _| {
         if !window.read_untracked().numbers().contains(number) {
-            centre.set(*number);
+            centre_tick.set(*number);
         }
     };
-    Effect::watch(move || selected.get(), follow, false);
+    Effect::watch(move || selected_tick.get(), keep_selection_in_window, false);
     let shown = memo(move || {
-        filmed.get();
-        let others = if state.all_schedules.get() { all.read().beside(&window.read(), 3 * count) } else { Vec::new() };
-        read(state, &window.read(), &others)
+        filmed_seq.get();
+        let other_job_windows = if state.shows_all_schedules.get() {
+            tick_index.read().beside(&window.read(), 3 * visible_ticks)
+        } else {
+            Vec::new()
+        };
+        read_timelines(state, &window.read(), &other_job_windows)
     });
-    let is_inside = memo(move || {
-        window.with(|window| window.numbers().is_empty() || window.numbers().contains(&selected.read().1))
+    let is_selection_in_window = memo(move || {
+        window.with(|window| window.numbers().is_empty() || window.numbers().contains(&selected_tick.read().1))
     });
     let shows_list = RwSignal::new(false);
     let timelines = memo(move || shown.read().jobs.iter().map(|(_, timeline, _)| timeline.clone()).collect::<Vec<_>>());
     let picture = move |jobs: Vec<String>| {
-        let rows = if jobs.len() > 1 { jobs.into_iter().map(|job| row(state, job)).collect() } else { Vec::new() };
-        view! { <Timelines timelines rows alignment=Alignment::Times control=control(state, shown, is_inside) shows_list /> }.into_any()
+        let rows = if jobs.len() > 1 { jobs.into_iter().map(|job| job_row(state, job)).collect() } else { Vec::new() };
+        view! { <Timelines timelines rows alignment=Alignment::Times control=timeline_control(state, shown, is_selection_in_window) shows_list /> }.into_any()
     };
-    let more_jobs = move || {
-        let count = Some(shown.read().more_jobs).filter(|count| *count > 0)?;
+    let hidden_jobs = move || {
+        let count = Some(shown.read().hidden_jobs).filter(|count| *count > 0)?;
         Some(
             view! { <p class="tl-note">{format!("Jobs that don’t fit here: {count}. Select one above the stage to see it.")}</p> },
         )
     };
     view! {
-        {bar(state, shows_list)}
-        {pages(state, window, centre, count)}
+        {toolbar(state, shows_list)}
+        {paging_buttons(state, window, centre_tick, visible_ticks)}
         {rebuilt(move || shown.read().jobs.iter().map(|(job, ..)| job.clone()).collect::<Vec<_>>(), picture)}
-        {reactive(more_jobs)}
+        {reactive(hidden_jobs)}
     }
     .into_any()
 }
 
-fn read(state: ViewState, window: &TickWindow, others: &[TickWindow]) -> ShownTimelines {
-    let read_all = |shared: Option<&StageClock>| {
-        let of_window = |window: &TickWindow| {
+fn read_timelines(state: ViewState, window: &TickWindow, other_job_windows: &[TickWindow]) -> ShownTimelines {
+    let read_all = |shared_clock: Option<&StageClock>| {
+        let timeline_for_window = |window: &TickWindow| {
             let (timeline, clock) = state.with_filmed(|log, index, ticks| {
-                presentation::timeline(window, log, index, ticks, &state.subject.read_value(), shared)
+                presentation::timeline(window, log, index, ticks, &state.subject.read_value(), shared_clock)
             })?;
             Some((window.job.clone(), timeline, clock))
         };
-        [window].into_iter().chain(others.iter().take(OTHER_JOBS)).filter_map(of_window).collect::<Vec<_>>()
+        [window]
+            .into_iter()
+            .chain(other_job_windows.iter().take(MAX_OTHER_JOBS))
+            .filter_map(timeline_for_window)
+            .collect::<Vec<_>>()
     };
     let mut jobs = read_all(None);
     if jobs.len() > 1 {
         jobs = read_all(StageClock::earliest(jobs.iter().map(|(.., clock)| clock)));
     }
-    ShownTimelines { jobs, more_jobs: others.len().saturating_sub(OTHER_JOBS) }
+    ShownTimelines { jobs, hidden_jobs: other_job_windows.len().saturating_sub(MAX_OTHER_JOBS) }
 }
 
-fn row(state: ViewState, job: String) -> TimelineRow {
+fn job_row(state: ViewState, job: String) -> TimelineRow {
     let name = job.clone();
     let head = view! { <h2><button type="button" on:click=move |_| state.show_job(&name)>{job}</button></h2> };
     TimelineRow { head: head.into_any(), result: ().into_any(), class: Signal::default() }
 }
 
 /// The timeline grows while the stage plays. When the stage stands, it is whole, so that any moment can be clicked.
-fn control(state: ViewState, shown: Memo<ShownTimelines>, is_inside: Memo<bool>) -> TimelineControl {
+fn timeline_control(
+    state: ViewState,
+    shown: Memo<ShownTimelines>,
+    is_selection_in_window: Memo<bool>,
+) -> TimelineControl {
     let player = state.player;
-    let position = move |run: usize| {
-        let (seq, at_us) = state.on_stage().filter(|_| is_inside.get())?;
-        let time_ms = shown.read().jobs.get(run)?.2.ms(at_us);
+    let position = move |row: usize| {
+        let (seq, at_us) = state.stage_seq_and_time().filter(|_| is_selection_in_window.get())?;
+        let shown = shown.read();
+        let (_, _, clock) = shown.jobs.get(row)?;
+        let time_ms = clock.ms(at_us);
         Some(TimelinePosition {
             until: Until::Event(seq),
             time_ms,
@@ -125,8 +140,8 @@ fn control(state: ViewState, shown: Memo<ShownTimelines>, is_inside: Memo<bool>)
     TimelineControl {
         player,
         position: Callback::new(position),
-        go_to: Callback::new(move |(run, seq, _): (usize, u64, usize)| {
-            let job = shown.read_untracked().jobs.get(run).map(|(job, ..)| job.clone());
+        go_to: Callback::new(move |(row, seq, _): (usize, u64, usize)| {
+            let job = shown.read_untracked().jobs.get(row).map(|(job, ..)| job.clone());
             state.seek_in_job(seq, job.as_deref());
         }),
         step: Callback::new(move |changes| untrack(|| step(changes))),
@@ -134,22 +149,22 @@ fn control(state: ViewState, shown: Memo<ShownTimelines>, is_inside: Memo<bool>)
     }
 }
 
-fn bar(state: ViewState, shows_list: RwSignal<bool>) -> AnyView {
+fn toolbar(state: ViewState, shows_list: RwSignal<bool>) -> AnyView {
     let has_jobs = move || state.with_live(|run| run.slots.len() > 1);
     view! {
         <header class="tl-bar">
             <EventNavigation />
-            {when(has_jobs, move || switch("All jobs", state.all_schedules))}
-            {state.peek(|run| !run.is_of_application()).then(|| counters(state))}
+            {when(has_jobs, move || toggle_button("All jobs", state.shows_all_schedules))}
+            {state.with_live_untracked(|run| !run.is_of_application()).then(|| counters(state))}
             <span class="grow"></span>
-            {switch("As a list", shows_list)}
+            {toggle_button("As a list", shows_list)}
             <PlayheadPosition />
         </header>
     }
     .into_any()
 }
 
-fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
+fn toggle_button(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
     let toggle = move |_| is_on.update(|is_on| *is_on = !*is_on);
     view! { <button class="btn btn-s" aria-pressed=move || is_on.get().to_string() on:click=toggle>{label}</button> }
         .into_any()
@@ -157,22 +172,28 @@ fn switch(label: &'static str, is_on: RwSignal<bool>) -> AnyView {
 
 /// The counters that the outcome does not cover.
 fn counters(state: ViewState) -> AnyView {
-    let counters = memo(move || state.with(counters::of_lock));
-    let counter = move |VerdictCounter { value, name, title, harm, event }| {
-        view! { <span class:bad=harm title=title><b>{value}</b>" "{name}" "{event.map(|seq| view! { <EventLink seq /> })}</span> }
+    let counters = memo(move || state.with_playhead_state(counters::of_lock));
+    let counter = move |VerdictCounter { value, name, title, is_violation, event }| {
+        view! { <span class:bad=is_violation title=title><b>{value}</b>" "{name}" "{event.map(|seq| view! { <EventLink seq /> })}</span> }
     };
     reactive(move || counters.get().into_iter().map(counter).collect_view())
 }
 
 /// The buttons that pan through a long run. They also say how much of it lies outside the picture. They stand above it,
 /// because its height changes with each tick.
-fn pages(state: ViewState, window: Memo<TickWindow>, centre: RwSignal<usize>, count: usize) -> AnyView {
+fn paging_buttons(
+    state: ViewState,
+    window: Memo<TickWindow>,
+    centre_tick: RwSignal<usize>,
+    visible_ticks: usize,
+) -> AnyView {
     let pan = move |is_later: bool| {
         let numbers = window.read_untracked().numbers();
-        let start = if is_later { numbers.end } else { numbers.start.saturating_sub(count) };
+        let start = if is_later { numbers.end } else { numbers.start.saturating_sub(visible_ticks) };
         // The next tick of a live run would take the picture back to the present.
         state.player.play_mode.set(PlayMode::Paused);
-        centre.set((start + count / 3).min(if is_later { usize::MAX } else { numbers.start.saturating_sub(1) }));
+        let max_centre = if is_later { usize::MAX } else { numbers.start.saturating_sub(1) };
+        centre_tick.set((start + visible_ticks / 3).min(max_centre));
     };
     let button = move |is_later: bool| {
         let (icon, side) = if is_later { ("next", "later") } else { ("prev", "earlier") };
@@ -188,6 +209,7 @@ fn pages(state: ViewState, window: Memo<TickWindow>, centre: RwSignal<usize>, co
             </button>
         }
     };
+
     when(
         move || window.read().left_out != (0, 0),
         move || view! { <div class="tl-pages">{button(false)}{button(true)}</div> }.into_any(),

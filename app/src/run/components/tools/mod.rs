@@ -16,17 +16,17 @@ pub(super) fn this_run(state: ViewState) -> AnyView {
     let has_strategy = !matches!(*state.subject.read_value(), Subject::Application { .. })
         && !state.setup.read_untracked().needs_scripts();
     view! {
-        {state.can_rename.then(|| name(state))}
+        {state.can_rename.then(|| name_field(state))}
         {link_to(state, Menu::Share, "Share")}
         {has_strategy.then(|| link_to(state, Menu::RegressionTest, "Save as a regression test"))}
-        {(has_strategy && !state.owner).then(|| link_to(state, Menu::Search, "How can this break?"))}
+        {(has_strategy && !state.is_owner).then(|| link_to(state, Menu::Search, "How can this break?"))}
         <a class="pop-row" href=move || format!("/runs/compare?run={}", state.id.get())>"Compare with …"</a>
-        {state.owner.then(|| view! { <hr />{end(state)} })}
+        {state.is_owner.then(|| view! { <hr />{end_run_form(state)} })}
     }
     .into_any()
 }
 
-pub(super) fn end(state: ViewState) -> AnyView {
+pub(super) fn end_run_form(state: ViewState) -> AnyView {
     view! {
         <form method="post" action=move || format!("/runs/{}/end", state.id.get())>
             <button class="pop-row"><span>"End the run"</span><small>"it stays in Runs"</small></button>
@@ -35,13 +35,13 @@ pub(super) fn end(state: ViewState) -> AnyView {
     .into_any()
 }
 
-fn name(state: ViewState) -> AnyView {
+fn name_field(state: ViewState) -> AnyView {
     let status = RwSignal::new(None);
     let rename = move |event: web_sys::Event| {
         let input: web_sys::HtmlInputElement = event_target(&event);
         leptos::task::spawn_local(async move {
             let name = input.value();
-            let error = http::send("PUT", &state.api("name"), RequestBody::Text(&name)).await.err();
+            let error = http::send("PUT", &state.api_path("name"), RequestBody::Text(&name)).await.err();
             match error {
                 None => state.title.set(name),
                 Some(_) => input.set_value(&state.title.read_untracked()),

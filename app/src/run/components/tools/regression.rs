@@ -9,7 +9,8 @@ use crate::ui::reactive;
 
 pub(in super::super) fn panel(state: ViewState) -> AnyView {
     let result = RwSignal::new(None::<Result<TestFile, Notice>>);
-    let path = state.api(&format!("regression-test?schedule={}", js_sys::encode_uri_component(&state.schedule.read())));
+    let path =
+        state.api_path(&format!("regression-test?schedule={}", js_sys::encode_uri_component(&state.schedule.read())));
     leptos::task::spawn_local(
         async move { _ = result.try_set(Some(http::json("POST", &path, RequestBody::Empty).await)) },
     );

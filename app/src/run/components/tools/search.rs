@@ -16,51 +16,52 @@ use crate::ui::{memo, outcome, reactive};
 
 #[derive(Clone, Copy, Default)]
 pub(in super::super) struct Searches {
-    /// The body of the latest requests.
-    question: StoredValue<String>,
-    /// Counts the questions, so that answers to an earlier one are dropped.
-    round: StoredValue<u32>,
+    last_request_body: StoredValue<String>,
+    /// Rises with each new set of searches, so that the results of an earlier set are dropped.
+    generation: StoredValue<u32>,
     /// The results so far, in the order of [`Harm::ALL`].
-    answers: RwSignal<Vec<Result<SearchReport, Notice>>>,
+    results: RwSignal<Vec<Result<SearchReport, Notice>>>,
 }
 
 impl Searches {
     pub(in super::super) fn panel(self, state: ViewState) -> AnyView {
-        let mut setup = if state.owner { state.setup.get() } else { state.with(|run| run.setup.clone()) };
+        let mut setup =
+            if state.is_owner { state.setup.get() } else { state.with_playhead_state(|run| run.setup.clone()) };
         if setup.strategy.own().is_some() {
-            return no_model(&setup);
+            return no_model_note(&setup);
         }
         let schedule = setup.schedules.iter().find(|schedule| schedule.name == *state.schedule.read());
         setup.work_ms = schedule.and_then(|schedule| schedule.work_ms).unwrap_or(setup.work_ms);
-        if self.question.get_value() != request_body(&setup) {
-            self.question.set_value(request_body(&setup));
-            self.ask();
+        if self.last_request_body.get_value() != request_body(&setup) {
+            self.last_request_body.set_value(request_body(&setup));
+            self.start_searches();
         }
-        let scope = move || self.answers.read().iter().flatten().next().map(|report| items(&report.scope));
-        let again = move || appearance("redo", "Search again").enabled_if(self.answers.read().len() == Harm::ALL.len());
+        let scope = move || self.results.read().iter().flatten().next().map(|report| list_items(&report.scope));
+        let search_again_appearance =
+            move || appearance("redo", "Search again").enabled_if(self.results.read().len() == Harm::ALL.len());
         view! {
             {Harm::ALL.into_iter().enumerate().map(|(index, harm)| self.row(harm, index)).collect_view()}
             <details><summary>"What was searched"</summary><ul class="ink2">{reactive(scope)}</ul></details>
             <p class="row">
                 <span class="grow">"The "<a href="/matrix">"matrix"</a>" tests more kinds of faults."</span>
-                {button("btn-quiet", again, move || self.ask())}
+                {button("btn-quiet", search_again_appearance, move || self.start_searches())}
             </p>
         }
         .into_any()
     }
 
-    fn ask(self) {
-        let round = self.round.get_value() + 1;
-        self.round.set_value(round);
-        self.answers.set(Vec::new());
+    fn start_searches(self) {
+        let generation = self.generation.get_value() + 1;
+        self.generation.set_value(generation);
+        self.results.set(Vec::new());
         leptos::task::spawn_local(async move {
             for harm in Harm::ALL {
                 let path = format!("/api/search/{}", harm.name());
-                let answer = http::json("POST", &path, RequestBody::Json(&self.question.get_value())).await;
-                if self.round.get_value() != round {
+                let answer = http::json("POST", &path, RequestBody::Json(&self.last_request_body.get_value())).await;
+                if self.generation.get_value() != generation {
                     break;
                 }
-                self.answers.write().push(answer);
+                self.results.write().push(answer);
             }
         });
     }
@@ -68,12 +69,12 @@ impl Searches {
     fn row(self, harm: Harm, index: usize) -> AnyView {
         // The memo keeps this search's result from rerendering when later results arrive. A rerender would lose the
         // keyboard focus.
-        let turn = memo(move || self.answers.read().len().cmp(&index));
+        let progress = memo(move || self.results.read().len().cmp(&index));
         let content = move || {
-            let is_next = turn.get().is_eq();
-            let text = match self.answers.with_untracked(|answers| answers.get(index).cloned()) {
+            let is_next = progress.get().is_eq();
+            let text = match self.results.with_untracked(|results| results.get(index).cloned()) {
                 Some(Ok(answer)) => return report(harm, answer),
-                Some(Err(why)) => format!("{}. {}", why.title, why.detail),
+                Some(Err(notice)) => format!("{}. {}", notice.title, notice.detail),
                 None if is_next => "Searching for a way, and trying it on real stores …".to_owned(),
                 None => "Not searched yet.".to_owned(),
             };
@@ -112,7 +113,7 @@ fn request_body(setup: &Setup) -> String {
     .to_string()
 }
 
-fn no_model(setup: &Setup) -> AnyView {
+fn no_model_note(setup: &Setup) -> AnyView {
     view! {
         <p>
             <code>{setup.strategy.to_string()}</code>" runs your own code, so the model checker has no model of it. "
@@ -132,9 +133,9 @@ fn report(harm: Harm, SearchReport { summary, moves, real_run, .. }: SearchRepor
         let label = format!("Play “{}” in a new tab", harm.title());
         view! { <a class="btn" href=format!("/runs/{id}?play") target="_blank" aria-label=label><Icon name="play" />"Play"</a> }
     });
-    view! { <div><ol>{items(&moves)}</ol><small><b>{result}</b>{verdict}</small></div>{link} }.into_any()
+    view! { <div><ol>{list_items(&moves)}</ol><small><b>{result}</b>{verdict}</small></div>{link} }.into_any()
 }
 
-fn items(texts: &[String]) -> Vec<AnyView> {
+fn list_items(texts: &[String]) -> Vec<AnyView> {
     texts.iter().cloned().map(|text| view! { <li>{text}</li> }.into_any()).collect()
 }

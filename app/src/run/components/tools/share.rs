@@ -13,20 +13,20 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
     let location = window().location();
     let origin = location.origin().unwrap_or_default();
     let id = state.id.get();
-    if state.owner {
-        let path = state.api("link");
+    if state.is_owner {
+        let path = state.api_path("link");
         // A failure needs no notice: the event stream reports a lost connection.
         leptos::task::spawn_local(async move { _ = http::send("PUT", &path, RequestBody::Empty).await });
     }
-    let seq = state.with(|run| run.seq);
+    let seq = state.with_playhead_state(|run| run.seq);
     // Something may have run out since the last move.
-    state.count_moves();
-    let moves =
+    state.refresh_move_history();
+    let shareable_moves =
         memo(move || Some(state.moves.get()).filter(|history| history.moves > 0 && !history.address.is_empty()));
-    let run = format!("{origin}/runs/{id}");
+    let run_url = format!("{origin}/runs/{id}");
     let schedule = js_sys::encode_uri_component(&state.schedule.read_untracked());
-    let event = format!("{run}?at={seq}&schedule={schedule}");
-    let chosen = state.view.chosen.get_untracked();
+    let moment_url = format!("{run_url}?at={seq}&schedule={schedule}");
+    let chosen_view = state.view.chosen.get_untracked();
     let is_local = matches!(location.hostname().as_deref(), Ok("localhost" | "127.0.0.1" | "[::1]"));
     let local_note = is_local.then(|| {
         view! {
@@ -39,20 +39,22 @@ pub(in super::super) fn panel(state: ViewState) -> AnyView {
     });
     view! {
         <p>"Anyone with a link can watch this run, while it is live and afterwards. Nobody else can change it."</p>
-        {state.owner.then(|| view! { <p>"They can also follow you to your next runs, until you press “End the run”."</p> })}
-        {link_field("The run", StageView::link(chosen, &run))}
-        {link_field("This moment", StageView::link(chosen, &event))}
-        {reactive(move || moves.get().map(|history| link_to_moves(&origin, &history, chosen)))}
+        {state.is_owner.then(|| view! { <p>"They can also follow you to your next runs, until you press “End the run”."</p> })}
+        {link_field("The run", StageView::link(chosen_view, &run_url))}
+        {link_field("This moment", StageView::link(chosen_view, &moment_url))}
+        {reactive(move || shareable_moves.get().map(|history| link_to_moves(&origin, &history, chosen_view)))}
         {local_note}
         <p><a class="btn" href=format!("/api/runs/{id}/export") download><Icon name="file" />"Export as a file"</a></p>
     }
     .into_any()
 }
 
-fn link_to_moves(origin: &str, history: &MoveHistory, chosen: Option<StageView>) -> AnyView {
+fn link_to_moves(origin: &str, history: &MoveHistory, chosen_view: Option<StageView>) -> AnyView {
     if history.can_replay {
-        let link =
-            link_field("These moves, to play again", format!("{origin}{}", StageView::link(chosen, &history.address)));
+        let link = link_field(
+            "These moves, to play again",
+            format!("{origin}{}", StageView::link(chosen_view, &history.address)),
+        );
         let warning = history.warning.clone().map(|text| view! { <p class="ink2" role="note">{text}</p> });
         return (link, warning).into_any();
     }

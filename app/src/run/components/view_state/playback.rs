@@ -15,8 +15,8 @@ use crate::stage::player::PlayMode;
 impl ViewState {
     /// Brings the film up to date with the log. Returns whether the focus has changed.
     pub(super) fn update_film(self, focus: Focus) -> bool {
-        let is_new = focus != *self.focus.read_untracked();
-        if !self.log_complete.get_untracked() || (!is_new && !self.is_film_outdated()) {
+        let has_focus_changed = focus != *self.focus.read_untracked();
+        if !self.is_log_complete.get_untracked() || (!has_focus_changed && !self.is_film_outdated()) {
             return false;
         }
         let run = self.live.read_untracked();
@@ -27,11 +27,11 @@ impl ViewState {
         self.outcome_line.set(OutcomeLine::of(&film, &focus, &run, &subject));
         self.player.update(Animation::of(film.clone()));
         self.film.set(Some(film));
-        if is_new {
+        if has_focus_changed {
             self.frame_of_playhead.set_value(None);
             self.focus.set(focus);
         }
-        is_new
+        has_focus_changed
     }
 
     /// Reads the log as far as the stage knows it, with its index and the judge's ticks. During an Undo, that is not
@@ -46,38 +46,43 @@ impl ViewState {
     }
 
     /// The last event that the film knows. Subscribes the caller to the film.
-    pub(crate) fn filmed(self) -> u64 {
+    pub(crate) fn last_filmed_seq(self) -> u64 {
         self.film.track();
         self.filmed_seq.get_value()
     }
 
     /// The last event that the stage shows, and the time in the log at which the stage stands.
-    pub(crate) fn on_stage(self) -> Option<(u64, u64)> {
-        let at = self.player.at.get();
+    pub(crate) fn stage_seq_and_time(self) -> Option<(u64, u64)> {
+        let frame_index = self.player.at.get();
         let film = self.film.read();
         let frames = &film.as_ref()?.frames;
-        let (first, last) = match (self.playhead.get(), frames.get(at + 1)) {
+        let (time_seq, last_shown_seq) = match (self.playhead.get(), frames.get(frame_index + 1)) {
             // The playhead has chosen the frame, so it is the more exact of the two.
-            (Playhead::At(seq), _) if frames.get(at)?.seq != seq && at > 0 => (seq, seq),
+            (Playhead::At(seq), _) if frames.get(frame_index)?.seq != seq && frame_index > 0 => (seq, seq),
             (Playhead::At(seq), None) => {
                 (seq, film.as_ref()?.timeline.marks.iter().map(|mark| mark.seq).fold(seq, u64::max))
             }
             (Playhead::End, None) => (self.filmed_seq.get_value(), u64::MAX),
-            (_, Some(next)) => (frames[at].seq.max(1), next.seq.saturating_sub(1).max(frames[at].seq)),
+            (_, Some(next)) => {
+                (frames[frame_index].seq.max(1), next.seq.saturating_sub(1).max(frames[frame_index].seq))
+            }
         };
-        Some((last, self.history.read_value().events().get((first as usize).checked_sub(1)?)?.at_us))
+        let event_index = (time_seq as usize).checked_sub(1)?;
+        let at_us = self.history.read_value().events().get(event_index)?.at_us;
+        Some((last_shown_seq, at_us))
     }
 
     /// Goes to the beginning of the tick after this one, or to the end of the one before.
-    pub(crate) fn show_neighbour(self, tick: &Slot, way: isize) {
+    pub(crate) fn show_neighbour(self, tick: &Slot, direction: isize) {
         let neighbour = self.with_ticks(|ticks| {
-            let own: Vec<&Slot> =
-                ticks.iter().map(|one| &one.slot).filter(|slot| slot.schedule == tick.schedule).collect();
-            own.get(own.iter().position(|slot| *slot == tick)?.checked_add_signed(way)?).copied().cloned()
+            let job_slots: Vec<&Slot> =
+                ticks.iter().map(|result| &result.slot).filter(|slot| slot.schedule == tick.schedule).collect();
+            let index = job_slots.iter().position(|slot| *slot == tick)?;
+            job_slots.get(index.checked_add_signed(direction)?).copied().cloned()
         });
         if let Some(slot) = neighbour {
             self.update_film(Focus::Tick(slot));
-            self.player.seek(if way < 0 { usize::MAX } else { 1 });
+            self.player.seek(if direction < 0 { usize::MAX } else { 1 });
         }
     }
 
@@ -89,15 +94,15 @@ impl ViewState {
     pub(crate) fn advance_film(self) {
         if self.player.play_mode.get_untracked() != PlayMode::Live {
             self.update_film(self.focus.get_untracked());
-        } else if self.update_film(self.present()) {
+        } else if self.update_film(self.present_focus()) {
             self.player.rewind(PlayMode::Live);
         }
     }
 
     /// The present of the job on the stage, or of the first job if that one was deleted.
-    fn present(self) -> Focus {
+    fn present_focus(self) -> Focus {
         let job = self.schedule.get_untracked();
-        self.peek(|run| {
+        self.with_live_untracked(|run| {
             let jobs = catalog::names(run);
             presentation::present(
                 run,
@@ -107,8 +112,8 @@ impl ViewState {
     }
 
     /// Goes to the end of the run, and stays there.
-    pub(crate) fn follow(self) {
-        self.update_film(self.present());
+    pub(crate) fn follow_end(self) {
+        self.update_film(self.present_focus());
         self.player.jump(usize::MAX);
         self.player.play_mode.set(PlayMode::Live);
         self.place_playhead(Playhead::End);
@@ -116,9 +121,9 @@ impl ViewState {
 
     /// Shows the present of a job, or its worst tick if the run is over.
     pub(crate) fn show_job(self, job: &str) {
-        self.update_film(self.peek(|run| presentation::present(run, job)));
-        self.follow();
-        let worst = self.peek(|run| {
+        self.update_film(self.with_live_untracked(|run| presentation::present(run, job)));
+        self.follow_end();
+        let worst = self.with_live_untracked(|run| {
             let ticks = run.verdict().ticks.iter().filter(|tick| run.ended.is_some() && tick.slot.schedule == job);
             ticks.max_by_key(|tick| tick.outcome).map(|tick| tick.slot.clone())
         });
@@ -139,7 +144,7 @@ impl ViewState {
 
     /// A drawer that shows one job stays with it while the playhead passes the events of other jobs.
     pub(super) fn focus_while_stepping(self, seq: u64) -> Focus {
-        if self.all_schedules.get_untracked() || self.tab.get_untracked() == Some(Tab::Log) {
+        if self.shows_all_schedules.get_untracked() || self.tab.get_untracked() == Some(Tab::Log) {
             return self.focus_of_event(seq);
         }
         self.focus_at(seq, None)
@@ -153,7 +158,7 @@ impl ViewState {
 
     /// What the stage's clock reads when this tick fires. Until the log has arrived, that is its planned time.
     pub(crate) fn time_of(self, slot: &Slot) -> i64 {
-        self.log_complete.track();
+        self.is_log_complete.track();
         self.history.read_value().index().time_of(slot)
     }
 
@@ -173,16 +178,16 @@ impl ViewState {
 
     /// Moves the playhead to the frame on the stage, unless the playhead has chosen that frame. Run this in an effect.
     pub(crate) fn sync_playhead(self) {
-        let at = self.player.at.get();
+        let frame_index = self.player.at.get();
         let film = self.film.read();
         let Some(film) = film.as_ref() else { return };
-        if self.player.play_mode.get() == PlayMode::Live || self.frame_of_playhead.get_value() == Some(at) {
+        if self.player.play_mode.get() == PlayMode::Live || self.frame_of_playhead.get_value() == Some(frame_index) {
             return;
         }
-        let is_at_present = at + 1 == film.frames.len() && matches!(*self.focus.read(), Focus::Job(_));
-        let seq = film.frames.iter().skip(at).map(|frame| frame.seq).find(|seq| *seq > 0);
+        let is_at_present = frame_index + 1 == film.frames.len() && matches!(*self.focus.read(), Focus::Job(_));
+        let seq = film.frames.iter().skip(frame_index).map(|frame| frame.seq).find(|seq| *seq > 0);
         self.place_playhead(seq.filter(|_| !is_at_present).map_or(Playhead::End, Playhead::At));
-        self.frame_of_playhead.set_value((!is_at_present).then_some(at));
+        self.frame_of_playhead.set_value((!is_at_present).then_some(frame_index));
     }
 
     /// Whether the stage has left the present of a live run.
@@ -201,7 +206,7 @@ impl ViewState {
     pub(crate) fn toggle_picture(self) {
         match (self.is_live() && !self.is_by_hand.get(), self.player.play_mode.get()) {
             (true, PlayMode::Live) => self.player.play_mode.set(PlayMode::Paused),
-            (true, _) if self.player.is_at_end() => self.follow(),
+            (true, _) if self.player.is_at_end() => self.follow_end(),
             _ => self.player.toggle(PlayMode::Reading, true),
         }
     }

@@ -7,14 +7,14 @@ use super::{Playhead, ViewState};
 
 impl ViewState {
     /// Moves the playhead, and leaves the stage as it is.
-    pub(super) fn place_playhead(self, head: Playhead) {
-        let run = match head {
+    pub(super) fn place_playhead(self, playhead: Playhead) {
+        let run = match playhead {
             Playhead::End => None,
-            Playhead::At(seq) => Some(self.history.read_value().move_to(seq, self.scrubbed.write().take())),
+            Playhead::At(seq) => Some(self.history.read_value().move_to(seq, self.playhead_state.write().take())),
         };
         self.frame_of_playhead.set_value(None);
-        self.scrubbed.set(run);
-        self.playhead.set(head);
+        self.playhead_state.set(run);
+        self.playhead.set(playhead);
     }
 
     pub(crate) fn is_at_end(self) -> bool {
@@ -32,7 +32,7 @@ impl ViewState {
     }
 
     fn stop_at(self, seq: u64, focus_of: impl Fn(u64) -> Focus) {
-        if self.log_complete.get_untracked() {
+        if self.is_log_complete.get_untracked() {
             let seq = seq.clamp(1, self.last_seq().max(1));
             self.place_playhead(Playhead::At(seq));
             self.show_frame_of(seq, focus_of(seq));
@@ -40,8 +40,12 @@ impl ViewState {
     }
 
     /// Move the playhead by a number of events. If it reaches the last event, it follows the end of the run again.
-    pub(crate) fn step(self, by: i64) {
-        let to = self.with(|run| run.seq).saturating_add_signed(by);
-        if to >= self.last_seq() { self.follow() } else { self.stop_at(to, |seq| self.focus_while_stepping(seq)) }
+    pub(crate) fn step(self, event_count: i64) {
+        let target_seq = self.with_playhead_state(|run| run.seq).saturating_add_signed(event_count);
+        if target_seq >= self.last_seq() {
+            self.follow_end()
+        } else {
+            self.stop_at(target_seq, |seq| self.focus_while_stepping(seq))
+        }
     }
 }

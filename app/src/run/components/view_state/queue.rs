@@ -1,5 +1,8 @@
 //! The order in which a lab or a puzzle sends the learner's clicks. One request is under way at a time, so a slow link
 //! cannot change that order.
+//!
+//! A *position* is the state of the run after some moves. A move or an Undo is meant for the position that the earlier
+//! clicks lead to, so it is dropped if one of those fails, or if the run starts again.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,7 +20,9 @@ pub(crate) type ResultHandler = Arc<dyn Fn(Result<(), Notice>) + Send + Sync>;
 
 #[derive(Clone)]
 pub(crate) enum QueuedRequest {
+    /// Fetches the run's log when the page opens.
     Load,
+    /// Starts the lab again, with a changed set-up or an incident.
     Start(Box<Start>),
     /// Takes so many moves back with one replay.
     Undo(usize),
@@ -57,10 +62,10 @@ impl QueuedRequest {
 
 #[derive(Default)]
 pub(crate) struct RequestQueue {
-    sent: Option<QueuedRequest>,
+    /// The request that has been sent, but not answered yet.
+    in_flight: Option<QueuedRequest>,
     waiting: VecDeque<QueuedRequest>,
-    /// The number of the request that was sent last.
-    pub number: u64,
+    pub last_sent_number: u64,
 }
 
 impl RequestQueue {
@@ -71,7 +76,7 @@ impl RequestQueue {
         }
         if matches!(request, QueuedRequest::Start(_)) {
             // A lab's move names its run, so it cannot reach the new one, however late it arrives.
-            self.sent.take_if(|sent| sent.needs_position());
+            self.in_flight.take_if(|request| request.needs_position());
         }
         // A double click must not start two runs.
         if let (QueuedRequest::Puzzle(new), Some(QueuedRequest::Puzzle(last))) = (&request, self.pending().last())
@@ -89,7 +94,7 @@ impl RequestQueue {
 
     /// The request to send now, with its number. `None` while another is under way. `moves` is how many the run has.
     pub fn begin(&mut self, moves: usize) -> Option<(u64, QueuedRequest)> {
-        if self.sent.is_some() {
+        if self.in_flight.is_some() {
             return None;
         }
         let request = match self.waiting.pop_front()? {
@@ -98,14 +103,14 @@ impl RequestQueue {
             QueuedRequest::Undo(count) => QueuedRequest::Undo(count.min(moves)),
             request => request,
         };
-        self.number += 1;
-        self.sent = Some(request.clone());
-        Some((self.number, request))
+        self.last_sent_number += 1;
+        self.in_flight = Some(request.clone());
+        Some((self.last_sent_number, request))
     }
 
     /// Returns the request with this number, unless a new start has made its answer pointless.
     pub fn finish(&mut self, number: u64) -> Option<QueuedRequest> {
-        self.sent.take_if(|_| number == self.number)
+        self.in_flight.take_if(|_| number == self.last_sent_number)
     }
 
     fn drop_moves(&mut self) -> bool {
@@ -115,23 +120,23 @@ impl RequestQueue {
     }
 
     /// Drops the clicks that were meant for a position which has not come about. Returns whether there were any.
-    pub fn fail(&mut self) -> bool {
+    pub fn drop_moves_after_failure(&mut self) -> bool {
         // Moves can wait only behind the last start.
         !self.waiting.iter().any(QueuedRequest::is_start) && self.drop_moves()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.sent.is_none() && self.waiting.is_empty()
+        self.in_flight.is_none() && self.waiting.is_empty()
     }
 
     /// What the learner waits for, in order.
     pub fn pending(&self) -> impl Iterator<Item = &QueuedRequest> {
-        self.sent.iter().chain(&self.waiting).filter(|request| !request.is_poll())
+        self.in_flight.iter().chain(&self.waiting).filter(|request| !request.is_poll())
     }
 
     /// How many clicks wait for the end of a move.
     pub fn clicks_behind_move(&self) -> usize {
-        if !self.sent.as_ref().is_some_and(QueuedRequest::is_move) {
+        if !self.in_flight.as_ref().is_some_and(QueuedRequest::is_move) {
             return 0;
         }
         self.pending().skip(1).map(|request| if let QueuedRequest::Undo(count) = request { *count } else { 1 }).sum()
@@ -175,8 +180,8 @@ mod tests {
                 'z' => lab.queue.push(QueuedRequest::Undo(1)),
                 'x' => lab.queue.push(QueuedRequest::Press(Arc::new(|_| Err(String::new())))),
                 's' => lab.queue.push(QueuedRequest::Start(Box::new(Start::Replicas(2)))),
-                '.' | '!' => match lab.queue.finish(lab.queue.number) {
-                    Some(_) if key == '!' => _ = lab.queue.fail(),
+                '.' | '!' => match lab.queue.finish(lab.queue.last_sent_number) {
+                    Some(_) if key == '!' => _ = lab.queue.drop_moves_after_failure(),
                     Some(QueuedRequest::Move(_, name, _)) => lab.moves += name.as_str().unwrap(),
                     Some(QueuedRequest::Undo(count)) => {
                         lab.moves.truncate(lab.moves.len() - count);

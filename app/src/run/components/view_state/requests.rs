@@ -27,6 +27,7 @@ use crate::ui::client::{query_parameter, replace_address};
 /// The most events that the server sends in one answer.
 const EVENTS_PER_REQUEST: usize = 5000;
 
+/// Returns the run's set-up as it will be once the queued restarts have been sent.
 pub(super) fn chosen_setup(run: &RunProjection, requests: &RequestQueue) -> Setup {
     let mut setup = Setup { replicas: run.replicas.keys().cloned().collect(), ..run.setup.clone() };
     for request in requests.pending() {
@@ -39,15 +40,15 @@ pub(super) fn chosen_setup(run: &RunProjection, requests: &RequestQueue) -> Setu
 
 impl ViewState {
     pub(crate) fn load(self) {
-        self.request(QueuedRequest::Load);
+        self.enqueue(QueuedRequest::Load);
     }
 
-    pub(crate) fn start(self, start: Start) {
-        self.request(QueuedRequest::Start(Box::new(start)));
+    pub(crate) fn restart_lab(self, start: Start) {
+        self.enqueue(QueuedRequest::Start(Box::new(start)));
     }
 
-    pub(crate) fn lack_of(self, start: &Start) -> Option<MissingCapability> {
-        start.lack(&self.setup.read(), &self.lacks.read_value())
+    pub(crate) fn missing_capability_for(self, start: &Start) -> Option<MissingCapability> {
+        start.missing_capability(&self.setup.read(), &self.missing_capabilities.read_value())
     }
 
     pub(crate) fn can_undo(self) -> bool {
@@ -56,7 +57,7 @@ impl ViewState {
 
     pub(crate) fn undo(self) {
         if self.can_undo() {
-            self.request(QueuedRequest::Undo(1));
+            self.enqueue(QueuedRequest::Undo(1));
             self.show_undos();
         }
     }
@@ -72,12 +73,12 @@ impl ViewState {
 
     /// Send an action to the run. Its results arrive on the event stream. A refusal is shown as a notice.
     pub(crate) fn act(self, action: Value) {
-        if self.owner {
-            self.request(self.move_of(action));
+        if self.is_owner {
+            self.enqueue(self.move_request(action));
         }
     }
 
-    fn move_of(self, action: Value) -> QueuedRequest {
+    fn move_request(self, action: Value) -> QueuedRequest {
         match self.puzzle {
             Some(_) => QueuedRequest::Puzzle(PuzzleCommand::Move(PuzzleMove::Act(action))),
             None => QueuedRequest::Move("actions", action, None),
@@ -86,27 +87,26 @@ impl ViewState {
 
     /// Uses a control once the earlier clicks have had their effect, so that it does the same on a slow link as on a fast one.
     pub(crate) fn press(self, control: impl Fn(&RunProjection) -> ActionOrReason + Send + Sync + 'static) {
-        if self.owner {
-            self.request(QueuedRequest::Press(Arc::new(control)));
+        if self.is_owner {
+            self.enqueue(QueuedRequest::Press(Arc::new(control)));
         }
     }
 
     pub(crate) fn act_and_report(self, action: Value, report: ResultHandler) {
-        self.request(QueuedRequest::Move("actions", action, Some(report)));
+        self.enqueue(QueuedRequest::Move("actions", action, Some(report)));
     }
 
-    /// Makes a move in a puzzle.
-    pub(crate) fn click(self, click: PuzzleMove) {
-        self.request(QueuedRequest::Puzzle(PuzzleCommand::Move(click)));
+    pub(crate) fn send_puzzle_move(self, puzzle_move: PuzzleMove) {
+        self.enqueue(QueuedRequest::Puzzle(PuzzleCommand::Move(puzzle_move)));
     }
 
-    pub(crate) fn make(self, action: &Action) {
+    pub(crate) fn send_action(self, action: &Action) {
         self.act(controls::request(action));
     }
 
     /// Posts to a route that acts on the job on the stage.
     pub(crate) fn act_on_job(self, route: &'static str) {
-        self.request(QueuedRequest::Move(route, json!({ "schedule": self.schedule.get_untracked() }), None));
+        self.enqueue(QueuedRequest::Move(route, json!({ "schedule": self.schedule.get_untracked() }), None));
     }
 
     pub(crate) fn next_tick(self) {
@@ -137,10 +137,10 @@ impl ViewState {
         }
     }
 
-    pub(crate) fn request(self, request: QueuedRequest) {
+    pub(crate) fn enqueue(self, request: QueuedRequest) {
         if !request.is_poll() {
             self.notice.set(None);
-            self.why_not.set(None);
+            self.disabled_reason.set(None);
         }
         self.requests.write().push(request);
         self.send_next();
@@ -148,31 +148,31 @@ impl ViewState {
 
     fn send_next(self) {
         let moves = self.moves.read_untracked().moves;
-        let Some((number, mut request)) = self.requests.write().begin(moves) else { return };
+        let Some((request_number, mut request)) = self.requests.write().begin(moves) else { return };
         if let QueuedRequest::Press(control) = &request {
-            match self.peek(control.as_ref()) {
-                Ok(action) => request = self.move_of(controls::request(&action)),
-                Err(why) => {
-                    self.why_not.set(Some(capitalized(&why) + "."));
-                    self.requests.write().finish(number);
+            match self.with_live_untracked(control.as_ref()) {
+                Ok(action) => request = self.move_request(controls::request(&action)),
+                Err(reason) => {
+                    self.disabled_reason.set(Some(capitalized(&reason) + "."));
+                    self.requests.write().finish(request_number);
                     self.send_next();
                     if self.requests.read_untracked().leading_undos() > 0 {
                         // The reason belongs to a position that is being taken back.
-                        self.why_not.set(None);
+                        self.disabled_reason.set(None);
                         self.show_undos();
                     }
                     return;
                 }
             }
         }
-        let sending = match self.puzzle {
+        let response = match self.puzzle {
             Some(puzzle) => puzzle.send.run(request),
             None => Box::pin(self.send(request)),
         };
         spawn_local(async move {
-            let result = sending.await;
+            let result = response.await;
             // A puzzle's board may have been removed meanwhile.
-            if let Some(request) = self.requests.try_update(|requests| requests.finish(number)).flatten() {
+            if let Some(request) = self.requests.try_update(|requests| requests.finish(request_number)).flatten() {
                 untrack(|| self.finish_request(&request, result));
             }
         });
@@ -182,7 +182,7 @@ impl ViewState {
         let has_failed = result.is_err() && !request.is_poll();
         let shows_past = matches!(request, QueuedRequest::Undo(_)) || self.requests.read().leading_undos() > 0;
         match (&mut result, request) {
-            (Err(notice), _) if has_failed && self.requests.write().fail() => {
+            (Err(notice), _) if has_failed && self.requests.write().drop_moves_after_failure() => {
                 notice.title.push_str(", so your later clicks were not sent");
             }
             (Ok(()), _) if request.is_move() && self.puzzle.is_none() => self.moves.write().moves += 1,
@@ -197,13 +197,13 @@ impl ViewState {
             self.show_undos();
         }
         self.send_next();
-        self.count_moves();
+        self.refresh_move_history();
     }
 
     async fn send(self, request: QueuedRequest) -> Result<(), Notice> {
         match request {
             QueuedRequest::Load => self.load_all().await,
-            QueuedRequest::Start(start) => self.start_again(&start).await,
+            QueuedRequest::Start(start) => self.post_restart(&start).await,
             QueuedRequest::Undo(count) => self.undo_moves(count).await,
             QueuedRequest::Move(route, body, _) => self.post_move(route, &body).await,
             // The board sends the one, and the other has become a move by now.
@@ -212,57 +212,58 @@ impl ViewState {
     }
 
     async fn load_all(self) -> Result<(), Notice> {
-        self.catch_up().await?;
-        self.open();
-        if self.owner && self.is_by_hand.get_untracked() {
-            let moves: Option<_> = http::json("GET", &self.api("moves"), RequestBody::Empty).await?;
+        self.fetch_new_events().await?;
+        self.seek_to_linked_moment();
+        if self.is_owner && self.is_by_hand.get_untracked() {
+            let moves: Option<_> = http::json("GET", &self.api_path("moves"), RequestBody::Empty).await?;
             self.moves.set(moves.unwrap_or_default());
         }
         Ok(())
     }
 
     async fn post_move(self, route: &str, body: &Value) -> Result<(), Notice> {
-        self.follow();
-        let is_wanted = self.while_wanted();
-        http::send("POST", &self.api(route), RequestBody::Json(&body.to_string())).await?;
+        self.follow_end();
+        let is_still_latest = self.latest_request_check();
+        http::send("POST", &self.api_path(route), RequestBody::Json(&body.to_string())).await?;
         // The next click is judged by the log, so that must have this move, even if the stream lags.
-        if is_wanted() {
+        if is_still_latest() {
             // The move stands even if this fails.
-            _ = self.catch_up().await;
+            _ = self.fetch_new_events().await;
         }
         Ok(())
     }
 
     /// Returns a test that fails once another request has been sent, as when a new start overtakes a move.
-    fn while_wanted(self) -> impl Fn() -> bool {
-        let number = self.requests.read_untracked().number;
-        move || self.requests.read_untracked().number == number
+    fn latest_request_check(self) -> impl Fn() -> bool {
+        let number = self.requests.read_untracked().last_sent_number;
+        move || self.requests.read_untracked().last_sent_number == number
     }
 
     /// Goes to the moment that the page's address names.
-    fn open(self) {
+    fn seek_to_linked_moment(self) {
         self.update_film(self.focus.get_untracked());
         self.player.jump(usize::MAX);
-        let is_known = |name: &String| self.peek(|run| run.catalog.iter().any(|job| job.name == *name));
+        let is_known = |name: &String| self.with_live_untracked(|run| run.catalog.iter().any(|job| job.name == *name));
         if let Some(job) = query_parameter("schedule").filter(is_known) {
             self.show_job(&job);
         }
         let breach = self.subject.read_value().first_breach().map(|breach| breach.seq);
         if let Some(seq) = query_parameter("at").and_then(|seq| seq.parse().ok()).or(breach) {
             self.seek(seq);
-            self.notice.set(missing_moment(self.history.read_value().events(), seq));
+            self.notice.set(missing_event_notice(self.history.read_value().events(), seq));
         } else if query_parameter("play").is_some() {
             self.player.rewind(PlayMode::Reading);
         }
     }
 
     async fn undo_moves(self, count: usize) -> Result<(), Notice> {
-        let is_wanted = self.while_wanted();
-        let answer: Value = http::json("POST", &self.api(&format!("back?count={count}")), RequestBody::Empty).await?;
-        if is_wanted() {
-            self.catch_up().await?;
+        let is_still_latest = self.latest_request_check();
+        let answer: Value =
+            http::json("POST", &self.api_path(&format!("back?count={count}")), RequestBody::Empty).await?;
+        if is_still_latest() {
+            self.fetch_new_events().await?;
         }
-        if is_wanted() {
+        if is_still_latest() {
             self.moves.write().moves = answer["left"].as_u64().unwrap_or_default() as usize;
             if let Some(warning) = answer["warning"].as_str() {
                 let title = "After this Undo, the lease may not be exactly as it was".to_owned();
@@ -272,8 +273,8 @@ impl ViewState {
         Ok(())
     }
 
-    async fn start_again(self, start: &Start) -> Result<(), Notice> {
-        let body = start.body(self.peek(|run| run.replicas.len()));
+    async fn post_restart(self, start: &Start) -> Result<(), Notice> {
+        let body = start.body(self.with_live_untracked(|run| run.replicas.len()));
         let answer: Value = http::json("POST", "/api/lab/start", RequestBody::Json(&body.to_string())).await?;
         let id = answer["run"].as_str().unwrap_or_default();
         self.replace_run(id, events_after(id, 0).await?);
@@ -297,10 +298,10 @@ impl ViewState {
         self.filmed_seq.set_value(0);
         self.moves.set(Default::default());
         self.stream.set(StreamStatus::Open);
-        self.log_complete.set(true);
+        self.is_log_complete.set(true);
         self.extend(events);
-        self.title.set(self.peek(|run| run.title.clone()));
-        self.follow();
+        self.title.set(self.with_live_untracked(|run| run.title.clone()));
+        self.follow_end();
     }
 
     pub(crate) fn unreadable_log() -> Notice {
@@ -311,34 +312,34 @@ impl ViewState {
     }
 
     /// Fetches the events that the page does not have yet. The next batch is on its way while one is folded.
-    async fn catch_up(self) -> Result<(), Notice> {
+    async fn fetch_new_events(self) -> Result<(), Notice> {
         let id = self.id.get_untracked();
-        let is_wanted = self.while_wanted();
+        let is_still_latest = self.latest_request_check();
         let mut next = Some(events_after(&id, self.history.with_value(SeekableLog::len)));
         while let Some(batch) = next {
             let events = batch.await?;
-            if !is_wanted() {
+            if !is_still_latest() {
                 return Ok(());
             }
             next = events.get(EVENTS_PER_REQUEST - 1).map(|last| events_after(&id, last.seq));
             self.extend(events);
         }
-        self.log_complete.set(true);
+        self.is_log_complete.set(true);
         Ok(())
     }
 
     /// Asks the server which moves can be undone, because the log does not say that.
-    pub(crate) fn count_moves(self) {
-        if !self.owner || self.puzzle.is_some() || untrack(|| !self.is_by_hand.get() || self.is_busy()) {
+    pub(crate) fn refresh_move_history(self) {
+        if !self.is_owner || self.puzzle.is_some() || untrack(|| !self.is_by_hand.get() || self.is_busy()) {
             return;
         }
-        let moment = move || (self.id.get_untracked(), self.peek(|run| run.steps));
-        let is_wanted = self.while_wanted();
+        let moment = move || (self.id.get_untracked(), self.with_live_untracked(|run| run.steps));
+        let is_still_latest = self.latest_request_check();
         let asked_at = moment();
         spawn_local(async move {
             // A failure needs no notice: the event stream reports a lost connection.
-            let answer = http::json::<Option<_>>("GET", &self.api("moves"), RequestBody::Empty).await;
-            if let Some(moves) = answer.ok().filter(|_| moment() == asked_at && is_wanted()) {
+            let answer = http::json::<Option<_>>("GET", &self.api_path("moves"), RequestBody::Empty).await;
+            if let Some(moves) = answer.ok().filter(|_| moment() == asked_at && is_still_latest()) {
                 self.moves.set(moves.unwrap_or_default());
             }
         });
@@ -346,7 +347,7 @@ impl ViewState {
 }
 
 /// Says why the stage cannot show the event that a link names.
-fn missing_moment(log: &[Event], seq: u64) -> Option<Notice> {
+fn missing_event_notice(log: &[Event], seq: u64) -> Option<Notice> {
     let (title, detail) = if (1..in_force(log).first()?.seq).contains(&seq) {
         (
             "This link is older than the run’s last Undo",

@@ -17,7 +17,7 @@ fn with_lab(setup: Setup, test: impl FnOnce(ViewState, SampleLog)) {
     Owner::new().with(|| {
         let page = RunPage::new(String::new(), &log.events, true, true);
         let state = ViewState::new(page.clone(), serde_json::from_str(&page.initial_frame).unwrap());
-        state.log_complete.set(true);
+        state.is_log_complete.set(true);
         receive(state, &log);
         test(state, log);
     });
@@ -43,7 +43,7 @@ fn stage_follows_new_ticks_unless_the_picture_is_held() {
         log.none_slot(11_000.0, SETTLE, &["A"]);
         receive(state, &log);
         assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(6)));
-        state.follow();
+        state.follow_end();
         assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(11)));
     });
 }
@@ -51,7 +51,7 @@ fn stage_follows_new_ticks_unless_the_picture_is_held() {
 #[test]
 fn stage_and_drawer_lead_each_other() {
     with_lab(Setup::live(), |state, mut log| {
-        let seq = state.peek(|run| run.recent.effects[1].seq) + 1;
+        let seq = state.with_live_untracked(|run| run.recent.effects[1].seq) + 1;
         log.none_slot(6000.0, SETTLE, &["A"]);
         receive(state, &log);
         state.seek(seq);
@@ -60,7 +60,7 @@ fn stage_and_drawer_lead_each_other() {
         assert_eq!(state.player.frame(0).unwrap().bank.payments.len(), 2);
         state.player.seek(1);
         state.sync_playhead();
-        assert!(state.with(|run| run.recent.effects.is_empty()));
+        assert!(state.with_playhead_state(|run| run.recent.effects.is_empty()));
     });
 }
 
@@ -70,7 +70,7 @@ fn scrubbing_keeps_the_job_and_picking_an_event_shows_its_own() {
         log.none_slot(3000.0, "dispatch-orders", &["A"]);
         log.none_slot(6000.0, SETTLE, &["A"]);
         receive(state, &log);
-        let of_other_job = state.peek(|run| run.recent.effects[2].clone());
+        let of_other_job = state.with_live_untracked(|run| run.recent.effects[2].clone());
         state.seek_in_job(of_other_job.seq, None);
         state.step(-1);
         assert_eq!(state.focus.get(), Focus::Tick(sample::settle_slot(1)));
@@ -87,6 +87,6 @@ fn undo_takes_back_the_outcome_and_the_commands() {
         log.due(4000.0, "A", SETTLE);
         receive(state, &log);
         assert_eq!(outcome(state), None);
-        assert_eq!(state.peek(|run| crate::run::state::view::rows::command_rows(run, None)), []);
+        assert_eq!(state.with_live_untracked(|run| crate::run::state::view::rows::command_rows(run, None)), []);
     });
 }

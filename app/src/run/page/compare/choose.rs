@@ -27,7 +27,7 @@ pub(crate) fn page(first: &ComparedRun, stored: &[RunLine]) -> AnyView {
             <h1>"Compare with which run?"</h1>
             <p>
                 "The first run is " {run_link(first)} ", "
-                {setup_period::titled(&first.state.history)} "."
+                {setup_period::titled(&first.state.setup_periods)} "."
             </p>
             {list}
         </main>

@@ -54,20 +54,21 @@ fn run_link(ComparedRun { id, state, .. }: &ComparedRun) -> AnyView {
 /// Returns a sentence that says in what the two runs differ.
 fn summary(runs: &[ComparedRun; 2]) -> String {
     let [a, b] = runs.each_ref().map(|run| &run.state);
-    let [first, second] = [a, b].map(|run| run.whole_verdict());
-    let settings = setup_differences(&a.setup, &b.setup).len();
-    let differ = |in_part: fn(&SetupPeriod, &SetupPeriod) -> bool| {
-        let has_own = |one: &[SetupPeriod], other: &[SetupPeriod]| {
-            one.iter().any(|own| other.iter().all(|period| in_part(own, period)))
+    let [verdict_a, verdict_b] = [a, b].map(|run| run.whole_verdict());
+    let differing_settings = setup_differences(&a.setup, &b.setup).len();
+    let periods_differ = |differs: fn(&SetupPeriod, &SetupPeriod) -> bool| {
+        let has_unmatched_period = |one: &[SetupPeriod], other: &[SetupPeriod]| {
+            one.iter().any(|candidate| other.iter().all(|period| differs(candidate, period)))
         };
-        has_own(&a.history, &b.history) || has_own(&b.history, &a.history)
+        has_unmatched_period(&a.setup_periods, &b.setup_periods)
+            || has_unmatched_period(&b.setup_periods, &a.setup_periods)
     };
     let parts = [
-        (first.disturbances != second.disturbances, "their faults"),
-        (differ(|one, other| one.strategy != other.strategy), "the lock"),
-        (differ(|one, other| one.guard != other.guard), "the bank’s check"),
-        (settings == 1, "one setting"),
-        (settings > 1, "several settings"),
+        (verdict_a.disturbances != verdict_b.disturbances, "their faults"),
+        (periods_differ(|one, other| one.strategy != other.strategy), "the lock"),
+        (periods_differ(|one, other| one.guard != other.guard), "the bank’s check"),
+        (differing_settings == 1, "one setting"),
+        (differing_settings > 1, "several settings"),
         (runs[0].outcome != runs[1].outcome, "their outcome"),
     ];
     let parts: Vec<&str> = parts.into_iter().filter(|(differs, _)| *differs).map(|(_, words)| words).collect();

@@ -19,7 +19,7 @@ pub(super) fn table(runs: &[ComparedRun; 2]) -> AnyView {
     let of_both = |value: fn(&RunProjection) -> String| runs.each_ref().map(|run| value(&run.state));
     let mut rows = vec![
         group_heading("Set-up"),
-        setup_row("lock and bank’s check", of_both(|state| setup_period::titled(&state.history))),
+        setup_row("lock and bank’s check", of_both(|state| setup_period::titled(&state.setup_periods))),
         setup_row("faults", of_both(|run| run.whole_verdict().disturbances_in_words())),
     ];
     let differences = setup_differences(&runs[0].state.setup, &runs[1].state.setup);
@@ -94,6 +94,6 @@ fn counter_cell(run: &ComparedRun, counter: VerdictCounter) -> AnyView {
         }
         None => counter.value.into_any(),
     };
-    let icon = counter.harm.then(|| view! { <Icon name="oct" small=true /> });
-    view! { <td class=if counter.harm { "num bad b" } else { "num" }>{icon}{value}</td> }.into_any()
+    let icon = counter.is_violation.then(|| view! { <Icon name="oct" small=true /> });
+    view! { <td class=if counter.is_violation { "num bad b" } else { "num" }>{icon}{value}</td> }.into_any()
 }

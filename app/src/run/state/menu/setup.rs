@@ -9,7 +9,7 @@ use film::lock_title;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{DIVIDER, MenuItem, MenuItemKind, entry, stores_title, submenu};
+use super::{DIVIDER, MenuItem, MenuItemKind, menu_item, stores_title, submenu};
 use crate::ui::words;
 
 /// The numbers of replicas that take one click.
@@ -33,14 +33,15 @@ pub enum Ticks {
 }
 
 impl Start {
+    /// Returns a start with the settings that `change` sets.
     pub fn with(change: impl FnOnce(&mut SetupChange)) -> Start {
-        let mut set = SetupChange::default();
-        change(&mut set);
-        Start::Set(set)
+        let mut setup_change = SetupChange::default();
+        change(&mut setup_change);
+        Start::Set(setup_change)
     }
 
     pub fn lock(name: &str) -> Start {
-        Start::with(|set| set.strategy = Some(name.into()))
+        Start::with(|setup_change| setup_change.strategy = Some(name.into()))
     }
 
     /// The request of a lab with so many replicas. An incident keeps a fleet only if the request says so.
@@ -52,13 +53,13 @@ impl Start {
     }
 
     /// Why the server will refuse this choice.
-    pub fn lack(&self, setup: &Setup, lacks: &MissingCapabilities) -> Option<MissingCapability> {
+    pub fn missing_capability(&self, setup: &Setup, missing: &MissingCapabilities) -> Option<MissingCapability> {
         if let Start::Incident(incident) = self {
-            return lacks.of_incident(setup, *incident);
+            return missing.of_incident(setup, *incident);
         }
         let mut changed = setup.clone();
         self.preview(&mut changed);
-        lacks.of_setup(&changed)
+        missing.of_setup(&changed)
     }
 
     /// Changes a set-up as the server will, so that the controls can show a choice at once.
@@ -72,42 +73,44 @@ impl Start {
     }
 }
 
-fn choice(label: &str, how: &str, start: Start) -> MenuItem {
-    entry(label, how, MenuItemKind::Start(Box::new(start)))
+fn start_item(label: &str, note: &str, start: Start) -> MenuItem {
+    menu_item(label, note, MenuItemKind::Start(Box::new(start)))
 }
 
 pub(super) fn all_locks(setup: &Setup) -> Vec<MenuItem> {
-    let first = strategy::FIRST_VIEW.map(|name| choice(&lock_title(&name.into()), "", Start::lock(name)));
+    let first = strategy::FIRST_VIEW.map(|name| start_item(&lock_title(&name.into()), "", Start::lock(name)));
     first.into_iter().chain([DIVIDER, submenu("More locks", more_locks(setup))]).collect()
 }
 
 pub(super) fn more_locks(setup: &Setup) -> Vec<MenuItem> {
     let title = |info: &strategy::StrategyInfo| lock_title(&info.name.into());
     let others = strategy::ALL.iter().filter(|info| !strategy::FIRST_VIEW.contains(&info.name));
-    let mut list: Vec<MenuItem> =
-        others.map(|info| choice(&title(info), &stores_title(info.uses), Start::lock(info.name))).collect();
+    let mut items: Vec<MenuItem> =
+        others.map(|info| start_item(&title(info), &stores_title(info.uses), Start::lock(info.name))).collect();
     if let Some(info) = strategy::info(&setup.strategy.strategy).filter(|info| !info.variants.is_empty()) {
         let variants = info.variants.iter().map(|variant| {
             let label = format!("`{}`{}", variant.name, if variant.broken { " (broken on purpose)" } else { "" });
-            choice(&label, variant.text, Start::lock(&format!("{}/{}", info.name, variant.name)))
+            start_item(&label, variant.text, Start::lock(&format!("{}/{}", info.name, variant.name)))
         });
-        list.extend([DIVIDER, submenu(&format!("Variants of {}", title(info)), variants)]);
+        items.extend([DIVIDER, submenu(&format!("Variants of {}", title(info)), variants)]);
     }
     if !setup.own_locks.is_empty() {
-        let own =
-            setup.own_locks.iter().map(|(name, lock)| choice(name, &lock.title, Start::lock(&format!("own/{name}"))));
-        list.push(submenu("Your own locks", own));
+        let own_locks = setup
+            .own_locks
+            .iter()
+            .map(|(name, lock)| start_item(name, &lock.title, Start::lock(&format!("own/{name}"))));
+        items.push(submenu("Your own locks", own_locks));
     }
-    list
+    items
 }
 
 pub(super) fn sizes() -> Vec<MenuItem> {
-    SIZES.map(|size| choice(&format!("{size} replicas"), "", Start::Replicas(size))).into()
+    SIZES.map(|size| start_item(&format!("{size} replicas"), "", Start::Replicas(size))).into()
 }
 
 pub(super) fn checks() -> Vec<MenuItem> {
-    let check = |guards: &[Guard], how| {
-        choice(&words::checks(guards), how, Start::with(|set| set.guard = Some(guards.to_vec())))
+    let check = |guards: &[Guard], note| {
+        start_item(&words::checks(guards), note, Start::with(|setup_change| setup_change.guard = Some(guards.to_vec())))
     };
     vec![
         check(&[], "takes every payment"),
@@ -120,8 +123,8 @@ pub(super) fn checks() -> Vec<MenuItem> {
 pub(super) fn incidents(setup: &Setup, replicas: usize) -> Vec<MenuItem> {
     let replicas = setup.replicas_resized(replicas);
     let offer = |incident: Incident| match setup.allows(incident) {
-        true => choice(incident.title_among(&replicas), "", Start::Incident(incident)),
-        false => entry(incident.title_among(&replicas), "not with this lock", MenuItemKind::Unavailable),
+        true => start_item(incident.title_among(&replicas), "", Start::Incident(incident)),
+        false => menu_item(incident.title_among(&replicas), "not with this lock", MenuItemKind::Unavailable),
     };
     Incident::ALL.map(offer).into()
 }

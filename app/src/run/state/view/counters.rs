@@ -5,23 +5,19 @@ use domain::judge::{Finding, Verdict};
 use crate::run::state::RunProjection;
 use crate::ui::words;
 
-/// Tooltip of the "overlaps" counter.
-const OVERLAPS: &str = "Pairs of replicas that were running the job at the same time";
+const OVERLAPS_TOOLTIP: &str = "Pairs of replicas that were running the job at the same time";
 
-/// Tooltip of the "payments per tick" counter.
-const EFFECTS: &str = "The most payments that the bank has accepted for one tick. It should be 1";
+const PAYMENTS_TOOLTIP: &str = "The most payments that the bank has accepted for one tick. It should be 1";
 
-/// Tooltip of the "payments by a former holder" counter.
-const STALE: &str = "Payments that were accepted from a former holder, after another replica had got the lock";
+const FORMER_HOLDER_TOOLTIP: &str =
+    "Payments that were accepted from a former holder, after another replica had got the lock";
 
-/// Tooltip of the "foreign releases" counter.
-const FOREIGN: &str = "Commands that released or extended a lock which another replica held";
+const FOREIGN_RELEASES_TOOLTIP: &str = "Commands that released or extended a lock which another replica held";
 
-/// Tooltip of the "takeover" time.
-pub const TAKEOVER: &str = "Time from the latest fault that hit a lock holder until another replica got the lock";
+pub const TAKEOVER_TOOLTIP: &str =
+    "Time from the latest fault that hit a lock holder until another replica got the lock";
 
-/// Tooltip of the "never paid" counter.
-pub const MISSED: &str = "Ticks that were never paid, and that nobody will try again";
+pub const NEVER_PAID_TOOLTIP: &str = "Ticks that were never paid, and that nobody will try again";
 
 /// Tooltip of the "never paid" counter while a slot is pending.
 const PENDING_TOOLTIP: &str = "A tick is not paid yet, but a replica may still pay it";
@@ -34,7 +30,7 @@ pub struct VerdictCounter {
     /// The tooltip. Empty if the name needs no explanation.
     pub title: &'static str,
     /// Whether the value is a violation.
-    pub harm: bool,
+    pub is_violation: bool,
     /// The sequence number of the event that proves the latest violation of this kind.
     pub event: Option<u64>,
 }
@@ -61,38 +57,42 @@ pub fn whole_run_counters(run: &RunProjection) -> Vec<VerdictCounter> {
 /// Builds the verdict's counters. Each counter links to the event that proves its latest violation. Counting began at
 /// event `first_seq`, so no link points to an earlier event.
 fn counters_of(run: &RunProjection, verdict: &Verdict, first_seq: u64) -> [VerdictCounter; 6] {
-    let count = |found: &[Finding]| found.iter().filter(|found| found.certain).count() as u64;
-    let counter = |n: u64, one: &'static str, many: &'static str, allowed: u64, event: Option<u64>| VerdictCounter {
-        value: words::grouped(n),
-        title: "",
-        name: if n == 1 { one } else { many },
-        harm: n > allowed,
-        event: event.filter(|_| n > allowed).map(|seq| seq.max(first_seq)),
-    };
-    let found = |one, many, found: &[Finding]| {
+    let count_certain = |findings: &[Finding]| findings.iter().filter(|finding| finding.certain).count() as u64;
+    let counter =
+        |value: u64, singular: &'static str, plural: &'static str, allowed: u64, event: Option<u64>| VerdictCounter {
+            value: words::grouped(value),
+            title: "",
+            name: if value == 1 { singular } else { plural },
+            is_violation: value > allowed,
+            event: event.filter(|_| value > allowed).map(|seq| seq.max(first_seq)),
+        };
+    let findings_counter = |singular, plural, findings: &[Finding]| {
         // Link to the violation's event with the highest sequence number. Do not compare timestamps, because events can
         // reach the log out of order.
-        let proofs = found.iter().filter(|found| found.certain).flat_map(|found| &found.events);
-        counter(count(found), one, many, 0, proofs.max().copied())
+        let proofs = findings.iter().filter(|finding| finding.certain).flat_map(|finding| &finding.events);
+        counter(count_certain(findings), singular, plural, 0, proofs.max().copied())
     };
     let takeover = verdict.takeover_with_skips_ms.last().copied().flatten();
     let duplicate = worst_duplicate(run, verdict);
     [
-        VerdictCounter { title: OVERLAPS, ..found("overlap", "overlaps", &verdict.overlaps) },
+        VerdictCounter { title: OVERLAPS_TOOLTIP, ..findings_counter("overlap", "overlaps", &verdict.overlaps) },
         VerdictCounter {
-            title: EFFECTS,
+            title: PAYMENTS_TOOLTIP,
             ..counter(u64::from(verdict.most_effects()), "payment per tick", "payments per tick", 1, duplicate)
         },
         VerdictCounter {
-            title: STALE,
-            ..found("payment by a former holder", "payments by a former holder", &verdict.stale_effects)
+            title: FORMER_HOLDER_TOOLTIP,
+            ..findings_counter("payment by a former holder", "payments by a former holder", &verdict.stale_effects)
         },
-        VerdictCounter { title: FOREIGN, ..found("foreign release", "foreign releases", &verdict.foreign_releases) },
+        VerdictCounter {
+            title: FOREIGN_RELEASES_TOOLTIP,
+            ..findings_counter("foreign release", "foreign releases", &verdict.foreign_releases)
+        },
         VerdictCounter {
             value: takeover.map_or_else(|| "–".to_owned(), |ms| words::short_duration(ms * 1000)),
             name: "takeover",
-            title: TAKEOVER,
-            harm: false,
+            title: TAKEOVER_TOOLTIP,
+            is_violation: false,
             event: None,
         },
         missed(verdict),
@@ -104,10 +104,10 @@ fn missed(verdict: &Verdict) -> VerdictCounter {
     let count = verdict.missed_slots.len() as u64;
     let (value, title) = match count {
         0 if !verdict.open_slots.is_empty() => ("\u{2013}".to_owned(), PENDING_TOOLTIP),
-        _ if verdict.has_unlisted_slots => (format!("at least {}", words::grouped(count)), MISSED),
-        _ => (words::grouped(count), MISSED),
+        _ if verdict.has_unlisted_slots => (format!("at least {}", words::grouped(count)), NEVER_PAID_TOOLTIP),
+        _ => (words::grouped(count), NEVER_PAID_TOOLTIP),
     };
-    VerdictCounter { value, name: "never paid", title, harm: count > 0, event: None }
+    VerdictCounter { value, name: "never paid", title, is_violation: count > 0, event: None }
 }
 
 /// Finds the slots with the most accepted effects, and returns the sequence number of the latest of those effects.

@@ -33,22 +33,24 @@ impl ScheduleDraft {
         self.misfire_grace_ms.set(schedule.misfire_grace_ms.map(|ms| ms.to_string()).unwrap_or_default());
     }
 
-    fn change(self, old: Option<Schedule>) -> Value {
-        let ms = |field: RwSignal<String>| match field.get().trim() {
+    fn to_catalog_change(self, original: Option<Schedule>) -> Value {
+        let ms_or_default = |field: RwSignal<String>| match field.get().trim() {
             "" => json!("default"),
             text => text.parse::<i64>().map_or_else(|_| json!(text), Value::from),
         };
         let mut change = json!({
             "dialect": self.dialect.get(),
             "time_zone": self.time_zone.get(),
-            "work_ms": ms(self.work_ms),
+            "work_ms": ms_or_default(self.work_ms),
             "misfire": self.misfire.get(),
-            "misfire_grace_ms": ms(self.misfire_grace_ms),
+            "misfire_grace_ms": ms_or_default(self.misfire_grace_ms),
         });
-        change[if old.is_some() { "edit" } else { "add" }] = json!(self.name.get().trim());
+        change[if original.is_some() { "edit" } else { "add" }] = json!(self.name.get().trim());
         // Send the cron expression only if it or its dialect was edited. Once a built-in schedule has its own
         // expression, the `every_s` setting no longer applies to it.
-        if old.is_none_or(|old| old.cron != self.cron.get() || old.dialect.name() != self.dialect.get()) {
+        if original
+            .is_none_or(|original| original.cron != self.cron.get() || original.dialect.name() != self.dialect.get())
+        {
             change["cron"] = json!(self.cron.get());
         }
         change
@@ -57,7 +59,9 @@ impl ScheduleDraft {
 
 #[component]
 pub(super) fn ScheduleForm(editing: RwSignal<Option<Schedule>>) -> impl IntoView {
-    let (state, draft, error) = (view_state(), ScheduleDraft::default(), RwSignal::new(None));
+    let state = view_state();
+    let draft = ScheduleDraft::default();
+    let error = RwSignal::new(None);
     let is_new = move || editing.read().is_none();
     Effect::new(move |_| {
         draft.fill(editing.get().unwrap_or_else(|| Schedule::new("", "")));
@@ -70,7 +74,7 @@ pub(super) fn ScheduleForm(editing: RwSignal<Option<Schedule>>) -> impl IntoView
     });
     let submit = move |event: web_sys::SubmitEvent| {
         event.prevent_default();
-        change_catalog(state, draft.change(editing.get()), error, move || _ = editing.try_set(None));
+        change_catalog(state, draft.to_catalog_change(editing.get()), error, move || _ = editing.try_set(None));
     };
     view! {
         <form id="schedule-form" on:submit=submit>
@@ -123,20 +127,20 @@ fn Preview(draft: ScheduleDraft) -> impl IntoView {
     let times = RwSignal::<Result<Vec<String>, String>>::new(Ok(Vec::new()));
     let warnings = RwSignal::new(Vec::<String>::new());
     Effect::new(move |_| {
-        let asked = fields.get();
+        let sent_fields = fields.get();
         warnings.set(Vec::new());
         if draft.cron.read().trim().is_empty() {
             return times.set(Ok(Vec::new()));
         }
         leptos::task::spawn_local(async move {
-            let answer = http::json("POST", "/api/schedules/preview", RequestBody::Form(&asked)).await;
+            let answer = http::json("POST", "/api/schedules/preview", RequestBody::Form(&sent_fields)).await;
             // Ignore the response if the user has typed more in the meantime.
-            let is_current = || fields.try_get_untracked().as_ref() == Some(&asked);
+            let is_current = || fields.try_get_untracked().as_ref() == Some(&sent_fields);
             if !is_current() {
                 return;
             }
-            times.set(answer.unwrap_or_else(|why| Err(why.title)));
-            let answer = http::json("POST", "/api/schedules/warnings", RequestBody::Form(&asked)).await;
+            times.set(answer.unwrap_or_else(|notice| Err(notice.title)));
+            let answer = http::json("POST", "/api/schedules/warnings", RequestBody::Form(&sent_fields)).await;
             if is_current() {
                 warnings.set(answer.unwrap_or_default());
             }

@@ -12,7 +12,9 @@ use crate::ui::reactive;
 #[component]
 pub(super) fn CrontabImport() -> impl IntoView {
     let state = view_state();
-    let (time_zone, error, result) = (RwSignal::new("UTC".to_owned()), RwSignal::new(None), RwSignal::new(None));
+    let time_zone = RwSignal::new("UTC".to_owned());
+    let error = RwSignal::new(None);
+    let result = RwSignal::new(None);
     let has_file = RwSignal::new(false);
     let upload = move |event: web_sys::Event| {
         let input: web_sys::HtmlInputElement = event_target(&event);
@@ -30,11 +32,16 @@ pub(super) fn CrontabImport() -> impl IntoView {
                     let added = imported
                         .schedules
                         .iter()
-                        .map(|new| json!({ "add": new.name, "cron": new.cron, "time_zone": new.time_zone }));
+                        .map(|schedule| json!({ "add": schedule.name, "cron": schedule.cron, "time_zone": schedule.time_zone }));
                     change_catalog(state, added.collect(), error, move || _ = result.try_set(Some(imported.clone())));
                 }
-                Err(why) => {
-                    _ = error.try_set(Some(format!("{} was not imported. {}: {}", file.name(), why.title, why.detail)))
+                Err(notice) => {
+                    _ = error.try_set(Some(format!(
+                        "{} was not imported. {}: {}",
+                        file.name(),
+                        notice.title,
+                        notice.detail
+                    )))
                 }
             }
             // Allow the same file to be chosen again.

@@ -28,7 +28,7 @@ pub(super) fn Schedules() -> impl IntoView {
                     <tr>
                         <th>"schedule"</th>
                         <th>"cron"</th>
-                        {state.owner.then(|| view! { <th>"change"</th> })}
+                        {state.is_owner.then(|| view! { <th>"change"</th> })}
                         <th>"time zone"</th><th>"work"</th><th>"missed ticks"</th>
                         <th>"timers of the replicas"</th>
                     </tr>
@@ -43,7 +43,7 @@ pub(super) fn Schedules() -> impl IntoView {
             "Each replica sets its own timers from the catalog in Postgres. A replica that is paused or cut off from \
              Postgres keeps its old timers, and no lock stops it from running the job at the old time."
         </p>
-        {state.owner.then(|| view! {
+        {state.is_owner.then(|| view! {
             <div class="catalog-tools">
                 <form::ScheduleForm editing />
                 <import::CrontabImport />
@@ -67,7 +67,7 @@ fn Row(name: String, editing: RwSignal<Option<Schedule>>, error: RwSignal<Option
         <tr data-schedule=name.get_value()>
             <td class="b">{name.get_value()}{reactive(status)}</td>
             <td class="mono">{field(|schedule| schedule.cron_in_words())}</td>
-            {state.owner.then(|| view! { <td><Buttons name schedule editing error /></td> })}
+            {state.is_owner.then(|| view! { <td><Buttons name schedule editing error /></td> })}
             <td>{field(|schedule| schedule.time_zone)}</td>
             <td>{field(|schedule| schedule.work_ms.map_or("default".to_owned(), |ms| format!("{ms} ms")))}</td>
             <td>{field(|schedule| schedule.misfire_in_words())}</td>

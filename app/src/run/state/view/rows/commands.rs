@@ -36,13 +36,14 @@ pub struct CommandRow {
 
 /// The latest commands, oldest first.
 pub fn command_rows(run: &RunProjection, schedule: Option<&str>) -> Vec<CommandRow> {
-    let is_wanted =
-        |row: &&CommandRecord| schedule.is_none_or(|schedule| row.about.is_empty() || schedule_of(row) == schedule);
+    let is_wanted = |row: &&CommandRecord| {
+        schedule.is_none_or(|schedule| row.lock_or_schedule.is_empty() || schedule_of(row) == schedule)
+    };
     run.command_log.rows.iter().filter(is_wanted).map(command_row).collect()
 }
 
 fn schedule_of(row: &CommandRecord) -> &str {
-    row.about.split('@').next().unwrap_or(&row.about)
+    row.lock_or_schedule.split('@').next().unwrap_or(&row.lock_or_schedule)
 }
 
 fn command_row(row: &CommandRecord) -> CommandRow {

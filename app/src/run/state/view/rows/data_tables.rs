@@ -5,17 +5,21 @@ use domain::machine::Outcome;
 use serde_json::Value;
 
 use crate::run::state::RunProjection;
+use crate::run::state::tables::StoreRow;
 use crate::ui::words;
+
+/// How many of the newest done marks and payments are shown.
+const MAX_ROWS: usize = 24;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct DataCell {
     pub text: String,
     /// The replica whose coloured badge is shown in this table cell, if any.
     pub replica: Option<String>,
-    /// Whether the value is a number. Numbers are aligned to the right.
-    pub number: bool,
+    /// Numbers are aligned to the right.
+    pub is_number: bool,
     /// Whether the cell is highlighted as a safety violation.
-    pub harm: bool,
+    pub is_violation: bool,
 }
 
 fn text_cell(text: impl Into<String>) -> DataCell {
@@ -23,7 +27,7 @@ fn text_cell(text: impl Into<String>) -> DataCell {
 }
 
 fn number_cell(text: impl Into<String>) -> DataCell {
-    DataCell { text: text.into(), number: true, ..DataCell::default() }
+    DataCell { text: text.into(), is_number: true, ..DataCell::default() }
 }
 
 fn replica_cell(name: &str) -> DataCell {
@@ -44,13 +48,17 @@ pub struct DataTable {
 
 /// List all reported tables and Redis keys. `schedule`, if set, filters the audit rows and the sink's effects.
 pub fn data_tables(run: &RunProjection, schedule: Option<&str>) -> Vec<DataTable> {
-    let mut out = Vec::new();
+    let mut tables = Vec::new();
     for (node, keys) in run.tables.keys.iter().filter(|(_, keys)| !keys.is_empty()) {
-        let rows = keys.iter().map(|(key, read)| {
-            let pttl = if read.pttl_ms < 0 { "none".to_owned() } else { words::ms(read.pttl_ms as u64 * 1000) };
-            (read.seq == run.seq, vec![text_cell(key), text_cell(words::token(&read.value)), number_cell(pttl)])
+        let rows = keys.iter().map(|(key, redis_key)| {
+            let pttl =
+                if redis_key.pttl_ms < 0 { "none".to_owned() } else { words::ms(redis_key.pttl_ms as u64 * 1000) };
+            (
+                redis_key.seq == run.seq,
+                vec![text_cell(key), text_cell(words::token(&redis_key.value)), number_cell(pttl)],
+            )
         });
-        out.push(DataTable {
+        tables.push(DataTable {
             store: node.to_string(),
             table: "keys".to_owned(),
             heads: vec![("key".into(), false), ("value".into(), false), ("pttl".into(), true)],
@@ -61,32 +69,37 @@ pub fn data_tables(run: &RunProjection, schedule: Option<&str>) -> Vec<DataTable
     // stage).
     let is_shown = |table: &&String| !matches!(table.as_str(), "audit" | "schedules" | domain::event::WAITING);
     for (table, rows) in run.tables.rows.iter().filter(|(table, _)| is_shown(table)) {
-        let mut heads: Vec<(String, bool)> = Vec::new();
-        for row in rows {
-            for (name, value) in &row.cells {
-                if !heads.iter().any(|(head, _)| head == name) {
-                    let at = if name == "name" { 0 } else { heads.len() };
-                    heads.insert(at, (name.clone(), value.is_number()));
-                }
-            }
-        }
-        let line = |row: &crate::run::state::tables::StoreRow| {
-            let cells = heads.iter().map(|(head, right)| DataCell {
-                text: row.cells.get(head).map(value_words).unwrap_or_default(),
-                number: *right,
-                ..DataCell::default()
-            });
-            (row.seq == run.seq, cells.collect())
-        };
-        let lines = rows.iter().rev().map(line).collect();
-        out.push(DataTable { store: "postgres".to_owned(), table: table.clone(), heads, rows: lines });
+        tables.push(postgres_table(run, table, rows));
     }
     if run.setup.retry || run.setup.has_done_mark() || !run.recent.done_marks.is_empty() {
-        out.push(done_marks(run, schedule));
+        tables.push(done_marks(run, schedule));
     }
-    out.push(audit(run, schedule));
-    out.push(settlements(run, schedule));
-    out
+    tables.push(audit(run, schedule));
+    tables.push(settlements(run, schedule));
+    tables
+}
+
+/// The columns are all that occur in any of the rows, with `name` first.
+fn postgres_table(run: &RunProjection, table: &str, rows: &[StoreRow]) -> DataTable {
+    let mut heads: Vec<(String, bool)> = Vec::new();
+    for row in rows {
+        for (name, value) in &row.cells {
+            if !heads.iter().any(|(head, _)| head == name) {
+                let column_index = if name == "name" { 0 } else { heads.len() };
+                heads.insert(column_index, (name.clone(), value.is_number()));
+            }
+        }
+    }
+    let line = |row: &StoreRow| {
+        let cells = heads.iter().map(|(head, is_number)| DataCell {
+            text: row.cells.get(head).map(value_words).unwrap_or_default(),
+            is_number: *is_number,
+            ..DataCell::default()
+        });
+        (row.seq == run.seq, cells.collect())
+    };
+    let lines = rows.iter().rev().map(line).collect();
+    DataTable { store: "postgres".to_owned(), table: table.to_owned(), heads, rows: lines }
 }
 
 /// A value in readable form: tokens are shortened, timestamps reduced to the time of day.
@@ -98,24 +111,25 @@ fn value_words(value: &Value) -> String {
     if bytes.len() >= 16 && bytes.iter().all(u8::is_ascii_hexdigit) {
         return words::token(text);
     }
-    let instant = bytes.len() > 19 && bytes[4] == b'-' && bytes[7] == b'-' && bytes[13] == b':';
+    let is_timestamp = bytes.len() > 19 && bytes[4] == b'-' && bytes[7] == b'-' && bytes[13] == b':';
     match text.get(11..23) {
-        Some(time) if instant => time.to_owned(),
+        Some(time) if is_timestamp => time.to_owned(),
         _ => text.clone(),
     }
 }
 
 fn done_marks(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let marks = run.recent.done_marks.iter().rev();
-    let rows =
-        marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(24).map(|mark| {
+    let rows = marks.filter(|mark| schedule.is_none_or(|schedule| mark.slot.schedule == schedule)).take(MAX_ROWS).map(
+        |mark| {
             let cells = vec![
                 text_cell(words::clock(mark.slot.fire_ms)),
                 text_cell(mark.slot.schedule.clone()),
                 replica_cell(&mark.replica),
             ];
             (mark.seq == run.seq, cells)
-        });
+        },
+    );
     DataTable {
         store: "job".to_owned(),
         table: "done marks, newest first".to_owned(),
@@ -128,11 +142,14 @@ fn audit(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let audit = &run.tables.audit;
     let rows =
         audit.iter().rev().filter(|row| schedule.is_none_or(|schedule| row.slot.schedule == schedule)).map(|row| {
-            let twice = row.outcome == Outcome::Executed
+            let is_duplicate = row.outcome == Outcome::Executed
                 && audit.iter().filter(|other| other.slot == row.slot && other.outcome == Outcome::Executed).count()
                     > 1;
-            let outcome =
-                DataCell { text: row.outcome.name().to_ascii_uppercase(), harm: twice, ..DataCell::default() };
+            let outcome = DataCell {
+                text: row.outcome.name().to_ascii_uppercase(),
+                is_violation: is_duplicate,
+                ..DataCell::default()
+            };
             let cells = vec![
                 text_cell(words::clock(row.slot.fire_ms)),
                 text_cell(row.slot.schedule.clone()),
@@ -146,15 +163,17 @@ fn audit(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     DataTable {
         store: "postgres".to_owned(),
         table: "audit, newest first".to_owned(),
-        heads: heads.map(|(head, right)| (head.to_owned(), right)).to_vec(),
+        heads: heads.map(|(head, is_number)| (head.to_owned(), is_number)).to_vec(),
         rows: rows.collect(),
     }
 }
 
 fn settlements(run: &RunProjection, schedule: Option<&str>) -> DataTable {
     let effects = run.recent.effects.iter().rev();
-    let rows = effects.filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule)).take(24).map(
-        |effect| {
+    let rows = effects
+        .filter(|effect| schedule.is_none_or(|schedule| effect.slot.schedule == schedule))
+        .take(MAX_ROWS)
+        .map(|effect| {
             let is_duplicate = effect.nth > 1 && effect.answer == EffectAnswer::Accepted;
             let result = words::answer(&effect.answer);
             let result = if is_duplicate { format!("{result}, {}×", effect.nth) } else { result };
@@ -163,16 +182,15 @@ fn settlements(run: &RunProjection, schedule: Option<&str>) -> DataTable {
                 text_cell(effect.slot.schedule.clone()),
                 replica_cell(&effect.attempt.replica),
                 number_cell(effect.epoch.map_or("–".to_owned(), |epoch| epoch.to_string())),
-                DataCell { text: result, harm: is_duplicate, ..DataCell::default() },
+                DataCell { text: result, is_violation: is_duplicate, ..DataCell::default() },
             ];
             (effect.seq == run.seq, cells)
-        },
-    );
+        });
     let heads = [("tick", false), ("job", false), ("replica", false), ("fencing token", true), ("result", false)];
     DataTable {
         store: run.setup.sink.to_string(),
         table: "payments, newest first".to_owned(),
-        heads: heads.map(|(head, right)| (head.to_owned(), right)).to_vec(),
+        heads: heads.map(|(head, is_number)| (head.to_owned(), is_number)).to_vec(),
         rows: rows.collect(),
     }
 }

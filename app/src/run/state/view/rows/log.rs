@@ -45,7 +45,7 @@ pub fn log_line(event: &Event, origin_us: u64) -> LogLine {
 
 /// Format an event as the name of its kind and a text with its details.
 fn describe(kind: &Kind) -> (&'static str, String) {
-    let slot = |slot: &domain::ids::Slot| format!("{} {}", slot.schedule, words::clock(slot.fire_ms));
+    let slot_label = |slot: &domain::ids::Slot| format!("{} {}", slot.schedule, words::clock(slot.fire_ms));
     match kind {
         Kind::Began { title, setup, .. } => ("run began", format!("{title}: {}", setup.strategy)),
         Kind::Set { change, .. } => ("set-up changed", words::change(change)),
@@ -55,7 +55,7 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             None => ("step ended", step.to_string()),
             Some(problem) => ("step failed", format!("{step}: {}", problem.text)),
         },
-        Kind::SlotFired { slot: fired, to, .. } => ("tick fired", format!("{} to {}", slot(fired), to.join(", "))),
+        Kind::SlotFired { slot, to, .. } => ("tick fired", format!("{} to {}", slot_label(slot), to.join(", "))),
         Kind::Process { process, pid, state, .. } => {
             let state = match state {
                 ProcessState::Started => "process started",
@@ -84,11 +84,11 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::ClockSet { shift_ms, elapsed_ms } => ("clocks set", format!("{shift_ms:+} ms, {elapsed_ms} ms elapsed")),
         Kind::SessionOpened { endpoint, session, .. } => ("session opened", format!("{session} to {endpoint}")),
         Kind::SessionClosed { endpoint, session, why } => ("session closed", format!("{session} to {endpoint}: {why}")),
-        Kind::SlotDue { attempt, slot: due, by_timer, .. } => {
+        Kind::SlotDue { attempt, slot, by_timer, .. } => {
             let by = if *by_timer { "by its timer" } else { "fired" };
-            ("tick due", format!("{}, attempt {attempt}, {by}", slot(due)))
+            ("tick due", format!("{}, attempt {attempt}, {by}", slot_label(slot)))
         }
-        Kind::SlotTaken { attempt, slot: taken, .. } => ("tick taken", format!("{}, attempt {attempt}", slot(taken))),
+        Kind::SlotTaken { attempt, slot, .. } => ("tick taken", format!("{}, attempt {attempt}", slot_label(slot))),
         Kind::Task { attempt, from, to } => ("task moved", format!("{attempt}: {} → {}", from.name(), to.name())),
         Kind::Strategy { schedule, from, on, to, timer_ms, .. } => {
             let timer = timer_ms.map_or(String::new(), |ms| format!(", for at most {ms} ms"));
@@ -124,15 +124,15 @@ fn describe(kind: &Kind) -> (&'static str, String) {
         Kind::Entered { attempt, epoch, .. } => ("job began", format!("{attempt}{}", epoch_words(*epoch))),
         Kind::StopAsked { attempt } => ("stop requested", attempt.to_string()),
         Kind::WorkEnded { attempt, how } => ("work ended", format!("{attempt}: {how:?}")),
-        Kind::EffectSent { slot: of, sink, epoch, .. } => {
-            ("payment sent", format!("{} to {sink}{}", slot(of), epoch_words(*epoch)))
+        Kind::EffectSent { slot, sink, epoch, .. } => {
+            ("payment sent", format!("{} to {sink}{}", slot_label(slot), epoch_words(*epoch)))
         }
         Kind::EffectAnswered { answer, took_us, .. } => {
             ("payment answered", format!("{}, {}", words::answer(answer), words::fine_ms(*took_us)))
         }
         Kind::Left { attempt, why, .. } => ("job ended", format!("{attempt}: {}", reason(why))),
-        Kind::Finished { slot: of, outcome, why, .. } => {
-            ("finished", format!("{} {}: {}", slot(of), outcome.name(), reason(why)))
+        Kind::Finished { slot, outcome, why, .. } => {
+            ("finished", format!("{} {}: {}", slot_label(slot), outcome.name(), reason(why)))
         }
         Kind::LinkPassed { name, direction, kept_us, .. } => {
             let what = name.as_ref().map_or("message", LoggedName::as_str);
@@ -151,11 +151,11 @@ fn describe(kind: &Kind) -> (&'static str, String) {
             None => ("key read", format!("{key}: absent")),
             Some(value) => ("key read", format!("{key} = {}, pttl {pttl_ms}", words::token(value))),
         },
-        Kind::Audited { attempt, slot: of, outcome, .. } => {
-            ("audit row", format!("{} {} by {attempt}", slot(of), outcome.name().to_ascii_uppercase()))
+        Kind::Audited { attempt, slot, outcome, .. } => {
+            ("audit row", format!("{} {} by {attempt}", slot_label(slot), outcome.name().to_ascii_uppercase()))
         }
-        Kind::EffectSettled { attempt, slot: of, answer, nth, .. } => {
-            ("payment settled", format!("{} from {attempt}: {}, {nth}×", slot(of), words::answer(answer)))
+        Kind::EffectSettled { attempt, slot, answer, nth, .. } => {
+            ("payment settled", format!("{} from {attempt}: {}, {nth}×", slot_label(slot), words::answer(answer)))
         }
     }
 }
