@@ -52,7 +52,7 @@ pub struct RecordedResult {
 }
 
 impl ApplicationPage {
-    fn running(&self) -> usize {
+    fn running_count(&self) -> usize {
         self.rows.iter().filter(|row| row.is_running).count()
     }
 }
@@ -65,18 +65,19 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
     let page = RwSignal::new(first);
     let is_unreachable = RwSignal::new(false);
     Effect::new(move |_| leptos::task::spawn_local(poll(page, is_unreachable)));
-    let is_busy = memo(move || page.read().running() > 0);
-    let status = move || match page.read().running() {
+    let is_busy = memo(move || page.read().running_count() > 0);
+    let status = move || match page.read().running_count() {
         _ if is_unreachable.get() => "The server is not responding. Trying again …".to_owned(),
         0 => String::new(),
         1 => "One run is under way. It follows the real clock, so it can take a few minutes.".to_owned(),
         count => format!("{count} runs are under way. They follow the real clock, so they can take a few minutes."),
     };
-    let row = move |first: FaultRow| {
-        let row = memo(move || page.read().rows.iter().find(|row| row.trial == first.trial).unwrap_or(&first).clone());
+    let row = move |initial: FaultRow| {
+        let row =
+            memo(move || page.read().rows.iter().find(|row| row.trial == initial.trial).unwrap_or(&initial).clone());
         view! { <FaultRowView row is_busy /> }
     };
-    let group = move |section: ReportSection| {
+    let section_rows = move |section: ReportSection| {
         let rows = move || Vec::from_iter(page.read().rows.iter().filter(|row| row.section == section).cloned());
         let has_rows = memo(move || !rows().is_empty());
         view! {
@@ -86,7 +87,7 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
             </tbody>
         }
     };
-    let heads = COLUMNS.map(|name| view! { <th scope="col">{name}</th> });
+    let column_headers = COLUMNS.map(|name| view! { <th scope="col">{name}</th> });
     let answer = memo(move || page.read().answer.clone());
     let notes = memo(move || page.with(|page| page.advice.iter().skip(page.answer.len()).cloned().collect::<Vec<_>>()));
     view! {
@@ -101,14 +102,14 @@ pub(crate) fn Application(first: ApplicationPage) -> impl IntoView {
                 {reactive(move || {
                     page.read().problem.clone().map(|text| view! { <p class="mx-notice app-remark" role="alert">{text}</p> })
                 })}
-                {reactive(move || advice("What the test found", answer.get()))}
+                {reactive(move || advice_panel("What the test found", answer.get()))}
                 <section class="panel og-box" aria-label="Outcomes by fault">
                     <table class="og">
-                        <thead><tr>{heads}</tr></thead>
-                        {ReportSection::ALL.map(group).collect_view()}
+                        <thead><tr>{column_headers}</tr></thead>
+                        {ReportSection::ALL.map(section_rows).collect_view()}
                     </table>
                 </section>
-                {reactive(move || advice("What this means", notes.get()))}
+                {reactive(move || advice_panel("What this means", notes.get()))}
             </form>
         </main>
     }
@@ -122,10 +123,14 @@ fn divider(section: ReportSection, columns: usize) -> AnyView {
 }
 
 async fn poll(page: RwSignal<ApplicationPage>, is_unreachable: RwSignal<bool>) {
-    while page.read_untracked().running() > 0 {
+    while page.read_untracked().running_count() > 0 {
         sleep(POLL_MS).await;
         let newest = http::json("GET", "/api/app", RequestBody::Empty).await;
-        is_unreachable.set(newest.map(|newest| page.set(newest)).is_err());
+        let has_failed = newest.is_err();
+        if let Ok(newest) = newest {
+            page.set(newest);
+        }
+        is_unreachable.set(has_failed);
     }
 }
 
@@ -137,11 +142,11 @@ fn FaultRowView(row: Memo<FaultRow>, is_busy: Memo<bool>) -> impl IntoView {
         FaultRow { shown: None, .. } => view! { <span class="og-none">"not run yet"</span> }.into_any(),
         FaultRow { shown: Some(result), .. } => view! { <AppSummary result /> }.into_any(),
     };
-    let finished = move || Some(row.get()).filter(|row| !row.is_running);
-    let sentences = move || finished()?.shown.map(|result| view! { <AppSentences result /> });
-    let date = move || finished()?.recorded.map(|run| view! { <small>{format!("Tested on {}", run.time)}</small> });
+    let finished_row = move || Some(row.get()).filter(|row| !row.is_running);
+    let sentences = move || finished_row()?.shown.map(|result| view! { <AppSentences result /> });
+    let date = move || finished_row()?.recorded.map(|run| view! { <small>{format!("Tested on {}", run.time)}</small> });
     let link = move || {
-        let FaultRow { run, recorded, .. } = finished()?;
+        let FaultRow { run, recorded, .. } = finished_row()?;
         let (href, title) = match recorded {
             Some(RecordedResult { stem, time }) => {
                 (format!("/matrix/recorded/{stem}"), Some(format!("Open the run of {time}")))
@@ -165,7 +170,7 @@ fn FaultRowView(row: Memo<FaultRow>, is_busy: Memo<bool>) -> impl IntoView {
     .into_any()
 }
 
-fn advice(title: &'static str, sentences: Vec<String>) -> Option<AnyView> {
+fn advice_panel(title: &'static str, sentences: Vec<String>) -> Option<AnyView> {
     if sentences.is_empty() {
         return None;
     }

@@ -67,7 +67,7 @@ impl Page {
     }
 
     /// Returns the path of the top bar link to highlight, the page's title, and its `<main>` element.
-    fn parts(self) -> (&'static str, &'static str, AnyView) {
+    fn nav_title_and_main(self) -> (&'static str, &'static str, AnyView) {
         match self {
             Page::Start => ("/", "", crate::home::page()),
             Page::Diagnose(diagnosis) => (diagnose::PATH, diagnosis.title(), diagnosis.main()),
@@ -88,7 +88,9 @@ impl Page {
             }
             Page::Application(None) => ("/systems", "Your scheduler", application::without_application()),
             Page::Homework(HomeworkPage::List(progress)) => ("/homework", "Homework", homework::list::main(&progress)),
-            Page::Homework(HomeworkPage::Exercise(of)) => ("/homework", of.exercise.title, homework::page::main(&of)),
+            Page::Homework(HomeworkPage::Exercise(page)) => {
+                ("/homework", page.exercise.title, homework::page::main(&page))
+            }
             Page::Homework(HomeworkPage::Ending(ending)) => {
                 ("/homework", "What you built", homework::summary::main(&ending))
             }
@@ -116,8 +118,8 @@ pub fn document(page: Page, reload_port: Option<u16>) -> String {
 
 fn shell(page: Page, reload_port: Option<u16>) -> AnyView {
     let is_interactive = page.is_interactive();
-    let refreshes = matches!(&page, Page::Queue(queue) if queue.fields.is_empty());
-    let (current_link, title, main) = page.parts();
+    let should_auto_refresh = matches!(&page, Page::Queue(queue) if queue.fields.is_empty());
+    let (current_link, title, main) = page.nav_title_and_main();
     let title = if title.is_empty() { "Aegis".to_owned() } else { format!("{title} · Aegis") };
     // After a child, Leptos writes a comment, which a title would show as text.
     let mut title_html = Html::new();
@@ -129,7 +131,7 @@ fn shell(page: Page, reload_port: Option<u16>) -> AnyView {
                 {common_head()}
                 <title inner_html=title_html.finish()></title>
                 {is_interactive.then(hydration_scripts)}
-                {refreshes.then(refresh_without_scripts)}
+                {should_auto_refresh.then(refresh_without_scripts)}
                 {reload_port.map(auto_reload)}
             </head>
             <body>{frame::status()} {frame::bar(current_link)} {main} {page::help::dialog()}</body>

@@ -81,7 +81,7 @@ struct GalleryState {
     grid: StoredValue<GalleryGrid>,
     selected: RwSignal<Position>,
     /// Once the arrow keys work, the grid is a single stop of the Tab key.
-    has_keys: RwSignal<bool>,
+    has_arrow_keys: RwSignal<bool>,
 }
 
 impl GalleryState {
@@ -99,14 +99,14 @@ impl GalleryState {
         _ = window().history().and_then(|history| history.replace_state_with_url(&JsValue::NULL, "", Some(&href)));
     }
 
-    fn click(self, position: Position, event: &MouseEvent) {
+    fn on_click(self, position: Position, event: &MouseEvent) {
         if !(event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key()) {
             event.prevent_default();
             self.select(position);
         }
     }
 
-    fn press(self, (row, column): Position, event: &KeyboardEvent) {
+    fn on_key_down(self, (row, column): Position, event: &KeyboardEvent) {
         let next = focus::arrow_step(event)
             .and_then(|(down, right)| row.checked_add_signed(down).zip(column.checked_add_signed(right)));
         if let Some(next) = next
@@ -122,16 +122,16 @@ impl GalleryState {
 
 #[island]
 pub(crate) fn Gallery(grid: GalleryGrid) -> impl IntoView {
-    let heads: Vec<AnyView> = grid.columns.iter().map(head).collect();
+    let column_headers: Vec<AnyView> = grid.columns.iter().map(column_header).collect();
     let corner = format!("{} faults", grid.faults.len());
     let rows = 0..grid.faults.len();
     let state = GalleryState {
         selected: RwSignal::new(grid.selected),
         grid: StoredValue::new(grid),
-        has_keys: RwSignal::new(false),
+        has_arrow_keys: RwSignal::new(false),
     };
     Effect::new(move |_| {
-        state.has_keys.set(true);
+        state.has_arrow_keys.set(true);
         // Going back may bring the page as it was first loaded.
         if let Some(position) = client::query_parameter("cell").and_then(|name| state.grid.read_value().position(&name))
         {
@@ -144,12 +144,12 @@ pub(crate) fn Gallery(grid: GalleryGrid) -> impl IntoView {
         {pager(state)}
         <section class="panel og-box" aria-label="Outcomes by fault and scheduler">
             <table class="og">
-                <thead><tr><th scope="col">{corner}</th>{heads}</tr></thead>
+                <thead><tr><th scope="col">{corner}</th>{column_headers}</tr></thead>
                 <tbody>{rows.map(|index| row(state, index)).collect_view()}</tbody>
             </table>
         </section>
         <section class="panel og-detail mx-wide" aria-label="Selected cell" aria-live="polite" node_ref=selection::keep_above_bar()>
-            {reactive(move || bar(state, state.selected.get()))}
+            {reactive(move || detail_bar(state, state.selected.get()))}
         </section>
     }
     .into_any()
@@ -162,7 +162,7 @@ fn lasting_harm_links(state: GalleryState) -> Option<AnyView> {
     for (index, column) in grid.columns.iter().enumerate() {
         for (row, _) in column.cells.iter().enumerate().filter(|(_, cell)| cell.is_lasting) {
             let text = format!("{} · {}", column.title, grid.faults[row].title());
-            let click = move |event| state.click((row, index), &event);
+            let click = move |event| state.on_click((row, index), &event);
             links.push(view! { " "<a href=state.href((row, index)) on:click=click>{text}</a> });
         }
     }
@@ -170,7 +170,7 @@ fn lasting_harm_links(state: GalleryState) -> Option<AnyView> {
         .then(|| view! { <p class="og-lasting"><b>{ReportSection::Lasting.title()}</b>{links}</p> }.into_any())
 }
 
-fn head(column: &GalleryColumn) -> AnyView {
+fn column_header(column: &GalleryColumn) -> AnyView {
     let retry = if column.retries { "Retries" } else { "No retry" };
     view! { <th scope="col">{column.title.clone()}<small>{column.subtitle.clone()}</small><small><b>{retry}</b></small></th> }
         .into_any()
@@ -204,9 +204,9 @@ fn cell(state: GalleryState, position: Position) -> AnyView {
             <b class="mx-narrow">{column.title.clone()}<small>{column.subtitle.clone()}</small></b>
             <a class="og-link" id=state.name(position) href=state.href(position)
                 aria-current=move || is_selected.get().then_some("true")
-                tabindex=move || (state.has_keys.get() && !is_selected.get()).then_some("-1")
-                on:click=move |event| state.click(position, &event)
-                on:keydown=move |event| state.press(position, &event)>
+                tabindex=move || (state.has_arrow_keys.get() && !is_selected.get()).then_some("-1")
+                on:click=move |event| state.on_click(position, &event)
+                on:keydown=move |event| state.on_key_down(position, &event)>
                 <span class="og-outcome">{outcome(&with_main_note_only(&column.cells[position.0]))}</span>
             </a>
             {reactive(move || is_selected.get().then(inline))}
@@ -243,7 +243,7 @@ fn outcome(cell: &GalleryCell) -> AnyView {
     }
 }
 
-fn bar(state: GalleryState, position: Position) -> Option<AnyView> {
+fn detail_bar(state: GalleryState, position: Position) -> Option<AnyView> {
     let grid = state.grid.read_value();
     let column = grid.columns.get(position.1)?;
     let title = format!("{} · {}", column.title, grid.faults[position.0].title());
@@ -257,10 +257,10 @@ fn text_and_buttons(state: GalleryState, position: Position) -> AnyView {
     let cell = &column.cells[position.0];
     let href = format!("/systems/{}", state.name(position));
     let timeline = cell.has_run.then(|| match grid.timeline.clone().filter(|_| position == grid.selected) {
-        Some(known) => timeline::still(known, Some(href.clone())),
+        Some(embedded) => timeline::still(embedded, Some(href.clone())),
         None => timeline::fetched(format!("/api{href}/timeline"), Some(href.clone())),
     });
-    let watch =
+    let watch_link =
         cell.has_run.then(|| view! { <a class="btn btn-main" href=href><Icon name="play" />"Watch the run"</a> });
     let fault = view! { <small>{format!("{}. ", grid.faults[position.0].detail())}</small> };
     // The timeline tells what these sentences do.
@@ -277,7 +277,7 @@ fn text_and_buttons(state: GalleryState, position: Position) -> AnyView {
     };
     view! {
         {text}
-        <div class="og-buttons"><a class="btn" href=format!("#{}", column.name)>"How it locks"</a>{watch}</div>
+        <div class="og-buttons"><a class="btn" href=format!("#{}", column.name)>"How it locks"</a>{watch_link}</div>
     }
     .into_any()
 }
@@ -289,7 +289,7 @@ fn pager(state: GalleryState) -> AnyView {
     let trial = move || state.grid.read_value().faults[row()];
     let link = move |ahead: usize, label: &'static str| {
         let target = move || ((row() + ahead) % count, state.selected.get().1);
-        let click = move |event| state.click(target(), &event);
+        let click = move |event| state.on_click(target(), &event);
         view! { <a class="btn btn-quiet" href=move || state.href(target()) aria-label=label on:click=click><Icon name="right" /></a> }
     };
     let detail = move || format!("Fault {} of {count} · {}", row() + 1, trial().detail());

@@ -6,10 +6,10 @@ use super::questions::Answer::{self, *};
 use super::questions::{DiagnosisChoice, DiagnosisQuestion};
 use super::{PATH, Symptom};
 
-const SYMPTOM: &str = "symptom";
+const SYMPTOM_PARAMETER: &str = "symptom";
 /// The parameter that shows a question again, so that its answer can be changed.
-const ASK: &str = "ask";
-const UNKNOWN: &str = "unknown";
+const ASK_PARAMETER: &str = "ask";
+const DONT_KNOW_VALUE: &str = "unknown";
 
 /// Holds only answers that are offered, to questions that apply.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,10 +32,11 @@ impl Answers {
         if question == DiagnosisQuestion::Lock && earlier.is_some_and(|earlier| earlier != answer) {
             given.retain(|other, _| *other <= DiagnosisQuestion::Lock);
         }
-        Answers::consistent(self.symptom, given)
+        Answers::keep_consistent(self.symptom, given)
     }
 
-    fn consistent(symptom: Symptom, given: BTreeMap<DiagnosisQuestion, Option<Answer>>) -> Answers {
+    /// Builds the answers from `given`, without those that the earlier answers rule out.
+    fn keep_consistent(symptom: Symptom, given: BTreeMap<DiagnosisQuestion, Option<Answer>>) -> Answers {
         let mut answers = Answers::new(symptom);
         for (question, answer) in given {
             if answers.applies(question) && answer.is_none_or(|answer| answers.is_possible(answer)) {
@@ -64,6 +65,7 @@ impl Answers {
         self.given.values().flatten().any(|answer| answers.contains(answer))
     }
 
+    /// Whether the question makes sense for the symptom and the answers so far.
     pub fn applies(&self, question: DiagnosisQuestion) -> bool {
         let is_twice = self.symptom == Symptom::Twice;
         let is_never = self.symptom == Symptom::Never;
@@ -116,16 +118,16 @@ impl Answers {
     }
 
     pub fn address(&self) -> String {
-        let mut address = format!("{PATH}?{SYMPTOM}={}", self.symptom.name());
+        let mut address = format!("{PATH}?{SYMPTOM_PARAMETER}={}", self.symptom.name());
         for (question, choice) in self.all() {
-            address += &format!("&{}={}", question.text().name, choice.map_or(UNKNOWN, |choice| choice.value));
+            address += &format!("&{}={}", question.text().name, choice.map_or(DONT_KNOW_VALUE, |choice| choice.value));
         }
         address
     }
 
     /// The address at which the answer to `question` can be changed.
     pub fn address_to_change(&self, question: DiagnosisQuestion) -> String {
-        format!("{}&{ASK}={}", self.address(), question.text().name)
+        format!("{}&{ASK_PARAMETER}={}", self.address(), question.text().name)
     }
 }
 
@@ -149,20 +151,22 @@ impl ParsedQuery {
             let mut values = pairs.iter().filter(|(name, _)| name == wanted).map(|(_, value)| value.as_ref());
             values.next().filter(|_| values.next().is_none())
         };
-        let Some(symptom) = Symptom::ALL.into_iter().find(|symptom| value(SYMPTOM) == Some(symptom.name())) else {
+        let Some(symptom) = Symptom::ALL.into_iter().find(|symptom| value(SYMPTOM_PARAMETER) == Some(symptom.name()))
+        else {
             return ParsedQuery { answers: None, asked: None, has_ignored_parameters: !pairs.is_empty() };
         };
         let mut given = BTreeMap::new();
         for question in DiagnosisQuestion::ALL {
             let value = value(question.text().name);
             let choice = question.text().choices.iter().find(|choice| Some(choice.value) == value);
-            if choice.is_some() || value == Some(UNKNOWN) {
+            if choice.is_some() || value == Some(DONT_KNOW_VALUE) {
                 given.insert(question, choice.map(|choice| choice.answer));
             }
         }
-        let answers = Answers::consistent(symptom, given);
-        let asked = value(ASK).and_then(DiagnosisQuestion::named).filter(|question| answers.applies(*question));
-        let used = 1 + answers.given.len() + usize::from(asked.is_some());
-        ParsedQuery { answers: Some(answers), asked, has_ignored_parameters: used < pairs.len() }
+        let answers = Answers::keep_consistent(symptom, given);
+        let asked =
+            value(ASK_PARAMETER).and_then(DiagnosisQuestion::named).filter(|question| answers.applies(*question));
+        let used_parameter_count = 1 + answers.given.len() + usize::from(asked.is_some());
+        ParsedQuery { answers: Some(answers), asked, has_ignored_parameters: used_parameter_count < pairs.len() }
     }
 }

@@ -7,9 +7,9 @@ use leptos::prelude::*;
 use super::Symptom;
 use crate::ui::markup::Markup;
 
-const TEXT: &str = include_str!("causes.md");
-/// The causes whose anchor was published under another title.
-const RETITLED: [(&str, &str); 1] = [(
+const CAUSES_MARKDOWN: &str = include_str!("causes.md");
+/// The title and the anchor of each cause whose anchor was published under an earlier title.
+const LEGACY_ANCHORS: [(&str, &str); 1] = [(
     "The application was asleep, being deployed or without a leader",
     "the-tick-fell-into-a-deployment-or-a-change-of-leader",
 )];
@@ -22,21 +22,21 @@ struct MarkdownSection {
 }
 
 impl MarkdownSection {
-    fn read(source: &'static str) -> MarkdownSection {
+    fn parse(source: &'static str) -> MarkdownSection {
         let (title, body) = source.split_once('\n').unwrap_or_default();
         MarkdownSection { title, body }
     }
 
-    fn of(symptom: Symptom) -> MarkdownSection {
-        MarkdownSection::read(TEXT.split("\n## ").nth(symptom as usize).unwrap_or_default())
+    fn for_symptom(symptom: Symptom) -> MarkdownSection {
+        MarkdownSection::parse(CAUSES_MARKDOWN.split("\n## ").nth(symptom as usize).unwrap_or_default())
     }
 
     /// The text before the first subsection.
-    fn html(self) -> String {
+    fn intro_html(self) -> String {
         html(self.body.split("\n#").next().unwrap_or_default())
     }
 
-    fn parts(self, separator: &'static str) -> impl Iterator<Item = MarkdownSection> {
+    fn subsections(self, separator: &'static str) -> impl Iterator<Item = MarkdownSection> {
         self.body.split(separator).skip(1).map(MarkdownSection::read)
     }
 }
@@ -47,7 +47,7 @@ pub(super) fn html(markdown: &str) -> String {
 
 /// The HTML of the line above a symptom's causes.
 pub(super) fn opening(symptom: Symptom) -> String {
-    MarkdownSection::of(symptom).html()
+    MarkdownSection::for_symptom(symptom).intro_html()
 }
 
 #[derive(Clone, Copy)]
@@ -56,7 +56,7 @@ pub(super) struct Cause(MarkdownSection);
 impl Cause {
     /// The commonest first.
     pub fn all(symptom: Symptom) -> impl Iterator<Item = Cause> {
-        MarkdownSection::of(symptom).parts("\n### ").map(Cause)
+        MarkdownSection::for_symptom(symptom).subsections("\n### ").map(Cause)
     }
 
     pub fn find(symptom: Symptom, anchor: &str) -> Option<Cause> {
@@ -68,7 +68,7 @@ impl Cause {
     }
 
     pub fn anchor(self) -> String {
-        match RETITLED.iter().find(|(title, _)| *title == self.title()) {
+        match LEGACY_ANCHORS.iter().find(|(title, _)| *title == self.title()) {
             Some((_, anchor)) => (*anchor).to_owned(),
             None => self.title().to_lowercase().replace([',', '\''], "").replace(' ', "-"),
         }
@@ -82,10 +82,10 @@ impl Cause {
 
     /// The sign, the fix and the folded parts.
     pub fn text(self, is_unfolded: bool) -> AnyView {
-        let folded = self.0.parts("\n#### ").map(|part| {
-            view! { <details open=is_unfolded><summary>{part.title}</summary><div inner_html=part.html()></div></details> }
+        let folded = self.0.subsections("\n#### ").map(|part| {
+            view! { <details open=is_unfolded><summary>{part.title}</summary><div inner_html=part.intro_html()></div></details> }
         });
-        view! { <div inner_html=self.0.html()></div>{folded.collect_view()} }.into_any()
+        view! { <div inner_html=self.0.intro_html()></div>{folded.collect_view()} }.into_any()
     }
 }
 
@@ -98,10 +98,10 @@ mod tests {
     #[test]
     fn each_symptom_has_its_causes_and_each_cause_a_sign_and_a_fix() {
         let mut problems = Vec::new();
-        Markup { terms: &[] }.html(TEXT, &mut problems, &mut Vec::new());
+        Markup { terms: &[] }.html(CAUSES_MARKDOWN, &mut problems, &mut Vec::new());
         assert!(problems.is_empty(), "{problems:?}");
         for symptom in Symptom::ALL {
-            assert!(MarkdownSection::of(symptom).title.ends_with(&format!("{symptom:?}")));
+            assert!(MarkdownSection::for_symptom(symptom).title.ends_with(&format!("{symptom:?}")));
             for Cause(MarkdownSection { title, body }) in Cause::all(symptom) {
                 assert!(body.contains("**The sign.**") && body.contains("**The fix.**"), "{title}");
             }
@@ -109,7 +109,7 @@ mod tests {
     }
 
     fn cause_named(title: &str) -> &'static str {
-        TEXT.split("\n### ").find(|source| source.starts_with(title)).unwrap()
+        CAUSES_MARKDOWN.split("\n### ").find(|source| source.starts_with(title)).unwrap()
     }
 
     #[test]
@@ -134,7 +134,9 @@ mod tests {
 
     #[test]
     fn the_commands_name_faults_that_exist() {
-        for name in TEXT.split("--faults ").skip(1).flat_map(|rest| rest.split('`').next().unwrap().split(',')) {
+        for name in
+            CAUSES_MARKDOWN.split("--faults ").skip(1).flat_map(|rest| rest.split('`').next().unwrap().split(','))
+        {
             assert!(Trial::every().any(|trial| trial.name() == name), "{name}");
         }
     }

@@ -62,10 +62,10 @@ impl Diagnosis {
     }
 
     pub(crate) fn main(&self) -> AnyView {
-        let (earlier, content) = match &self.screen {
+        let (answers_nav, content) = match &self.screen {
             Screen::Symptom => (None, symptoms()),
-            Screen::Question(answers, asked) => (Some(earlier(answers)), question(answers, *asked)),
-            Screen::Result(answers, causes) => (Some(earlier(answers)), result(answers, causes, &self.runs)),
+            Screen::Question(answers, asked) => (Some(earlier_answers(answers)), question(answers, *asked)),
+            Screen::Result(answers, causes) => (Some(earlier_answers(answers)), result(answers, causes, &self.runs)),
         };
         let notice = self.has_ignored_parameters.then(|| {
             view! {
@@ -75,8 +75,8 @@ impl Diagnosis {
             }
         });
         // After an answer, the keyboard goes on at the next question instead of the top of the page.
-        let title = view! { <h1 tabindex="-1" autofocus=earlier.is_some()>{self.title()}</h1> };
-        view! { <main id="main" class="plain diagnose">{notice}{earlier}{title}{content}</main> }.into_any()
+        let title = view! { <h1 tabindex="-1" autofocus=answers_nav.is_some()>{self.title()}</h1> };
+        view! { <main id="main" class="plain diagnose">{notice}{answers_nav}{title}{content}</main> }.into_any()
     }
 }
 
@@ -87,7 +87,7 @@ fn symptoms() -> AnyView {
             Symptom::Never => "A tick is missing, or the job has stopped",
             Symptom::Late => "Or early, or on the wrong day",
         };
-        choice(Answers::new(symptom).address(), symptom.title(), detail, false)
+        choice_link(Answers::new(symptom).address(), symptom.title(), detail, false)
     });
     // Bookmarks can name a cause of "twice" under this address. The style sheet shows only the one that is named.
     let bookmarked = Cause::all(Symptom::Twice).map(|cause| {
@@ -115,10 +115,10 @@ fn symptoms() -> AnyView {
 }
 
 /// The answers so far. Each leads back to its question.
-fn earlier(answers: &Answers) -> AnyView {
+fn earlier_answers(answers: &Answers) -> AnyView {
     let given = answers.all().map(|(question, choice)| {
         let label = choice.map_or(DONT_KNOW, |choice| choice.label);
-        view! { <li><a href=answers.address_to_change(question)>{topic(question)}{label}</a></li> }
+        view! { <li><a href=answers.address_to_change(question)>{topic_label(question)}{label}</a></li> }
     });
     view! {
         <nav class="diagnose-earlier" aria-label="Your answers. Select one to change it.">
@@ -131,17 +131,17 @@ fn earlier(answers: &Answers) -> AnyView {
     .into_any()
 }
 
-fn topic(question: DiagnosisQuestion) -> AnyView {
+fn topic_label(question: DiagnosisQuestion) -> AnyView {
     view! { <span class="muted">{format!("{}: ", question.text().topic)}</span> }.into_any()
 }
 
 fn question(answers: &Answers, question: DiagnosisQuestion) -> AnyView {
     let link = |answer: Option<Answer>, label, detail| {
         let is_given = answers.is_answered(question) && answers.answer_to(question) == answer;
-        choice(answers.with(question, answer).address(), label, detail, is_given)
+        choice_link(answers.with(question, answer).address(), label, detail, is_given)
     };
     let choices = answers.choices(question).map(|choice| link(Some(choice.answer), choice.label, choice.detail));
-    let unknown = match question {
+    let dont_know_detail = match question {
         DiagnosisQuestion::Scheduler => "Or it is none of these",
         DiagnosisQuestion::LockDuringRun | DiagnosisQuestion::LockWhileOverdue => "Or I can’t look now",
         _ => "Go on without this answer",
@@ -150,14 +150,14 @@ fn question(answers: &Answers, question: DiagnosisQuestion) -> AnyView {
         answers.answer_to(DiagnosisQuestion::Scheduler).and_then(|scheduler| question.hint_for(scheduler));
     view! {
         <p class="ink2">{with_code(question.text().hint)}" "{scheduler_hint.map(with_code)}</p>
-        {commands(answers, question)}
-        <ul class="diagnose-choices">{choices.collect_view()}{link(None, DONT_KNOW, unknown)}</ul>
+        {lock_commands_view(answers, question)}
+        <ul class="diagnose-choices">{choices.collect_view()}{link(None, DONT_KNOW, dont_know_detail)}</ul>
         <p class="ink2"><a href=answers.symptom.path()>"Skip the questions, and read all causes"</a></p>
     }
     .into_any()
 }
 
-fn commands(answers: &Answers, question: DiagnosisQuestion) -> Option<AnyView> {
+fn lock_commands_view(answers: &Answers, question: DiagnosisQuestion) -> Option<AnyView> {
     let guide = lock_commands::guide(answers.answer_to(DiagnosisQuestion::Lock)?)?;
     let guide = view! { <div class="diagnose-look" inner_html=guide></div> };
     match question {
@@ -181,7 +181,7 @@ fn commands(answers: &Answers, question: DiagnosisQuestion) -> Option<AnyView> {
     }
 }
 
-fn choice(address: String, label: &'static str, detail: &'static str, is_given: bool) -> AnyView {
+fn choice_link(address: String, label: &'static str, detail: &'static str, is_given: bool) -> AnyView {
     view! {
         <li>
             <a href=address aria-current=is_given.then_some("true")>
@@ -224,7 +224,7 @@ fn reasons(answers: &Answers, pattern: &AnswerPattern) -> AnyView {
         let mut items = Vec::new();
         for (question, choice) in answers.all() {
             if let Some(choice) = choice.filter(|choice| pattern.fit(question, choice.answer) == Some(fit)) {
-                items.push(view! { <dd>{topic(question)}{choice.label}</dd> });
+                items.push(view! { <dd>{topic_label(question)}{choice.label}</dd> });
             }
         }
         (!items.is_empty()).then(|| view! { <div><dt>{heading}</dt>{items}</div> })

@@ -10,17 +10,17 @@ use super::answers::Answers;
 use super::evidence::{self, AnswerPattern, Fit, UNRELATED};
 use super::questions::{Answer, DiagnosisQuestion};
 
-const TYPICAL: f64 = 8.0;
+const TYPICAL_WEIGHT: f64 = 8.0;
 /// A typical answer that the user has read from the store. With the usual weight, it would count for less than the mere
 /// choice of a store, which favours the rare causes that need that store when little else is known.
-const SEEN_IN_STORE: f64 = 24.0;
-const PLAUSIBLE: f64 = 3.0;
+const SEEN_IN_STORE_WEIGHT: f64 = 24.0;
+const PLAUSIBLE_WEIGHT: f64 = 3.0;
 /// Above zero, because people misread their logs.
-const UNLIKELY: f64 = 0.4;
+const UNLIKELY_WEIGHT: f64 = 0.4;
 /// The factor for a pattern that needs a certain scheduler or store, as long as the user has not named theirs.
-const UNCONFIRMED: f64 = 0.3;
+const UNCONFIRMED_FACTOR: f64 = 0.3;
 /// The factor for a rare pattern of a cause.
-const RARE: f64 = 0.1;
+const RARE_FACTOR: f64 = 0.1;
 /// The cause at this place of the list starts with half the score of the first.
 const HALF_SCORE_RANK: f64 = 8.0;
 
@@ -34,13 +34,14 @@ const MIN_SHARE_IF_UNLIKELY: f64 = 0.2;
 pub(super) fn likeliest(answers: &Answers) -> Vec<&'static AnswerPattern> {
     let mut scored = Vec::new();
     for (rank, patterns) in evidence::causes(answers.symptom).enumerate() {
-        let scores =
-            patterns.iter().map(|pattern| (pattern, score(pattern, answers) / (HALF_SCORE_RANK + rank as f64)));
-        scored.extend(scores.max_by(|(_, one), (_, other)| one.total_cmp(other)));
+        let rank_penalty = HALF_SCORE_RANK + rank as f64;
+        let scores = patterns.iter().map(|pattern| (pattern, score(pattern, answers) / rank_penalty));
+        let best_pattern = scores.max_by(|(_, left), (_, right)| left.total_cmp(right));
+        scored.extend(best_pattern);
     }
     scored.sort_by(|(_, one), (_, other)| other.total_cmp(one));
-    let best = scored.first().map_or(0.0, |(_, best)| *best);
-    scored.retain(|(pattern, score)| *score > best * min_share(pattern, answers));
+    let best_score = scored.first().map_or(0.0, |(_, best_score)| *best_score);
+    scored.retain(|(pattern, score)| *score > best_score * min_share(pattern, answers));
     scored.into_iter().take(MAX_CAUSES).map(|(pattern, _)| pattern).collect()
 }
 
@@ -52,18 +53,18 @@ fn min_share(pattern: &AnswerPattern, answers: &Answers) -> f64 {
 }
 
 fn score(pattern: &AnswerPattern, answers: &Answers) -> f64 {
-    let mut score = if pattern.is_rare { RARE } else { 1.0 };
+    let mut score = if pattern.is_rare { RARE_FACTOR } else { 1.0 };
     for question in DiagnosisQuestion::ALL {
         if let Some(answer) = answers.answer_to(question) {
-            score *= share(pattern, answers, question, answer);
+            score *= answer_probability(pattern, answers, question, answer);
         } else if question.is_about_set_up() && question.has_any(pattern.requires) {
-            score *= UNCONFIRMED;
+            score *= UNCONFIRMED_FACTOR;
         }
     }
     score
 }
 
-fn share(pattern: &AnswerPattern, answers: &Answers, question: DiagnosisQuestion, answer: Answer) -> f64 {
+fn answer_probability(pattern: &AnswerPattern, answers: &Answers, question: DiagnosisQuestion, answer: Answer) -> f64 {
     // Whether a lock holds a name depends on its library, so it favours no cause.
     if answer == Answer::NoName && pattern.fit(question, answer).is_none() {
         return 1.0;
@@ -74,10 +75,10 @@ fn share(pattern: &AnswerPattern, answers: &Answers, question: DiagnosisQuestion
 
 fn weight(pattern: &AnswerPattern, question: DiagnosisQuestion, answer: Answer) -> f64 {
     match pattern.fit(question, answer).or_else(|| UNRELATED.fit(question, answer)) {
-        Some(Fit::Typical) if question.is_about_lock_state() => SEEN_IN_STORE,
-        Some(Fit::Typical) => TYPICAL,
-        Some(Fit::Plausible) | None => PLAUSIBLE,
-        Some(Fit::Unlikely) => UNLIKELY,
+        Some(Fit::Typical) if question.is_about_lock_state() => SEEN_IN_STORE_WEIGHT,
+        Some(Fit::Typical) => TYPICAL_WEIGHT,
+        Some(Fit::Plausible) | None => PLAUSIBLE_WEIGHT,
+        Some(Fit::Unlikely) => UNLIKELY_WEIGHT,
         Some(Fit::Impossible) => 0.0,
     }
 }

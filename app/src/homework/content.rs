@@ -21,7 +21,7 @@ pub struct ExerciseText {
     /// The exercise's opening question, as HTML.
     pub question: String,
     /// The question as plain text, for the list of exercises.
-    pub plain: String,
+    pub plain_question: String,
     /// The description of what the learner must do, as HTML.
     pub task: String,
     /// What the learner needs to know beyond the lesson, as HTML. Only an extra may leave it empty.
@@ -37,16 +37,16 @@ pub struct ExerciseText {
     pub test_cases: Vec<(String, String)>,
     /// Whether all checks run at once instead of in order. If so, a failed check does not imply that the checks listed
     /// before it passed.
-    pub together: bool,
+    pub checks_run_together: bool,
     /// The discussion that learners see after passing, as HTML.
     pub discussion: String,
 }
 
-static ALL: LazyLock<Result<BTreeMap<&'static str, ExerciseText>, Vec<String>>> = LazyLock::new(|| {
+static PARSED_TEXTS: LazyLock<Result<BTreeMap<&'static str, ExerciseText>, Vec<String>>> = LazyLock::new(|| {
     let (mut texts, mut problems) = (BTreeMap::new(), Vec::new());
     for Exercise { slug, text, .. } in EXERCISES {
-        let (text, found) = read(slug, text);
-        problems.extend(found.into_iter().map(|problem| format!("text.md of {slug}: {problem}")));
+        let (text, new_problems) = read(slug, text);
+        problems.extend(new_problems.into_iter().map(|problem| format!("text.md of {slug}: {problem}")));
         texts.insert(*slug, text);
     }
     if problems.is_empty() { Ok(texts) } else { Err(problems) }
@@ -55,7 +55,7 @@ static ALL: LazyLock<Result<BTreeMap<&'static str, ExerciseText>, Vec<String>>> 
 impl ExerciseText {
     /// Returns the texts of all exercises by slug, or the list of parse errors.
     pub fn all() -> Result<&'static BTreeMap<&'static str, ExerciseText>, &'static [String]> {
-        ALL.as_ref().map_err(Vec::as_slice)
+        PARSED_TEXTS.as_ref().map_err(Vec::as_slice)
     }
 
     pub fn of(slug: &str) -> Option<&'static ExerciseText> {
@@ -72,36 +72,37 @@ pub(super) fn read(slug: &str, source: &str) -> (ExerciseText, Vec<String>) {
         problems.push(format!("the first line must be `# {}`", title.unwrap_or("the exercise's title")));
     }
     let lines: Vec<&str> = lines.skip_while(|line| line.is_empty()).collect();
-    let quoted = lines.iter().take_while(|line| line.starts_with('>')).count();
-    let question: Vec<&str> = lines[..quoted].iter().map(|line| line.trim_start_matches('>').trim()).collect();
-    text.plain = question.join(" ");
-    text.question = line(&text.plain, &mut problems);
-    let mut rest = lines[quoted..].iter();
+    let quote_line_count = lines.iter().take_while(|line| line.starts_with('>')).count();
+    let question: Vec<&str> =
+        lines[..quote_line_count].iter().map(|line| line.trim_start_matches('>').trim()).collect();
+    text.plain_question = question.join(" ");
+    text.question = inline_html(&text.plain_question, &mut problems);
+    let mut rest = lines[quote_line_count..].iter();
     let mut task = Vec::new();
-    while let Some(next) = rest.next() {
-        let Some(head) = next.strip_prefix(":::") else {
-            task.push(*next);
+    while let Some(source_line) = rest.next() {
+        let Some(embed_kind) = source_line.strip_prefix(":::") else {
+            task.push(*source_line);
             continue;
         };
         let body: Vec<&str> = rest.by_ref().take_while(|line| **line != ":::").copied().collect();
-        match head {
-            "primer" => text.primer = markup(&body.join("\n"), &mut problems),
-            "tables" => text.tables = markup(&body.join("\n"), &mut problems),
-            "rules" => text.rules = markup(&body.join("\n"), &mut problems),
-            "contract" => text.contract = pairs(&body, &mut problems, line),
+        match embed_kind {
+            "primer" => text.primer = markdown_to_html(&body.join("\n"), &mut problems),
+            "tables" => text.tables = markdown_to_html(&body.join("\n"), &mut problems),
+            "rules" => text.rules = markdown_to_html(&body.join("\n"), &mut problems),
+            "contract" => text.contract = parse_pairs(&body, &mut problems, inline_html),
             "cases" | "cases together" => {
-                text.together = head.ends_with("together");
-                text.test_cases = pairs(&body, &mut problems, |words, _| words.to_owned());
+                text.checks_run_together = embed_kind.ends_with("together");
+                text.test_cases = parse_pairs(&body, &mut problems, |words, _| words.to_owned());
             }
-            "discussion" => text.discussion = markup(&body.join("\n"), &mut problems),
+            "discussion" => text.discussion = markdown_to_html(&body.join("\n"), &mut problems),
             other => problems.push(format!(
                 "unknown embed {other:?} in the exercise's text; use primer, tables, rules, contract, cases or \
                  discussion"
             )),
         }
     }
-    text.task = markup(&task.join("\n"), &mut problems);
-    for (what, missing) in [
+    text.task = markdown_to_html(&task.join("\n"), &mut problems);
+    for (what, is_missing) in [
         ("question", text.question.is_empty()),
         ("task", text.task.is_empty()),
         ("primer", text.primer.is_empty() && exercise.is_some_and(|exercise| !exercise.is_extra())),
@@ -109,14 +110,14 @@ pub(super) fn read(slug: &str, source: &str) -> (ExerciseText, Vec<String>) {
         ("list of test cases", text.test_cases.is_empty()),
         ("discussion", text.discussion.is_empty()),
     ] {
-        if missing {
+        if is_missing {
             problems.push(format!("the exercise's text has no {what}"));
         }
     }
     (text, problems)
 }
 
-fn markup(text: &str, problems: &mut Vec<String>) -> String {
+fn markdown_to_html(text: &str, problems: &mut Vec<String>) -> String {
     let mut claims = Vec::new();
     let html = Markup { terms: &[] }.html(text, problems, &mut claims);
     if !claims.is_empty() {
@@ -126,23 +127,26 @@ fn markup(text: &str, problems: &mut Vec<String>) -> String {
 }
 
 /// Converts one line of Markdown to HTML, without a `<p>` around it.
-fn line(text: &str, problems: &mut Vec<String>) -> String {
-    inline(&markup(text, problems))
+fn inline_html(text: &str, problems: &mut Vec<String>) -> String {
+    inline(&markdown_to_html(text, problems))
 }
 
-fn pairs(
+/// Parses lines of the form `name | description`.
+fn parse_pairs(
     lines: &[&str],
     problems: &mut Vec<String>,
-    made: impl Fn(&str, &mut Vec<String>) -> String,
+    convert_description: impl Fn(&str, &mut Vec<String>) -> String,
 ) -> Vec<(String, String)> {
-    let mut found = Vec::new();
+    let mut pairs = Vec::new();
     for line in lines.iter().filter(|line| !line.trim().is_empty()) {
         match line.split_once(" | ") {
-            Some((key, words)) => found.push((key.trim().to_owned(), made(words.trim(), problems))),
+            Some((key, description)) => {
+                pairs.push((key.trim().to_owned(), convert_description(description.trim(), problems)))
+            }
             None => problems.push(format!(
                 "each line of a `:::` list block must have the form `name | description`, but found {line:?}"
             )),
         }
     }
-    found
+    pairs
 }

@@ -1,4 +1,8 @@
 //! The data of an exercise's page, ready for display. In its texts, backticks mark code.
+//!
+//! Most answers are code. The exercise `choose` has a form with *stories*, each of which describes a job that needs a
+//! lock, and `break` has *parts*, which are puzzles on the stage. `your-lock` is tested by *nights*: runs with real
+//! replicas and one fault each.
 
 pub use domain::grading::{Grading, Night, NightResult, RunningSchedule};
 use domain::strategy::your_lock::Script;

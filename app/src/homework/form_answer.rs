@@ -19,14 +19,15 @@ pub struct FormAnswer {
 }
 
 impl FormAnswer {
+    /// Serializes the answer as TOML.
     pub fn text(&self) -> String {
         let mut text = String::new();
-        let mut open = "";
+        let mut current_table = "";
         for (name, value) in &self.fields {
             let Some((table, key)) = name.split_once('.') else { continue };
-            if table != open {
+            if table != current_table {
                 text.push_str(&format!("[{table}]\n"));
-                open = table;
+                current_table = table;
             }
             text.push_str(&format!("{key} = {value}\n"));
         }
@@ -34,7 +35,7 @@ impl FormAnswer {
             text.push_str("[scripts]\n");
         }
         for (name, script) in &self.scripts {
-            text.push_str(&format!("{name} = {}\n", literal(script)));
+            text.push_str(&format!("{name} = {}\n", toml_string(script)));
         }
         text
     }
@@ -48,7 +49,7 @@ impl FormAnswer {
     }
 
     pub fn has(&self, field: &str, value: &str) -> bool {
-        self.fields.get(field).is_some_and(|own| own == value)
+        self.fields.get(field).is_some_and(|stored| stored == value)
     }
 
     /// What is chosen in a field, in words.
@@ -65,7 +66,7 @@ impl FormAnswer {
 }
 
 /// A script as a TOML string that keeps its lines, if it can. JSON's escapes are also TOML's.
-fn literal(script: &str) -> String {
+fn toml_string(script: &str) -> String {
     if script.contains("'''") || script.contains(|c: char| c.is_control() && !matches!(c, '\n' | '\t')) {
         return serde_json::json!(script).to_string().replace('\x7f', "\\u007f");
     }

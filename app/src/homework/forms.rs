@@ -16,21 +16,22 @@ use super::content::ExerciseText;
 use super::data::{AnswerKind, SelectField, StagePart, StoryForm};
 use super::form_answer::FormAnswer;
 
-fn parts(answer: &str) -> &'static [BreakPart] {
+/// The parts (puzzles) of the exercise `break` that apply to this answer.
+fn break_parts(answer: &str) -> &'static [BreakPart] {
     moves::parts(&Node::of_toml(answer, &mut Problems::default()))
 }
 
 /// The key and title of each check. Those of `break` are the parts of this answer, and the question.
 pub(super) fn checks(exercise: &Exercise, answer: &str) -> Vec<(String, String)> {
-    let left_out = if exercise.language == Language::Moves { PARTS.len() - parts(answer).len() } else { 0 };
-    ExerciseText::of(exercise.slug).iter().flat_map(|text| &text.test_cases).skip(left_out).cloned().collect()
+    let skipped_count = if exercise.language == Language::Moves { PARTS.len() - break_parts(answer).len() } else { 0 };
+    ExerciseText::of(exercise.slug).iter().flat_map(|text| &text.test_cases).skip(skipped_count).cloned().collect()
 }
 
 pub(super) fn answer_kind(exercise: &Exercise, answer: &str) -> AnswerKind {
     match exercise.language {
         Language::Choice => AnswerKind::Stories(STORIES.iter().map(story).collect()),
         Language::Moves => {
-            let parts = parts(answer).iter().map(|part| StagePart {
+            let parts = break_parts(answer).iter().map(|part| StagePart {
                 name: part.name.to_owned(),
                 puzzle: part.puzzle.to_owned(),
                 title: film::lock_title(&part.strategy.into()),
@@ -44,7 +45,7 @@ pub(super) fn answer_kind(exercise: &Exercise, answer: &str) -> AnswerKind {
             };
             AnswerKind::Stage { parts: parts.collect(), question }
         }
-        Language::Lock => AnswerKind::Lock(settings(answer)),
+        Language::Lock => AnswerKind::Lock(lock_settings(answer)),
         _ => AnswerKind::Code,
     }
 }
@@ -54,21 +55,21 @@ fn option(value: impl serde::Serialize, label: &str) -> (String, String) {
     (json!(value).to_string(), label.to_owned())
 }
 
-const WAIT: &str = "settings.wait_ms";
-const DONE_MARK: &str = "settings.done_mark";
+const WAIT_FIELD: &str = "settings.wait_ms";
+const DONE_MARK_FIELD: &str = "settings.done_mark";
 
-fn settings(answer: &str) -> Vec<SelectField> {
+fn lock_settings(answer: &str) -> Vec<SelectField> {
     let field =
         |name: &str, label: &str, options| SelectField { name: name.to_owned(), label: label.to_owned(), options };
     let durations = |all: &[u64]| all.iter().map(|ms| option(ms, &duration_label(*ms))).collect();
     // The longest wait is shown only in an answer that already has it.
     let [offered @ .., longest] = &answer::WAITS_MS;
-    let wait = find(&Node::of_toml(answer, &mut Problems::default()), WAIT).and_then(Node::to_json);
+    let wait = find_node(&Node::of_toml(answer, &mut Problems::default()), WAIT_FIELD).and_then(Node::to_json);
     let waits: &[u64] = if wait == Some(json!(longest)) { &answer::WAITS_MS } else { offered };
     vec![
         field("settings.lease_ms", "Lease", durations(&answer::LEASES_MS)),
-        field(WAIT, "Wait for the lock", durations(waits)),
-        field(DONE_MARK, "Done mark", vec![option(false, "Off"), option(true, "On")]),
+        field(WAIT_FIELD, "Wait for the lock", durations(waits)),
+        field(DONE_MARK_FIELD, "Done mark", vec![option(false, "Off"), option(true, "On")]),
     ]
 }
 
@@ -108,26 +109,28 @@ pub fn parse_answer(exercise: &Exercise, text: &str) -> Option<FormAnswer> {
         AnswerKind::Stage { question, .. } => (vec![question], &PARTS[..]),
     };
     let root = Node::of_toml(text, &mut Problems::default());
-    let entry = |name: String| Some((name.clone(), find(&root, &name)?.to_json()?.to_string()));
+    let field_entry = |name: String| Some((name.clone(), find_node(&root, &name)?.to_json()?.to_string()));
     let mut form_answer = FormAnswer::default();
     for SelectField { name, options, .. } in fields {
-        form_answer.fields.extend(entry(name).filter(|(_, value)| options.iter().any(|(offered, _)| offered == value)));
+        form_answer
+            .fields
+            .extend(field_entry(name).filter(|(_, value)| options.iter().any(|(offered, _)| offered == value)));
     }
     if exercise.language == Language::Lock {
-        form_answer.fields.entry(DONE_MARK.to_owned()).or_insert_with(|| false.to_string());
+        form_answer.fields.entry(DONE_MARK_FIELD.to_owned()).or_insert_with(|| false.to_string());
         for name in Script::ALL.map(Script::name) {
-            let script = find(&root, &format!("scripts.{name}")).and_then(Node::to_json).unwrap_or_default();
+            let script = find_node(&root, &format!("scripts.{name}")).and_then(Node::to_json).unwrap_or_default();
             form_answer.scripts.insert(name.to_owned(), script.as_str().unwrap_or_default().replace("\r\n", "\n"));
         }
     }
     for part in parts {
         let mut problems = Problems::default();
-        let read = find(&root, part.name).and_then(|node| part.read(node, &mut problems));
-        if let Some((scenario, _)) = read.filter(|_| problems.is_empty()) {
+        let played_part = find_node(&root, part.name).and_then(|node| part.read(node, &mut problems));
+        if let Some((scenario, _)) = played_part.filter(|_| problems.is_empty()) {
             form_answer.moves.insert(part.name.to_owned(), played::in_words(&scenario));
             form_answer
                 .fields
-                .extend(["moves", "played"].iter().filter_map(|key| entry(format!("{}.{key}", part.name))));
+                .extend(["moves", "played"].iter().filter_map(|key| field_entry(format!("{}.{key}", part.name))));
         }
     }
     Some(form_answer)
@@ -138,7 +141,7 @@ pub(super) fn as_shown(exercise: &Exercise, text: &str) -> String {
     parse_answer(exercise, text).map_or_else(|| text.to_owned(), |form_answer| form_answer.text())
 }
 
-fn find<'a>(root: &'a Node, dotted_key: &str) -> Option<&'a Node> {
+fn find_node<'a>(root: &'a Node, dotted_key: &str) -> Option<&'a Node> {
     dotted_key.split('.').try_fold(root, |node, key| match &node.value {
         Value::Table(entries) => entries.iter().find(|entry| entry.key.eq_ignore_ascii_case(key)).map(|one| &one.node),
         _ => None,

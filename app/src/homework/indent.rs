@@ -25,56 +25,64 @@ pub(super) struct TextEdit {
     pub selection: Range<usize>,
 }
 
-/// Computes the edit for a key press. `marker` begins a comment. Returns `None` if the key changes nothing.
-pub(super) fn edit(text: &str, selection: Range<usize>, key: EditorKey, marker: &str) -> Option<TextEdit> {
+/// Computes the edit for a key press. `comment_start` begins a comment. Returns `None` if the key changes nothing.
+pub(super) fn edit(text: &str, selection: Range<usize>, key: EditorKey, comment_start: &str) -> Option<TextEdit> {
     let units: Vec<u16> = text.encode_utf16().collect();
     let selected = units.get(selection.clone())?;
-    let start = units[..selection.start].iter().rposition(|unit| *unit == NEWLINE).map_or(0, |at| at + 1);
+    let line_start = units[..selection.start].iter().rposition(|unit| *unit == NEWLINE).map_or(0, |at| at + 1);
     if key == EditorKey::Enter {
-        let line = String::from_utf16_lossy(&units[start..selection.start]);
-        let deeper = if opens_block(&line, marker) { INDENT } else { "" };
-        let above = String::from_utf16_lossy(&units[..start]);
-        if let Some(line) = line.strip_prefix(INDENT).filter(|_| closes_too_deep(&line, &above, marker)) {
-            return Some(insert(start..selection.end, format!("{line}\n{}{deeper}", indentation(line))));
+        let line = String::from_utf16_lossy(&units[line_start..selection.start]);
+        let extra_indent = if opens_block(&line, comment_start) { INDENT } else { "" };
+        let above = String::from_utf16_lossy(&units[..line_start]);
+        if let Some(line) = line.strip_prefix(INDENT).filter(|_| closes_too_deep(&line, &above, comment_start)) {
+            return Some(replace_and_move_caret(
+                line_start..selection.end,
+                format!("{line}\n{}{extra_indent}", indentation(line)),
+            ));
         }
-        return Some(insert(selection, format!("\n{}{deeper}", indentation(&line))));
+        return Some(replace_and_move_caret(selection, format!("\n{}{extra_indent}", indentation(&line))));
     }
     if key == EditorKey::Tab && selected.is_empty() {
-        return Some(insert(selection, INDENT.to_owned()));
+        return Some(replace_and_move_caret(selection, INDENT.to_owned()));
     }
     // A selection that ends at the start of a line does not include that line.
-    let last = selection.end - usize::from(selected.last() == Some(&NEWLINE));
-    let end = units[last..].iter().position(|unit| *unit == NEWLINE).map_or(units.len(), |at| last + at);
-    let lines = String::from_utf16_lossy(&units[start..end]);
-    let inserted = if key == EditorKey::CtrlSlash { toggle_comment(&lines, marker) } else { shift(&lines, key) };
-    let new_end = start + inserted.encode_utf16().count();
-    let caret = (selection.start + new_end).saturating_sub(end).max(start);
-    let selection = if selected.is_empty() { caret..caret } else { start..new_end };
-    (inserted != lines).then_some(TextEdit { replaced: start..end, inserted, selection })
+    let last_selected = selection.end - usize::from(selected.last() == Some(&NEWLINE));
+    let line_end =
+        units[last_selected..].iter().position(|unit| *unit == NEWLINE).map_or(units.len(), |at| last_selected + at);
+    let lines = String::from_utf16_lossy(&units[line_start..line_end]);
+    let inserted = if key == EditorKey::CtrlSlash {
+        toggle_comment(&lines, comment_start)
+    } else {
+        indent_or_outdent(&lines, key)
+    };
+    let new_end = line_start + inserted.encode_utf16().count();
+    let caret = (selection.start + new_end).saturating_sub(line_end).max(line_start);
+    let selection = if selected.is_empty() { caret..caret } else { line_start..new_end };
+    (inserted != lines).then_some(TextEdit { replaced: line_start..line_end, inserted, selection })
 }
 
 fn indentation(line: &str) -> &str {
     &line[..line.len() - line.trim_start_matches([' ', '\t']).len()]
 }
 
-fn opens_block(line: &str, marker: &str) -> bool {
-    let code = line.split(marker).next().unwrap_or_default().trim_end();
+fn opens_block(line: &str, comment_start: &str) -> bool {
+    let code = line.split(comment_start).next().unwrap_or_default().trim_end();
     let last_word = code.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
     // In SQL, `do` belongs to `on conflict`, and an indented next line suits that too.
     code.ends_with(['(', '{']) || ["then", "else", "do"].iter().any(|word| last_word.eq_ignore_ascii_case(word))
 }
 
 /// Whether the line ends a block, but is still indented like the block's content in the text `above` it.
-fn closes_too_deep(line: &str, above: &str, marker: &str) -> bool {
+fn closes_too_deep(line: &str, above: &str, comment_start: &str) -> bool {
     let Some(previous) = above.lines().rfind(|line| !line.trim().is_empty()) else { return false };
-    let depth = indentation(previous).len() + if opens_block(previous, marker) { INDENT.len() } else { 0 };
+    let depth = indentation(previous).len() + if opens_block(previous, comment_start) { INDENT.len() } else { 0 };
     let first_word = line.split_whitespace().next().unwrap_or_default();
     // In SQL, the `else` of a `case` keeps the depth of its `when`, and has its value on the same line.
     let closes = first_word.starts_with(')') || matches!(first_word, "end" | "elseif") || line.trim() == "else";
     closes && indentation(line).len() >= depth
 }
 
-fn shift(lines: &str, key: EditorKey) -> String {
+fn indent_or_outdent(lines: &str, key: EditorKey) -> String {
     let shifted = lines.split('\n').map(|line| match key {
         EditorKey::Tab if !line.is_empty() => format!("{INDENT}{line}"),
         _ => line.strip_prefix(INDENT).or_else(|| line.strip_prefix([' ', '\t'])).unwrap_or(line).to_owned(),
@@ -83,24 +91,26 @@ fn shift(lines: &str, key: EditorKey) -> String {
 }
 
 /// Turns the lines into comments, or back into code if all of them are comments. Blank lines among others stay.
-fn toggle_comment(lines: &str, marker: &str) -> String {
-    let filled = || lines.split('\n').filter(|line| !line.trim().is_empty());
-    let Some(depth) = filled().map(|line| indentation(line).len()).min() else { return format!("{lines}{marker} ") };
-    let is_comment = filled().all(|line| line[indentation(line).len()..].starts_with(marker));
+fn toggle_comment(lines: &str, comment_start: &str) -> String {
+    let non_blank_lines = || lines.split('\n').filter(|line| !line.trim().is_empty());
+    let Some(depth) = non_blank_lines().map(|line| indentation(line).len()).min() else {
+        return format!("{lines}{comment_start} ");
+    };
+    let are_all_comments = non_blank_lines().all(|line| line[indentation(line).len()..].starts_with(comment_start));
     let toggled = lines.split('\n').map(|line| {
         if line.trim().is_empty() {
             return line.to_owned();
         }
-        if !is_comment {
-            return format!("{}{marker} {}", &line[..depth], &line[depth..]);
+        if !are_all_comments {
+            return format!("{}{comment_start} {}", &line[..depth], &line[depth..]);
         }
-        let code = &line[indentation(line).len() + marker.len()..];
+        let code = &line[indentation(line).len() + comment_start.len()..];
         format!("{}{}", indentation(line), code.strip_prefix(' ').unwrap_or(code))
     });
     toggled.collect::<Vec<_>>().join("\n")
 }
 
-fn insert(replaced: Range<usize>, inserted: String) -> TextEdit {
+fn replace_and_move_caret(replaced: Range<usize>, inserted: String) -> TextEdit {
     let caret = replaced.start + inserted.encode_utf16().count();
     TextEdit { replaced, inserted, selection: caret..caret }
 }

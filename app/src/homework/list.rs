@@ -56,7 +56,7 @@ fn row(exercise: &Exercise, exercise_progress: &ExerciseProgress) -> AnyView {
             {number_mark(exercise.number, exercise_progress.passed.is_some())}
             <div class="grow">
                 <h3><a href=format!("/homework/{}", exercise.slug)>{exercise.title}</a></h3>
-                <p class="ink2">{ExerciseText::of(exercise.slug).map(|text| text.plain.as_str())}</p>
+                <p class="ink2">{ExerciseText::of(exercise.slug).map(|text| text.plain_question.as_str())}</p>
             </div>
             <span class="hw-s num">
                 <span>{status(exercise_progress)}</span>

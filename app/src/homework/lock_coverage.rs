@@ -10,10 +10,11 @@ use leptos::prelude::*;
 
 use crate::ui::icons::Icon;
 
-/// `lock` is the passing submission. Only what this lock covers gets a check mark, whatever else the learner has passed.
-pub(super) fn lists(lock: &str) -> AnyView {
+/// Renders the lists for a passing submission. Only what this lock covers gets a check mark, whatever else the learner
+/// has passed.
+pub(super) fn lists(submission: &str) -> AnyView {
     let item = |icon, text| view! { <li><Icon name=icon /><span>{text}</span></li> };
-    let warning = warning(lock);
+    let warning = warning(submission);
     let covered = warning.is_none().then_some(COVERED_BY_MARK).into_iter().chain(COVERED);
     let warning = warning.map(|text| view! { <p class="proved-warning" role="note"><b>"Warning. "</b>{text}</p> });
     view! {
@@ -21,7 +22,7 @@ pub(super) fn lists(lock: &str) -> AnyView {
             {warning}
             <h3>"Your lock covers"</h3>
             <ul class="proved-yes">{covered.map(|text| item("check", text)).collect_view()}</ul>
-            <h3>"Your lock does not cover"</h3><ul class="proved-no">{LIMITATIONS.map(gap)}</ul>
+            <h3>"Your lock does not cover"</h3><ul class="proved-no">{LIMITATIONS.map(limitation_item)}</ul>
             <h3>"It leaves this to you"</h3><ul>{REQUIREMENTS.map(|text| item("right", text))}</ul>
         </div>
     }
@@ -39,19 +40,19 @@ pub(super) fn download(number: u32) -> AnyView {
     .into_any()
 }
 
-pub(super) fn read(lock: &str) -> Option<LockAnswer> {
-    LockAnswer::read(lock.trim_start_matches('\u{feff}')).ok()
+pub(super) fn read(submission: &str) -> Option<LockAnswer> {
+    LockAnswer::read(submission.trim_start_matches('\u{feff}')).ok()
 }
 
 /// For a lock that has passed in an earlier release, and would fail now.
-pub(super) fn warning(lock: &str) -> Option<String> {
+pub(super) fn warning(submission: &str) -> Option<String> {
     let text = format!(
         "Your pass still counts, but it was graded under earlier rules. {WARNING} Turn the done mark on, and grade again."
     );
-    read(lock)?.waits_without_mark().then_some(text)
+    read(submission)?.waits_without_mark().then_some(text)
 }
 
-fn gap(Limitation { failure, consequence, remedy, exercises }: Limitation) -> AnyView {
+fn limitation_item(Limitation { failure, consequence, remedy, exercises }: Limitation) -> AnyView {
     let link = |exercise: &&Exercise| {
         let title = format!("Exercise {}: {}", exercise.number, exercise.title);
         view! { <a href=format!("/homework/{}", exercise.slug)>{title}</a> }

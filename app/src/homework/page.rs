@@ -59,10 +59,10 @@ impl ExercisePage {
             date: words::date(attempt.at_ms),
             summary: result::summary_line(&attempt.graded),
         });
-        let is_earned = is_passed(self.exercise);
-        let is_offered = is_earned || self.progress.of(self.exercise).attempts >= ATTEMPTS_BEFORE_SOLUTION;
-        let solution = ExerciseText::of(self.exercise.slug).filter(|_| is_offered).map(|text| Solution {
-            is_earned,
+        let has_passed = is_passed(self.exercise);
+        let is_solution_offered = has_passed || self.progress.of(self.exercise).attempts >= ATTEMPTS_BEFORE_SOLUTION;
+        let solution = ExerciseText::of(self.exercise.slug).filter(|_| is_solution_offered).map(|text| Solution {
+            is_earned: has_passed,
             code: self.exercise.model.to_owned(),
             form_answer: forms::parse_answer(self.exercise, self.exercise.model).unwrap_or_default(),
             discussion_html: text.discussion.clone(),
@@ -81,7 +81,7 @@ impl ExercisePage {
             self.exercise.language == Language::Moves && self.text == self.exercise.starter && self.shown.is_none();
         let form_answer = forms::parse_answer(self.exercise, if is_unplayed { "" } else { &self.text });
         ExerciseData {
-            task: task(
+            task: exercise_spec(
                 self.exercise,
                 ExerciseText::of(self.exercise.slug).unwrap_or(&ExerciseText::default()),
                 &self.text,
@@ -95,7 +95,7 @@ impl ExercisePage {
     }
 }
 
-fn task(exercise: &Exercise, text: &ExerciseText, answer: &str) -> ExerciseSpec {
+fn exercise_spec(exercise: &Exercise, text: &ExerciseText, answer: &str) -> ExerciseSpec {
     ExerciseSpec {
         slug: exercise.slug.to_owned(),
         heading_html: static_html(|| heading(exercise)),
@@ -103,7 +103,7 @@ fn task(exercise: &Exercise, text: &ExerciseText, answer: &str) -> ExerciseSpec 
         reference_html: static_html(|| reference(text)),
         answer_kind: forms::answer_kind(exercise, answer),
         checks: forms::checks(exercise, answer),
-        checks_together: text.together,
+        checks_together: text.checks_run_together,
         hints: exercise.hints.map(str::to_owned).into(),
         starter: exercise.starter.to_owned(),
         extension: exercise.language.extension().to_owned(),

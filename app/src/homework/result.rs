@@ -18,8 +18,8 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
         number: attempt.number,
         name: attempt.name(),
         text: forms::as_shown(page.exercise, &attempt.text),
-        nights: nights(page, attempt),
-        stories: stories(page, attempt),
+        nights: night_results(page, attempt),
+        stories: story_results(page, attempt),
         ..SubmissionReport::default()
     };
     match &attempt.graded {
@@ -84,7 +84,7 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
             headline: format!("{}.", failure.why.trim_end_matches('.')),
             context: match page.exercise.language {
                 Language::Moves => format!("{}.", part_name(page, failure)),
-                _ => schedule_title(failure),
+                _ => test_case_title(failure),
             },
             notes: failure.later.iter().flatten().map(|later| later_note(page, later)).collect(),
             counterexample: Some(counterexample(page, attempt, failure)),
@@ -96,8 +96,8 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
         },
         Graded::YourError(mistake) => SubmissionReport {
             kind: ResultKind::YourError,
-            headline: place(mistake),
-            context: during(mistake),
+            headline: error_location(mistake),
+            context: error_context(mistake),
             message: Some(mistake.message.clone()),
             notes: mistake.specific_code().iter().map(|code| format!("The store's error code: `{code}`")).collect(),
             error_script: mistake.script,
@@ -114,13 +114,13 @@ pub(super) fn report(page: &ExercisePage, attempt: &SubmissionView) -> Submissio
     }
 }
 
-fn stories(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResult> {
+fn story_results(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResult> {
     let AnswerKind::Stories(forms) = forms::answer_kind(page.exercise, &attempt.text) else { return Vec::new() };
     let (failures, count) = match &attempt.graded {
         Graded::Passed { .. } => (Vec::new(), forms.len()),
         Graded::Failed(failure) if failure.later.is_some() => (failure.with_later().collect(), forms.len()),
         // Earlier releases stopped at the first story that failed.
-        Graded::Failed(failure) => (vec![&**failure], check_of(page, failure).map_or(0, |index| index + 1)),
+        Graded::Failed(failure) => (vec![&**failure], failed_check_index(page, failure).map_or(0, |index| index + 1)),
         Graded::YourError(_) | Graded::LabFailed { .. } => return Vec::new(),
     };
     let form_answer = forms::parse_answer(page.exercise, &attempt.text).unwrap_or_default();
@@ -129,7 +129,7 @@ fn stories(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResult> {
             .fields
             .into_iter()
             .filter_map(|field| Some((field.name.clone(), form_answer.fields.get(&field.name)?.clone())));
-        let failure = failures.iter().find(|failure| check_of(page, failure) == Some(index));
+        let failure = failures.iter().find(|failure| failed_check_index(page, failure) == Some(index));
         let failure = failure.map(|failure| StoryFailure {
             why: failure.why.clone(),
             observed: failure.observed.clone(),
@@ -141,12 +141,14 @@ fn stories(page: &ExercisePage, attempt: &SubmissionView) -> Vec<StoryResult> {
 }
 
 /// A night names the setting that is to blame only if an earlier attempt has failed because of it too.
-fn nights(page: &ExercisePage, attempt: &SubmissionView) -> Vec<NightResult> {
-    let setting = |night: &NightResult| night.blamed.as_ref().map(|blamed| blamed.setting);
+fn night_results(page: &ExercisePage, attempt: &SubmissionView) -> Vec<NightResult> {
+    let blamed_setting = |night: &NightResult| night.blamed.as_ref().map(|blamed| blamed.setting);
     let earlier = page.attempts.iter().filter(|other| other.number < attempt.number);
-    let known: Vec<_> = earlier.flat_map(|other| other.graded.nights()).map(setting).collect();
+    let blamed_before: Vec<_> = earlier.flat_map(|other| other.graded.nights()).map(blamed_setting).collect();
     let nights = attempt.graded.nights().iter().cloned();
-    nights.map(|night| if known.contains(&setting(&night)) { night } else { night.without_setting() }).collect()
+    nights
+        .map(|night| if blamed_before.contains(&blamed_setting(&night)) { night } else { night.without_setting() })
+        .collect()
 }
 
 /// Links to the next exercise that is not passed, or to the ending if there is none.
@@ -161,7 +163,7 @@ fn next_link(page: &ExercisePage) -> (String, String) {
     }
 }
 
-fn schedule_title(failure: &Failure) -> String {
+fn test_case_title(failure: &Failure) -> String {
     let (name, title) = (&failure.test_case, failure.title.trim_end_matches('.'));
     let is_numbered = name.trim_start_matches("seed-").starts_with(|c: char| c.is_ascii_digit()) && !name.contains(' ');
     if is_numbered {
@@ -174,14 +176,15 @@ fn schedule_title(failure: &Failure) -> String {
 }
 
 /// The index of the failed check among those of the page.
-fn check_of(page: &ExercisePage, failure: &Failure) -> Option<usize> {
+fn failed_check_index(page: &ExercisePage, failure: &Failure) -> Option<usize> {
     let checks = forms::checks(page.exercise, &page.text);
     checks.iter().position(|(key, _)| belongs_to(&failure.test_case, key) || failure.reason == *key)
 }
 
 /// What the page of `break` calls the part that failed.
 fn part_name(page: &ExercisePage, failure: &Failure) -> String {
-    check_of(page, failure).map_or_else(|| "An earlier part".to_owned(), |index| format!("Part {}", index + 1))
+    failed_check_index(page, failure)
+        .map_or_else(|| "An earlier part".to_owned(), |index| format!("Part {}", index + 1))
 }
 
 fn later_note(page: &ExercisePage, failure: &Failure) -> String {
@@ -189,8 +192,9 @@ fn later_note(page: &ExercisePage, failure: &Failure) -> String {
 }
 
 fn counterexample(page: &ExercisePage, attempt: &SubmissionView, failure: &Failure) -> FailedCase {
-    let check = check_of(page, failure);
-    let later = failure.later.as_ref().map(|all| all.iter().filter_map(|later| check_of(page, later)).collect());
+    let check = failed_check_index(page, failure);
+    let later =
+        failure.later.as_ref().map(|all| all.iter().filter_map(|later| failed_check_index(page, later)).collect());
     let evidence = match (page.exercise.language == Language::Toml).then(|| trace::html(&attempt.text)).flatten() {
         Some(html) => FailureDetails::Trace(html),
         None if page.exercise.language.has_form() => FailureDetails::Text(String::new()),
@@ -250,7 +254,7 @@ fn test_cases(case_count: u32) -> String {
     }
 }
 
-fn place(mistake: &Mistake) -> String {
+fn error_location(mistake: &Mistake) -> String {
     if let Some(script) = mistake.script {
         let line = mistake.line.map(|line| format!(", line {line}")).unwrap_or_default();
         return format!("Your `{}`{line}.", script.name());
@@ -263,8 +267,8 @@ fn place(mistake: &Mistake) -> String {
     }
 }
 
-fn during(mistake: &Mistake) -> String {
-    let schedule = mistake.test_case.as_ref().map(|schedule| format!("This happened in test case {schedule}."));
+fn error_context(mistake: &Mistake) -> String {
+    let test_case = mistake.test_case.as_ref().map(|test_case| format!("This happened in test case {test_case}."));
     let running = mistake.still_running.as_ref().map(|what| format!("Still running: {what}."));
-    schedule.into_iter().chain(running).collect::<Vec<_>>().join(" ")
+    test_case.into_iter().chain(running).collect::<Vec<_>>().join(" ")
 }

@@ -62,15 +62,17 @@ impl ExerciseSession {
     /// Whether the present answer has failed the check with this index.
     pub fn has_failed(self, check: usize) -> bool {
         let results = self.results.read();
-        let found = results.shown.as_ref().and_then(|shown| shown.counterexample.as_ref());
-        found.is_some_and(|found| found.has_failed(check)) && !self.is_outdated.get() && !self.is_grading.get()
+        let failed_case = results.shown.as_ref().and_then(|shown| shown.counterexample.as_ref());
+        failed_case.is_some_and(|failed_case| failed_case.has_failed(check))
+            && !self.is_outdated.get()
+            && !self.is_grading.get()
     }
 
     pub fn path(self) -> String {
         format!("/homework/{}", self.task.read_value().slug)
     }
 
-    fn api(self, name: &str) -> String {
+    fn api_path(self, name: &str) -> String {
         format!("/api{}/{name}", self.path())
     }
 
@@ -81,7 +83,7 @@ impl ExerciseSession {
             let detail = format!("It has {} bytes, and this exercise allows {max}.", text.len());
             return Err(Notice { title: "The text is too long".to_owned(), detail });
         }
-        http::send(method, &self.api(route), RequestBody::Text(text)).await.map(drop)
+        http::send(method, &self.api_path(route), RequestBody::Text(text)).await.map(drop)
     }
 
     fn storage_key(self) -> String {
@@ -117,7 +119,7 @@ impl ExerciseSession {
     /// Fills in the form from a draft that never reached the server, unless the learner is quicker.
     pub async fn restore_form(self) {
         let Some(draft) = self.unsaved_draft() else { return };
-        let restored = http::json("POST", &self.api("sheet"), RequestBody::Text(&draft)).await;
+        let restored = http::json("POST", &self.api_path("sheet"), RequestBody::Text(&draft)).await;
         if let Ok(restored) = restored
             && self.unsaved_draft() == Some(draft)
         {
@@ -127,9 +129,9 @@ impl ExerciseSession {
 
     /// Makes the moves of a run on the stage the answer to one part.
     pub async fn take_moves(self, part: String, run: String) {
-        match http::json("GET", &self.api(&format!("played/{part}/{run}")), RequestBody::Empty).await {
+        match http::json("GET", &self.api_path(&format!("played/{part}/{run}")), RequestBody::Empty).await {
             Ok(played) => self.fill(|form_answer| form_answer.replace_parts(played)),
-            Err(why) => self.save_error.set(Some(explain("Your moves were not saved", &why))),
+            Err(notice) => self.save_error.set(Some(error_message("Your moves were not saved", &notice))),
         }
     }
 
@@ -157,7 +159,7 @@ impl ExerciseSession {
             _ = storage().map(|storage| storage.remove_item(&self.storage_key()));
             self.saved_ms.set(Some(js_sys::Date::now() as i64));
         }
-        self.save_error.set(response.err().map(|why| explain("Not saved", &why)));
+        self.save_error.set(response.err().map(|notice| error_message("Not saved", &notice)));
         self.is_saving.set_value(false);
     }
 
@@ -180,23 +182,23 @@ impl ExerciseSession {
                     reveal("#h-result");
                     self.follow_grading(true).await;
                 }
-                Err(why) => {
+                Err(notice) => {
                     self.grading.set(None);
-                    self.grading_error.set(Some(explain("Not graded", &why)));
+                    self.grading_error.set(Some(error_message("Not graded", &notice)));
                 }
             }
         });
     }
 
     pub async fn play_case(self, name: &str, answer: &str) -> Result<Vec<StepLine>, String> {
-        let steps = http::json("POST", &self.api(&format!("cases/{name}")), RequestBody::Text(answer)).await;
-        steps.map_err(|why| explain("The test case did not run", &why))
+        let steps = http::json("POST", &self.api_path(&format!("cases/{name}")), RequestBody::Text(answer)).await;
+        steps.map_err(|notice| error_message("The test case did not run", &notice))
     }
 
     /// Follows a grading that was under way when the server made the page.
     pub async fn resume_grading(self) {
         // If it ended at that very moment, the page has its result already.
-        let is_over = matches!(self.progress().await, Ok(None));
+        let is_over = matches!(self.fetch_grading_progress().await, Ok(None));
         self.follow_grading(!is_over).await;
     }
 
@@ -206,7 +208,7 @@ impl ExerciseSession {
         let mut results = loop {
             match self.wait_for_results().await {
                 Ok(results) => break results,
-                Err(why) => self.grading_error.set(Some(explain("No result yet", &why))),
+                Err(notice) => self.grading_error.set(Some(error_message("No result yet", &notice))),
             }
             sleep(RETRY_MS).await;
         };
@@ -231,17 +233,17 @@ impl ExerciseSession {
         }
     }
 
-    async fn progress(self) -> Result<Option<Grading>, Notice> {
-        http::json("GET", &self.api("grading"), RequestBody::Empty).await
+    async fn fetch_grading_progress(self) -> Result<Option<Grading>, Notice> {
+        http::json("GET", &self.api_path("grading"), RequestBody::Empty).await
     }
 
     async fn wait_for_results(self) -> Result<ExerciseResults, Notice> {
-        while let Some(grading) = self.progress().await? {
+        while let Some(grading) = self.fetch_grading_progress().await? {
             self.grading.set(Some(grading));
             self.grading_error.set(None);
             sleep(POLL_MS).await;
         }
-        http::json("GET", &self.api("results"), RequestBody::Empty).await
+        http::json("GET", &self.api_path("results"), RequestBody::Empty).await
     }
 }
 
@@ -271,6 +273,6 @@ fn storage() -> Option<web_sys::Storage> {
     window().local_storage().ok()?
 }
 
-fn explain(consequence: &str, why: &Notice) -> String {
-    format!("{consequence}. {}. {}", why.title, why.detail)
+fn error_message(consequence: &str, notice: &Notice) -> String {
+    format!("{consequence}. {}. {}", notice.title, notice.detail)
 }

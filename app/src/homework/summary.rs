@@ -30,22 +30,23 @@ pub(crate) fn main(HomeworkSummary { progress, answers }: &HomeworkSummary) -> A
             </section>
         }
     });
-    let rows: Vec<_> = EXERCISES.into_iter().filter_map(|exercise| answer(exercise, progress, answers)).collect();
+    let rows: Vec<_> =
+        EXERCISES.into_iter().filter_map(|exercise| passed_exercise_item(exercise, progress, answers)).collect();
     let rows = (!rows.is_empty()).then(|| view! { <section><h2>"Your answers"</h2><ul>{rows}</ul></section> });
     view! {
         <main class="plain hw-end" id="main">
             <h1>"What you built"</h1>
-            <p class="hw-end-lead">{lead(lock, answers)}</p>
+            <p class="hw-end-lead">{lead_paragraph(lock, answers)}</p>
             {lists}
             <section class="panel hw-next"><h2>"Your next step"</h2>{next_step(progress)}</section>
             {rows}
-            {(progress.next().is_some() && progress.has_begun()).then(|| view! { <p>{download("btn")}</p> })}
+            {(progress.next().is_some() && progress.has_begun()).then(|| view! { <p>{download_button("btn")}</p> })}
         </main>
     }
     .into_any()
 }
 
-fn lead(lock: Option<&str>, answers: &PassedAnswers) -> String {
+fn lead_paragraph(lock: Option<&str>, answers: &PassedAnswers) -> String {
     let mut sentences = Vec::new();
     if let Some(lock) = lock.and_then(lock_coverage::read) {
         let wait = match lock.wait_ms {
@@ -59,11 +60,11 @@ fn lead(lock: Option<&str>, answers: &PassedAnswers) -> String {
             duration_label(lock.lease_ms)
         ));
     }
-    let has = |slug| answers.contains_key(slug);
-    if has("lease") && has("fence") {
+    let has_passed = |slug| answers.contains_key(slug);
+    if has_passed("lease") && has_passed("fence") {
         sentences.push("In Postgres, you built a lease whose fencing token stops a former holder.".to_owned());
     }
-    if has("pay") {
+    if has_passed("pay") {
         sentences.push("Your idempotency key lets the bank ignore a repeated payment.".to_owned());
     }
     if lock.is_none() {
@@ -85,17 +86,21 @@ fn next_step(progress: &HomeworkProgress) -> AnyView {
              together with the wait, the renewal, the done mark and the idempotency key. Open "
             <code>"your-lock/README.md"</code>" in it, and let "<code>"aegis app test"</code>" try to break the job."
         </p>
-        <p>{download("btn btn-main")}</p>
+        <p>{download_button("btn btn-main")}</p>
     }
     .into_any()
 }
 
-fn download(class: &'static str) -> AnyView {
+fn download_button(class: &'static str) -> AnyView {
     view! { <a class=class href="/api/homework/answers.zip" download>"Download all your answers"</a> }.into_any()
 }
 
 /// A passed exercise with what it has shown, and the learner's code if it has some.
-fn answer(exercise: &'static Exercise, progress: &HomeworkProgress, answers: &PassedAnswers) -> Option<AnyView> {
+fn passed_exercise_item(
+    exercise: &'static Exercise,
+    progress: &HomeworkProgress,
+    answers: &PassedAnswers,
+) -> Option<AnyView> {
     let text = answers.get(exercise.slug)?;
     let score = progress.of(exercise).passed?.score.map(|score| format!(" You needed {score} moves."));
     let code = exercise.language.needs_sandbox().then(|| {

@@ -1,4 +1,7 @@
 //! What a matrix cell shows, and how the learner's guess compares with its result.
+//!
+//! A *cell* is one lock under one fault. The learner guesses how the tick is paid there, and a real run gives the
+//! result.
 
 use domain::capability::MissingCapability;
 use domain::matrix::{Coverage, Figures, Limit};

@@ -22,9 +22,13 @@ pub(crate) fn arrow_step(event: &KeyboardEvent) -> Option<(isize, isize)> {
 /// Moves the keyboard focus to the next visible matrix cell that has a button or link. `step` is the direction, as
 /// (rows, columns). Returns whether the focus moved.
 pub(super) fn move_to_next_cell(page: &MatrixPage, from: Position, step: (isize, isize)) -> bool {
+    let (row, column) = from;
+    let (row_step, column_step) = step;
     let next = (1..)
         .map_while(|distance| {
-            page.cell((from.0.checked_add_signed(step.0 * distance)?, from.1.checked_add_signed(step.1 * distance)?))
+            let next_row = row.checked_add_signed(row_step * distance)?;
+            let next_column = column.checked_add_signed(column_step * distance)?;
+            page.cell((next_row, next_column))
         })
         .filter_map(|cell| element_by_id(&cell.name.id()))
         .find(|control| control.offset_parent().is_some());

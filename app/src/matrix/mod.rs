@@ -45,7 +45,8 @@ pub struct MatrixPage {
     /// How many of the learner's runs wait or run, also for cells that are not shown.
     pub unfinished: usize,
     /// How many cells under "More faults" have a guess or a result.
-    pub begun_among_more: usize,
+    #[serde(rename = "begun_among_more")]
+    pub tried_extra_cells: usize,
     /// Why the selected cell has its result, in whole sentences.
     pub explanation: String,
     /// What happened in the run of the selected cell.

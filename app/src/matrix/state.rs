@@ -10,7 +10,7 @@ use crate::ui::client::http::{self, Fields, Notice, RequestBody};
 use crate::ui::memo;
 
 /// The JSON counterpart of `/matrix`. It accepts the same query string and form fields.
-const API: &str = "/api/matrix/page";
+const API_PATH: &str = "/api/matrix/page";
 
 #[derive(Clone, Copy)]
 pub(super) struct MatrixState {
@@ -19,7 +19,7 @@ pub(super) struct MatrixState {
     /// The cell that offers its guesses unasked.
     pub next_open: Memo<Option<CellName>>,
     /// The error from the last form submission. Shown until the learner's next action.
-    refusal: RwSignal<Option<Notice>>,
+    submit_error: RwSignal<Option<Notice>>,
     /// The error from the last refresh. Shown until a refresh succeeds.
     refresh_error: RwSignal<Option<Notice>>,
     /// The number of the latest refresh request. It is used to discard outdated responses, which can arrive out of
@@ -35,7 +35,7 @@ impl MatrixState {
             page,
             query: memo(move || page.read().query.clone()),
             next_open: memo(move || page.read().next_open().cloned()),
-            refusal: RwSignal::new(None),
+            submit_error: RwSignal::new(None),
             refresh_error: RwSignal::new(None),
             last_requested: StoredValue::new(0),
             last_shown: StoredValue::new(0),
@@ -57,19 +57,19 @@ impl MatrixState {
     }
 
     pub fn notice(self) -> Option<Notice> {
-        self.refusal.get().or_else(|| self.refresh_error.get())
+        self.submit_error.get().or_else(|| self.refresh_error.get())
     }
 
     /// Posts the form, then refreshes the page's data.
     pub fn submit(self, fields: Fields) {
         let query = self.query.get_untracked();
-        let path = format!("{API}{}", query.query_string());
+        let path = format!("{API_PATH}{}", query.query_string());
         let next = query.clone().after(&fields);
         if next != query {
             push_address(&next.href());
         }
         spawn_local(async move {
-            self.refusal.set(http::send("POST", &path, RequestBody::Form(&fields)).await.err());
+            self.submit_error.set(http::send("POST", &path, RequestBody::Form(&fields)).await.err());
             self.refresh();
         });
     }
@@ -77,21 +77,21 @@ impl MatrixState {
     /// Navigates to another matrix URL without a reload, and adds a browser history entry.
     pub fn navigate(self, href: &str) {
         push_address(href);
-        self.refusal.set(None);
+        self.submit_error.set(None);
         self.refresh();
     }
 
     /// Fetches the data for the browser's current address.
     pub fn refresh(self) {
-        let number = self.last_requested.get_value() + 1;
-        self.last_requested.set_value(number);
-        let path = format!("{API}{}", window().location().search().unwrap_or_default());
+        let request_number = self.last_requested.get_value() + 1;
+        self.last_requested.set_value(request_number);
+        let path = format!("{API_PATH}{}", window().location().search().unwrap_or_default());
         spawn_local(async move {
             let response = http::json("GET", &path, RequestBody::Empty).await;
-            if number < self.last_shown.get_value() {
+            if request_number < self.last_shown.get_value() {
                 return;
             }
-            self.last_shown.set_value(number);
+            self.last_shown.set_value(request_number);
             match response {
                 Ok(page) => self.show(page).await,
                 Err(notice) => self.refresh_error.set(Some(notice)),

@@ -14,21 +14,21 @@ use super::{CellName, MatrixQuery, Retry};
 use crate::ui::outcome::Chip;
 use crate::ui::static_html;
 
-const COSTS: &str = "What it costs";
-const USED_BY: &str = "Who uses it";
+const COSTS_HEADING: &str = "What it costs";
+const USED_BY_HEADING: &str = "Who uses it";
 
 /// Looks up how a strategy pays in an incident. `None` if the matrix has no such cell.
 pub type Outcomes = fn(&str, Incident, Retry) -> Option<TickOutcome>;
 
-pub fn html(outcomes: Outcomes) -> String {
+pub fn html(outcome_of: Outcomes) -> String {
     static_html(|| {
         let notes = NOTES.map(|note| view! { <p><b>{note.question}</b>" "{note.answer}</p> }.into_any());
-        let tables = [Retry::Off, Retry::On].map(|retry| table(outcomes, retry));
-        view! { <div class="tradeoffs">{switch()}{tables}<div class="to-notes">{notes}</div></div> }.into_any()
+        let tables = [Retry::Off, Retry::On].map(|retry| table(outcome_of, retry));
+        view! { <div class="tradeoffs">{retry_switch()}{tables}<div class="to-notes">{notes}</div></div> }.into_any()
     })
 }
 
-fn switch() -> AnyView {
+fn retry_switch() -> AnyView {
     view! {
         <div class="to-switch">
             <label class="btn">
@@ -45,7 +45,7 @@ fn switch() -> AnyView {
     .into_any()
 }
 
-fn table(outcomes: Outcomes, retry: Retry) -> AnyView {
+fn table(outcome_of: Outcomes, retry: Retry) -> AnyView {
     let (class, label) = match retry {
         Retry::On => ("to-on", "The locks with Retry"),
         Retry::Off => ("to-off", "The locks without Retry"),
@@ -54,32 +54,32 @@ fn table(outcomes: Outcomes, retry: Retry) -> AnyView {
     view! {
         <table class=class aria-label=label>
             <thead>
-                <tr><th scope="col">"The lock, and what it needs"</th><th scope="col">{COSTS}</th>{incidents}<th scope="col">{USED_BY}</th></tr>
+                <tr><th scope="col">"The lock, and what it needs"</th><th scope="col">{COSTS_HEADING}</th>{incidents}<th scope="col">{USED_BY_HEADING}</th></tr>
             </thead>
-            <tbody>{LOCKS.map(|lock| row(&lock, outcomes, retry))}</tbody>
+            <tbody>{LOCKS.map(|lock| row(&lock, outcome_of, retry))}</tbody>
         </table>
     }
     .into_any()
 }
 
-fn row(lock: &LockTradeoffs, outcomes: Outcomes, retry: Retry) -> AnyView {
+fn row(lock: &LockTradeoffs, outcome_of: Outcomes, retry: Retry) -> AnyView {
     view! {
         <tr>
             <th scope="row">{lock_title(&lock.strategy.into())}<small>{lock.needs}</small></th>
-            <td data-label=COSTS>{lock.costs}</td>
-            {INCIDENTS.map(|incident| cell(lock, incident, retry, outcomes))}
-            <td data-label=USED_BY>{lock.used_by}</td>
+            <td data-label=COSTS_HEADING>{lock.costs}</td>
+            {INCIDENTS.map(|incident| cell(lock, incident, retry, outcome_of))}
+            <td data-label=USED_BY_HEADING>{lock.used_by}</td>
         </tr>
     }
     .into_any()
 }
 
-fn cell(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcomes: Outcomes) -> AnyView {
+fn cell(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcome_of: Outcomes) -> AnyView {
     let href =
         MatrixQuery { retry, ..MatrixQuery::default() }.with_cell(CellName::new(lock.strategy, incident.name())).href();
-    let content = match outcomes(lock.strategy, incident, retry) {
+    let content = match outcome_of(lock.strategy, incident, retry) {
         Some(outcome) => {
-            let caveat = caveat(lock, incident, retry, outcomes);
+            let caveat = caveat(lock, incident, retry, outcome_of);
             let class = (outcome.is_good() && caveat.is_some()).then_some("to-conditional");
             view! {
                 <a href=href class=class target="_blank">
@@ -94,9 +94,10 @@ fn cell(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcomes: Outcom
 }
 
 /// What an outcome depends on.
-fn caveat(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcomes: Outcomes) -> Option<&'static str> {
-    let is_good = |retry| outcomes(lock.strategy, incident, retry).is_some_and(TickOutcome::is_good);
-    let with_retry = if retry == Retry::On { lock.retry_caveats } else { &[] };
-    let own = with_retry.iter().chain(lock.caveats).find(|(of, _)| *of == incident).map(|&(_, text)| text);
-    own.or((is_good(retry) && !is_good(Retry::On)).then_some(NOBODY_ASKED))
+fn caveat(lock: &LockTradeoffs, incident: Incident, retry: Retry, outcome_of: Outcomes) -> Option<&'static str> {
+    let is_good = |retry| outcome_of(lock.strategy, incident, retry).is_some_and(TickOutcome::is_good);
+    let retry_caveats = if retry == Retry::On { lock.retry_caveats } else { &[] };
+    let listed_caveat =
+        retry_caveats.iter().chain(lock.caveats).find(|(other, _)| *other == incident).map(|&(_, text)| text);
+    listed_caveat.or((is_good(retry) && !is_good(Retry::On)).then_some(NOBODY_ASKED))
 }

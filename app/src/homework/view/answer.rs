@@ -7,9 +7,9 @@ use crate::homework::data::AnswerKind;
 use crate::homework::session::ExerciseSession;
 use crate::ui::{reactive, words};
 
-/// `facts` stand at the start of the footer.
-pub(super) fn answer_form(session: ExerciseSession, body: AnyView, facts: AnyView) -> AnyView {
-    let unplayed = move || match &session.task.read_value().answer_kind {
+/// Wraps the inputs of an answer (`body`) in the form that submits them.
+pub(super) fn answer_form(session: ExerciseSession, body: AnyView, footer_start: AnyView) -> AnyView {
+    let first_unplayed_part = move || match &session.task.read_value().answer_kind {
         AnswerKind::Stage { parts, .. } => {
             parts.iter().position(|part| !session.form_answer.read().moves.contains_key(&part.name))
         }
@@ -17,12 +17,13 @@ pub(super) fn answer_form(session: ExerciseSession, body: AnyView, facts: AnyVie
     };
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
-        match untrack(unplayed) {
+        match untrack(first_unplayed_part) {
             Some(index) => session.grading_error.set(Some(format!("Solve part {} on the stage first.", index + 1))),
             None => session.submit(),
         }
     };
-    let saved = move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::clock(ms / 1000 * 1000)));
+    let saved_label =
+        move || session.saved_ms.get().map(|ms| format!("Draft saved {} UTC", words::clock(ms / 1000 * 1000)));
     let is_disabled = move || session.is_grading.get().then_some("true");
     let has_shortcut = matches!(session.task.read_value().answer_kind, AnswerKind::Code | AnswerKind::Lock(_));
     let action = format!("{}#h-result", session.path());
@@ -33,8 +34,8 @@ pub(super) fn answer_form(session: ExerciseSession, body: AnyView, facts: AnyVie
                 {reactive(move || session.grading_error.get().or(session.save_error.get()))}
             </p>
             <footer class="ed-f">
-                {facts}
-                <span class="num grow" id="h-kept">{reactive(saved)}</span>
+                {footer_start}
+                <span class="num grow" id="h-kept">{reactive(saved_label)}</span>
                 <button class="btn without-scripts" name="do" value="keep" formnovalidate>"Save the draft"</button>
                 <button class="btn btn-main" name="do" value="grade" id="h-grade" aria-disabled=is_disabled>
                     "Grade"{has_shortcut.then(|| view! { <kbd class="hide-s">"Ctrl ↵"</kbd> })}

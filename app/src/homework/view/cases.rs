@@ -17,27 +17,27 @@ enum ViewerState {
 }
 
 pub(super) fn viewer(session: ExerciseSession, answer: String, cases: Vec<(String, String)>) -> Option<AnyView> {
-    let chosen = RwSignal::new(cases.first()?.0.clone());
-    let shown = RwSignal::new(ViewerState::Nothing);
-    let show = move |_| {
-        if matches!(*shown.read_untracked(), ViewerState::Running) {
+    let selected_case = RwSignal::new(cases.first()?.0.clone());
+    let viewer_state = RwSignal::new(ViewerState::Nothing);
+    let run_selected_case = move |_| {
+        if matches!(*viewer_state.read_untracked(), ViewerState::Running) {
             return;
         }
-        shown.set(ViewerState::Running);
+        viewer_state.set(ViewerState::Running);
         let answer = answer.clone();
-        let name = chosen.get_untracked();
+        let name = selected_case.get_untracked();
         spawn_local(async move {
-            _ = shown
+            _ = viewer_state
                 .try_set(session.play_case(&name, &answer).await.map_or_else(ViewerState::Problem, ViewerState::Steps))
         });
     };
-    let status = move || match shown.get() {
+    let status = move || match viewer_state.get() {
         ViewerState::Nothing => String::new(),
         ViewerState::Running => "Running …".to_owned(),
         ViewerState::Steps(_) => "This is how your code ran:".to_owned(),
         ViewerState::Problem(why) => why,
     };
-    let picture = move || match shown.get() {
+    let picture = move || match viewer_state.get() {
         ViewerState::Steps(steps) => Some(view! { <Sequence steps /> }),
         _ => None,
     };
@@ -49,10 +49,10 @@ pub(super) fn viewer(session: ExerciseSession, answer: String, cases: Vec<(Strin
     let viewer = view! {
         <div class="res-f res-cases with-scripts">
             <label for="h-case">"Look at a test case"</label>
-            <select class="pick" id="h-case" on:change=move |event| chosen.set(event_target_value(&event))>
+            <select class="pick" id="h-case" on:change=move |event| selected_case.set(event_target_value(&event))>
                 {options}
             </select>
-            <button class="btn" on:click=show>"Show it"</button>
+            <button class="btn" on:click=run_selected_case>"Show it"</button>
             <span class="ink2" role="status">{reactive(status)}</span>
         </div>
         {reactive(picture)}

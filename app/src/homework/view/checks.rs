@@ -57,19 +57,19 @@ fn row(session: ExerciseSession, index: usize, key: String, title: &str) -> AnyV
 
 fn status(session: ExerciseSession, index: usize, key: &str) -> CheckStatus {
     if let Some(grading) = &*session.grading.read() {
-        let is_running = grading.running.iter().any(|schedule| belongs_to(&schedule.name, key));
+        let is_running = grading.running.iter().any(|test_case| belongs_to(&test_case.name, key));
         return if is_running { CheckStatus::Running } else { CheckStatus::Unknown };
     }
     let results = session.results.read();
     let Some(report) = &results.shown else { return CheckStatus::Unknown };
-    let Some(found) = &report.counterexample else {
+    let Some(failed_case) = &report.counterexample else {
         return if report.kind == ResultKind::Passed { CheckStatus::Passed } else { CheckStatus::Unknown };
     };
-    match found.check {
+    match failed_case.check {
         None => CheckStatus::Unknown,
-        Some(_) if found.has_failed(index) => CheckStatus::Failed,
+        Some(_) if failed_case.has_failed(index) => CheckStatus::Failed,
         Some(_) if session.task.read_value().checks_together => CheckStatus::Unknown,
-        Some(failed) if index < failed || found.later.is_some() => CheckStatus::Passed,
+        Some(failed_index) if index < failed_index || failed_case.later.is_some() => CheckStatus::Passed,
         Some(_) => CheckStatus::NotRun,
     }
 }

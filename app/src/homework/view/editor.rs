@@ -53,7 +53,7 @@ pub(super) fn Editor(session: ExerciseSession) -> impl IntoView {
         </header>
         <div class="ed-b"><CodeArea session area /></div>
     };
-    answer_form(session, body.into_any(), file_facts(session, command))
+    answer_form(session, body.into_any(), command_and_size(session, command))
 }
 
 #[component]
@@ -65,7 +65,7 @@ pub(super) fn CodeArea(
     script: Option<Script>,
 ) -> impl IntoView {
     let is_hydrated = RwSignal::new(false);
-    let tab_leaves = StoredValue::new(false);
+    let tab_moves_focus = StoredValue::new(false);
     let text = memo(move || match script {
         Some(script) => session.form_answer.read().scripts.get(script.name()).cloned().unwrap_or_default(),
         None => session.text.get(),
@@ -90,7 +90,7 @@ pub(super) fn CodeArea(
         }
     });
     let extension = if script.is_some() { "lua".to_owned() } else { session.task.read_value().extension.clone() };
-    let marker = indent::comment_marker(&extension);
+    let comment_start = indent::comment_marker(&extension);
     let code = move || {
         let html = highlight::html(&extension, &text.read());
         lines_html(session, script, html.split('\n'))
@@ -116,7 +116,7 @@ pub(super) fn CodeArea(
                 aria-describedby=described_by
                 node_ref=area
                 on:input=move |event| edit(event_target_value(&event))
-                on:keydown=move |event| handle_key(session, tab_leaves, marker, &event)
+                on:keydown=move |event| handle_key(session, tab_moves_focus, comment_start, &event)
                 inner_html=initial
             ></textarea>
         </div>
@@ -142,28 +142,35 @@ fn lines_html<'a>(session: ExerciseSession, script: Option<Script>, lines: impl 
     lines.zip(1..).map(|(line, number)| format!("<span class=\"{}\">{line}</span>", class(number))).collect()
 }
 
-/// Handles a key press in the editor. Escape sets `tab_leaves`, so that the next Tab moves the focus out of the editor.
-fn handle_key(session: ExerciseSession, tab_leaves: StoredValue<bool>, marker: &str, event: &KeyboardEvent) {
-    let (name, leaves) = (event.key(), tab_leaves.get_value());
-    if name != "Shift" {
-        tab_leaves.set_value(name == "Escape");
+/// Handles a key press in the editor. Escape sets `tab_moves_focus`, so that the next Tab leaves the editor.
+fn handle_key(
+    session: ExerciseSession,
+    tab_moves_focus: StoredValue<bool>,
+    comment_start: &str,
+    event: &KeyboardEvent,
+) {
+    let (key, should_move_focus) = (event.key(), tab_moves_focus.get_value());
+    if key != "Shift" {
+        tab_moves_focus.set_value(key == "Escape");
     }
-    match (name.as_str(), event.ctrl_key() || event.meta_key()) {
+    match (key.as_str(), event.ctrl_key() || event.meta_key()) {
         _ if event.is_composing() || event.alt_key() => return,
         ("Enter", true) => session.submit(),
-        ("Enter", false) => apply(&event_target(event), EditorKey::Enter, marker),
-        ("/", true) => apply(&event_target(event), EditorKey::CtrlSlash, marker),
-        ("Tab", false) if !leaves => {
-            apply(&event_target(event), if event.shift_key() { EditorKey::ShiftTab } else { EditorKey::Tab }, marker)
-        }
+        ("Enter", false) => apply_key(&event_target(event), EditorKey::Enter, comment_start),
+        ("/", true) => apply_key(&event_target(event), EditorKey::CtrlSlash, comment_start),
+        ("Tab", false) if !should_move_focus => apply_key(
+            &event_target(event),
+            if event.shift_key() { EditorKey::ShiftTab } else { EditorKey::Tab },
+            comment_start,
+        ),
         _ => return,
     }
     event.prevent_default();
 }
 
-fn apply(area: &HtmlTextAreaElement, key: EditorKey, marker: &str) {
+fn apply_key(area: &HtmlTextAreaElement, key: EditorKey, comment_start: &str) {
     let (Ok(Some(start)), Ok(Some(end))) = (area.selection_start(), area.selection_end()) else { return };
-    let Some(edit) = indent::edit(&area.value(), start as usize..end as usize, key, marker) else { return };
+    let Some(edit) = indent::edit(&area.value(), start as usize..end as usize, key, comment_start) else { return };
     _ = area.set_selection_range(edit.replaced.start as u32, edit.replaced.end as u32);
     replace_selection(&edit.inserted);
     _ = area.set_selection_range(edit.selection.start as u32, edit.selection.end as u32);
@@ -173,7 +180,7 @@ fn replace_selection(text: &str) {
     exec_command(if text.is_empty() { "delete" } else { "insertText" }, false, text);
 }
 
-fn file_facts(session: ExerciseSession, command: String) -> AnyView {
+fn command_and_size(session: ExerciseSession, command: String) -> AnyView {
     let max_bytes = session.task.read_value().max_bytes;
     let bytes = move || session.text.read().len();
     // The footer has little room, and the size matters only near the limit.

@@ -38,10 +38,10 @@ pub(super) fn graded(session: ExerciseSession) -> AnyView {
     let selected = RwSignal::new(untrack(first_failed));
     Effect::new(move |_| selected.set(first_failed().filter(|_| !session.is_grading.get())));
     let rows = Night::GRADED.map(|night| {
-        let find = move |all: &[NightResult]| all.iter().find(|result| result.night == night).cloned();
+        let find_result = move |all: &[NightResult]| all.iter().find(|result| result.night == night).cloned();
         let result = memo(move || match &*session.grading.read() {
-            Some(grading) => find(&grading.nights).map(NightResult::without_setting),
-            None => find(&session.results.read().shown.as_ref()?.nights),
+            Some(grading) => find_result(&grading.nights).map(NightResult::without_setting),
+            None => find_result(&session.results.read().shown.as_ref()?.nights),
         });
         reactive(move || row(night, result.get(), session.is_grading.get(), selected))
     });
@@ -80,14 +80,14 @@ fn row(night: Night, result: Option<NightResult>, is_grading: bool, selected: Rw
     });
     let buttons = run.clone().map(|run| {
         let toggle = move |_| selected.set((!is_selected.get_untracked()).then_some(night));
-        let key = if night == Night::LostReplyWithKey { " with the key" } else { "" };
-        let [show, watch] = ["Timeline of night", "Watch night"].map(|label| format!("{label} {}{key}", night.number()));
+        let key_suffix = if night == Night::LostReplyWithKey { " with the key" } else { "" };
+        let [timeline_label, watch_label] = ["Timeline of night", "Watch night"].map(|label| format!("{label} {}{key_suffix}", night.number()));
         view! {
             <span class="row">
-                <button type="button" class="btn btn-s with-scripts" aria-label=show aria-expanded=move || is_selected.get().to_string() on:click=toggle>
+                <button type="button" class="btn btn-s with-scripts" aria-label=timeline_label aria-expanded=move || is_selected.get().to_string() on:click=toggle>
                     <Icon name="clock" />"Timeline"
                 </button>
-                <a class="btn btn-s" href=format!("/runs/{run}?play=1") aria-label=watch><Icon name="play" />"Watch"</a>
+                <a class="btn btn-s" href=format!("/runs/{run}?play=1") aria-label=watch_label><Icon name="play" />"Watch"</a>
             </span>
         }
     });
@@ -107,34 +107,34 @@ fn row(night: Night, result: Option<NightResult>, is_grading: bool, selected: Rw
     .into_any()
 }
 
-fn storage() -> Option<web_sys::Storage> {
+fn session_storage() -> Option<web_sys::Storage> {
     window().session_storage().ok()?
 }
 
 /// Radio buttons keep the result hidden until the guess, without a script.
 pub(super) fn ungraded(results: &[NightResult], proved_html: String, footer: AnyView) -> AnyView {
     let selected = RwSignal::new(Some(Night::LostReply));
-    let row_of = |night| {
+    let night_row = |night| {
         let result = results.iter().find(|result| result.night == night)?;
         Some(row(night, Some(result.clone()), false, selected))
     };
-    let eighth = match row_of(Night::LostReply) {
+    let eighth_night = match night_row(Night::LostReply) {
         Some(without_key) => view! {
             <p class="hw-part">
                 "The eighth night needs no pause and no crash. Both replicas get the tick, as in night 1, and one \
                  message is lost."
             </p>
-            {without_key}{row_of(Night::LostReplyWithKey)}
+            {without_key}{night_row(Night::LostReplyWithKey)}
         }
         .into_any(),
         None => view! { <p class="hw-part">"Grade your lock again to see an eighth night, in which the bank’s reply is lost."</p> }
             .into_any(),
     };
-    let earlier = RwSignal::new(None::<String>);
-    Effect::new(move |_| earlier.set(storage().and_then(|storage| storage.get_item(GUESS_KEY).ok()?)));
+    let stored_guess = RwSignal::new(None::<String>);
+    Effect::new(move |_| stored_guess.set(session_storage().and_then(|storage| storage.get_item(GUESS_KEY).ok()?)));
     let guesses = GUESSES.map(|(guess, reply)| {
-        let was_chosen = move || earlier.read().as_deref() == Some(guess);
-        let remember = move |_| _ = storage().map(|storage| storage.set_item(GUESS_KEY, guess));
+        let was_chosen = move || stored_guess.read().as_deref() == Some(guess);
+        let remember = move |_| _ = session_storage().map(|storage| storage.set_item(GUESS_KEY, guess));
         view! {
             <label class="check"><input type="radio" name="guess" checked=was_chosen on:change=remember />{guess}</label>
             <p class="b">{reply}</p>
@@ -151,12 +151,12 @@ pub(super) fn ungraded(results: &[NightResult], proved_html: String, footer: Any
                 {guesses}
             </div>
             <div class="seventh-told" id="h-told">
-                {row_of(Night::LongPause)}
+                {night_row(Night::LongPause)}
                 <p class="hw-part">
                     "Your scripts did nothing wrong. Their random token protects the key, but it is not a fencing \
                      token: even if A showed it to the bank, the bank could not tell which of two tokens is newer."
                 </p>
-                {eighth}
+                {eighth_night}
                 <div class="hw-part">
                     <h2 class="hw-level b">"What you proved"</h2>
                     <div inner_html=proved_html></div>

@@ -14,7 +14,7 @@ use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
 
 pub(super) fn form(session: ExerciseSession, stories: Vec<StoryForm>) -> AnyView {
-    let stories = stories.into_iter().enumerate().map(|(index, one)| story(session, index, one));
+    let stories = stories.into_iter().enumerate().map(|(index, story_form)| story(session, index, story_form));
     let count = stories.len();
     let score = move || {
         let results = session.results.read();
@@ -32,7 +32,7 @@ fn story(session: ExerciseSession, index: usize, StoryForm { title, text, fields
         result.read().iter().flat_map(|result| &result.choices).any(|(name, value)| !form_answer.has(name, value))
     });
     let failure = memo(move || result.get()?.failure);
-    let mark = move || match (result.get()?.failure, is_changed.get()) {
+    let status_chip = move || match (result.get()?.failure, is_changed.get()) {
         (_, true) => Some(view! { <span class="muted">"Changed"</span> }.into_any()),
         (Some(_), false) => Some(Chip::Failed.view()),
         (None, false) => Some(Chip::Passed.view()),
@@ -44,7 +44,7 @@ fn story(session: ExerciseSession, index: usize, StoryForm { title, text, fields
         <div class="hw-part hw-story" id=format!("h-story-{index}") class:fail=has_failed role="group" aria-label=label>
             <p><b class="b">{name}</b>" "{text}</p>
             <div class="hw-picks">
-                {fields.into_iter().map(|field| select_field(session, field)).collect_view()}{reactive(mark)}
+                {fields.into_iter().map(|field| select_field(session, field)).collect_view()}{reactive(status_chip)}
             </div>
             {reactive(move || failure.get().map(|failure| what_went_wrong(failure, is_changed)))}
         </div>
@@ -73,9 +73,11 @@ pub(super) fn select_field(session: ExerciseSession, SelectField { name, label, 
     let value = move || session.form_answer.read().fields.get(&*name.read_value()).cloned().unwrap_or_default();
     let choose = move |value| session.fill(|form_answer| _ = form_answer.fields.insert(name.get_value(), value));
     let select = NodeRef::<Select>::new();
-    Effect::new(move |before: Option<Option<()>>| {
+    // Keeps the `<select>` and the stored answer equal. `previous_run` is `Some(Some(()))` once the effect has seen the
+    // element.
+    Effect::new(move |previous_run: Option<Option<()>>| {
         let select = select.get()?;
-        match (select.value() == value(), before.flatten()) {
+        match (select.value() == value(), previous_run.flatten()) {
             (true, _) => {}
             // The learner has chosen before the page was hydrated.
             (false, None) => choose(select.value()),
@@ -83,10 +85,11 @@ pub(super) fn select_field(session: ExerciseSession, SelectField { name, label, 
         }
         Some(())
     });
-    let first = untrack(value);
-    let empty = first.is_empty().then(|| view! { <option value="" selected disabled>"Choose …"</option> });
+    let initial_value = untrack(value);
+    let placeholder =
+        initial_value.is_empty().then(|| view! { <option value="" selected disabled>"Choose …"</option> });
     let options = options.into_iter().map(|(value, text)| {
-        let is_selected = value == first;
+        let is_selected = value == initial_value;
         view! { <option value=value selected=is_selected>{text}</option> }
     });
     let options = options.collect_view();
@@ -100,7 +103,7 @@ pub(super) fn select_field(session: ExerciseSession, SelectField { name, label, 
                 node_ref=select
                 on:change=move |event| choose(event_target_value(&event))
             >
-                {empty}{options}
+                {placeholder}{options}
             </select>
         </label>
     }

@@ -20,19 +20,22 @@ pub struct FinaleProgress {
     #[serde(default)]
     pub goal: Goal,
     pub switches: Switches,
-    /// The switches before the latest change.
-    pub before: Switches,
+    #[serde(rename = "before")]
+    pub previous_switches: Switches,
     /// How many hints the learner has asked for since the last flip.
-    pub hints: usize,
+    #[serde(rename = "hints")]
+    pub hint_count: usize,
     /// Whether "Show me" has made the latest change.
-    pub is_shown: bool,
+    #[serde(rename = "is_shown")]
+    pub is_change_by_show_me: bool,
     /// Whether the runs for these switches existed before the learner asked for them.
     pub is_reused: bool,
-    pub asked: Option<FinaleQuestion>,
+    #[serde(rename = "asked")]
+    pub open_question: Option<FinaleQuestion>,
     /// The latest answer, until the next flip.
     pub answer: Option<FinaleAnswer>,
-    /// The last question that the learner has got past.
-    pub passed: Option<FinaleQuestion>,
+    #[serde(rename = "passed")]
+    pub last_passed_question: Option<FinaleQuestion>,
 }
 
 /// The run of each night, for one setting of the switches.
@@ -57,23 +60,32 @@ impl NightRuns {
         }
     }
 
-    fn line(&self, night: Incident, was: Option<&Review>) -> NightLine {
+    fn night_line(&self, night: Incident, previous_review: Option<&Review>) -> NightLine {
         let review = self.review();
         let status = self.nights.get(&night).cloned().unwrap_or(NightStatus::Running);
         let cause = match &status {
             NightStatus::Inconclusive(why) => Some(format!("This run proves nothing: {why}.")),
             _ => review.cause(night).map(str::to_owned),
         };
-        let was = review.outcome(night).and_then(|now| was?.outcome(night).filter(|was| *was != now));
+        let previous_outcome = review
+            .outcome(night)
+            .and_then(|current| previous_review?.outcome(night).filter(|previous| *previous != current));
         let detail = finale::detail(self.switches, night).to_owned();
-        NightLine { night, detail, path: format!("{PATH}/{}?on={}", night.name(), self.switches), status, was, cause }
+        NightLine {
+            night,
+            detail,
+            path: format!("{PATH}/{}?on={}", night.name(), self.switches),
+            status,
+            previous_outcome,
+            cause,
+        }
     }
 }
 
 pub fn main_page(
     progress: FinaleProgress,
     runs: &NightRuns,
-    before: &Review,
+    previous_review: &Review,
     steps: Vec<StepProgress>,
 ) -> FinaleMainPage {
     let review = runs.review();
@@ -87,7 +99,7 @@ pub fn main_page(
             "Some nights have no result.".to_owned(),
             "That says nothing about your job. It can happen on a busy machine, so run them again.",
         ),
-        FixStatus::Broken | FixStatus::Fixed { .. } => (review.headline(before), review.comment()),
+        FixStatus::Broken | FixStatus::Fixed { .. } => (review.headline(previous_review), review.comment()),
     };
     let goal = goal_line(progress.goal, &review);
     let awaits_next_goal = goal.is_reached && !goal.is_last;
@@ -97,17 +109,17 @@ pub fn main_page(
         route: None,
         goal,
         switches: Switch::ALL.map(|switch| switch_line(progress, switch)).into(),
-        code: code(progress),
-        nights: NIGHTS.map(|night| runs.line(night, Some(before))).into(),
+        code: code_lines(progress),
+        nights: NIGHTS.map(|night| runs.night_line(night, Some(previous_review))).into(),
         is_reused: progress.is_reused,
         score: review.score(),
         fix_status,
         headline,
         comment: comment.to_owned(),
-        hints: hints.iter().take(progress.hints).map(|hint| (*hint).to_owned()).collect(),
-        has_more_hints: progress.hints < hints.len(),
-        is_shown: progress.is_shown,
-        question: progress.asked.map(question_line),
+        hints: hints.iter().take(progress.hint_count).map(|hint| (*hint).to_owned()).collect(),
+        has_more_hints: progress.hint_count < hints.len(),
+        is_change_by_show_me: progress.is_change_by_show_me,
+        question: progress.open_question.map(question_line),
         // The reply to a guess would give away the nights that are still running.
         reply: progress
             .answer
@@ -139,30 +151,34 @@ fn goal_line(goal: Goal, review: &Review) -> GoalLine {
 fn switch_line(progress: FinaleProgress, switch: Switch) -> SwitchLine {
     let (title, short_title) = switch.titles();
     let needs_lock = (!progress.switches.allows(switch)).then_some("This needs the lock.");
-    let obstacle = progress.goal.why_disabled(switch).or(needs_lock);
+    let disabled_reason = progress.goal.why_disabled(switch).or(needs_lock);
     SwitchLine {
         name: switch.name().to_owned(),
         number: switch.number(),
         title: title.to_owned(),
         short_title: short_title.to_owned(),
-        detail: obstacle.unwrap_or(switch.detail()).to_owned(),
+        detail: disabled_reason.unwrap_or(switch.detail()).to_owned(),
         is_on: progress.switches.has(switch),
-        is_allowed: obstacle.is_none(),
-        asks_first: progress.goal != Goal::Free && FinaleQuestion::before(switch) > progress.passed,
-        is_latest: progress.switches.flipped_since(progress.before) == Some(switch),
+        is_allowed: disabled_reason.is_none(),
+        asks_first: progress.goal != Goal::Free && FinaleQuestion::before(switch) > progress.last_passed_question,
+        is_latest: progress.switches.flipped_since(progress.previous_switches) == Some(switch),
     }
 }
 
-fn code(progress: FinaleProgress) -> Vec<CodeLine> {
-    let before = listing::of(progress.before);
-    let mut numbered = Vec::new();
+fn code_lines(progress: FinaleProgress) -> Vec<CodeLine> {
+    let previous_lines = listing::of(progress.previous_switches);
+    let mut numbered_switches = Vec::new();
     let lines = listing::of(progress.switches).into_iter().map(|line| {
         if line.text.is_empty() {
-            numbered.clear();
+            numbered_switches.clear();
         }
-        let first_in_method = line.switch.filter(|switch| !numbered.contains(switch));
-        numbered.extend(first_in_method);
-        CodeLine { number: first_in_method.map(Switch::number), is_new: !before.contains(&line), text: line.text }
+        let first_in_method = line.switch.filter(|switch| !numbered_switches.contains(switch));
+        numbered_switches.extend(first_in_method);
+        CodeLine {
+            number: first_in_method.map(Switch::number),
+            is_new: !previous_lines.contains(&line),
+            text: line.text,
+        }
     });
     lines.collect()
 }
@@ -184,14 +200,14 @@ pub fn night(
         } else {
             format!("{PATH}?on={}", runs.switches)
         },
-        facts: facts(runs.switches).map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
-        nights: NIGHTS.map(|night| runs.line(night, None)).into(),
-        shown: runs.line(night, None),
+        facts: setup_facts(runs.switches).map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+        nights: NIGHTS.map(|night| runs.night_line(night, None)).into(),
+        shown: runs.night_line(night, None),
         animation: Animation::of(film),
     }
 }
 
-fn facts(switches: Switches) -> [(&'static str, &'static str); 3] {
+fn setup_facts(switches: Switches) -> [(&'static str, &'static str); 3] {
     let lock = match [Switch::Lock, Switch::AtLeast, Switch::Renew].map(|switch| switches.has(switch)) {
         [false, ..] => "No lock",
         [true, false, false] => "Database lease",

@@ -1,4 +1,7 @@
 //! The data of the finale's pages, ready to show.
+//!
+//! In the finale, the learner turns on *switches*, each of which changes the job's code. Every setting is tested by six
+//! *nights*, which are runs with one incident each.
 
 use domain::incident::Incident;
 use domain::outcome::{Summary, TickOutcome};
@@ -28,7 +31,8 @@ pub struct FinaleMainPage {
     pub hints: Vec<String>,
     pub has_more_hints: bool,
     /// Whether "Show me" has made the last change.
-    pub is_shown: bool,
+    #[serde(rename = "is_shown")]
+    pub is_change_by_show_me: bool,
     /// The question that a switch has asked, until it is answered.
     pub question: Option<QuestionLine>,
     /// What the page says to the latest answer.
@@ -95,7 +99,8 @@ pub struct NightLine {
     pub path: String,
     pub status: NightStatus,
     /// The outcome before the last flip, if that was another one.
-    pub was: Option<TickOutcome>,
+    #[serde(rename = "was")]
+    pub previous_outcome: Option<TickOutcome>,
     pub cause: Option<String>,
 }
 

@@ -15,7 +15,7 @@ use crate::ui::{highlight, memo, outcome, reactive, with_code};
 /// The failure matrix, with a bank that checks idempotency keys.
 const MATRIX_WITH_KEY: &str = "/matrix?guard=unique-slot";
 
-type Page = RwSignal<FinaleMainPage>;
+type PageSignal = RwSignal<FinaleMainPage>;
 
 #[island]
 pub(crate) fn FinaleView(page: FinaleMainPage) -> impl IntoView {
@@ -34,14 +34,14 @@ pub(crate) fn FinaleView(page: FinaleMainPage) -> impl IntoView {
             </header>
             {goal(page)}
             {remote.alert()}
-            <div class="fix-parts">{switches(page)}{source(page)}{nights(page)}</div>
-            {feedback(page)}
+            <div class="fix-parts">{switches(page)}{source_panel(page)}{nights(page)}</div>
+            {feedback_panel(page)}
         </form>
     }
     .into_any()
 }
 
-fn is_fixed(page: Page) -> bool {
+fn is_fixed(page: PageSignal) -> bool {
     page.read().goal.is_reached && page.read().goal.is_last
 }
 
@@ -56,15 +56,15 @@ fn focus_soon(id: &'static str) {
     request_animation_frame(move || focus(id));
 }
 
-fn goal(page: Page) -> AnyView {
+fn goal(page: PageSignal) -> AnyView {
     let count = page.read_untracked().nights.len();
     let goal = memo(move || page.read().goal.clone());
-    let words = move || {
+    let description = move || {
         let GoalLine { label, title, detail, is_reached, .. } = goal.get();
         let icon = if is_reached { "check" } else { "flag" };
         view! { <p class="fix-kicker"><Icon name=icon />{label}</p><h2>{title}</h2><p>{detail}</p> }
     };
-    let extra = move || {
+    let extra_goal = move || {
         let FixStatus::Fixed { repeats, allowed } = page.read().fix_status else { return None };
         let text = format!("Extra goal: a repeat on at most {allowed} nights (now {repeats})");
         (is_fixed(page) && repeats > allowed).then(|| view! { <p class="fix-extra">{text}</p> })
@@ -72,8 +72,8 @@ fn goal(page: Page) -> AnyView {
     let meter = (0..count).map(|index| view! { <i class:on=move || { index < page.read().score }></i> });
     view! {
         <section class="panel fix-goal" class:won=move || goal.read().is_reached>
-            <div id="fix-goal" tabindex="-1" role="status">{reactive(words)}</div>
-            {reactive(extra)}
+            <div id="fix-goal" tabindex="-1" role="status">{reactive(description)}</div>
+            {reactive(extra_goal)}
             <span class="fix-meter" aria-hidden="true">{meter.collect_view()}</span>
             <p class="fix-score"><b>{reactive(move || format!("{} of {count}", page.read().score))}</b><small>" exactly once"</small></p>
         </section>
@@ -81,18 +81,19 @@ fn goal(page: Page) -> AnyView {
     .into_any()
 }
 
-fn switches(page: Page) -> AnyView {
+fn switches(page: PageSignal) -> AnyView {
     let count = page.read_untracked().switches.len();
-    let asked = memo(move || page.read().question.clone());
+    let open_question = memo(move || page.read().question.clone());
     Effect::watch(
-        move || asked.get(),
-        |asked, _, _| focus_soon(if asked.is_some() { "fix-asks" } else { "fix-said" }),
+        move || open_question.get(),
+        |open_question, _, _| focus_soon(if open_question.is_some() { "fix-asks" } else { "fix-said" }),
         false,
     );
     let all = (0..count).map(|index| {
         let line = memo(move || page.read().switches[index].clone());
-        let own = move || asked.get().filter(|asked| asked.switch == line.read().name);
-        (switch(line), reactive(move || own().map(|asked| question(page, asked))))
+        let question_for_switch =
+            move || open_question.get().filter(|open_question| open_question.switch == line.read().name);
+        (switch(line), reactive(move || question_for_switch().map(|open_question| question(page, open_question))))
     });
     view! { <section class="panel fix-switches"><header><h2>"Change the job"</h2></header>{all.collect_view()}</section> }
         .into_any()
@@ -125,7 +126,7 @@ fn switch(line: Memo<SwitchLine>) -> AnyView {
     .into_any()
 }
 
-fn source(page: Page) -> AnyView {
+fn source_panel(page: PageSignal) -> AnyView {
     let code = memo(move || page.read().code.clone());
     Effect::watch(move || code.track(), |_, _, _| request_animation_frame(scroll_to_change), false);
     let line = |CodeLine { text, number, is_new }| {
@@ -147,11 +148,14 @@ fn source(page: Page) -> AnyView {
 fn scroll_to_change() {
     let find = |selector| document().query_selector(selector).ok().flatten();
     let Some((listing, line)) = find(".fix-code").zip(find(".fix-code .fix-new")) else { return };
-    let room = listing.get_bounding_client_rect();
-    listing.scroll_by_with_x_and_y(0.0, line.get_bounding_client_rect().top() - room.top() - room.height() / 2.0);
+    let listing_rect = listing.get_bounding_client_rect();
+    listing.scroll_by_with_x_and_y(
+        0.0,
+        line.get_bounding_client_rect().top() - listing_rect.top() - listing_rect.height() / 2.0,
+    );
 }
 
-fn nights(page: Page) -> AnyView {
+fn nights(page: PageSignal) -> AnyView {
     let count = page.read_untracked().nights.len();
     let all = (0..count).map(|index| night(memo(move || page.read().nights[index].clone())));
     let origin = move || match page.read().is_reused {
@@ -169,8 +173,8 @@ fn nights(page: Page) -> AnyView {
 
 fn night(line: Memo<NightLine>) -> AnyView {
     let night = line.read_untracked().night;
-    let was = move || {
-        let text = format!("was {}", line.read().was?.name());
+    let previous_outcome = move || {
+        let text = format!("was {}", line.read().previous_outcome?.name());
         Some(view! { <span class="fix-was">{text}<Icon name="arrow" small=true /></span> })
     };
     let notes = move || line.read().status.summary().map(|summary| outcome::notes(&summary.details()));
@@ -178,7 +182,7 @@ fn night(line: Memo<NightLine>) -> AnyView {
         <a href=move || line.read().path.clone() data-night=night.name()>
             <b>{night.title()}</b>
             <small>{reactive(move || line.read().detail.clone())}</small>
-            <span class="fix-result">{reactive(was)}{reactive(move || chip(&line.read().status))}</span>
+            <span class="fix-result">{reactive(previous_outcome)}{reactive(move || chip(&line.read().status))}</span>
             <span class="oc-notes">{reactive(notes)}</span>
             <span class="fix-cause">{reactive(move || line.read().cause.clone())}</span>
             <Icon name="right" />
@@ -187,7 +191,7 @@ fn night(line: Memo<NightLine>) -> AnyView {
     .into_any()
 }
 
-fn feedback(page: Page) -> AnyView {
+fn feedback_panel(page: PageSignal) -> AnyView {
     let hints = memo(move || page.read().hints.join(" "));
     let hint =
         move || (!hints.read().is_empty()).then(|| view! { <p class="fix-hint"><b>"Hint "</b>{hints.get()}</p> });
@@ -204,12 +208,12 @@ fn feedback(page: Page) -> AnyView {
     .into_any()
 }
 
-fn reply(page: Page) -> Option<AnyView> {
+fn reply(page: PageSignal) -> Option<AnyView> {
     page.read().reply.clone().map(|reply| view! { <b>{reply}" "</b> }.into_any())
 }
 
 /// Stands right below the switch that waits for its answer.
-fn question(page: Page, QuestionLine { text, answers, .. }: QuestionLine) -> AnyView {
+fn question(page: PageSignal, QuestionLine { text, answers, .. }: QuestionLine) -> AnyView {
     let buttons = (1..).zip(answers).map(|(number, (name, label)): (usize, _)| {
         view! { <button class="opt" name="answer" value=name><kbd aria-hidden="true">{number}</kbd><b>{label}</b></button> }
     });
@@ -223,21 +227,21 @@ fn question(page: Page, QuestionLine { text, answers, .. }: QuestionLine) -> Any
     .into_any()
 }
 
-fn action_buttons(page: Page) -> AnyView {
-    let has_next = move || page.read().goal.is_reached && !page.read().goal.is_last;
+fn action_buttons(page: PageSignal) -> AnyView {
+    let has_next_goal = move || page.read().goal.is_reached && !page.read().goal.is_last;
     let needs_no_help =
-        move || has_next() || page.read().switches.iter().all(|switch| switch.is_on || !switch.is_allowed);
+        move || has_next_goal() || page.read().switches.iter().all(|switch| switch.is_on || !switch.is_allowed);
     let is_finished = move || page.read().steps.last().is_some_and(|finale| finale.is_done);
     let is_not = move |fix_status| page.read().fix_status != fix_status;
-    let show = move || if page.read().is_shown { "Show the next step" } else { "Show me" };
+    let show_me_label = move || if page.read().is_change_by_show_me { "Show the next step" } else { "Show me" };
     let has_no_hint = move || (!page.read().has_more_hints).to_string();
     view! {
         <p class="fix-tools">
             <a class="btn without-scripts" href=PATH hidden=move || is_not(FixStatus::Running)>"Update the results"</a>
             <button class="btn btn-main" name="ask" value="again" hidden=move || is_not(FixStatus::Inconclusive)>"Run again"</button>
             <button class="btn" name="ask" value="hint" hidden=needs_no_help aria-disabled=has_no_hint>"Hint"</button>
-            <button class="btn btn-quiet" name="ask" value="show" hidden=needs_no_help>{reactive(show)}</button>
-            <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next() on:click=|_| focus("fix-goal")>
+            <button class="btn btn-quiet" name="ask" value="show" hidden=needs_no_help>{reactive(show_me_label)}</button>
+            <button class="btn btn-main" name="ask" value="next" hidden=move || !has_next_goal() on:click=|_| focus("fix-goal")>
                 "Next goal"<Icon name="arrow" />
             </button>
             <a class="btn" href=format!("{PATH}?on=key") hidden=move || !is_fixed(page)>"Try the key alone"</a>

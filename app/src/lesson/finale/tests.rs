@@ -48,8 +48,12 @@ fn status(cell: &str) -> NightStatus {
 }
 
 fn page(goal: Goal, now: &NightRuns, before: &NightRuns) -> FinaleMainPage {
-    let progress =
-        FinaleProgress { goal, switches: now.switches, before: before.switches, ..FinaleProgress::default() };
+    let progress = FinaleProgress {
+        goal,
+        switches: now.switches,
+        previous_switches: before.switches,
+        ..FinaleProgress::default()
+    };
     compose::main_page(progress, now, &before.review(), Vec::new())
 }
 
@@ -109,12 +113,12 @@ fn the_minutes_are_those_of_the_text() {
     // These buttons appear only without scripts, or after a night without a result.
     lines.retain(|line| !["Update the results", "Run again"].contains(&line.trim()));
     let answers = [FinaleAnswer::SeveralNights, FinaleAnswer::PlannedTick];
-    let asked = answers.iter().flat_map(|answer| {
+    let open_question = answers.iter().flat_map(|answer| {
         let question = answer.question();
         [question.text(), answer.reply()].into_iter().chain(question.answers().map(FinaleAnswer::label))
     });
-    let words =
-        lines.iter().flat_map(|line| line.split_whitespace()).count() + asked.flat_map(str::split_whitespace).count();
+    let words = lines.iter().flat_map(|line| line.split_whitespace()).count()
+        + open_question.flat_map(str::split_whitespace).count();
     let clicks = WALK.len() + answers.len();
     let pictures = 1;
     let puzzles = Goal::IN_TURN.len();

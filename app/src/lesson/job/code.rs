@@ -38,11 +38,11 @@ pub(super) fn panel(code: Memo<RecipeCode>) -> AnyView {
     });
     let steps = move || {
         let RecipeCode { job, others, .. } = code.get();
-        let numbered = |number| match others.iter().find(|other| other.number == number) {
+        let step_with_number = |number| match others.iter().find(|other| other.number == number) {
             Some(other) => step(other.clone(), "btn", "Copy"),
             None => step(job.clone(), "btn btn-main", "Copy the job"),
         };
-        (1..others.len() + 2).map(numbered).collect_view()
+        (1..others.len() + 2).map(step_with_number).collect_view()
     };
     view! {
         <section class="panel recipe">

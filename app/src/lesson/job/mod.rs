@@ -15,8 +15,8 @@ use crate::ui::icons::Icon;
 use crate::ui::memo;
 
 const PATH: &str = "/lesson/guide";
-/// How long after the last key the page follows a text field.
-const TYPING_PAUSE: Duration = Duration::from_millis(400);
+/// How long the page waits after the last key in a text field before it submits the form.
+const TYPING_DEBOUNCE: Duration = Duration::from_millis(400);
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct JobPage {
@@ -35,31 +35,31 @@ pub(crate) fn JobView(page: JobPage) -> impl IntoView {
     let page = RwSignal::new(page);
     let remote = Remote::new(PATH, "/api/lesson/guide");
     remote.connect(move |new, _| page.set(new), || None);
-    let part = move |html: fn(&JobPage) -> &String| {
+    let html_field = move |html: fn(&JobPage) -> &String| {
         let current = memo(move || html(&page.read()).clone());
         move || current.get()
     };
     let timer = StoredValue::new(None::<TimeoutHandle>);
-    let follow = move |event: web_sys::Event| {
-        if let Some(earlier) = timer.get_value() {
-            earlier.clear();
+    let submit_debounced = move |event: web_sys::Event| {
+        if let Some(pending_timer) = timer.get_value() {
+            pending_timer.clear();
         }
-        let is_typed = event_target::<web_sys::HtmlInputElement>(&event).type_() == "text";
-        let pause = if is_typed { TYPING_PAUSE } else { Duration::ZERO };
-        timer.set_value(set_timeout_with_handle(move || submit_on_change(event), pause).ok());
+        let is_text_field = event_target::<web_sys::HtmlInputElement>(&event).type_() == "text";
+        let delay = if is_text_field { TYPING_DEBOUNCE } else { Duration::ZERO };
+        timer.set_value(set_timeout_with_handle(move || submit_on_change(event), delay).ok());
     };
     view! {
-        <form class="own-job" method="post" action=PATH on:input=follow on:submit=move |event| remote.submit(&event)>
+        <form class="own-job" method="post" action=PATH on:input=submit_debounced on:submit=move |event| remote.submit(&event)>
             <div class="own-questions">
                 <div inner_html=questions></div>
-                <div id="own-ticks" role="status" inner_html=part(|page| &page.ticks_html)></div>
+                <div id="own-ticks" role="status" inner_html=html_field(|page| &page.ticks_html)></div>
                 <p class="acts without-scripts no-print"><button class="btn btn-main">"Show the recommendation"</button></p>
             </div>
             <div class="own-answer">
                 {remote.alert()}
-                <section class="panel advice" aria-live="polite" inner_html=part(|page| &page.advice_html)></section>
+                <section class="panel advice" aria-live="polite" inner_html=html_field(|page| &page.advice_html)></section>
                 {code::panel(memo(move || page.read().code.clone()))}
-                <div class="own-nights" inner_html=part(|page| &page.nights_html)></div>
+                <div class="own-nights" inner_html=html_field(|page| &page.nights_html)></div>
             </div>
             {what_next()}
         </form>

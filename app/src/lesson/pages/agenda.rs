@@ -13,16 +13,17 @@ use crate::ui::import;
 const INTRO: &str = "A nightly job has paid your suppliers twice, and you’re on call. We’ll reproduce that, add a lock, \
     and let you break it, on real replicas and stores. At the end you fix the job, and work out what you should run \
     in production.";
-const JOB_FIXED: &str = "You have fixed the job. That’s the last stop of both the short route and the full lesson.";
-const ABOUT_FILE: &str = "Your progress is stored on this server and belongs to this browser. To continue in another \
+const JOB_FIXED_TEXT: &str =
+    "You have fixed the job. That’s the last stop of both the short route and the full lesson.";
+const PROGRESS_FILE_TEXT: &str = "Your progress is stored on this server and belongs to this browser. To continue in another \
     browser, export the progress here and import the file there. Importing never deletes anything.";
 
 pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView {
     let has_begun = steps.iter().any(|step| step.done > 0);
     let is_job_fixed = steps.last().is_some_and(|finale| finale.is_done);
     let route = route.filter(|_| !is_job_fixed);
-    let resume = route.map(|stop| view! { <a class="btn btn-main btn-l" href=short_route::path_of(stop.number)>"Go on with the short route"</a> });
-    let next = steps.iter().find(|step| !step.is_done).map(|step| {
+    let resume_link = route.map(|stop| view! { <a class="btn btn-main btn-l" href=short_route::path_of(stop.number)>"Go on with the short route"</a> });
+    let next_step_link = steps.iter().find(|step| !step.is_done).map(|step| {
         let text = match has_begun {
             _ if step.is_finale() => step.title.clone(),
             true => format!("Go on with step {}", step.number),
@@ -36,19 +37,19 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
             <h1>"The guided lesson"</h1>
             <p class="ink2">{format!("{INTRO} It takes about {minutes} minutes.")}</p>
             <p class="row">
-                {resume}
-                {next}
+                {resume_link}
+                {next_step_link}
                 <a class="btn" href="/lesson/guide">"Your own job"</a>
                 <a class="btn" href=crate::lesson::times::PATH>"Your own lock times"</a>
                 <a class="btn" href="/systems">"Real systems"</a>
                 <a class="btn" href="/lesson/glossary">"Glossary"</a>
                 <a class="btn" href="/lesson/certificate">"What you proved"</a>
             </p>
-            <p class="ink2 agenda-short">{if is_job_fixed { JOB_FIXED.into_any() } else { short_offer() }}</p>
-            <ol class="agenda-l">{steps.iter().map(line).collect_view()}</ol>
+            <p class="ink2 agenda-short">{if is_job_fixed { JOB_FIXED_TEXT.into_any() } else { short_route_offer() }}</p>
+            <ol class="agenda-l">{steps.iter().map(step_row).collect_view()}</ol>
             <section class="agenda-k">
                 <h2>"Your progress as a file"</h2>
-                <p class="ink2">{ABOUT_FILE}</p>
+                <p class="ink2">{PROGRESS_FILE_TEXT}</p>
                 <IslandRoot id="progress-file"><import::ProgressFile /></IslandRoot>
             </section>
         </main>
@@ -56,7 +57,7 @@ pub(super) fn main(steps: &[StepProgress], route: Option<RouteStop>) -> AnyView 
     .into_any()
 }
 
-fn short_offer() -> AnyView {
+fn short_route_offer() -> AnyView {
     view! {
         "If you’re short of time, "
         <a href=short_route::path(SHORT_ROUTE[0])>{format!("take the {}-minute route", short_route::MINUTES)}</a>
@@ -65,7 +66,7 @@ fn short_offer() -> AnyView {
     .into_any()
 }
 
-fn line(step: &StepProgress) -> AnyView {
+fn step_row(step: &StepProgress) -> AnyView {
     let progress = (step.done > 0 && !step.is_done).then(|| format!("{} of {} done · ", step.done, step.tasks));
     let minutes = if step.is_finale() { finale::MINUTES } else { super::minutes::of_step(step.number) };
     let topic =

@@ -34,33 +34,34 @@ const FINALE_TAKEAWAY: &str =
 pub struct CertificateData {
     pub progress: LessonProgress,
     /// The ids of the runs that still exist on this server. The certificate links only to these.
-    pub here: BTreeSet<String>,
+    pub existing_runs: BTreeSet<String>,
     pub homework: HomeworkProgress,
     /// The current time, in milliseconds since the Unix epoch.
     pub at_ms: i64,
 }
 
 pub(super) fn main(data: &CertificateData) -> AnyView {
-    let steps = STEPS.iter().filter(|step| data.progress.is_step_done(step)).count();
+    let done_step_count = STEPS.iter().filter(|step| data.progress.is_step_done(step)).count();
     let tasks = STEPS.iter().flat_map(|step| step.tasks.iter().filter(|task| data.progress.is_done(step.number, task)));
-    let done = tasks.count() + usize::from(data.progress.has_fixed_the_job());
-    let passed = data.homework.passed();
-    let completed = format!(
-        "You completed {steps} of {} steps of the guided lesson and {passed} of {} homework exercises, as of {} \
+    let done_task_count = tasks.count() + usize::from(data.progress.has_fixed_the_job());
+    let passed_count = data.homework.passed();
+    let summary_text = format!(
+        "You completed {done_step_count} of {} steps of the guided lesson and {passed_count} of {} homework exercises, as of {} \
          (UTC).",
         STEPS.len(),
         counted().count(),
         words::date(data.at_ms)
     );
-    let homework = homework(&data.homework);
-    let nothing = || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
+    let homework = homework_section(&data.homework);
+    let empty_notice =
+        || view! { <p>"Nothing yet."</p> <p><a class="btn btn-main" href="/lesson">"To the lesson"</a></p> };
     view! {
         <main id="main" class="plain cert">
             <h1>"What was proved"</h1>
-            <p class="ink2">{completed}</p>
-            {(done == 0 && homework.is_none()).then(nothing)}
-            {STEPS.iter().zip(TAKEAWAYS).map(|(step, takeaway)| tasks_of(step, takeaway, data)).collect_view()}
-            {fixed_job(data)}
+            <p class="ink2">{summary_text}</p>
+            {(done_task_count == 0 && homework.is_none()).then(empty_notice)}
+            {STEPS.iter().zip(TAKEAWAYS).map(|(step, takeaway)| step_section(step, takeaway, data)).collect_view()}
+            {finale_section(data)}
             {homework}
             <p class="muted">
                 "The verdict “No violation” applies only to the runs named here. Proofs that were imported from a file \
@@ -88,12 +89,12 @@ fn section(title: String, takeaway: &'static str, tasks: AnyView) -> AnyView {
     .into_any()
 }
 
-fn tasks_of(step: &LessonStep, takeaway: &'static str, data: &CertificateData) -> Option<AnyView> {
+fn step_section(step: &LessonStep, takeaway: &'static str, data: &CertificateData) -> Option<AnyView> {
     let done = step.tasks.iter().filter(|task| data.progress.is_done(step.number, task));
     let items = done.filter_map(|task| {
         let text = Lesson::step(step.number)?.task(task.id)?;
         let proofs = task.marks.iter().filter_map(|mark| {
-            let source = evidence(data, data.progress.proof(step.number, task.id, mark)?, task.check);
+            let source = proof_source(data, data.progress.proof(step.number, task.id, mark)?, task.check);
             let mark = text.marks.get(*mark).map(|html| view! { ": " <span inner_html=html.clone()></span> });
             Some(view! { <p class="ev num">{source} {mark}</p> })
         });
@@ -103,9 +104,9 @@ fn tasks_of(step: &LessonStep, takeaway: &'static str, data: &CertificateData) -
     Some(section(format!("{}. {}", step.number, step.title()), takeaway, checklist(items)?))
 }
 
-fn fixed_job(data: &CertificateData) -> Option<AnyView> {
+fn finale_section(data: &CertificateData) -> Option<AnyView> {
     let nights = finale::NIGHTS.into_iter().map(|night| {
-        let source = evidence(data, data.progress.proofs.get(&finale::mark(night))?, Check::Scenes);
+        let source = proof_source(data, data.progress.proofs.get(&finale::mark(night))?, Check::Scenes);
         Some(view! { <p class="ev num">{source} ": " {night.title()}</p> })
     });
     let nights: Vec<_> = nights.collect::<Option<_>>()?;
@@ -114,7 +115,7 @@ fn fixed_job(data: &CertificateData) -> Option<AnyView> {
 }
 
 /// The exercises that the learner passed.
-fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
+fn homework_section(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     let items = EXERCISES.into_iter().filter_map(|exercise| {
         let BestPass { best, score, .. } = homework_progress.of(exercise).passed?;
         let attempt = best.map(|number| format!("?attempt={number}#h-result")).unwrap_or_default();
@@ -132,7 +133,7 @@ fn homework(homework_progress: &HomeworkProgress) -> Option<AnyView> {
     })
 }
 
-fn evidence(data: &CertificateData, ProofEvent { run, event }: &ProofEvent, check: Check) -> AnyView {
+fn proof_source(data: &CertificateData, ProofEvent { run, event }: &ProofEvent, check: Check) -> AnyView {
     let id = view! { <code>{run.clone()}</code> };
     match (event, check) {
         (0, Check::Scenes | Check::LearnerTest(_) | Check::Puzzle(_)) => {
@@ -141,7 +142,7 @@ fn evidence(data: &CertificateData, ProofEvent { run, event }: &ProofEvent, chec
         (0, Check::Matrix(_)) => "predicted or measured on the failure matrix".into_any(),
         (0, Check::OwnRuns(_)) => "by running your own scenario".into_any(),
         (0, Check::Quiz(_)) => "answered in the quiz".into_any(),
-        _ if data.here.contains(run) => {
+        _ if data.existing_runs.contains(run) => {
             view! { "run " <a href=format!("/runs/{run}?at={event}")>{id}</a> {format!(", event #{event}")} }.into_any()
         }
         _ => view! { "run " {id} {format!(", event #{event}; not on this server")} }.into_any(),

@@ -1,6 +1,9 @@
 //! The parsed texts of the lesson. They are parsed once, when a page first needs them.
 //!
 //! Tests check that every text parses. If parsing fails anyway, the page shows an error instead of partial content.
+//!
+//! A *sync point* is a moment that each run of a scene reaches, such as A getting the lock. Runs that play side by side
+//! advance from one sync point to the next, and each sync point has a caption.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -60,39 +63,45 @@ pub struct TaskText {
     pub marks: BTreeMap<String, String>,
 }
 
-static ALL: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
+static PARSED_LESSON: LazyLock<Result<Lesson, Vec<String>>> = LazyLock::new(|| {
     let mut problems = Vec::new();
-    let (terms, found) = read::glossary(GLOSSARY);
-    problems.extend(found.into_iter().map(|problem| format!("glossary.md: {problem}")));
-    let known: Vec<String> = terms.iter().map(|term| term.word.clone()).collect();
+    let (terms, new_problems) = read::glossary(GLOSSARY);
+    problems.extend(new_problems.into_iter().map(|problem| format!("glossary.md: {problem}")));
+    let term_words: Vec<String> = terms.iter().map(|term| term.word.clone()).collect();
     let mut steps = BTreeMap::new();
     for step in STEPS {
-        let (text, found) = read::step(step, step.text, &known);
-        problems.extend(found.into_iter().map(|problem| format!("step{}/text.md: {problem}", step.number)));
+        let (text, new_problems) = read::step(step, step.text, &term_words);
+        problems.extend(new_problems.into_iter().map(|problem| format!("step{}/text.md: {problem}", step.number)));
         steps.insert(step.number, text);
     }
-    legacy::MOVED_SCENES.iter().for_each(|moved| _ = keep_copy(&mut steps, moved));
+    legacy::MOVED_SCENES.iter().for_each(|moved| _ = copy_to_former_step(&mut steps, moved));
     if problems.is_empty() { Ok(Lesson { steps, terms }) } else { Err(problems) }
 });
 
 /// Copies a scene into the step that it has left, as an extra that no menu offers.
-fn keep_copy(steps: &mut BTreeMap<u8, StepText>, MovedScene { from, to }: &MovedScene) -> Option<()> {
-    let today = steps.get(&to.0)?;
-    let scene = SceneData { id: from.1.to_owned(), is_extra: true, is_repeat: true, ..today.scene(to.1)?.clone() };
-    let sync_points = today.sync_points.get(to.1)?.clone();
-    let endings: Vec<_> = scene.runs.iter().filter_map(|run| today.endings.get_key_value(&run.script)).collect();
+fn copy_to_former_step(steps: &mut BTreeMap<u8, StepText>, MovedScene { from, to }: &MovedScene) -> Option<()> {
+    let ((former_number, former_id), (current_number, current_id)) = (*from, *to);
+    let current_step = steps.get(&current_number)?;
+    let scene = SceneData {
+        id: former_id.to_owned(),
+        is_extra: true,
+        is_repeat: true,
+        ..current_step.scene(current_id)?.clone()
+    };
+    let sync_points = current_step.sync_points.get(current_id)?.clone();
+    let endings: Vec<_> = scene.runs.iter().filter_map(|run| current_step.endings.get_key_value(&run.script)).collect();
     let endings: Vec<_> = endings.into_iter().map(|(script, ending)| (script.clone(), *ending)).collect();
-    let former = steps.get_mut(&from.0)?;
-    former.sync_points.insert(scene.id.clone(), sync_points);
-    former.endings.extend(endings);
-    former.page.scenes.push(scene);
+    let former_step = steps.get_mut(&former_number)?;
+    former_step.sync_points.insert(scene.id.clone(), sync_points);
+    former_step.endings.extend(endings);
+    former_step.page.scenes.push(scene);
     Some(())
 }
 
 impl Lesson {
     /// Returns the parsed lesson, or the list of parse errors.
     pub fn get() -> Result<&'static Lesson, &'static [String]> {
-        ALL.as_ref().map_err(Vec::as_slice)
+        PARSED_LESSON.as_ref().map_err(Vec::as_slice)
     }
 
     pub fn step(number: u8) -> Option<&'static StepText> {
@@ -128,13 +137,13 @@ impl StepText {
             return sync_points;
         };
         let index = scene.runs.iter().position(|run| run.script == script);
-        let own = sync_points.into_iter().filter(|sync_point| sync_point.run.is_none() || sync_point.run == index);
-        own.map(|sync_point| SyncPoint { run: None, ..sync_point }).collect()
+        let matching = sync_points.into_iter().filter(|sync_point| sync_point.run.is_none() || sync_point.run == index);
+        matching.map(|sync_point| SyncPoint { run: None, ..sync_point }).collect()
     }
 
     /// All predictions, key questions and quiz questions.
     pub fn questions(&self) -> impl Iterator<Item = &Question> {
-        self.page.scenes.iter().flat_map(|scene| scene.prediction.iter().chain(&scene.key)).chain(self.quiz())
+        self.page.scenes.iter().flat_map(|scene| scene.prediction.iter().chain(&scene.key_question)).chain(self.quiz())
     }
 
     pub fn quiz(&self) -> impl Iterator<Item = &Question> {

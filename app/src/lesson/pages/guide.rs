@@ -36,11 +36,11 @@ pub struct Guide {
 
 /// The page's data for these answers. `tested` is what was recorded of their recommendation.
 pub fn job_page(job: &JobProfile, tested: Option<&RecordedApp>, now_ms: i64) -> JobPage {
-    let read = CronSchedule::read(&job.cron.0, &job.zone.0);
-    let schedule = read.as_ref().ok();
+    let parsed_schedule = CronSchedule::read(&job.cron.0, &job.zone.0);
+    let schedule = parsed_schedule.as_ref().ok();
     JobPage {
         questions_html: static_html(|| questions::form(job)),
-        ticks_html: static_html(|| questions::ticks(job, &read, now_ms)),
+        ticks_html: static_html(|| questions::ticks(job, &parsed_schedule, now_ms)),
         advice_html: static_html(|| advice(job, schedule, now_ms)),
         nights_html: tested.map(|tested| static_html(|| nights::panels(job, tested))).unwrap_or_default(),
         code: steps::code(job, schedule),
@@ -48,12 +48,14 @@ pub fn job_page(job: &JobProfile, tested: Option<&RecordedApp>, now_ms: i64) -> 
 }
 
 fn advice(job: &JobProfile, schedule: Option<&CronSchedule>, now_ms: i64) -> AnyView {
-    let plan = job.recommendation();
-    let clock_changes = (plan.tick_source() == TickSource::Spring).then(|| clock_changes(schedule?, now_ms)).flatten();
-    let warnings = missing_schedule(job, schedule).into_iter().chain(clock_changes);
+    let recommendation = job.recommendation();
+    let clock_changes = (recommendation.tick_source() == TickSource::Spring)
+        .then(|| daylight_saving_warning(schedule?, now_ms))
+        .flatten();
+    let warnings = missing_schedule_warning(job, schedule).into_iter().chain(clock_changes);
     view! {
         <p class="dock-k">"Our recommendation for these answers"</p>
-        <h2>{plan.title()}</h2>
+        <h2>{recommendation.title()}</h2>
         <p class="lede">{with_code(job.why())}</p>
         {warnings.map(|text| warning(&text)).collect_view()}
     }
@@ -61,19 +63,19 @@ fn advice(job: &JobProfile, schedule: Option<&CronSchedule>, now_ms: i64) -> Any
 }
 
 /// Says why the code has no schedule, if it has none.
-fn missing_schedule(job: &JobProfile, schedule: Option<&CronSchedule>) -> Option<String> {
+fn missing_schedule_warning(job: &JobProfile, schedule: Option<&CronSchedule>) -> Option<String> {
     let Some(schedule) = schedule else {
         return Some("The code has no schedule yet, because we can’t read your answer to question 5.".to_owned());
     };
-    let what = cron_library::write(schedule, job.language).err()?;
+    let unsupported_feature = cron_library::write(schedule, job.language).err()?;
     Some(format!(
-        "{} can’t express {what}, so the code has no schedule yet. Run the job every day, and have it return \
+        "{} can’t express {unsupported_feature}, so the code has no schedule yet. Run the job every day, and have it return \
          early on the days when it shouldn’t run.",
         cron_library::name(job.language)
     ))
 }
 
-fn clock_changes(schedule: &CronSchedule, now_ms: i64) -> Option<String> {
+fn daylight_saving_warning(schedule: &CronSchedule, now_ms: i64) -> Option<String> {
     schedule.has_clock_changes(now_ms).then(|| {
         format!(
             "The clocks change for daylight saving time in {}. Spring skips a tick that falls into the missing hour, \

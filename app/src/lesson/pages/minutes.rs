@@ -13,11 +13,11 @@ use crate::stage::player::step_ms;
 /// The words in the table of trade-offs. The server makes that table, and its test checks this number.
 pub const TRADEOFF_WORDS: usize = 489;
 /// The words on the button that leads on.
-const NEXT_WORDS: usize = 4;
+const NEXT_BUTTON_WORDS: usize = 4;
 /// The learner tries a lease that is too short, one that is too long, and a renewed one. Each takes two clicks.
 const LEASES_TRIED: usize = 3;
 /// One of those tries shows this share of the scene's captions, on average.
-const LEASE_SYNC_POINTS: (usize, usize) = (3, 4);
+const LEASE_CAPTION_PERCENT: usize = 75;
 /// The fleet needs the four runs of its table. The guess starts one, and the others take a flip and a start each.
 const FLEET_RUNS: usize = 4;
 const FLEET_CLICKS: usize = 6;
@@ -32,28 +32,32 @@ pub(super) fn step_seconds(text: &StepText) -> f64 {
 }
 
 pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
-    let most = match scene.picture {
+    let max_runs = match scene.picture {
         PictureKind::Fleet => FLEET_RUNS,
         PictureKind::Lease => 2 * LEASES_TRIED,
         _ => usize::MAX,
     };
-    let results = scene.runs.iter().take(most).map(|run| &run.after);
+    let results = scene.runs.iter().take(max_runs).map(|run| &run.after);
     let switch = scene.switch.iter().flat_map(|switch| [&switch.label, &switch.html]);
-    let texts =
-        [&scene.html, &scene.headline, &scene.after].into_iter().chain(&scene.strike).chain(results).chain(switch);
+    let texts = [&scene.html, &scene.headline, &scene.after]
+        .into_iter()
+        .chain(&scene.strike_label)
+        .chain(results)
+        .chain(switch);
     let has_new_picture = !matches!(scene.activity, Some(Activity::Quiz(_)));
     let mut effort = LearnerEffort {
-        words: NEXT_WORDS + texts.map(|text| words(text)).sum::<usize>(),
-        clicks: 1 + usize::from(scene.strike.is_some()),
+        words: NEXT_BUTTON_WORDS + texts.map(|text| words(text)).sum::<usize>(),
+        clicks: 1 + usize::from(scene.strike_label.is_some()),
         pictures: usize::from(has_new_picture),
         puzzles: 0,
     };
     let mut sync_points = text.sync_points.get(&scene.id).cloned().unwrap_or_default();
     if let Some(question) = &scene.prediction {
-        effort.words += question_words(question) + question.choices.iter().map(|one| words(&one.note)).sum::<usize>();
+        effort.words +=
+            question_words(question) + question.choices.iter().map(|choice| words(&choice.note)).sum::<usize>();
         effort.clicks += 1;
     }
-    scene.key.iter().for_each(|question| add_question(&mut effort, question));
+    scene.key_question.iter().for_each(|question| add_question(&mut effort, question));
     match &scene.activity {
         Some(Activity::Quiz(questions)) => questions.iter().for_each(|question| add_question(&mut effort, question)),
         Some(Activity::Puzzle(id)) => puzzle::find(id).iter().for_each(|puzzle| add_puzzle(&mut effort, puzzle)),
@@ -65,7 +69,7 @@ pub(super) fn scene_seconds(text: &StepText, scene: &SceneData) -> f64 {
         None if scene.picture == PictureKind::Lease => {
             effort.puzzles += 1;
             effort.clicks += 2 * LEASES_TRIED;
-            let count = LEASES_TRIED * sync_points.len() * LEASE_SYNC_POINTS.0 / LEASE_SYNC_POINTS.1;
+            let count = LEASES_TRIED * sync_points.len() * LEASE_CAPTION_PERCENT / 100;
             sync_points = sync_points.iter().cycle().take(count).cloned().collect();
         }
         None if scene.switch.is_some() => {
@@ -95,7 +99,7 @@ fn add_question(effort: &mut LearnerEffort, question: &Question) {
 }
 
 fn add_puzzle(effort: &mut LearnerEffort, puzzle: &Puzzle) {
-    let moves = puzzle.approaches.first().and_then(|way| way.solution).map_or(0, |solution| solution().len());
+    let moves = puzzle.approaches.first().and_then(|approach| approach.solution).map_or(0, |solution| solution().len());
     effort.words += words(puzzle.goal) + words(puzzle.situation) + moves * WORDS_PER_MOVE + WORDS_PER_CONCLUSION;
     effort.clicks += moves;
     effort.puzzles += 1;
@@ -108,10 +112,10 @@ fn add_puzzle(effort: &mut LearnerEffort, puzzle: &Puzzle) {
 
 /// The learner reads all choices, moves the fault, and runs the test.
 fn add_test_form(effort: &mut LearnerEffort) {
-    effort.words += BUGS.iter().map(|pick| words(pick.text)).sum::<usize>();
-    effort.words += FAULTS.iter().map(|pick| words(pick.text)).sum::<usize>();
-    effort.words += FAULT_POINTS.iter().map(|pick| words(pick.text)).sum::<usize>();
-    effort.words += ASSERTIONS.iter().map(|pick| words(pick.text)).sum::<usize>();
+    effort.words += BUGS.iter().map(|option| words(option.text)).sum::<usize>();
+    effort.words += FAULTS.iter().map(|option| words(option.text)).sum::<usize>();
+    effort.words += FAULT_POINTS.iter().map(|option| words(option.text)).sum::<usize>();
+    effort.words += ASSERTIONS.iter().map(|option| words(option.text)).sum::<usize>();
     effort.clicks += 2;
     effort.pictures += 1;
     effort.puzzles += 1;

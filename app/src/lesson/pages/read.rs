@@ -26,13 +26,13 @@ struct StepParser<'a> {
 /// terms and all problems.
 pub(super) fn glossary(text: &str) -> (Vec<Term>, Vec<String>) {
     let headings = text.lines().filter_map(|line| line.strip_prefix("## "));
-    let words: Vec<String> = headings.map(|heading| columns::<2>(heading)[0].to_owned()).collect();
-    let mut parser = StepParser::new(&words);
+    let term_words: Vec<String> = headings.map(|heading| columns::<2>(heading)[0].to_owned()).collect();
+    let mut parser = StepParser::new(&term_words);
     let mut terms = Vec::new();
     for section in text.split("\n## ").skip(1) {
         let (heading, rest) = section.split_once('\n').unwrap_or((section, ""));
         let [word, other_name] = columns(heading).map(str::to_owned);
-        let html = parser.line(rest);
+        let html = parser.inline_html(rest);
         if html.is_empty() {
             parser.problems.push(format!("the term {word:?} has no explanation"));
         }
@@ -68,7 +68,7 @@ pub(super) fn step(step: &LessonStep, text: &str, terms: &[String]) -> (StepText
         title: exercise.title.to_owned(),
         minutes: exercise.minutes,
     }));
-    parser.parts(step, &rest);
+    parser.parse_blocks(step, &rest);
     (parser.text, parser.problems)
 }
 
@@ -88,7 +88,7 @@ fn columns<const N: usize>(line: &str) -> [&str; N] {
 }
 
 /// Turns one line of Markdown into text without markup, with typographic quotes.
-fn plain(line: &str) -> String {
+fn plain_text(line: &str) -> String {
     let text = Parser::new_ext(line, Options::ENABLE_SMART_PUNCTUATION).filter_map(|event| match event {
         Event::Text(text) | Event::Code(text) => Some(text.into_string()),
         _ => None,
@@ -112,11 +112,11 @@ impl<'a> StepParser<'a> {
     }
 
     /// Converts one line of Markdown to HTML, without the enclosing `<p>`.
-    fn line(&mut self, text: &str) -> String {
+    fn inline_html(&mut self, text: &str) -> String {
         inline(&self.html(text))
     }
 
-    fn parts(&mut self, step: &LessonStep, lines: &[&str]) {
+    fn parse_blocks(&mut self, step: &LessonStep, lines: &[&str]) {
         let mut prose: Vec<&str> = Vec::new();
         let mut lines = lines.iter();
         while let Some(line) = lines.next() {
@@ -124,30 +124,31 @@ impl<'a> StepParser<'a> {
                 prose.push(line);
                 continue;
             };
-            self.prose(&std::mem::take(&mut prose).join("\n"));
+            self.add_to_explanation(&std::mem::take(&mut prose).join("\n"));
             let body: Vec<&str> = lines.by_ref().take_while(|line| **line != ":::").copied().collect();
-            let (kind, words) = head.split_once(' ').unwrap_or((head, ""));
-            self.embed(step, kind, words, &body);
+            let (kind, header) = head.split_once(' ').unwrap_or((head, ""));
+            self.parse_embed(step, kind, header, &body);
         }
-        self.prose(&prose.join("\n"));
+        self.add_to_explanation(&prose.join("\n"));
     }
 
-    fn embed(&mut self, step: &LessonStep, kind: &str, words: &str, body: &[&str]) {
+    fn parse_embed(&mut self, step: &LessonStep, kind: &str, header: &str, body: &[&str]) {
         match kind {
-            "scene" => self.scene(step, words, body),
-            "activity" => self.activity(step, words, body),
-            "prediction" | "key" => self.scene_question(kind, words, body),
-            "tradeoffs" => self.tradeoffs(words, body),
-            "task" => self.task(words, body),
-            "explain" => self.prose(&body.join("\n")),
-            "real" => self.prose(&format!("### In practice: {words}\n\n{}", body.join("\n"))),
-            "meet" => self.profile(words, body),
-            "editor" => {
-                self.fill(words, Activity::Editor { example: body.join("\n") + "\n", strategies: strategy_names() })
-            }
+            "scene" => self.scene(step, header, body),
+            "activity" => self.activity(step, header, body),
+            "prediction" | "key" => self.scene_question(kind, header, body),
+            "tradeoffs" => self.tradeoffs(header, body),
+            "task" => self.parse_task(header, body),
+            "explain" => self.add_to_explanation(&body.join("\n")),
+            "real" => self.add_to_explanation(&format!("### In practice: {header}\n\n{}", body.join("\n"))),
+            "meet" => self.strategy_intro(header, body),
+            "editor" => self.fill_activities(
+                header,
+                Activity::Editor { example: body.join("\n") + "\n", strategies: strategy_names() },
+            ),
             "quiz" => {
-                let questions = self.quiz(body);
-                self.fill(words, Activity::Quiz(questions));
+                let questions = self.parse_quiz(body);
+                self.fill_activities(header, Activity::Quiz(questions));
             }
             other => self.problems.push(format!(
                 "unknown embed type {other:?}; use scene, activity, prediction, key, task, explain, real, meet, \
@@ -157,13 +158,13 @@ impl<'a> StepParser<'a> {
     }
 
     /// All text outside scenes and questions belongs to the explanation.
-    fn prose(&mut self, text: &str) {
+    fn add_to_explanation(&mut self, text: &str) {
         let html = self.html(text);
         self.text.page.explanation += &html;
     }
 
-    fn scene(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let mut data = self.scene_block(step, words, body);
+    fn scene(&mut self, step: &LessonStep, header: &str, body: &[&str]) {
+        let mut data = self.scene_block(step, header, body);
         if step.scene(&data.id).is_some_and(|rules| rules.picture == PictureKind::Lease) {
             data.runs.extend(LeaseRun::all().map(|run| self.lease_run(run)));
         }
@@ -180,17 +181,17 @@ impl<'a> StepParser<'a> {
         if data.runs.len() > 1 && !has_sync_points {
             self.problems.push(format!("scene {:?} has several runs, so it must have several sync points", data.id));
         }
-        let mut before = None;
+        let mut previous_opening = None;
         for run in data.runs.iter_mut().filter(|_| rules.picture.has_switches()) {
             let opening =
                 scripts::find(&run.script).map(|script| Animation::of(Film::before(&script.setup, scripts::TICK_MS)));
-            if opening != before {
+            if opening != previous_opening {
                 run.opening.clone_from(&opening);
-                before = opening;
+                previous_opening = opening;
             }
         }
         self.text.page.scenes.push(SceneData {
-            look: rules.stop.map(|stop| stop.look),
+            highlighted: rules.stop.map(|stop| stop.look),
             picture: rules.picture,
             ..data
         });
@@ -198,9 +199,9 @@ impl<'a> StepParser<'a> {
 
     /// Parses the introduction of a scene's strategy. The header names the scene. The body has a code block with the
     /// deciding command, `+ when to choose it`, and `- what to watch out for`.
-    fn profile(&mut self, scene: &str, body: &[&str]) {
+    fn strategy_intro(&mut self, scene: &str, body: &[&str]) {
         let code: Vec<&str> = body.iter().skip(1).take_while(|line| **line != "```").copied().collect();
-        let mut line = |start| body.iter().find_map(|line| line.strip_prefix(start)).map(|text| self.line(text));
+        let mut line = |start| body.iter().find_map(|line| line.strip_prefix(start)).map(|text| self.inline_html(text));
         let profile = line("+ ").zip(line("- "));
         let command = highlight::html("sql", &code.join("\n"));
         match (self.text.page.scenes.iter_mut().find(|other| other.id == scene), profile) {
@@ -212,8 +213,8 @@ impl<'a> StepParser<'a> {
     }
 
     /// Parses an `:::activity` embed: a puzzle, matrix, editor or quiz task. The embed's id is the task's tab.
-    fn activity(&mut self, step: &LessonStep, words: &str, body: &[&str]) {
-        let mut data = self.scene_block(step, words, body);
+    fn activity(&mut self, step: &LessonStep, header: &str, body: &[&str]) {
+        let mut data = self.scene_block(step, header, body);
         let activity = match step.task_of_tab(&data.id).map(|task| task.check) {
             Some(Check::Puzzle(id)) => {
                 let earlier = step.task_of_tab(&data.id).and_then(|task| task.stepped_scene());
@@ -237,9 +238,10 @@ impl<'a> StepParser<'a> {
     }
 
     /// Parses the tab with the trade-offs: `id | title | subtitle`, `! headline` and `= text`. The server adds the table.
-    fn tradeoffs(&mut self, words: &str, body: &[&str]) {
-        let [id, title, subtitle] = columns(words).map(str::to_owned);
-        let mut line = |start| self.line(body.iter().find_map(|line| line.strip_prefix(start)).unwrap_or_default());
+    fn tradeoffs(&mut self, header: &str, body: &[&str]) {
+        let [id, title, subtitle] = columns(header).map(str::to_owned);
+        let mut line =
+            |start| self.inline_html(body.iter().find_map(|line| line.strip_prefix(start)).unwrap_or_default());
         let headline = line("! ");
         let after = line("= ");
         let activity = Some(Activity::Tradeoffs(String::new()));
@@ -256,7 +258,7 @@ impl<'a> StepParser<'a> {
 
     /// Copies the body of an `:::editor` or `:::quiz` block into every activity of that kind parsed so far, or
     /// only into the one that its header names.
-    fn fill(&mut self, id: &str, content: Activity) {
+    fn fill_activities(&mut self, id: &str, content: Activity) {
         let scenes = self.text.page.scenes.iter_mut().filter(|scene| id.is_empty() || scene.id == id);
         for activity in scenes.filter_map(|scene| scene.activity.as_mut()) {
             if std::mem::discriminant(activity) == std::mem::discriminant(&content) {
@@ -277,8 +279,8 @@ impl<'a> StepParser<'a> {
     /// - `^ id | label`, for a button that leads from the conclusion to an extra
     /// - `> label`, if the scene stops until the learner strikes with this button
     /// - `! headline` and `= text` for the conclusion. A puzzle brings its own.
-    fn scene_block(&mut self, step: &LessonStep, words: &str, body: &[&str]) -> SceneData {
-        let [id, title, subtitle] = columns(words).map(str::to_owned);
+    fn scene_block(&mut self, step: &LessonStep, header: &str, body: &[&str]) -> SceneData {
+        let [id, title, subtitle] = columns(header).map(str::to_owned);
         let mut data = SceneData {
             is_extra: step.is_extra(&id),
             is_repeat: legacy::repeated_scene(step.number, &id).is_some(),
@@ -290,16 +292,16 @@ impl<'a> StepParser<'a> {
         let mut story = Vec::new();
         for line in body {
             match line.split_at_checked(2) {
-                Some(("+ ", run)) => data.runs.push(self.run(run)),
-                Some(("@ ", sync_point)) => self.sync_point(&data.id, sync_point),
-                Some(("> ", text)) => data.strike = Some(plain(text)),
-                Some(("~ ", code)) => data.added.extend(code.split('|').map(|code| code.trim().to_owned())),
+                Some(("+ ", run)) => data.runs.push(self.parse_run(run)),
+                Some(("@ ", sync_point)) => self.parse_sync_point(&data.id, sync_point),
+                Some(("> ", text)) => data.strike_label = Some(plain_text(text)),
+                Some(("~ ", code)) => data.added_code.extend(code.split('|').map(|code| code.trim().to_owned())),
                 Some(("& ", switch)) => {
                     let [label, text] = columns(switch);
-                    data.switch = Some(SceneSwitch { label: plain(label), html: self.html(text) });
+                    data.switch = Some(SceneSwitch { label: plain_text(label), html: self.html(text) });
                 }
                 Some(("^ ", follow_up)) => data.follow_up = Some(columns::<2>(follow_up).map(plain).into()),
-                Some(("! ", text)) => data.headline = self.line(text),
+                Some(("! ", text)) => data.headline = self.inline_html(text),
                 Some(("= ", text)) => data.after += &self.html(text),
                 _ => story.push(*line),
             }
@@ -314,7 +316,7 @@ impl<'a> StepParser<'a> {
         data
     }
 
-    fn run(&mut self, line: &str) -> SceneRunData {
+    fn parse_run(&mut self, line: &str) -> SceneRunData {
         let [script, label, ending, after] = columns(line);
         match ExpectedEnding::named(ending) {
             Some(ending) => drop(self.text.endings.insert(script.to_owned(), ending)),
@@ -323,7 +325,12 @@ impl<'a> StepParser<'a> {
                  or counts such as `3 ran, 1 paid`"
             )),
         }
-        SceneRunData { script: script.to_owned(), label: label.to_owned(), after: self.line(after), opening: None }
+        SceneRunData {
+            script: script.to_owned(),
+            label: label.to_owned(),
+            after: self.inline_html(after),
+            opening: None,
+        }
     }
 
     fn lease_run(&mut self, run: LeaseRun) -> SceneRunData {
@@ -331,7 +338,7 @@ impl<'a> StepParser<'a> {
         SceneRunData { script: run.script(), label: run.title().to_owned(), after: run.explanation(), opening: None }
     }
 
-    fn sync_point(&mut self, scene: &str, line: &str) {
+    fn parse_sync_point(&mut self, scene: &str, line: &str) {
         let [when, caption, code] = columns(line);
         let numbered = when.split_once(": ").and_then(|(number, when)| Some((number.parse::<usize>().ok()?, when)));
         let (run, when) = numbered.map_or((None, when), |(number, when)| (number.checked_sub(1), when));
@@ -342,22 +349,22 @@ impl<'a> StepParser<'a> {
                 .push(format!("scene {scene:?}: there is no moment {moment:?}; see `film::SyncMoment`"));
         };
         let code = code.split_inclusive(';').map(|statement| statement.trim().to_owned()).collect();
-        let sync_point = SyncPoint { moment, replica: replica.to_owned(), run, caption: plain(caption), code };
+        let sync_point = SyncPoint { moment, replica: replica.to_owned(), run, caption: plain_text(caption), code };
         self.text.sync_points.entry(scene.to_owned()).or_default().push(sync_point);
     }
 
     /// Parses a question that is asked before a run (`prediction`) or during playback (`key`). The header is
     /// `id in scene`. In a scene with one run, a key question begins with `@ caption`, which sums up the moment of the
     /// stop. With several runs, the sync points do that.
-    fn scene_question(&mut self, kind: &str, words: &str, mut body: &[&str]) {
-        let (id, scene) = words.split_once(" in ").unwrap_or((words, ""));
+    fn scene_question(&mut self, kind: &str, header: &str, mut body: &[&str]) {
+        let (id, scene) = header.split_once(" in ").unwrap_or((header, ""));
         if let Some(caption) = body.first().and_then(|line| line.strip_prefix("@ ")).filter(|_| kind == "key") {
-            self.text.stop_captions.insert(scene.to_owned(), plain(caption));
+            self.text.stop_captions.insert(scene.to_owned(), plain_text(caption));
             body = &body[1..];
         }
-        let question = Some(self.question(id.to_owned(), body));
+        let question = Some(self.parse_question(id.to_owned(), body));
         match self.text.page.scenes.iter_mut().find(|other| other.id == scene) {
-            Some(scene) if kind == "key" => scene.key = question,
+            Some(scene) if kind == "key" => scene.key_question = question,
             Some(scene) => scene.prediction = question,
             None => self
                 .problems
@@ -367,8 +374,9 @@ impl<'a> StepParser<'a> {
 
     /// Parses the body of a question: its text, a line `- value | text | note` per choice (`- value * | …` if it is
     /// right; the note is optional), `= text` for the explanation, and `? text` for a hint.
-    fn question(&mut self, id: String, body: &[&str]) -> Question {
-        let (mut asked, mut after, mut choices, mut hint) = (Vec::new(), Vec::new(), Vec::new(), String::new());
+    fn parse_question(&mut self, id: String, body: &[&str]) -> Question {
+        let (mut question_lines, mut after, mut choices, mut hint) =
+            (Vec::new(), Vec::new(), Vec::new(), String::new());
         for line in body {
             if let Some(choice) = line.strip_prefix("- ") {
                 let (value, text) = choice.split_once('|').unwrap_or((choice, ""));
@@ -380,29 +388,29 @@ impl<'a> StepParser<'a> {
                     self.problems.push(format!("question {id}: a choice must be `- value | text`, not {line:?}"));
                 }
                 let (text, note) = text.split_once('|').unwrap_or((text, ""));
-                let (html, note) = (self.line(text.trim()), self.line(note.trim()));
+                let (html, note) = (self.inline_html(text.trim()), self.inline_html(note.trim()));
                 choices.push(Choice { value: value.to_owned(), html, note, right });
             } else if let Some(text) = line.strip_prefix("? ") {
-                hint = self.line(text);
+                hint = self.inline_html(text);
             } else if let Some(link) = line.strip_prefix("> ") {
-                hint = in_new_tab(&self.line(link));
+                hint = in_new_tab(&self.inline_html(link));
             } else if let Some(text) = line.strip_prefix("= ") {
                 after.push(text);
             } else {
-                asked.push(*line);
+                question_lines.push(*line);
             }
         }
         // A question needs no overall explanation if every choice has its own note.
         let is_explained = !after.is_empty() || choices.iter().all(|choice| !choice.note.is_empty());
-        if id.is_empty() || asked.is_empty() || !is_explained {
+        if id.is_empty() || question_lines.is_empty() || !is_explained {
             self.problems.push(format!("question {id:?} lacks its name, its text or its explanation (`= text`)"));
         }
-        let (html, after) = (self.line(&asked.join("\n")), self.line(&after.join("\n")));
+        let (html, after) = (self.inline_html(&question_lines.join("\n")), self.inline_html(&after.join("\n")));
         Question { id, html, choices, hint, after }
     }
 
     /// Parses a quiz. Each question is `? id | question`, followed by its choices, `= explanation` and `> link to its scene`.
-    fn quiz(&mut self, body: &[&str]) -> Vec<Question> {
+    fn parse_quiz(&mut self, body: &[&str]) -> Vec<Question> {
         let mut questions: Vec<Vec<&str>> = Vec::new();
         for line in body.iter().filter(|line| !line.trim().is_empty()) {
             match (line.strip_prefix("? "), questions.last_mut()) {
@@ -411,25 +419,25 @@ impl<'a> StepParser<'a> {
                 (None, None) => self.problems.push(format!("a quiz must begin with `? question`, not {line:?}")),
             }
         }
-        questions.iter().map(|lines| self.question(lines[0].to_owned(), &lines[1..])).collect()
+        questions.iter().map(|lines| self.parse_question(lines[0].to_owned(), &lines[1..])).collect()
     }
 
     /// Parses a task. The header is `letter | title`. Each body line is either three hints, from vague to specific
     /// (`? key :: hint :: hint :: hint`), or the description of a subgoal (`% name | text`).
-    fn task(&mut self, words: &str, body: &[&str]) {
-        let [id, title] = columns(words).map(str::to_owned);
+    fn parse_task(&mut self, header: &str, body: &[&str]) {
+        let [id, title] = columns(header).map(str::to_owned);
         let mut task = TaskText { id, title, ..TaskText::default() };
         for line in body {
-            if let Some(words) = line.strip_prefix("? ") {
-                let mut parts = words.split(" :: ").map(str::trim);
+            if let Some(header) = line.strip_prefix("? ") {
+                let mut parts = header.split(" :: ").map(str::trim);
                 let key = parts.next().unwrap_or_default().to_owned();
-                let hints: Vec<String> = parts.map(|text| self.line(text)).collect();
+                let hints: Vec<String> = parts.map(|text| self.inline_html(text)).collect();
                 match <[String; 3]>::try_from(hints) {
                     Ok(hints) => drop(task.hints.insert(key, hints)),
                     Err(_) => self.problems.push(format!("task {}: {key:?} must have three hints", task.id)),
                 }
-            } else if let Some((mark, text)) = line.strip_prefix("% ").and_then(|words| words.split_once('|')) {
-                let html = self.line(text.trim());
+            } else if let Some((mark, text)) = line.strip_prefix("% ").and_then(|header| header.split_once('|')) {
+                let html = self.inline_html(text.trim());
                 task.marks.insert(mark.trim().to_owned(), html);
             } else {
                 self.problems.push(format!("task {}: a line must begin with `?` or `%`, not {line:?}", task.id));

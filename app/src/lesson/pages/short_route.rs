@@ -11,14 +11,14 @@ pub(crate) const MINUTES: u8 = 15;
 pub const FINALE: RouteStop = RouteStop { number: SHORT_ROUTE.len() + 1, count: SHORT_ROUTE.len() + 1 };
 
 /// Stands before the story of the first scene after the steps that the route leaves out.
-const BRIDGE: &str = "<p class=\"bridge\">We skip ahead. The job now takes a lock, just as it would with ShedLock, the usual choice in Spring.</p>";
+const SKIP_AHEAD_HTML: &str = "<p class=\"bridge\">We skip ahead. The job now takes a lock, just as it would with ShedLock, the usual choice in Spring.</p>";
 
 pub fn path((step, scene): (u8, &str)) -> String {
     format!("/lesson/{step}?scene={scene}&route=short")
 }
 
 /// Where the route leads from this scene. `None` if the scene is not on it.
-pub(super) fn after(step: u8, scene: &str) -> Option<ShortRouteLink> {
+pub(super) fn next_link(step: u8, scene: &str) -> Option<ShortRouteLink> {
     let index = SHORT_ROUTE.iter().position(|stop| *stop == (step, scene))?;
     let title = match SHORT_ROUTE.get(index + 1) {
         Some(&(step, next)) => Lesson::step(step)?.scene(next)?.title.clone(),
@@ -38,10 +38,10 @@ pub(crate) fn path_of(number: usize) -> String {
 
 /// Puts a page on the route, if its selected scene is one of the stops.
 pub fn join(page: &mut ScenePage) {
-    let here = (page.step, page.learner.scene.as_str());
-    page.shortcut = after(here.0, here.1);
-    let follows_gap = SHORT_ROUTE.windows(2).any(|two| two[1] == here && two[0].0 != page.step);
-    if let Some(scene) = page.scenes.iter_mut().find(|scene| follows_gap && scene.id == here.1) {
-        scene.html.insert_str(0, BRIDGE);
+    let (step, scene_id) = (page.step, page.learner.scene.as_str());
+    page.shortcut = next_link(step, scene_id);
+    let follows_gap = SHORT_ROUTE.windows(2).any(|stops| stops[1] == (step, scene_id) && stops[0].0 != step);
+    if let Some(scene) = page.scenes.iter_mut().find(|scene| follows_gap && scene.id == scene_id) {
+        scene.html.insert_str(0, SKIP_AHEAD_HTML);
     }
 }

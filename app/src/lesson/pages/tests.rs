@@ -168,13 +168,13 @@ fn the_job_gains_each_line_in_the_open_and_in_this_order() {
     let mut firsts = Vec::new();
     for code in ["tickTime()", "retryUntilDone", "markDone", "renewInBackground", "lease.valid()", "lease.fence"] {
         let first = main_scenes().find(|scene| code_of(scene).iter().any(|line| line.contains(code))).unwrap();
-        assert!(first.added.iter().any(|added| added == code), "{} does not mark {code} as new", first.id);
+        assert!(first.added_code.iter().any(|added| added == code), "{} does not mark {code} as new", first.id);
         firsts.push(first.id.as_str());
     }
     assert_eq!(firsts, ["key", "crash", "crash", "lease", "early", "token"]);
     for scene in main_scenes() {
         let code = code_of(scene);
-        assert!(scene.added.iter().all(|added| code.iter().any(|line| line.contains(added))), "{}", scene.id);
+        assert!(scene.added_code.iter().all(|added| code.iter().any(|line| line.contains(added))), "{}", scene.id);
     }
 }
 
@@ -284,7 +284,7 @@ fn no_term_comes_before_its_explanation() {
     for scene in scenes {
         read += &scene.html;
         read.extend(scene.switch.iter().map(|switch| switch.html.as_str()));
-        for question in scene.prediction.iter().chain(&scene.key) {
+        for question in scene.prediction.iter().chain(&scene.key_question) {
             read += &question.html;
             read.extend(question.choices.iter().map(|choice| format!(" {} {} ", choice.html, choice.note)));
         }
@@ -326,12 +326,12 @@ fn scenes_and_their_questions_match() {
             let scene = text.scene(rules.id).unwrap_or_else(|| panic!("{name} has no text"));
             assert_eq!(
                 rules.stop.is_some(),
-                scene.key.is_some() || scene.strike.is_some(),
+                scene.key_question.is_some() || scene.strike_label.is_some(),
                 "{name}: what it stops for"
             );
             let needs_caption = rules.stop.is_some() && scene.runs.len() == 1;
             assert_eq!(text.stop_captions.contains_key(rules.id), needs_caption, "{name}: the caption of its stop");
-            assert!(scene.key.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
+            assert!(scene.key_question.iter().all(|key| !key.hint.is_empty()), "{name}: a key question needs a hint");
             let is_explained = scene.runs.len() == 1
                 || scene.picture == PictureKind::Test
                 || scene.runs.iter().all(|run| !run.after.is_empty());

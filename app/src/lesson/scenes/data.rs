@@ -1,5 +1,8 @@
 //! The data of a lesson step's page. The server embeds all of it in the page. After each change, it resends only
 //! [`LearnerState`].
+//!
+//! A *scene* is one tab of a step, with runs to watch. An *extra* is an optional scene. The *stage* is the animated
+//! picture of a run, and the *dock* is the panel below it that says what to do next.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,12 +62,14 @@ pub struct SceneData {
     pub subtitle: String,
     /// The story that leads into the scene, as HTML.
     pub html: String,
-    /// The label of the button with which the learner strikes, if the scene stops for that and not for a question.
-    pub strike: Option<String>,
+    /// The label of the button that injects the fault, if the scene stops for that click and not for a question.
+    #[serde(rename = "strike")]
+    pub strike_label: Option<String>,
     /// The switch that the scene offers once the learner has seen the job without it.
     pub switch: Option<SceneSwitch>,
     /// The stage marks each line of code that contains one of these as new.
-    pub added: Vec<String>,
+    #[serde(rename = "added")]
+    pub added_code: Vec<String>,
     /// The id of an extra that the conclusion offers, and the label of its button.
     #[serde(rename = "sequel")]
     pub follow_up: Option<(String, String)>,
@@ -74,9 +79,11 @@ pub struct SceneData {
     pub is_repeat: bool,
     pub prediction: Option<Question>,
     /// The question at which the scene stops.
-    pub key: Option<Question>,
-    /// The part of the stage that `key` is about.
-    pub look: Option<StageElement>,
+    #[serde(rename = "key")]
+    pub key_question: Option<Question>,
+    /// The part of the stage that `key_question` is about.
+    #[serde(rename = "look")]
+    pub highlighted: Option<StageElement>,
     pub runs: Vec<SceneRunData>,
     /// The conclusion in one sentence, as HTML. Empty for an activity.
     pub headline: String,
@@ -321,7 +328,7 @@ impl SceneData {
     /// Whether the learner decides what happens on the stage.
     pub fn is_hands_on(&self) -> bool {
         self.puzzle().is_some()
-            || self.strike.is_some()
+            || self.strike_label.is_some()
             || self.picture == PictureKind::Test
             || self.picture.has_switches()
     }

@@ -100,9 +100,13 @@ impl SceneState {
 
     /// The run that the learner watches by itself, if the scene has several.
     pub(crate) fn single_run(self) -> Option<SceneRunData> {
-        let open = self.learner.read().run.clone()?;
+        let open_run = self.learner.read().run.clone()?;
         self.scene(|scene| {
-            scene.runs.iter().find(|run| run.script == open.script && open.runs.len() < scene.runs.len()).cloned()
+            scene
+                .runs
+                .iter()
+                .find(|run| run.script == open_run.script && open_run.runs.len() < scene.runs.len())
+                .cloned()
         })
     }
 
@@ -147,17 +151,17 @@ impl SceneState {
     /// Shows the server's answer to a form, and plays on if the form asks for that.
     pub(super) fn show_answer(self, learner: LearnerState, form: &Fields) {
         self.show(learner);
-        let has = |field: &str| form.iter().any(|(name, _)| name == field);
-        if has("watch") {
+        let has_field = |field: &str| form.iter().any(|(name, _)| name == field);
+        if has_field("watch") {
             self.player.rewind(PlayMode::Reading);
-        } else if has("go_on") || has("skip") {
+        } else if has_field("go_on") || has_field("skip") {
             self.player.play_mode.set(PlayMode::Reading);
         }
     }
 
     pub(super) fn show(self, mut learner: LearnerState) {
-        let runs = |learner: &LearnerState| learner.run.as_ref().map(|run| run.runs.clone());
-        let is_other_run = runs(&learner) != runs(&self.learner.read_untracked());
+        let run_ids = |learner: &LearnerState| learner.run.as_ref().map(|run| run.runs.clone());
+        let is_other_run = run_ids(&learner) != run_ids(&self.learner.read_untracked());
         self.player.update(std::mem::take(&mut learner.animation));
         if *self.learner.read_untracked() != learner {
             self.learner.set(learner);

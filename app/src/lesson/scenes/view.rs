@@ -40,12 +40,12 @@ use tabs::Tabs;
 pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
     let state = SceneState::new(page);
     provide_context(state);
-    provide_context(AddedCode(memo(move || state.scene(|scene| scene.added.clone()))));
+    provide_context(AddedCode(memo(move || state.scene(|scene| scene.added_code.clone()))));
     Effect::new(move |_| untrack(|| state.player.start()));
     state.remote.connect(move |learner, form| state.show_answer(learner, form), move || state.poll());
     let has_activity = memo(move || state.scene(|scene| scene.activity.is_some() && scene.puzzle().is_none()));
     client::on_change("/api/lesson/events", has_activity, move || state.remote.refresh());
-    name_scene_in_address(state);
+    sync_scene_with_address(state);
     let submit = move |event: web_sys::SubmitEvent| {
         // A puzzle's board sends its own forms.
         if event.default_prevented() {
@@ -65,10 +65,10 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
         Some(id) => puzzle::puzzle(state, &id),
         None => view! { {picture::picture(state)} <Dock /> }.into_any(),
     };
-    let moment = memo(move || state.phase().css_name().to_owned());
+    let phase_name = memo(move || state.phase().css_name().to_owned());
     view! {
         <div class="story" on:submit=submit>{story(state)} <Tabs /></div>
-        <div class="scene-layout" on:submit=submit data-moment=moment data-busy=move || state.remote.is_busy()>
+        <div class="scene-layout" on:submit=submit data-moment=phase_name data-busy=move || state.remote.is_busy()>
             {rebuilt(open_puzzle, below_story)}
             <p class="sr" role="status">{memo(move || announcement(state))}</p>
             <Explanation />
@@ -78,31 +78,32 @@ pub(crate) fn Scenes(page: ScenePage) -> impl IntoView {
 }
 
 /// Gives each scene an entry in the browser's history, so that a reload and the back button return to it.
-fn name_scene_in_address(state: SceneState) {
+fn sync_scene_with_address(state: SceneState) {
     let scene = memo(move || state.learner.read().scene.clone());
-    Effect::new(move |before: Option<String>| {
-        let now = scene.get();
-        let before = before.unwrap_or_else(|| now.clone());
+    Effect::new(move |previous_scene: Option<String>| {
+        let current_scene = scene.get();
+        let previous_scene = previous_scene.unwrap_or_else(|| current_scene.clone());
         // After Back was pressed twice, the scene in between shows while the request for the last one is under way.
         if state.remote.is_busy() {
-            return before;
+            return previous_scene;
         }
-        let named = client::query_parameter("scene");
-        if now != before
-            && named.as_ref() != Some(&now)
+        let scene_in_address = client::query_parameter("scene");
+        if current_scene != previous_scene
+            && scene_in_address.as_ref() != Some(&current_scene)
             && let Ok(history) = window().history()
         {
-            if named.is_none() {
-                _ = history.replace_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={before}")));
+            if scene_in_address.is_none() {
+                _ = history.replace_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={previous_scene}")));
             }
-            _ = history.push_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={now}")));
+            _ = history.push_state_with_url(&JsValue::NULL, "", Some(&format!("?scene={current_scene}")));
         }
-        now
+        current_scene
     });
     let follow_address = move |_| {
-        let is_other = |named: &String| untrack(|| *named != scene.get() || state.remote.is_busy());
-        if let Some(named) = client::query_parameter("scene").filter(is_other) {
-            state.remote.send(vec![("scene".to_owned(), named)]);
+        let needs_request =
+            |scene_in_address: &String| untrack(|| *scene_in_address != scene.get() || state.remote.is_busy());
+        if let Some(scene_in_address) = client::query_parameter("scene").filter(needs_request) {
+            state.remote.send(vec![("scene".to_owned(), scene_in_address)]);
         }
     };
     Effect::new(move |_| _ = window_event_listener_untyped("popstate", follow_address));

@@ -36,28 +36,31 @@ pub enum WaitFor {
 
 impl TimesRequest {
     pub fn new(query: &[(String, String)]) -> TimesRequest {
-        let value = |name: &str| query.iter().rfind(|(key, _)| key == name).map(|(_, value)| value.as_str());
+        let parameter =
+            |name: &str| query.iter().rfind(|(key, _)| key == name).map(|(_, parameter)| parameter.as_str());
         let mut form = TimesForm::from(Times::default());
         for field in TimesField::ALL {
-            value(field.name()).inspect(|text| form.set(field, text));
+            parameter(field.name()).inspect(|text| form.set(field, text));
         }
         form.is_renewed =
-            value("renew").is_some_and(|text| !["", "0", "off", "no", "false"].contains(&&*text.to_lowercase()));
-        let typed = form.clone();
+            parameter("renew").is_some_and(|text| !["", "0", "off", "no", "false"].contains(&&*text.to_lowercase()));
+        // The parameter `fill` asks the server to replace values: with suggested lock times, or with how late an
+        // interval timer can be.
+        let typed_form = form.clone();
         let mut times = form.read();
-        match (value("fill"), form.read_job(), interval_late(&form)) {
+        match (parameter("fill"), form.read_job(), interval_late(&form)) {
             (Some("suggestion"), Ok(job), _) => form = Suggestion::for_job(job).times.into(),
             (Some("suggestion"), Err(problems), _) => times = Err(problems),
             (Some("late"), _, Some(late)) => form.set(TimesField::Late, &late),
             _ => {}
         }
-        let is_filled_in = form != typed;
+        let is_filled_in = form != typed_form;
         TimesRequest {
             times: if is_filled_in { form.read() } else { times },
             form,
             is_filled_in,
-            is_suggested: value("fill") == Some("suggestion") || value("suggested").is_some(),
-            wait_for: value("wait_for")
+            is_suggested: parameter("fill") == Some("suggestion") || parameter("suggested").is_some(),
+            wait_for: parameter("wait_for")
                 .map_or(WaitFor::Nothing, |text| text.parse().map_or(WaitFor::All, WaitFor::Count)),
         }
     }
@@ -77,7 +80,7 @@ impl TimesRequest {
             title: plan.case.title(&plan.times),
             status,
         };
-        let fixed = |times: Times| {
+        let fixed_lease_link = |times: Times| {
             let label = format!("Compare it with the fixed lease of {}.", words(times.at_most_ms));
             (address(times), label)
         };
@@ -87,7 +90,7 @@ impl TimesRequest {
             is_renewed: self.form.is_renewed,
             is_filled_in: self.is_filled_in,
             interval_late: interval_late(&self.form),
-            fixed: suggestion.as_ref().and_then(|suggestion| suggestion.fixed).map(fixed),
+            fixed: suggestion.as_ref().and_then(|suggestion| suggestion.fixed).map(fixed_lease_link),
             reasons: suggestion.map(|suggestion| suggestion.reasons).unwrap_or_default(),
             warning: times.and_then(Times::early_release),
             runs: self.plans().into_iter().zip(statuses).map(run).collect(),
@@ -145,7 +148,7 @@ fn query(form: &TimesForm) -> String {
 pub fn measured(plan: &RunPlan, findings: Findings, mut timeline: Timeline) -> TimesRunResult {
     let is_harmless = findings == Findings::default();
     let outlasts_lock = timeline.marks.iter().any(|mark| mark.kind == MarkKind::Unlocked);
-    let all = [
+    let candidates = [
         (is_harmless && !outlasts_lock, TimesFinding::EveryTickOnce),
         (outlasts_lock && !findings.overlaps, TimesFinding::OutlastsLock),
         (findings.paid_twice > 0, TimesFinding::PaidTwice),
@@ -159,7 +162,7 @@ pub fn measured(plan: &RunPlan, findings: Findings, mut timeline: Timeline) -> T
         timeline.count_from_zero();
     }
     TimesRunResult {
-        results: all.into_iter().filter(|(holds, _)| *holds).map(|(_, finding)| finding).collect(),
+        results: candidates.into_iter().filter(|(holds, _)| *holds).map(|(_, finding)| finding).collect(),
         cause: plan.cause(findings),
         notes: plan.notes(),
         timeline,

@@ -8,19 +8,19 @@ use super::{PATH, TimesState};
 use crate::ui::client::http;
 use crate::ui::{memo, reactive, with_code};
 
-const ABOUT: &str = "These are real runs of a plain cron job that doesn’t retry, check its lease or send an \
+const ABOUT_TEXT: &str = "These are real runs of a plain cron job that doesn’t retry, check its lease or send an \
                      idempotency key. Aegis’s database lease stands in for ShedLock on SQL.";
 /// How many of the fields describe the job. The others describe its lock.
-const JOB_FIELDS: usize = 4;
+const JOB_FIELD_COUNT: usize = 4;
 
 pub(super) fn view(state: TimesState) -> AnyView {
-    let element = NodeRef::<html::Form>::new();
+    let form_ref = NodeRef::<html::Form>::new();
     let page = state.page.get_untracked();
-    let mut job: Vec<AnyView> =
+    let mut job_fields: Vec<AnyView> =
         page.fields.into_iter().enumerate().map(|(index, data)| field(state, index, data)).collect();
-    let lock = job.split_off(JOB_FIELDS);
+    let lock_fields = job_fields.split_off(JOB_FIELD_COUNT);
     let renewal = NodeRef::<html::Input>::new();
-    on_fill(state, move || _ = renewal.get().map(|input| input.set_checked(state.page.read().is_renewed)));
+    on_server_fill(state, move || _ = renewal.get().map(|input| input.set_checked(state.page.read().is_renewed)));
     let submit = move |event: web_sys::SubmitEvent| {
         event.prevent_default();
         // The page waits for the runs by itself.
@@ -29,17 +29,17 @@ pub(super) fn view(state: TimesState) -> AnyView {
         state.load(pairs.collect::<Vec<_>>().join("&"));
     };
     // A slider fires this event only when it is released.
-    let change = move |_| _ = element.get_untracked().map(|form| form.request_submit());
+    let submit_on_change = move |_| _ = form_ref.get_untracked().map(|form| form.request_submit());
     view! {
-        <form id="times-form" class="panel times-form" action=PATH autocomplete="off" node_ref=element on:submit=submit on:change=change>
+        <form id="times-form" class="panel times-form" action=PATH autocomplete="off" node_ref=form_ref on:submit=submit on:change=submit_on_change>
             <h1>"Try your own lock times"</h1>
             // Enter presses a form's first button.
             <button hidden>"Run"</button>
             <input type="hidden" name="wait_for" value="all" />
-            <fieldset><legend>"Your job"</legend>{job}{interval_hint(state)}</fieldset>
+            <fieldset><legend>"Your job"</legend>{job_fields}{interval_hint(state)}</fieldset>
             <fieldset>
                 <legend>"Your lock"</legend>
-                {lock}
+                {lock_fields}
                 <label class="check">
                     <input type="checkbox" name="renew" checked=page.is_renewed node_ref=renewal />"Renew it while the job runs"
                 </label>
@@ -49,15 +49,15 @@ pub(super) fn view(state: TimesState) -> AnyView {
                 <button class="btn btn-main" name="fill" value="suggestion">"Suggest times"</button>
                 <a class="btn" href="#times-code">"Get the code"</a>
             </p>
-            <p class="times-note">{ABOUT}</p>
+            <p class="times-note">{ABOUT_TEXT}</p>
         </form>
     }
     .into_any()
 }
 
-/// Runs `take_over` whenever the server has filled in values.
-fn on_fill(state: TimesState, take_over: impl Fn() + 'static) {
-    Effect::watch(move || state.fills.get(), move |_, _, _| untrack(&take_over), false);
+/// Runs `update_inputs` whenever the server has filled in values.
+fn on_server_fill(state: TimesState, update_inputs: impl Fn() + 'static) {
+    Effect::watch(move || state.server_fill_count.get(), move |_, _, _| untrack(&update_inputs), false);
 }
 
 fn field(
@@ -67,17 +67,17 @@ fn field(
 ) -> AnyView {
     let (input, slider) = (NodeRef::<html::Input>::new(), NodeRef::<html::Input>::new());
     let data = memo(move || state.page.read().fields[index].clone());
-    let write = move |text: &str| _ = input.get_untracked().map(|input| input.set_value(text));
-    on_fill(state, move || write(&data.read().text));
-    let nearest = memo(move || data.read().stop);
-    Effect::new(move |_| slider.get().map(|slider| slider.set_value(&nearest.get().to_string())));
-    let last = stops.len() - 1;
-    let spoken = RwSignal::new(text.clone());
-    Effect::new(move |_| spoken.set(data.read().text.clone()));
+    let set_input_text = move |text: &str| _ = input.get_untracked().map(|input| input.set_value(text));
+    on_server_fill(state, move || set_input_text(&data.read().text));
+    let nearest_stop = memo(move || data.read().stop);
+    Effect::new(move |_| slider.get().map(|slider| slider.set_value(&nearest_stop.get().to_string())));
+    let last_stop = stops.len() - 1;
+    let slider_value_text = RwSignal::new(text.clone());
+    Effect::new(move |_| slider_value_text.set(data.read().text.clone()));
     let slide = move |event| {
         if let Some(text) = event_target_value(&event).parse().ok().and_then(|stop: usize| stops.get(stop)) {
-            write(text);
-            spoken.set(text.clone());
+            set_input_text(text);
+            slider_value_text.set(text.clone());
         }
     };
     let problem = memo(move || data.read().problem.clone());
@@ -87,8 +87,8 @@ fn field(
             <label id=label_id.clone() for=id.clone()>{with_code(&label)}</label>
             <input type="text" id=id name=name value=text node_ref=input spellcheck="false" autocapitalize="off"
                 aria-describedby=note_id.clone() aria-invalid=move || problem.read().is_some().to_string() />
-            <input type="range" class="with-scripts" min="0" max=last value=stop node_ref=slider
-                aria-labelledby=label_id aria-valuetext=move || spoken.get() on:input=slide />
+            <input type="range" class="with-scripts" min="0" max=last_stop value=stop node_ref=slider
+                aria-labelledby=label_id aria-valuetext=move || slider_value_text.get() on:input=slide />
             <div id=note_id class="times-note">
                 <p class="bad" role="alert">{reactive(move || problem.get().map(|text| with_code(&text)))}</p>
                 {hint.map(|text| view! { <p>{with_code(&text)}</p> })}

@@ -4,26 +4,27 @@ use course::lesson::times::Findings;
 use film::timeline::{Lane, MarkKind, Timeline};
 
 pub(super) fn adapt(timeline: &mut Timeline, findings: Findings) {
-    name_first_tick(timeline);
-    name_minimums(timeline);
+    label_first_tick_with_planned_time(timeline);
+    label_minimum_expiries(timeline);
     keep_skips_within_leases(timeline);
-    name_skipped_ticks(timeline, findings);
+    label_skipped_ticks(timeline, findings);
 }
 
 /// A timeline names a tick after the moment at which it fires, and the first one comes late.
-fn name_first_tick(timeline: &mut Timeline) {
+fn label_first_tick_with_planned_time(timeline: &mut Timeline) {
     let time = film::time_of_day(timeline.start_ms());
-    let (late, planned) = (&time[..8], &time[..5]);
+    let fired_time = &time[.."hh:mm:ss".len()];
+    let planned_time = &time[.."hh:mm".len()];
     for words in timeline.marks.iter_mut().flat_map(|mark| &mut mark.words) {
-        *words = words.replace(late, planned);
+        *words = words.replace(fired_time, planned_time);
     }
 }
 
 /// A short lease is only as wide as its words. A label before the late replica's skip would push that beyond the
 /// lease's end, so it is left to the run's title.
 fn keep_skips_within_leases(timeline: &mut Timeline) {
-    let has = |kind| timeline.marks.iter().any(|mark| mark.kind == kind);
-    if has(MarkKind::Late) && has(MarkKind::Skip) {
+    let has_mark = |kind| timeline.marks.iter().any(|mark| mark.kind == kind);
+    if has_mark(MarkKind::Late) && has_mark(MarkKind::Skip) {
         timeline.marks.retain(|mark| mark.kind != MarkKind::Late);
         for hold in timeline.marks.iter_mut().filter(|mark| mark.kind == MarkKind::Hold) {
             hold.words.retain(|words| words.contains(' '));
@@ -33,12 +34,12 @@ fn keep_skips_within_leases(timeline: &mut Timeline) {
 
 /// A lock that is kept after its run ends by an expiry too, which would look like the work of `lockAtMostFor`. The note
 /// that says so rarely has room here, so the expiry says it instead.
-fn name_minimums(timeline: &mut Timeline) {
-    let mut is_kept = false;
+fn label_minimum_expiries(timeline: &mut Timeline) {
+    let mut is_lock_kept = false;
     timeline.marks.retain_mut(|mark| {
         let is_note = mark.lane == Lane::Lock && mark.kind == MarkKind::Note;
-        is_kept |= is_note;
-        if mark.kind == MarkKind::Expiry && std::mem::take(&mut is_kept) {
+        is_lock_kept |= is_note;
+        if mark.kind == MarkKind::Expiry && std::mem::take(&mut is_lock_kept) {
             mark.words = ["lockAtLeastFor ends", "minimum ends", "ends"].map(str::to_owned).into();
         }
         !is_note
@@ -46,7 +47,7 @@ fn name_minimums(timeline: &mut Timeline) {
 }
 
 /// The first skipped tick speaks for all, because a label for each would bury the picture.
-fn name_skipped_ticks(timeline: &mut Timeline, findings: Findings) {
+fn label_skipped_ticks(timeline: &mut Timeline, findings: Findings) {
     let unpaid = timeline.marks.iter().filter(|mark| mark.kind == MarkKind::Unpaid);
     let skipped: Vec<usize> = unpaid.map(|mark| mark.item).skip(findings.is_first_lost.into()).collect();
     let count = findings.skipped;

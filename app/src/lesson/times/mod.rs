@@ -27,31 +27,31 @@ use crate::ui::{client, reactive};
 pub const PATH: &str = "/lesson/times";
 
 /// A held arrow key moves a slider many times a second. Only the value at which it rests is sent.
-const SETTLE_MS: i32 = 120;
+const DEBOUNCE_MS: i32 = 120;
 
 #[derive(Clone, Copy)]
 struct TimesState {
     page: RwSignal<TimesPage>,
     /// Counts the changes. Only the answers to the latest one are shown.
-    changes: StoredValue<u64>,
+    change_count: StoredValue<u64>,
     /// Whether the page still shows the values from before the latest change.
     is_stale: RwSignal<bool>,
     /// Counts the answers that have filled in values, which the fields must then take over.
-    fills: RwSignal<u64>,
+    server_fill_count: RwSignal<u64>,
     error: RwSignal<Option<String>>,
 }
 
 impl TimesState {
     fn load(self, query: String) {
-        self.changes.update_value(|count| *count += 1);
-        let change = self.changes.get_value();
+        self.change_count.update_value(|count| *count += 1);
+        let this_change = self.change_count.get_value();
         self.is_stale.set(true);
         leptos::task::spawn_local(async move {
-            client::sleep(SETTLE_MS).await;
+            client::sleep(DEBOUNCE_MS).await;
             let mut query = Some(query);
-            while let Some(asked) = query.filter(|_| self.changes.get_value() == change) {
-                let answer = http::json("GET", &format!("/api{PATH}?{asked}"), RequestBody::Empty).await;
-                query = (self.changes.get_value() == change).then(|| self.receive(answer)).flatten();
+            while let Some(current_query) = query.filter(|_| self.change_count.get_value() == this_change) {
+                let answer = http::json("GET", &format!("/api{PATH}?{current_query}"), RequestBody::Empty).await;
+                query = (self.change_count.get_value() == this_change).then(|| self.receive(answer)).flatten();
             }
         });
     }
@@ -59,8 +59,13 @@ impl TimesState {
     /// Returns the query that waits for the next run, if one is still under way.
     fn receive(self, answer: Result<TimesPage, Notice>) -> Option<String> {
         self.is_stale.set(false);
-        let page =
-            answer.map_err(|Notice { title, detail }| self.error.set(Some(format!("{title}. {detail}")))).ok()?;
+        let page = match answer {
+            Ok(page) => page,
+            Err(Notice { title, detail }) => {
+                self.error.set(Some(format!("{title}. {detail}")));
+                return None;
+            }
+        };
         self.error.set(None);
         let address = format!("{PATH}?{}", page.query);
         // The back button undoes what the server has filled in.
@@ -72,7 +77,7 @@ impl TimesState {
         let (next, is_filled_in) = (page.next_query(), page.is_filled_in);
         self.page.set(page);
         if is_filled_in {
-            self.fills.update(|count| *count += 1);
+            self.server_fill_count.update(|count| *count += 1);
         }
         next
     }
@@ -80,24 +85,24 @@ impl TimesState {
 
 impl TimesPage {
     fn next_query(&self) -> Option<String> {
-        let ended = self.runs.iter().filter(|run| run.status != TimesRunStatus::Running).count();
-        (ended < self.runs.len()).then(|| format!("{}&wait_for={}", self.query, ended + 1))
+        let ended_count = self.runs.iter().filter(|run| run.status != TimesRunStatus::Running).count();
+        (ended_count < self.runs.len()).then(|| format!("{}&wait_for={}", self.query, ended_count + 1))
     }
 }
 
 #[island]
 pub(crate) fn TimesView(page: TimesPage) -> impl IntoView {
-    let waiting = page.next_query();
+    let pending_query = page.next_query();
     let state = TimesState {
         page: RwSignal::new(page),
-        changes: StoredValue::new(0),
+        change_count: StoredValue::new(0),
         is_stale: RwSignal::new(false),
-        fills: RwSignal::new(0),
+        server_fill_count: RwSignal::new(0),
         error: RwSignal::new(None),
     };
     Effect::new(move |_| {
         client::replace_address(&format!("{PATH}?{}", state.page.read_untracked().query));
-        waiting.clone().map(|query| state.load(query))
+        pending_query.clone().map(|query| state.load(query))
     });
     Effect::new(move |_| {
         window_event_listener_untyped("popstate", move |_| {

@@ -16,26 +16,31 @@ pub(super) fn actions(state: MatrixState) -> AnyView {
         Score { checked: 1, right } => Some(format!("{right} of 1 guess right")),
         Score { checked, right } => Some(format!("{right} of {checked} guesses right")),
     };
-    let begun = move || {
-        let count = state.page.read().begun_among_more;
+    let tried_note = move || {
+        let count = state.page.read().tried_extra_cells;
         (count > 0 && state.query.read().rows == Subset::Main)
             .then(|| format!("You have tried {count} under More faults"))
     };
     view! {
         <div class="mx-actions">
-            {more(state, "faults", |query| &mut query.rows)}
-            {more(state, "locks", |query| &mut query.columns)}
-            <span class="grow muted mx-wide">{reactive(begun)}</span>
+            {more_or_fewer_link(state, "faults", |query| &mut query.rows)}
+            {more_or_fewer_link(state, "locks", |query| &mut query.columns)}
+            <span class="grow muted mx-wide">{reactive(tried_note)}</span>
             <span class="muted mx-score">{reactive(score)}</span>
-            {run_or_cancel(state)}
-            {export(state)}
+            {run_or_cancel_button(state)}
+            {export_menu(state)}
         </div>
     }
     .into_any()
 }
 
-/// The link that shows more or fewer `things`. Fewer also ends the selection, which may not be among them.
-pub(super) fn more(state: MatrixState, things: &'static str, subset: fn(&mut MatrixQuery) -> &mut Subset) -> AnyView {
+/// The link that shows more or fewer rows or columns, which `noun` names. Fewer also ends the selection, which may not
+/// be among them.
+pub(super) fn more_or_fewer_link(
+    state: MatrixState,
+    noun: &'static str,
+    subset: fn(&mut MatrixQuery) -> &mut Subset,
+) -> AnyView {
     let shows_all = move || *subset(&mut state.query.get()) == Subset::All;
     let href = state.href(move |mut query| {
         *subset(&mut query) = if shows_all() { Subset::Main } else { Subset::All };
@@ -43,23 +48,23 @@ pub(super) fn more(state: MatrixState, things: &'static str, subset: fn(&mut Mat
     });
     let label = move || {
         let (icon, word) = if shows_all() { ("minus", "Fewer") } else { ("plus", "More") };
-        view! { <Icon name=icon />{format!("{word} {things}")} }
+        view! { <Icon name=icon />{format!("{word} {noun}")} }
     };
     view! { <a class="btn mx-pill" href=href>{reactive(label)}</a> }.into_any()
 }
 
 /// The button that runs the shown cells without a result. While runs are unfinished, it cancels them instead.
-pub(super) fn run_or_cancel(state: MatrixState) -> AnyView {
+pub(super) fn run_or_cancel_button(state: MatrixState) -> AnyView {
     let action = state.select(|page| {
-        let has_rest = page.cells().any(|cell| cell.needs_run());
+        let has_cells_to_run = page.cells().any(|cell| cell.needs_run());
         let (name, text) = match (page.unfinished, &page.race) {
-            (0, None) if has_rest => ("run-all", "Run the rest".to_owned()),
+            (0, None) if has_cells_to_run => ("run-all", "Run the rest".to_owned()),
             (0, None) => return None,
-            (0, Some(_)) => ("race", if has_rest { "Run the race" } else { "Run all again" }.to_owned()),
+            (0, Some(_)) => ("race", if has_cells_to_run { "Run the race" } else { "Run all again" }.to_owned()),
             (1, _) => ("cancel", "Cancel the run".to_owned()),
             (count, _) => ("cancel", format!("Cancel {count} runs")),
         };
-        Some((name, text, page.race.is_some() && has_rest && page.unfinished == 0))
+        Some((name, text, page.race.is_some() && has_cells_to_run && page.unfinished == 0))
     });
     let value = move || state.query.get().race.unwrap_or_else(|| "all".to_owned());
     let button = move || match action.get() {
@@ -72,10 +77,10 @@ pub(super) fn run_or_cancel(state: MatrixState) -> AnyView {
     view! { <span class="mx-run" data-focus-fallback=RUN_BUTTON_ID>{reactive(button)}</span> }.into_any()
 }
 
-fn export(state: MatrixState) -> AnyView {
-    let link = move |form: &'static str, text: &'static str| {
+fn export_menu(state: MatrixState) -> AnyView {
+    let link = move |format: &'static str, text: &'static str| {
         let href =
-            move || format!("/api/matrix/export?form={form}{}", state.query.read().query_string().replace('?', "&"));
+            move || format!("/api/matrix/export?form={format}{}", state.query.read().query_string().replace('?', "&"));
         view! { <a href=href download="">{text}</a> }.into_any()
     };
     view! {

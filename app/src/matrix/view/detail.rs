@@ -24,11 +24,11 @@ impl Detail {
     fn of(page: &MatrixPage) -> Option<Detail> {
         let cell = page.selected()?;
         let row = page.rows.get(page.current_row())?;
-        let waiting = page.position.and_then(|position| RunStatus::InLine(position).notice());
+        let queue_notice = page.position.and_then(|position| RunStatus::InLine(position).notice());
         let text = match cell.state() {
             CellState::Open => "How will this tick be paid? Make your guess in the cell, or just run it.",
             CellState::Pending(_) => {
-                waiting.as_deref().unwrap_or("Real replicas play this on a real store, which takes a few seconds.")
+                queue_notice.as_deref().unwrap_or("Real replicas play this on a real store, which takes a few seconds.")
             }
             CellState::Lacking(lack) => &lack.sentences(),
             CellState::Measured(_) | CellState::Impossible(_) => &page.explanation,
@@ -72,9 +72,10 @@ pub(super) fn in_cell(state: MatrixState) -> AnyView {
 
 fn text_and_buttons(state: MatrixState, Detail { cell, text, timeline, row_needs_run, .. }: Detail) -> AnyView {
     let result = cell.shown_result();
-    let longer = result.and_then(|result| result.figures.as_ref()?.limit_run.as_ref());
-    let longer = longer.map(|run| view! { " " <a href=format!("/runs/{run}")>"Watch a longer fault break it."</a> });
-    let watch = result.and_then(|result| result.run.as_ref()).map(|run| {
+    let longer_fault_link = result.and_then(|result| result.figures.as_ref()?.limit_run.as_ref());
+    let longer_fault_link =
+        longer_fault_link.map(|run| view! { " " <a href=format!("/runs/{run}")>"Watch a longer fault break it."</a> });
+    let watch_link = result.and_then(|result| result.run.as_ref()).map(|run| {
         view! { <a class="btn btn-main" href=format!("/runs/{run}?play=1")><Icon name="play" />"Watch the run"</a> }
     });
     let run = (cell.pending_run.is_none() && cell.lack.is_none()).then(|| {
@@ -82,7 +83,7 @@ fn text_and_buttons(state: MatrixState, Detail { cell, text, timeline, row_needs
         view! { <button class="btn btn-quiet" name="run" value=cell.name.to_string()>{label}</button> }
     });
     let fault = cell.name.fault.clone();
-    let race = if row_needs_run {
+    let race_button = if row_needs_run {
         view! { <button class="btn" name="race" value=fault>"Race all locks"</button> }.into_any()
     } else {
         let href = move || MatrixQuery { race: Some(fault.clone()), ..state.query.get() }.href();
@@ -91,6 +92,6 @@ fn text_and_buttons(state: MatrixState, Detail { cell, text, timeline, row_needs
     let address = result.and_then(|result| Some(format!("/runs/{}", result.run.as_ref()?)));
     let timeline =
         timeline.map(|timeline| view! { <div class="og-timeline">{crate::timeline::still(timeline, address)}</div> });
-    view! { {timeline}<p>{text}{longer}</p><div class="og-buttons" data-focus-fallback=cell.name.id()>{run}{race}{watch}</div> }
+    view! { {timeline}<p>{text}{longer_fault_link}</p><div class="og-buttons" data-focus-fallback=cell.name.id()>{run}{race_button}{watch_link}</div> }
         .into_any()
 }

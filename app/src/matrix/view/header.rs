@@ -14,9 +14,10 @@ use crate::ui::{memo, reactive};
 pub(super) const TITLE_ID: &str = "matrix-title";
 
 pub(super) fn header(state: MatrixState) -> AnyView {
-    let raced = state.select(|page| page.race.as_ref().and(page.rows.first()).map(|row| row.heading.clone()));
-    let title = move || raced.get().map_or("How is the tick paid?".to_owned(), |row| format!("Race: {}", row.title));
-    let lede = move || match raced.get() {
+    let raced_row = state.select(|page| page.race.as_ref().and(page.rows.first()).map(|row| row.heading.clone()));
+    let title =
+        move || raced_row.get().map_or("How is the tick paid?".to_owned(), |row| format!("Race: {}", row.title));
+    let lede = move || match raced_row.get() {
         Some(row) => view! { <p>{format!("{}. Each lock has a real run of its own.", row.detail)}</p> }.into_any(),
         None => view! {
             <p class="mx-wide">"Click your guess in any cell, and it runs at once."</p>
@@ -24,17 +25,17 @@ pub(super) fn header(state: MatrixState) -> AnyView {
         }
         .into_any(),
     };
-    let has_switch = memo(move || raced.get().is_none_or(|row| row.kind == RowKind::Incident));
+    let has_retry_switch = memo(move || raced_row.get().is_none_or(|row| row.kind == RowKind::Incident));
     view! {
         <header class="mx-intro">
             <div class="grow"><h1 id=TITLE_ID tabindex="-1">{reactive(title)}</h1>{reactive(lede)}</div>
-            <div class="mx-setup">{check(state)}{reactive(move || has_switch.get().then(|| retry(state)))}</div>
+            <div class="mx-setup">{guard_menu(state)}{reactive(move || has_retry_switch.get().then(|| retry_switch(state)))}</div>
         </header>
     }
     .into_any()
 }
 
-fn check(state: MatrixState) -> AnyView {
+fn guard_menu(state: MatrixState) -> AnyView {
     let link = move |guard| {
         let href = state.href(move |query| MatrixQuery { guard, ..query });
         let current = move || (state.query.read().guard == guard).then_some("true");
@@ -63,10 +64,10 @@ fn guard_text(guard: Option<Guard>) -> &'static str {
     }
 }
 
-fn retry(state: MatrixState) -> AnyView {
+fn retry_switch(state: MatrixState) -> AnyView {
     let is_on = move || state.query.read().retry == Retry::On;
     let href = state.href(move |query| MatrixQuery { retry: if is_on() { Retry::Off } else { Retry::On }, ..query });
-    let key = move |event: KeyboardEvent| {
+    let toggle_on_space = move |event: KeyboardEvent| {
         if event.key() == " " {
             event.prevent_default();
             state.navigate(&href.get_untracked());
@@ -75,7 +76,7 @@ fn retry(state: MatrixState) -> AnyView {
     view! {
         <div class="mx-field">
             <span id="retry-label">"Retry"<span class="mx-wide">" an unfinished tick"</span></span>
-            <a id="retry" class="btn mx-retry" role="switch" aria-labelledby="retry-label retry" aria-checked=move || is_on().to_string() href=href on:keydown=key>
+            <a id="retry" class="btn mx-retry" role="switch" aria-labelledby="retry-label retry" aria-checked=move || is_on().to_string() href=href on:keydown=toggle_on_space>
                 <i></i>
                 {reactive(move || if is_on() { "On " } else { "Off " })}
                 <span class="mx-wide">

@@ -24,16 +24,16 @@ pub(super) fn race(state: MatrixState) -> AnyView {
     let run = state.select(|page| page.cell((0, 0))?.shown_result()?.run.clone());
     let view = ViewChoice::new(player);
     let runs = move |strategies: Vec<String>| {
-        let run = |(track, name): (usize, &String)| run_of_lock(state, track, name);
+        let run = |(track, name): (usize, &String)| describe_run(state, track, name);
         comparison(player, view, RwSignal::new(None), strategies.iter().enumerate().map(run).collect())
     };
     view! {
         <div class="mx-actions mx-above">
             <a class="btn mx-pill" href=state.href(|query| MatrixQuery { race: None, ..query })>"Back to the matrix"</a>
-            {other_faults(state)}
-            {actions::more(state, "locks", |query| &mut query.columns)}
+            {other_faults_menu(state)}
+            {actions::more_or_fewer_link(state, "locks", |query| &mut query.columns)}
             <span class="grow mx-wide"></span>
-            {actions::run_or_cancel(state)}
+            {actions::run_or_cancel_button(state)}
         </div>
         <section class="panel stage mx-race" id="race" aria-label="The race">
             {rebuilt(move || state.page.read().strategies.clone(), runs)}
@@ -43,41 +43,41 @@ pub(super) fn race(state: MatrixState) -> AnyView {
     .into_any()
 }
 
-fn run_of_lock(state: MatrixState, track: usize, strategy: &str) -> RunDescription {
-    let shown = state.select(move |page| page.cell((0, track)).cloned().unwrap_or_default());
+fn describe_run(state: MatrixState, track: usize, strategy: &str) -> RunDescription {
+    let shown_cell = state.select(move |page| page.cell((0, track)).cloned().unwrap_or_default());
     let takes_guesses = state.select(|page| page.rows.iter().all(|row| row.heading.kind != RowKind::Run));
     let status = move || {
-        let shown = shown.get();
-        if shown.state() == CellState::Open && takes_guesses.get() {
-            return cell::guesses(&shown);
+        let shown_cell = shown_cell.get();
+        if shown_cell.state() == CellState::Open && takes_guesses.get() {
+            return cell::guesses(&shown_cell);
         }
-        view! { <div id=shown.name.id() tabindex="-1">{cell::status(&shown)}</div> }.into_any()
+        view! { <div id=shown_cell.name.id() tabindex="-1">{cell::status(&shown_cell)}</div> }.into_any()
     };
     let why = move || {
-        let shown = shown.get();
-        let why = shown.shown_result().and_then(|result| result.why.clone());
-        let why = why.or(shown.lack.map(|lack| lack.hint().replace('`', "")));
-        let takeover_ms = shown.shown_result().and_then(|result| result.figures.as_ref()?.takeover_ms);
+        let shown_cell = shown_cell.get();
+        let why = shown_cell.shown_result().and_then(|result| result.why.clone());
+        let why = why.or(shown_cell.lack.map(|lack| lack.hint().replace('`', "")));
+        let takeover_ms = shown_cell.shown_result().and_then(|result| result.figures.as_ref()?.takeover_ms);
         let takeover = takeover_ms.map(|ms| format!("The takeover took {}. ", film::span(ms)));
         view! { <p class="oc-notes">{takeover}{why}</p> }
     };
-    let alone = move || {
-        let run = shown.read().shown_result()?.run.clone()?;
+    let watch_alone_link = move || {
+        let run = shown_cell.read().shown_result()?.run.clone()?;
         Some(view! { <a href=format!("/runs/{run}")>"Watch alone"</a> })
     };
     let result = view! {
-        <div class="mx-status mx-next" data-focus-fallback=move || shown.read().name.id()>{reactive(status)}</div>
+        <div class="mx-status mx-next" data-focus-fallback=move || shown_cell.read().name.id()>{reactive(status)}</div>
     };
     RunDescription {
         title: lock_title(strategy),
-        why: (reactive(why), reactive(alone)).into_any(),
+        why: (reactive(why), reactive(watch_alone_link)).into_any(),
         result: result.into_any(),
         class: Signal::default(),
         look: Signal::default(),
     }
 }
 
-fn other_faults(state: MatrixState) -> AnyView {
+fn other_faults_menu(state: MatrixState) -> AnyView {
     let others = state.select(|page| page.race.as_ref().map(|race| race.others.clone()).unwrap_or_default());
     let link = move |RowHeading { fault, title, .. }| {
         let href = move || MatrixQuery { race: Some(fault.clone()), ..state.query.get() }.href();

@@ -7,39 +7,45 @@ use course::lesson::advice::recipe::{FileRole, RecipeFile};
 use crate::ui::highlight;
 
 /// How the comment above the code for the lab's bank begins.
-const FOR_THE_LAB: &str = "Only the lab's bank";
+const LAB_ONLY_COMMENT: &str = "Only the lab's bank";
 
-pub(super) fn html(RecipeFile { role, path, text }: &RecipeFile, marks: &[&str]) -> String {
+pub(super) fn html(RecipeFile { role, path, text }: &RecipeFile, highlighted_snippets: &[&str]) -> String {
     let extension = path.rsplit('.').next().unwrap_or(path);
-    let mut lines =
-        lines(extension, text, if matches!(role, FileRole::Job | FileRole::Properties) { marks } else { &[] });
-    let plain: Vec<&str> = text.lines().collect();
+    let mut lines = lines(
+        extension,
+        text,
+        if matches!(role, FileRole::Job | FileRole::Properties) { highlighted_snippets } else { &[] },
+    );
+    let source_lines: Vec<&str> = text.lines().collect();
     // The later fold comes first, so that the earlier one keeps its place.
     let folds = match role {
-        FileRole::Job => [lab_only_code(&plain), set_up(&plain).or_else(|| imports(&plain))],
-        _ => [Some((0..plain.len(), "lines")), None],
+        FileRole::Job => {
+            [lab_only_fold(&source_lines), set_up_fold(&source_lines).or_else(|| imports_fold(&source_lines))]
+        }
+        _ => [Some((0..source_lines.len(), "lines")), None],
     };
-    for (range, what) in folds.into_iter().flatten() {
+    for (range, label) in folds.into_iter().flatten() {
         lines.insert(range.end, "</details>".to_owned());
-        lines.insert(range.start, format!("<details><summary>{} {what}</summary>", range.len()));
+        lines.insert(range.start, format!("<details><summary>{} {label}</summary>", range.len()));
     }
     lines.concat()
 }
 
-/// One element for each line, so that a long one wraps with an indent. A line that contains one of `marks` stands out.
-pub(super) fn lines(extension: &str, text: &str, marks: &[&str]) -> Vec<String> {
+/// Renders one element for each line, so that a long one wraps with an indent. A line that contains one of
+/// `highlighted_snippets` stands out.
+pub(super) fn lines(extension: &str, text: &str, highlighted_snippets: &[&str]) -> Vec<String> {
     let line = |(html, plain): (&str, &str)| {
-        let tag = if marks.iter().any(|mark| plain.contains(mark)) { "mark" } else { "span" };
+        let tag = if highlighted_snippets.iter().any(|snippet| plain.contains(snippet)) { "mark" } else { "span" };
         format!("<{tag} class=\"recipe-line\">{html}\n</{tag}>")
     };
     highlight::html(extension, text).lines().zip(text.lines()).map(line).collect()
 }
 
-/// Some lines, and the words that follow their number.
+/// The range of lines to collapse, and the label that follows their count, as in "12 lines of imports".
 type Fold = (Range<usize>, &'static str);
 
 /// The lines from the first import to the end of the last, if there are enough to be worth folding.
-fn imports(lines: &[&str]) -> Option<Fold> {
+fn imports_fold(lines: &[&str]) -> Option<Fold> {
     let is_import = |line: &&str| line.starts_with("import ") || line.starts_with("from ");
     let first = lines.iter().position(is_import)?;
     let mut last = lines.iter().rposition(is_import)?;
@@ -50,14 +56,14 @@ fn imports(lines: &[&str]) -> Option<Fold> {
 }
 
 /// The lines before the first `@Scheduled` method.
-fn set_up(lines: &[&str]) -> Option<Fold> {
+fn set_up_fold(lines: &[&str]) -> Option<Fold> {
     let method = lines.iter().position(|line| line.contains("@Scheduled("))?;
     Some((0..method, "lines of imports and set-up"))
 }
 
 /// The function that only the lab's bank needs. It ends with its closing brace, or in Python with its `return`.
-fn lab_only_code(lines: &[&str]) -> Option<Fold> {
-    let first = lines.iter().position(|line| line.contains(FOR_THE_LAB))?;
+fn lab_only_fold(lines: &[&str]) -> Option<Fold> {
+    let first = lines.iter().position(|line| line.contains(LAB_ONLY_COMMENT))?;
     let indent = lines[first].len() - lines[first].trim_start().len();
     let is_python = lines[first].starts_with('#');
     let is_last =

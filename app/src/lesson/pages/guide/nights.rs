@@ -1,4 +1,6 @@
 //! The recorded results of the recommended code: first the six nights of the finale, then the other faults.
+//!
+//! A *strike* is one injection of a fault. A recorded run may strike several times, at different moments.
 
 use std::cmp::Reverse;
 
@@ -27,7 +29,7 @@ const NIGHTS: [(Incident, Trial, &str); 6] = [
 ];
 
 pub fn is_night(trial: Trial) -> bool {
-    NIGHTS.iter().any(|(_, played, _)| *played == trial)
+    NIGHTS.iter().any(|(_, night_trial, _)| *night_trial == trial)
 }
 
 struct NightRow {
@@ -40,8 +42,8 @@ struct NightRow {
 }
 
 impl NightRow {
-    fn of(tested: &RecordedApp, trial: Trial) -> NightRow {
-        let result = tested.results.get(trial).and_then(|recorded| {
+    fn of(recorded_app: &RecordedApp, trial: Trial) -> NightRow {
+        let result = recorded_app.results.get(trial).and_then(|recorded| {
             let verdict = if is_night(trial) { recorded.verdict.nightly() } else { recorded.verdict };
             let summary = Summary { count: 1, ticks: 1, ..verdict.outcome.clone()? };
             // The finale has no strikes, so their count is left to the run's page.
@@ -49,15 +51,16 @@ impl NightRow {
                 AppVerdict { outcome: Some(summary.clone()), strikes: Vec::new(), delay_ms: None, ..verdict }.details();
             Some((summary, notes))
         });
-        let path = tested.runs.contains(&trial).then(|| format!("/systems/{}/{}", tested.name, trial.name()));
+        let path =
+            recorded_app.runs.contains(&trial).then(|| format!("/systems/{}/{}", recorded_app.name, trial.name()));
         NightRow { title: trial.title(), detail: trial.detail(), result, path }
     }
 
     /// Narrows the row to one strike of its run.
-    fn only(self, struck: &StrikeResult) -> NightRow {
+    fn narrowed_to(self, strike_result: &StrikeResult) -> NightRow {
         let notes =
-            struck.kinds.contains(&FindingKind::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
-        let summary = Summary::single(struck.nightly_outcome(), notes);
+            strike_result.kinds.contains(&FindingKind::Skipped).then_some(TickNote::TicksSkipped).into_iter().collect();
+        let summary = Summary::single(strike_result.nightly_outcome(), notes);
         NightRow { result: Some((summary.clone(), summary.details())), ..self }
     }
 
@@ -77,29 +80,29 @@ impl NightRow {
     }
 }
 
-fn verdict(tested: &RecordedApp, trial: Trial) -> Option<&AppVerdict> {
-    Some(&tested.results.faults.get(&trial)?.verdict)
+fn verdict(recorded_app: &RecordedApp, trial: Trial) -> Option<&AppVerdict> {
+    Some(&recorded_app.results.faults.get(&trial)?.verdict)
 }
 
 /// The finale strikes only the replica that runs the job, but the test also one that waits for its tick. Returns the
 /// worst strike of each kind, if the second ends worse than the first.
 fn holder_and_waiter(verdict: &AppVerdict) -> Option<(&StrikeResult, &StrikeResult)> {
     let (waiters, holders): (Vec<_>, Vec<_>) =
-        verdict.strikes.iter().partition(|struck| struck.strike == Some(Strike::AcrossTick));
-    let [holder, waiter] =
-        [holders, waiters].map(|all| all.into_iter().min_by_key(|struck| Reverse(struck.nightly_outcome())));
+        verdict.strikes.iter().partition(|strike_result| strike_result.strike == Some(Strike::AcrossTick));
+    let [holder, waiter] = [holders, waiters]
+        .map(|all| all.into_iter().min_by_key(|strike_result| Reverse(strike_result.nightly_outcome())));
     holder.zip(waiter).filter(|(holder, waiter)| waiter.nightly_outcome() > holder.nightly_outcome())
 }
 
 /// The rows of the nights, and those of the other faults, the worst first.
-fn rows(job: &JobProfile, tested: &RecordedApp) -> (Vec<NightRow>, Vec<NightRow>) {
+fn rows(job: &JobProfile, recorded_app: &RecordedApp) -> (Vec<NightRow>, Vec<NightRow>) {
     let mut nights = Vec::new();
     let mut others = Vec::new();
     for (night, trial, detail) in NIGHTS {
         // The finale's long job outlasts its lease, but the test's outlasts its period.
         let title = if trial == Trial::LongJob { "Job longer than its period" } else { night.title() };
-        let row = NightRow { title, detail, ..NightRow::of(tested, trial) };
-        let Some((holder, waiter)) = verdict(tested, trial).and_then(holder_and_waiter) else {
+        let row = NightRow { title, detail, ..NightRow::of(recorded_app, trial) };
+        let Some((holder, waiter)) = verdict(recorded_app, trial).and_then(holder_and_waiter) else {
             nights.push(row);
             continue;
         };
@@ -111,17 +114,17 @@ fn rows(job: &JobProfile, tested: &RecordedApp) -> (Vec<NightRow>, Vec<NightRow>
         };
         // A run opens at its worst tick, which here is the waiting replica's.
         let path = row.path.as_ref().zip(holder.tick_ms).map(|(path, ms)| format!("{path}?tick={ms}"));
-        nights.push(NightRow { path, ..row.only(holder) });
-        others.push(NightRow { title, detail, ..NightRow::of(tested, trial) }.only(waiter));
+        nights.push(NightRow { path, ..row.narrowed_to(holder) });
+        others.push(NightRow { title, detail, ..NightRow::of(recorded_app, trial) }.narrowed_to(waiter));
     }
     for trial in Trial::ALL.into_iter().filter(|trial| !is_night(*trial) && *trial != Trial::Healthy) {
         match why_not_measured(job, trial) {
             Some(detail) => others.push(NightRow { title: trial.title(), detail, result: None, path: None }),
-            None if tested.not_applicable(trial).is_some() => {}
+            None if recorded_app.not_applicable(trial).is_some() => {}
             None if trial == Trial::AllDown => {
-                others.push(NightRow { detail: outage_detail(job), ..NightRow::of(tested, trial) })
+                others.push(NightRow { detail: outage_detail(job), ..NightRow::of(recorded_app, trial) })
             }
-            None => others.push(NightRow::of(tested, trial)),
+            None => others.push(NightRow::of(recorded_app, trial)),
         }
     }
     others.sort_by_key(|row| {
@@ -156,20 +159,23 @@ fn why_not_measured(job: &JobProfile, trial: Trial) -> Option<&'static str> {
     }
 }
 
-fn method_note(job: &JobProfile, tested: &RecordedApp) -> String {
+fn method_note(job: &JobProfile, recorded_app: &RecordedApp) -> String {
     let limit = match job.length {
         RunLength::Seconds => "",
         RunLength::Minutes => " We haven’t measured a job that takes minutes.",
         RunLength::Hour => " We haven’t measured a job that takes an hour.",
     };
-    let age =
-        if tested.is_outdated() { " These results are outdated, because the test has changed since then." } else { "" };
+    let age = if recorded_app.is_outdated() {
+        " These results are outdated, because the test has changed since then."
+    } else {
+        ""
+    };
     let code = job.recommendation().measured_code();
-    format!("We ran {code}. The job was short, and ran every {} seconds.{limit}{age}", tested.profile.period_s)
+    format!("We ran {code}. The job was short, and ran every {} seconds.{limit}{age}", recorded_app.profile.period_s)
 }
 
 /// Sums up the folded rows, so that the fold hides no bad result.
-fn count(rows: &[NightRow]) -> String {
+fn other_faults_summary(rows: &[NightRow]) -> String {
     let bad = rows.iter().filter_map(|row| row.result.as_ref()).filter(|(summary, _)| !summary.outcome.is_good());
     let faults = rows.len();
     match bad.count() {
@@ -178,10 +184,10 @@ fn count(rows: &[NightRow]) -> String {
     }
 }
 
-pub(super) fn panels(job: &JobProfile, tested: &RecordedApp) -> AnyView {
-    let (nights, others) = rows(job, tested);
+pub(super) fn panels(job: &JobProfile, recorded_app: &RecordedApp) -> AnyView {
+    let (nights, others) = rows(job, recorded_app);
     let mut results = nights.iter().filter_map(|row| row.result.as_ref());
-    let skipped = results
+    let skipped_note = results
         .any(|(summary, _)| summary.notes.contains(&TickNote::TicksSkipped))
         .then_some(" A tick is skipped if it comes while the job is still blocked.");
     let has_lock_times = !matches!(job.recommendation().recipe(), Some(Recipe::Claim(_)));
@@ -189,11 +195,11 @@ pub(super) fn panels(job: &JobProfile, tested: &RecordedApp) -> AnyView {
     view! {
         <section class="panel">
             <header><h2>"Six nights, as in the finale"</h2><small class="no-print">"Click one to watch it."</small></header>
-            <p>{method_note(job, tested)}{has_lock_times.then(|| times_link(None))}{skipped}</p>
+            <p>{method_note(job, recorded_app)}{has_lock_times.then(|| times_link(None))}{skipped_note}</p>
             {list(nights)}
         </section>
         <details class="panel">
-            <summary><b>"What else we tried"</b><small>{count(&others)}</small></summary>
+            <summary><b>"What else we tried"</b><small>{other_faults_summary(&others)}</small></summary>
             <p>"These weren’t in “Fix the job”."<span class="no-print">" Click a row with an arrow to watch its recording."</span></p>
             {list(others)}
         </details>

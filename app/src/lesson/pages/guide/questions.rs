@@ -10,7 +10,7 @@ use crate::lesson::scenes::data::{Choice, RadioGroup};
 use crate::lesson::scenes::view::controls::radios;
 use crate::ui::with_code;
 
-const ZONES: &str = "own-zones";
+const ZONE_LIST_ID: &str = "own-zones";
 
 pub(super) fn form(job: &JobProfile) -> AnyView {
     let answers = serde_json::json!(job);
@@ -22,8 +22,8 @@ pub(super) fn form(job: &JobProfile) -> AnyView {
             right: false,
         });
         let chosen = answers[question.field].as_str().unwrap_or_default().to_owned();
-        let picks = RadioGroup { field: question.field.to_owned(), choices: choices.collect(), chosen };
-        radios(&format!("{number}. {}", question.text), &picks)
+        let group = RadioGroup { field: question.field.to_owned(), choices: choices.collect(), chosen };
+        radios(&format!("{number}. {}", question.text), &group)
     };
     view! {
         <h1>"Now for your own job"</h1>
@@ -31,17 +31,17 @@ pub(super) fn form(job: &JobProfile) -> AnyView {
         {(1..).zip(&QUESTIONS).map(question).collect_view()}
         <fieldset class="radios own-when">
             <legend>{format!("{}. When does it run?", QUESTIONS.len() + 1)}</legend>
-            <div>{field("Cron expression", "cron", &job.cron, None)}{field("Time zone", "zone", &job.zone, Some(ZONES))}</div>
+            <div>{text_field("Cron expression", "cron", &job.cron, None)}{text_field("Time zone", "zone", &job.zone, Some(ZONE_LIST_ID))}</div>
         </fieldset>
     }
     .into_any()
 }
 
-fn field(label: &'static str, name: &'static str, typed: &ShortText, list: Option<&'static str>) -> AnyView {
+fn text_field(label: &'static str, name: &'static str, value: &ShortText, list: Option<&'static str>) -> AnyView {
     view! {
         <label>
             {label}
-            <input type="text" name=name value=typed.0.clone() list=list maxlength=ShortText::MAX_CHARS
+            <input type="text" name=name value=value.0.clone() list=list maxlength=ShortText::MAX_CHARS
                 spellcheck="false" autocapitalize="off" aria-describedby="own-ticks" />
         </label>
     }
@@ -51,22 +51,22 @@ fn field(label: &'static str, name: &'static str, typed: &ShortText, list: Optio
 /// What the field for the zone suggests.
 pub(super) fn zones() -> AnyView {
     let options = ["UTC"].into_iter().chain(zone::places()).map(|name| view! { <option value=name></option> });
-    view! { <datalist id=ZONES>{options.collect_view()}</datalist> }.into_any()
+    view! { <datalist id=ZONE_LIST_ID>{options.collect_view()}</datalist> }.into_any()
 }
 
-pub(super) fn ticks(job: &JobProfile, read: &Result<CronSchedule, ScheduleError>, now_ms: i64) -> AnyView {
-    let schedule = match read {
+pub(super) fn ticks(job: &JobProfile, parsed_schedule: &Result<CronSchedule, ScheduleError>, now_ms: i64) -> AnyView {
+    let schedule = match parsed_schedule {
         Ok(schedule) => schedule,
         Err(error) => {
             let field = if error.is_about_zone() { "zone" } else { "cron" };
             return view! { <p class="bad" data-field=field>{with_code(&error.to_string())}</p> }.into_any();
         }
     };
-    let clock = job.recommendation().tick_source();
-    let reader = if schedule.dialect == Dialect::Spring { "Spring" } else { "cron" };
-    let ticks = schedule.next_ticks(clock, now_ms, 3).into_iter().map(|tick| view! { <li>{tick}</li> });
-    let changes = (clock == TickSource::Helper && schedule.has_clock_changes(now_ms))
+    let tick_source = job.recommendation().tick_source();
+    let dialect_name = if schedule.dialect == Dialect::Spring { "Spring" } else { "cron" };
+    let ticks = schedule.next_ticks(tick_source, now_ms, 3).into_iter().map(|tick| view! { <li>{tick}</li> });
+    let daylight_saving_note = (tick_source == TickSource::Helper && schedule.has_clock_changes(now_ms))
         .then(|| view! { <p>"A daily tick fires exactly once, even on the days when the clocks change."</p> });
-    view! { <p>{format!("Read the way {reader} reads it, the next three ticks are:")}</p><ol>{ticks.collect_view()}</ol>{changes} }
+    view! { <p>{format!("Read the way {dialect_name} reads it, the next three ticks are:")}</p><ol>{ticks.collect_view()}</ol>{daylight_saving_note} }
         .into_any()
 }

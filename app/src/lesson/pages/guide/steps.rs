@@ -15,30 +15,42 @@ use crate::lesson::scenes::data::{Choice, RadioGroup};
 use crate::ui::{static_html, with_code};
 
 /// Each file comes after those that it needs.
-const ORDER: [FileRole; 6] =
+const FILE_ORDER: [FileRole; 6] =
     [FileRole::Libraries, FileRole::Tables, FileRole::Helper, FileRole::Properties, FileRole::Job, FileRole::JobClass];
 
 pub(super) fn code(job: &JobProfile, schedule: Option<&CronSchedule>) -> RecipeCode {
-    let tab =
-        |one: RecipeLanguage| Choice { value: one.name(), html: one.title().into(), note: String::new(), right: false };
+    let tab = |language: RecipeLanguage| Choice {
+        value: language.name(),
+        html: language.title().into(),
+        note: String::new(),
+        right: false,
+    };
     let choices = RecipeLanguage::ALL.map(tab).into();
     let languages = RadioGroup { field: "language".into(), choices, chosen: job.language.name() };
     let zone = schedule.map(|schedule| format!("\"{}\"", schedule.zone));
-    let marks: Vec<&str> = [KEY_HEADER, "@SchedulerLock", "cron=", "settle.zone=", "cron:", "Cron:"]
+    let highlighted_snippets: Vec<&str> = [KEY_HEADER, "@SchedulerLock", "cron=", "settle.zone=", "cron:", "Cron:"]
         .into_iter()
         .chain(zone.as_deref())
         .collect();
     let (files, times) = (job.files(schedule), job.lock_times(schedule));
     let ordered: Vec<&RecipeFile> =
-        ORDER.iter().flat_map(|role| files.iter().filter(|file| file.role == *role)).collect();
-    let number = |file| 1 + ordered.iter().take_while(|other| **other != file).count();
-    let mut others: Vec<RecipeStep> =
-        files.iter().map(|file| step(number(file), job.recommendation(), times, file, &marks)).collect();
-    others.push(test(files.len() + 1, job.recommendation()));
+        FILE_ORDER.iter().flat_map(|role| files.iter().filter(|file| file.role == *role)).collect();
+    let step_number = |file| 1 + ordered.iter().take_while(|other| **other != file).count();
+    let mut others: Vec<RecipeStep> = files
+        .iter()
+        .map(|file| file_step(step_number(file), job.recommendation(), times, file, &highlighted_snippets))
+        .collect();
+    others.push(test_step(files.len() + 1, job.recommendation()));
     RecipeCode { languages, job: others.remove(0), notes_html: static_html(|| duties(job)), others }
 }
 
-fn step(number: usize, plan: Recommendation, times: Option<Times>, file: &RecipeFile, marks: &[&str]) -> RecipeStep {
+fn file_step(
+    number: usize,
+    recommendation: Recommendation,
+    times: Option<Times>,
+    file: &RecipeFile,
+    highlighted_snippets: &[&str],
+) -> RecipeStep {
     let name = file.path.trim_start_matches("src/main/java/com/example/demo/");
     let title = match file.role {
         FileRole::Libraries => format!("Add the libraries to your {name}"),
@@ -49,26 +61,28 @@ fn step(number: usize, plan: Recommendation, times: Option<Times>, file: &Recipe
         FileRole::JobClass => format!("Copy {name}, and make it call your bank"),
     };
     let has_times = matches!(
-        (file.role, plan.recipe()),
+        (file.role, recommendation.recipe()),
         (FileRole::Properties, Some(Recipe::Finale)) | (FileRole::Job, None | Some(Recipe::Lease(..)))
     );
-    let help = || view! { {with_code(help(plan, file.role, name))}{has_times.then(|| times_link(times))} }.into_any();
+    let help = || {
+        view! { {with_code(help(recommendation, file.role, name))}{has_times.then(|| times_link(times))} }.into_any()
+    };
     RecipeStep {
         number,
         title,
         help_html: static_html(help),
-        html: listings::html(file, marks),
+        html: listings::html(file, highlighted_snippets),
         text: file.text.clone(),
     }
 }
 
-fn help(plan: Recommendation, role: FileRole, name: &str) -> &'static str {
-    match (role, plan.recipe()) {
+fn help(recommendation: Recommendation, role: FileRole, name: &str) -> &'static str {
+    match (role, recommendation.recipe()) {
         (FileRole::Libraries, _) => "Skip any that you already have.",
         (FileRole::Tables, None) => "ShedLock keeps one row for each lock in this table.",
         (FileRole::Tables, Some(Recipe::Finale)) => "One table holds the lock, and the other the done mark.",
         (FileRole::Tables, Some(_)) => "The helper keeps one row for each job in this table.",
-        (FileRole::Helper, None) if plan == Recommendation::ShedLock(JobStore::Redis) => {
+        (FileRole::Helper, None) if recommendation == Recommendation::ShedLock(JobStore::Redis) => {
             "It turns ShedLock on, and adds a scheduler that lets a running job finish during a deployment."
         }
         (FileRole::Helper, None) => "It turns ShedLock on, and makes it use the database’s clock.",
@@ -103,8 +117,8 @@ fn help(plan: Recommendation, role: FileRole, name: &str) -> &'static str {
     }
 }
 
-fn test(number: usize, plan: Recommendation) -> RecipeStep {
-    let text = format!("aegis app example {} my-job\naegis app test my-job\n", plan.name());
+fn test_step(number: usize, recommendation: Recommendation) -> RecipeStep {
+    let text = format!("aegis app example {} my-job\naegis app test my-job\n", recommendation.name());
     let help = "This writes our version into a folder, and runs it under real faults. In a checkout, the command is \
                 `scripts/aegis`.";
     RecipeStep {
@@ -121,7 +135,7 @@ fn duties(job: &JobProfile) -> AnyView {
         let paragraphs = paragraphs.iter().map(|text| view! { <p>{with_code(text)}</p> }).collect_view();
         view! { <details><summary>{title}</summary>{paragraphs}</details> }.into_any()
     };
-    let more = match job.recommendation() {
+    let further_reading = match job.recommendation() {
         Recommendation::ShedLock(_) | Recommendation::Recipe(RecipeVariant::FINALE) => {
             view! { "Then go through "<a href=NOT_IN_EFFECT>"the ways in which the lock can have no effect"</a>"." }
                 .into_any()
@@ -131,7 +145,7 @@ fn duties(job: &JobProfile) -> AnyView {
         }
     };
     let duties = job.precautions().into_iter().map(duty).collect_view();
-    view! { <h2>"What the code can’t do for you"</h2>{duties}<p>{more}</p> }.into_any()
+    view! { <h2>"What the code can’t do for you"</h2>{duties}<p>{further_reading}</p> }.into_any()
 }
 
 #[cfg(test)]

@@ -1,4 +1,6 @@
 //! Makes the grid of `/systems` from the recorded results, however many of them are current.
+//!
+//! A *strike* is one injection of a fault, and the *struck* tick is the tick that it hits.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +12,8 @@ use scheduler_rules::verdict::{AppVerdict, FindingKind};
 use crate::application::gallery::{GalleryCell, GalleryColumn, GalleryGrid, GalleryResult};
 use crate::run::data::AppResult;
 
-const REPLICAS: usize = 2;
-/// The cell that is selected unless the address names one.
-const FIRST_CELL: &str = "spring-shedlock/kill-in-job";
+const REPLICA_COUNT: usize = 2;
+const DEFAULT_CELL: &str = "spring-shedlock/kill-in-job";
 
 /// An application's name, title and subtitle.
 type Scheduler = [&'static str; 3];
@@ -44,7 +45,7 @@ pub struct RecordedApp {
 
 impl RecordedApp {
     pub fn not_applicable(&self, trial: Trial) -> Option<AppVerdict> {
-        AppVerdict::not_applicable(trial, &self.profile, REPLICAS)
+        AppVerdict::not_applicable(trial, &self.profile, REPLICA_COUNT)
     }
 
     /// Whether any result is outdated.
@@ -62,22 +63,23 @@ impl RecordedApp {
             }
             (None, Some(recorded)) => {
                 let mut result = AppResult { remarks: Vec::new(), ..AppResult::of(&recorded.verdict) };
-                let happened = std::mem::take(&mut result.sentences);
+                let sentences = std::mem::take(&mut result.sentences);
                 caveat = difference_from_lesson(&recorded.verdict);
                 if recorded.is_outdated(trial, &self.profile) {
                     let age = "with an earlier version of the test, so today’s result may differ";
                     caveat =
                         Some(format!("This was measured on {} {age}. {}", recorded.date, caveat.unwrap_or_default()));
-                    (GalleryResult::Outdated(result), happened)
+                    (GalleryResult::Outdated(result), sentences)
                 } else {
-                    (GalleryResult::Current(result), happened)
+                    (GalleryResult::Current(result), sentences)
                 }
             }
         };
         let note = self.results.get(trial).and_then(|recorded| main_note(&recorded.verdict));
         let is_lasting =
-            self.results.get(trial).is_some_and(|one| one.verdict.section(trial) == ReportSection::Lasting);
-        let skips_only_later = self.results.get(trial).is_some_and(|one| paid_before_skips(&one.verdict).is_some());
+            self.results.get(trial).is_some_and(|recorded| recorded.verdict.section(trial) == ReportSection::Lasting);
+        let skips_only_later =
+            self.results.get(trial).is_some_and(|recorded| paid_before_skips(&recorded.verdict).is_some());
         GalleryCell { finding, note, text, caveat, is_lasting, skips_only_later, has_run: self.runs.contains(&trial) }
     }
 }
@@ -86,7 +88,7 @@ impl RecordedApp {
 fn main_note(verdict: &AppVerdict) -> Option<String> {
     let summary = verdict.outcome.as_ref()?;
     let only_skips = summary.outcome == TickOutcome::Never && !verdict.has(FindingKind::Lost);
-    let (count, all) = verdict.strike_count();
+    let (count, total) = verdict.strike_count();
     Some(if !verdict.never_back.is_empty() {
         "a replica is gone".to_owned()
     } else if verdict.repeated_during_start && !verdict.has(FindingKind::Twice) {
@@ -95,8 +97,8 @@ fn main_note(verdict: &AppVerdict) -> Option<String> {
         format!("this tick {outcome}")
     } else if only_skips {
         TickNote::TicksSkipped.title().to_owned()
-    } else if all > 1 && count < all {
-        format!("{count} of {all} strikes")
+    } else if total > 1 && count < total {
+        format!("{count} of {total} strikes")
     } else {
         summary.notes.last()?.title().to_owned()
     })
@@ -139,34 +141,34 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// `selected` names a cell, as in `quartz/pause`.
-pub fn grid(all: &[RecordedApp], selected: Option<&str>) -> GalleryGrid {
+pub fn grid(apps: &[RecordedApp], selected: Option<&str>) -> GalleryGrid {
     let mut faults = Trial::ALL.to_vec();
     faults.sort_by_key(|trial| trial.section());
     let column = |scheduler: Scheduler| {
         let [name, title, subtitle] = scheduler.map(str::to_owned);
-        let tested = all.iter().find(|tested| tested.name == name)?;
-        let cells = faults.iter().map(|trial| tested.cell(*trial)).collect();
+        let app = apps.iter().find(|app| app.name == name)?;
+        let cells = faults.iter().map(|trial| app.cell(*trial)).collect();
         Some(GalleryColumn { name, title, subtitle, retries: WITH_RETRY.contains(&scheduler), cells })
     };
     let columns = WITHOUT_RETRY.into_iter().chain(WITH_RETRY).filter_map(column).collect();
-    let facts = [("Bank’s check", Some("None".to_owned())), ("Ticks", periods(all)), ("Last measured", last_date(all))];
+    let facts =
+        [("Bank’s check", Some("None".to_owned())), ("Ticks", periods(apps)), ("Last measured", last_date(apps))];
     let facts = facts.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
     let grid = GalleryGrid { facts, faults, columns, selected: (0, 0), timeline: None };
-    let selected = selected.into_iter().chain([FIRST_CELL]).find_map(|name| grid.position(name));
+    let selected = selected.into_iter().chain([DEFAULT_CELL]).find_map(|name| grid.position(name));
     GalleryGrid { selected: selected.unwrap_or_default(), ..grid }
 }
 
 /// As in "Every 10 s (pg-boss: 60 s)".
-fn periods(all: &[RecordedApp]) -> Option<String> {
-    let shortest = all.iter().map(|tested| tested.profile.period_s).min()?;
-    let slower = all.iter().filter(|tested| tested.profile.period_s != shortest);
-    let exceptions: String =
-        slower.map(|tested| format!(" ({}: {} s)", tested.name, tested.profile.period_s)).collect();
+fn periods(apps: &[RecordedApp]) -> Option<String> {
+    let shortest = apps.iter().map(|app| app.profile.period_s).min()?;
+    let slower = apps.iter().filter(|app| app.profile.period_s != shortest);
+    let exceptions: String = slower.map(|app| format!(" ({}: {} s)", app.name, app.profile.period_s)).collect();
     Some(format!("Every {shortest} s{exceptions}"))
 }
 
-fn last_date(all: &[RecordedApp]) -> Option<String> {
-    all.iter().flat_map(|tested| Trial::every().filter_map(|trial| Some(tested.results.get(trial)?.date))).max()
+fn last_date(apps: &[RecordedApp]) -> Option<String> {
+    apps.iter().flat_map(|app| Trial::every().filter_map(|trial| Some(app.results.get(trial)?.date))).max()
 }
 
 #[cfg(test)]
@@ -199,7 +201,7 @@ mod tests {
     fn a_cell_tells_current_outdated_and_missing_results_apart() {
         let under = |rules| json!({ "rules": rules, "date": "2027-01-02", "verdict": AppVerdict::default() });
         let faults = json!({ "healthy": under(RULES), "pause": under(1) });
-        let tested = RecordedApp {
+        let app = RecordedApp {
             name: "quartz".to_owned(),
             profile: from_value(json!({ "store": "postgres", "period_s": 10, "is_aligned": true, "recover_s": 5 }))
                 .unwrap(),
@@ -207,16 +209,16 @@ mod tests {
             runs: [Trial::Healthy].into(),
         };
         assert!(matches!(
-            tested.cell(Trial::Healthy),
+            app.cell(Trial::Healthy),
             GalleryCell { finding: GalleryResult::Current(_), has_run: true, .. }
         ));
         assert!(matches!(
-            tested.cell(Trial::Pause),
+            app.cell(Trial::Pause),
             GalleryCell { finding: GalleryResult::Outdated(_), has_run: false, .. }
         ));
-        assert_eq!(tested.cell(Trial::Race).finding, GalleryResult::NotMeasured);
-        assert_eq!(tested.cell(Trial::StoreEmptied).finding, GalleryResult::NotApplicable);
-        let grid = grid(&[tested], Some("quartz/cut"));
+        assert_eq!(app.cell(Trial::Race).finding, GalleryResult::NotMeasured);
+        assert_eq!(app.cell(Trial::StoreEmptied).finding, GalleryResult::NotApplicable);
+        let grid = grid(&[app], Some("quartz/cut"));
         assert_eq!(grid.faults[grid.selected.0], Trial::Cut);
         assert_eq!(grid.facts[2].1, "2027-01-02");
     }

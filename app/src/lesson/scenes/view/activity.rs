@@ -2,7 +2,7 @@
 
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
+use super::controls::{MAIN_BUTTON, QUIET_BUTTON, actions, body, button, heading, open_hints, submit};
 use super::questions;
 use crate::lesson::scenes::data::{Activity, LearnerState, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
@@ -18,7 +18,7 @@ pub(super) fn activity(state: SceneState) -> AnyView {
         Some(hints) => open_hints(&hints),
         None => view! {
             <p class="reply">"You’ve done what this task asks for."</p>
-            {actions(state, vec![submit(MAIN, "finish", &id, "Keep this result")])}
+            {actions(state, vec![submit(MAIN_BUTTON, "finish", &id, "Keep this result")])}
         }
         .into_any(),
     };
@@ -28,35 +28,37 @@ pub(super) fn activity(state: SceneState) -> AnyView {
 /// Renders the quiz one question at a time. Skipped questions are asked again at the end.
 fn quiz(state: SceneState, task: String, questions: Vec<Question>) -> AnyView {
     let (count, questions, task) = (questions.len(), StoredValue::new(questions), StoredValue::new(task));
-    let is_right = move |index: &usize| questions.with_value(|all| state.learner.read().is_right(&all[*index]));
-    let next_open = move |from: usize| (from..count).chain(0..from).find(|index| !is_right(index));
-    let current = RwSignal::new(next_open(0).unwrap_or_default());
+    let is_right =
+        move |index: &usize| questions.with_value(|questions| state.learner.read().is_right(&questions[*index]));
+    let next_unsolved = move |from: usize| (from..count).chain(0..from).find(|index| !is_right(index));
+    let current_index = RwSignal::new(next_unsolved(0).unwrap_or_default());
     let section = NodeRef::<leptos::html::Div>::new();
-    let go_on = move || {
-        current.update(|index| *index = untrack(|| next_open(*index + 1)).unwrap_or(*index));
+    let show_next_question = move || {
+        current_index.update(|index| *index = untrack(|| next_unsolved(*index + 1)).unwrap_or(*index));
         _ = section.get_untracked().map(|section| section.focus());
     };
-    let below = move |is_right| {
+    let buttons = move |is_right| {
         let next = match is_right {
-            true => next_open(0).map(|_| button(MAIN, "Next question", go_on)),
-            false => Some(button(QUIET, "Skip this question", go_on)),
+            true => next_unsolved(0).map(|_| button(MAIN_BUTTON, "Next question", show_next_question)),
+            false => Some(button(QUIET_BUTTON, "Skip this question", show_next_question)),
         };
-        let class = if next_open(0).is_some() { "btn" } else { MAIN };
+        let class = if next_unsolved(0).is_some() { "btn" } else { MAIN_BUTTON };
         let is_passed = state.learner.read().hints.is_none();
         let finish = is_passed.then(|| submit(class, "finish", &task.get_value(), "Finish the quiz"));
-        let again =
-            questions.with_value(|all| links_to_missed_scenes(&state.learner.read(), &all[current.get()..][..1]));
-        actions(state, again.filter(|_| !is_right).into_iter().chain(next).chain(finish).collect())
+        let review_link = questions.with_value(|questions| {
+            links_to_missed_scenes(&state.learner.read(), &questions[current_index.get()..][..1])
+        });
+        actions(state, review_link.filter(|_| !is_right).into_iter().chain(next).chain(finish).collect())
     };
     let question = move |index: usize| {
-        let question = questions.with_value(|all| all.get(index).cloned()).unwrap_or_default();
+        let question = questions.with_value(|questions| questions.get(index).cloned()).unwrap_or_default();
         let label = Signal::derive(move || {
-            let score = questions.with_value(|all| right_on_first_try(&state.learner.read(), all));
+            let score = questions.with_value(|questions| right_on_first_try(&state.learner.read(), questions));
             format!("Question {} of {count} · {score} right on the first try", index + 1)
         });
-        questions::with_replies(state, label, question, Box::new(below))
+        questions::with_replies(state, label, question, Box::new(buttons))
     };
-    view! { <div class="quiz" tabindex="-1" node_ref=section>{rebuilt(move || current.get(), question)}</div> }
+    view! { <div class="quiz" tabindex="-1" node_ref=section>{rebuilt(move || current_index.get(), question)}</div> }
         .into_any()
 }
 

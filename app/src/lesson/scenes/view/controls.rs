@@ -6,8 +6,8 @@ use wasm_bindgen::JsCast;
 use crate::lesson::scenes::data::{Choice, Hints, RadioGroup};
 use crate::lesson::scenes::state::SceneState;
 
-pub(super) const MAIN: &str = "btn btn-main";
-pub(super) const QUIET: &str = "btn btn-quiet";
+pub(super) const MAIN_BUTTON: &str = "btn btn-main";
+pub(super) const QUIET_BUTTON: &str = "btn btn-quiet";
 
 /// Wraps a row of buttons in a form that posts to the lesson step's URL.
 pub(super) fn actions(state: SceneState, buttons: Vec<AnyView>) -> AnyView {
@@ -20,8 +20,8 @@ pub(super) fn submit(class: &'static str, name: &'static str, value: &str, text:
 }
 
 /// A button that acts in the browser only. It is hidden if scripts are disabled.
-pub(super) fn button(class: &'static str, text: &'static str, press: impl Fn() + Send + 'static) -> AnyView {
-    view! { <button type="button" class=format!("{class} with-scripts") on:click=move |_| press()>{text}</button> }
+pub(super) fn button(class: &'static str, text: &'static str, on_click: impl Fn() + Send + 'static) -> AnyView {
+    view! { <button type="button" class=format!("{class} with-scripts") on:click=move |_| on_click()>{text}</button> }
         .into_any()
 }
 
@@ -41,11 +41,11 @@ pub(super) fn body(content: impl IntoView) -> AnyView {
     view! { <div class="dock-body">{content}</div> }.into_any()
 }
 
-pub(crate) fn radios(legend: &str, picks: &RadioGroup) -> AnyView {
-    let choices = picks.choices.iter().cloned().map(|Choice { value, html, note, .. }| {
+pub(crate) fn radios(legend: &str, group: &RadioGroup) -> AnyView {
+    let choices = group.choices.iter().cloned().map(|Choice { value, html, note, .. }| {
         view! {
             <label class="opt">
-                <input type="radio" name=picks.field.clone() checked=value == picks.chosen value=value />
+                <input type="radio" name=group.field.clone() checked=value == group.chosen value=value />
                 <span><b inner_html=html></b><small inner_html=note></small></span>
             </label>
         }

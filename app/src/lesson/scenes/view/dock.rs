@@ -4,7 +4,7 @@ use film::PictureKind;
 use leptos::html;
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, body, button, heading, intro, reveal, submit};
+use super::controls::{MAIN_BUTTON, QUIET_BUTTON, actions, body, button, heading, intro, reveal, submit};
 use super::{activity, fleet, lease, one_switch, questions, result, scene_state, switches, test_form};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
 use crate::stage::controls::press_by_digit;
@@ -17,18 +17,18 @@ use crate::ui::{memo, reactive, rebuilt};
 pub(super) fn Dock() -> impl IntoView {
     let state = scene_state();
     let dock = NodeRef::<html::Section>::new();
-    let shown =
+    let rebuild_key =
         memo(move || (state.phase(), state.learner.read().scene.clone(), state.run_id(), state.single_run().is_some()));
-    Effect::new(move |before: Option<()>| {
-        let phase = shown.read().0;
+    Effect::new(move |previous_run: Option<()>| {
+        let phase = rebuild_key.read().0;
         if let Some(dock) = dock.get_untracked() {
-            move_focus(dock, phase, before.is_none());
+            move_focus(dock, phase, previous_run.is_none());
         }
     });
     press_by_digit(".dock .opt");
     view! {
         <section class="panel dock" node_ref=dock tabindex="-1" aria-label="What to do now" aria-describedby="dock-h lede">
-            {rebuilt(move || shown.get(), move |(phase, ..)| content(state, phase))}
+            {rebuilt(move || rebuild_key.get(), move |(phase, ..)| content(state, phase))}
             {state.remote.alert()}
         </section>
     }
@@ -71,7 +71,7 @@ fn content(state: SceneState, phase: ScenePhase) -> AnyView {
     let content = match phase {
         ScenePhase::Predict if state.scene(|scene| scene.picture == PictureKind::Test) => test_form::dock(),
         ScenePhase::Predict => questions::predict(state),
-        ScenePhase::Watch => watch(state),
+        ScenePhase::Watch => watch_content(state),
 
         ScenePhase::Stopped => questions::stop(state),
         ScenePhase::Done => result::conclusion(state),
@@ -81,34 +81,38 @@ fn content(state: SceneState, phase: ScenePhase) -> AnyView {
     (content, has_intro.then(|| intro(state))).into_any()
 }
 
-fn watch(state: SceneState) -> AnyView {
+fn watch_content(state: SceneState) -> AnyView {
     let question = state.scene(|scene| scene.prediction.as_ref().map(|question| question.html.clone()));
-    let single = state.single_run().map(|run| run.label);
-    let label = if single.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
-    let back = single.is_some().then(|| submit(QUIET, "scene", &state.learner.read().scene, "Back to all runs"));
+    let single_run_label = state.single_run().map(|run| run.label);
+    let label =
+        if single_run_label.is_some() { "One run by itself".to_owned() } else { questions::with_guess(state, "Watch") };
+    let back_button = single_run_label
+        .is_some()
+        .then(|| submit(QUIET_BUTTON, "scene", &state.learner.read().scene, "Back to all runs"));
     let picture = state.scene(|scene| scene.picture);
-    let title = single.or(question).unwrap_or_else(|| match state.player.animation.read_untracked().tracks.len() {
-        _ if picture == PictureKind::SchedulerMap => "Follow each replica’s tick through the diagram.".to_owned(),
-        _ if picture == PictureKind::Turns => "The runs take turns, each in its own state machine.".to_owned(),
-        ..=1 => "Follow the markers on the stage, and the timeline below it.".to_owned(),
-        _ => "The runs move together, so you can compare them at each change.".to_owned(),
-    });
-    (heading(&label, &title), playing(state, back)).into_any()
+    let title =
+        single_run_label.or(question).unwrap_or_else(|| match state.player.animation.read_untracked().tracks.len() {
+            _ if picture == PictureKind::SchedulerMap => "Follow each replica’s tick through the diagram.".to_owned(),
+            _ if picture == PictureKind::Turns => "The runs take turns, each in its own state machine.".to_owned(),
+            ..=1 => "Follow the markers on the stage, and the timeline below it.".to_owned(),
+            _ => "The runs move together, so you can compare them at each change.".to_owned(),
+        });
+    (heading(&label, &title), playing(state, back_button)).into_any()
 }
 
 /// The buttons for a run that is playing.
-pub(super) fn playing(state: SceneState, back: Option<AnyView>) -> AnyView {
+pub(super) fn playing(state: SceneState, back_button: Option<AnyView>) -> AnyView {
     let player = state.player;
     let notice = memo(move || state.status().filter(|status| !status.has_begun())?.notice());
-    let pause = move || if player.play_mode.get() == PlayMode::Paused { "Play on" } else { "Pause" };
+    let pause_label = move || if player.play_mode.get() == PlayMode::Paused { "Play on" } else { "Pause" };
     let content = view! {
         <p class="dock-text" role="status">{reactive(move || notice.get())}</p>
         <div class="acts with-scripts">
             <button class="btn pause" on:click=move |_| player.toggle(PlayMode::Reading, false)>
-                {reactive(pause)}<kbd class="hide-s">"space"</kbd>
+                {reactive(pause_label)}<kbd class="hide-s">"space"</kbd>
             </button>
-            {button(QUIET, "Skip ahead", move || player.play_mode.set(PlayMode::Skipping))}
-            {back.map(|back| actions(state, vec![back]))}
+            {button(QUIET_BUTTON, "Skip ahead", move || player.play_mode.set(PlayMode::Skipping))}
+            {back_button.map(|back_button| actions(state, vec![back_button]))}
         </div>
         {manual_progress(state)}
     };
@@ -119,9 +123,11 @@ pub(super) fn playing(state: SceneState, back: Option<AnyView>) -> AnyView {
 /// appear only without JavaScript or after an error.
 fn manual_progress(state: SceneState) -> AnyView {
     let buttons = move || match state.status() {
-        Some(RunStatus::Ended) => vec![submit(MAIN, "seen", &state.run_id().unwrap_or_default(), "Keep this result")],
+        Some(RunStatus::Ended) => {
+            vec![submit(MAIN_BUTTON, "seen", &state.run_id().unwrap_or_default(), "Keep this result")]
+        }
         Some(status) if status.poll_ms().is_some() => {
-            vec![submit(MAIN, "scene", &state.learner.read().scene, "Update the picture")]
+            vec![submit(MAIN_BUTTON, "scene", &state.learner.read().scene, "Update the picture")]
         }
         _ => Vec::new(),
     };

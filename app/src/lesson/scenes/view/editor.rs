@@ -3,7 +3,7 @@
 use leptos::html;
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, submit};
+use super::controls::{MAIN_BUTTON, QUIET_BUTTON, submit};
 use crate::lesson::scenes::data::{EditorRun, EditorRunState};
 use crate::lesson::scenes::state::SceneState;
 use crate::ui::html::escaped;
@@ -12,30 +12,32 @@ use crate::ui::import::import_button;
 use crate::ui::{memo, reactive};
 
 /// The key of the draft in the browser's local storage.
-const DRAFT: &str = "own";
+const DRAFT_KEY: &str = "own";
 
 pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>) -> AnyView {
-    let own = memo(move || state.learner.read().own.clone());
-    let (script, strategy) = match own.get_untracked() {
-        Some(own) => (own.script, own.strategy),
+    let editor_run = memo(move || state.learner.read().own.clone());
+    let (script, strategy) = match editor_run.get_untracked() {
+        Some(editor_run) => (editor_run.script, editor_run.strategy),
         None => (example.clone(), "pg-lease".to_owned()),
     };
-    let field = NodeRef::<html::Textarea>::new();
+    let textarea = NodeRef::<html::Textarea>::new();
     Effect::new(move |_| {
-        if let Some((field, draft)) = field.get().zip(storage().and_then(|storage| storage.get_item(DRAFT).ok()?)) {
-            field.set_value(&draft);
+        if let Some((textarea, draft)) =
+            textarea.get().zip(storage().and_then(|storage| storage.get_item(DRAFT_KEY).ok()?))
+        {
+            textarea.set_value(&draft);
         }
     });
-    let restore = move |_| {
+    let restore_example = move |_| {
         save_draft(&example);
-        field.get_untracked().inspect(|field| field.set_value(&example));
+        textarea.get_untracked().inspect(|textarea| textarea.set_value(&example));
     };
     view! {
         <form id="editor" class="panel own" method="post" action=state.address()>
             <header class="tool-h">
                 <h2><label for="own-t">"Your scenario"</label></h2>
                 <span class="grow"></span>
-                {submit(QUIET, "save", "own", "Save as file")}
+                {submit(QUIET_BUTTON, "save", "own", "Save as file")}
                 {import_button("Import a run", "/api/runs/import", state.remote.error, Callback::new(move |()| state.remote.refresh()))}
             </header>
             <textarea
@@ -45,15 +47,15 @@ pub(super) fn editor(state: SceneState, example: String, strategies: Vec<String>
                 required
                 spellcheck="false"
                 autocomplete="off"
-                node_ref=field
+                node_ref=textarea
                 on:input=|event| save_draft(&event_target_value(&event))
                 inner_html=escaped(&script)
             ></textarea>
-            <div id="l-own" class="own-r" role="status" tabindex="0">{reactive(move || outcome(own.get()))}</div>
+            <div id="l-own" class="own-r" role="status" tabindex="0">{reactive(move || outcome(editor_run.get()))}</div>
             <p class="acts">
-                {strategy_list(strategies, &strategy)} {submit(MAIN, "run", "own", "Run it")}
+                {strategy_list(strategies, &strategy)} {submit(MAIN_BUTTON, "run", "own", "Run it")}
                 <span class="grow"></span>
-                <button class=QUIET name="clear" formnovalidate on:click=restore>"Restore the example"</button>
+                <button class=QUIET_BUTTON name="clear" formnovalidate on:click=restore_example>"Restore the example"</button>
             </p>
         </form>
     }
@@ -73,8 +75,8 @@ fn strategy_list(strategies: Vec<String>, selected: &str) -> AnyView {
     .into_any()
 }
 
-fn outcome(own: Option<EditorRun>) -> AnyView {
-    match own.map(|own| (own.strategy, own.state)) {
+fn outcome(editor_run: Option<EditorRun>) -> AnyView {
+    match editor_run.map(|editor_run| (editor_run.strategy, editor_run.state)) {
         None | Some((_, EditorRunState::NotRun)) => {
             view! { <p class="muted">"The verdict of your run will appear here."</p> }.into_any()
         }
@@ -108,5 +110,5 @@ fn storage() -> Option<web_sys::Storage> {
 }
 
 fn save_draft(text: &str) {
-    _ = storage().map(|storage| storage.set_item(DRAFT, text));
+    _ = storage().map(|storage| storage.set_item(DRAFT_KEY, text));
 }

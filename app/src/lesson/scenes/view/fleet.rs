@@ -6,8 +6,8 @@
 
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, submit};
-use super::switches::{cell, current, follow_switches, goal, story, switch};
+use super::controls::{MAIN_BUTTON, QUIET_BUTTON, actions, submit};
+use super::switches::{cell, current, goal, preview_selected_run, story, switch};
 use super::{dock, result};
 use crate::lesson::scenes::data::SceneRunData;
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
@@ -25,68 +25,71 @@ struct FleetRow {
 const ROWS: [FleetRow; 4] = [
     FleetRow { has_lock: false, has_key: false, run: 3 },
     FleetRow { has_lock: false, has_key: true, run: 1 },
-    FleetRow { has_lock: true, has_key: false, run: GUESSED },
+    FleetRow { has_lock: true, has_key: false, run: PREDICTED_RUN },
     FleetRow { has_lock: true, has_key: true, run: 2 },
 ];
-const GUESSED: usize = 0;
-const CONTROL: usize = 4;
+const PREDICTED_RUN: usize = 0;
+const CONTROL_RUN: usize = 4;
 
 pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
-    let shown = state.single_run();
-    let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
+    let shown_run = state.single_run();
+    let shown_index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown_run.as_ref()));
     let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
-    let mut ended = shown.filter(|_| phase == ScenePhase::Done);
-    if let Some(run) = ended.as_mut().filter(|_| index == Some(GUESSED) && !is_complete)
-        && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learner.read()))
+    let mut ended_run = shown_run.filter(|_| phase == ScenePhase::Done);
+    if let Some(run) = ended_run.as_mut().filter(|_| shown_index == Some(PREDICTED_RUN) && !is_complete)
+        && let Some(correction) = state.scene(|scene| result::correction(scene, &state.learner.read()))
     {
-        run.after = format!("{answer} {}", run.after);
+        run.after = format!("{correction} {}", run.after);
     }
-    let story = story(state, ended, is_complete && index != Some(CONTROL));
+    let story = story(state, ended_run, is_complete && shown_index != Some(CONTROL_RUN));
     let buttons = match phase {
         ScenePhase::Watch => dock::playing(state, None),
-        _ if is_complete => (actions(state, result::continue_buttons(state)), form(state, index, "btn")).into_any(),
+        _ if is_complete => {
+            (actions(state, result::continue_buttons(state)), form(state, shown_index, "btn")).into_any()
+        }
         _ => {
             let goal = view! { <ul class="nights-goals">{goal("Run each setting to fill the table", false)}</ul> };
-            (goal, form(state, index, MAIN)).into_any()
+            (goal, form(state, shown_index, MAIN_BUTTON)).into_any()
         }
     };
-    view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, index)}</div> }.into_any()
+    view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, shown_index)}</div> }
+        .into_any()
 }
 
-fn run(state: SceneState, index: usize) -> SceneRunData {
+fn run_at(state: SceneState, index: usize) -> SceneRunData {
     state.scene(|scene| scene.runs.get(index).cloned()).unwrap_or_default()
 }
 
 /// The switches begin as in the run that is shown.
-fn form(state: SceneState, shown: Option<usize>, class: &'static str) -> AnyView {
-    let row = ROWS.into_iter().find(|row| Some(row.run) == shown);
+fn form(state: SceneState, shown_index: Option<usize>, class: &'static str) -> AnyView {
+    let row = ROWS.into_iter().find(|row| Some(row.run) == shown_index);
     let has_lock = RwSignal::new(row.is_none_or(|row| row.has_lock));
     let has_key = RwSignal::new(row.is_some_and(|row| row.has_key));
     let script = move || {
         let row = ROWS.into_iter().find(|row| row.has_lock == has_lock.get() && row.has_key == has_key.get())?;
-        Some(run(state, row.run).script)
+        Some(run_at(state, row.run).script)
     };
-    follow_switches(state, script);
+    preview_selected_run(state, script);
     view! {
         <form class="acts with-scripts" method="post" action=state.address()>
             {switch("Lock", has_lock)}
             {switch("Idempotency key", has_key)}
             <button class=class name="open" value=script><Icon name="play" />"Run the night"</button>
         </form>
-        {actions(state, vec![submit(QUIET, "open", &run(state, CONTROL).script, "What if nobody is late?")])}
+        {actions(state, vec![submit(QUIET_BUTTON, "open", &run_at(state, CONTROL_RUN).script, "What if nobody is late?")])}
     }
     .into_any()
 }
 
-fn table(state: SceneState, shown: Option<usize>) -> AnyView {
+fn table(state: SceneState, shown_index: Option<usize>) -> AnyView {
     let rows = ROWS.map(|row| {
-        let run = run(state, row.run);
+        let run = run_at(state, row.run);
         let jobs = state.learner.read().results.get(&run.script).and_then(|stored| Some(stored.result.tally?.jobs));
         view! {
             <tr>
                 <th scope="row">{run.label.clone()}</th>
                 <td class="nights-jobs">{jobs.map_or_else(|| "–".to_owned(), |jobs| jobs.to_string())}</td>
-                <td aria-current=current(state, shown == Some(row.run))>{cell(state, &run)}</td>
+                <td aria-current=current(state, shown_index == Some(row.run))>{cell(state, &run)}</td>
             </tr>
         }
         .into_any()

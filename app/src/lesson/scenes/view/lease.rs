@@ -6,8 +6,8 @@
 use film::lease_choice::{LEASE_MINUTES, TAKEOVER_MINUTES};
 use leptos::prelude::*;
 
-use super::controls::{MAIN, actions, heading, intro};
-use super::switches::{follow_switches, goal, switch};
+use super::controls::{MAIN_BUTTON, actions, heading, intro};
+use super::switches::{goal, preview_selected_run, switch};
 use super::{dock, result};
 use crate::lesson::scenes::data::{LearnerState, SceneRunData, SceneSwitch};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
@@ -16,10 +16,10 @@ use crate::ui::icons::Icon;
 use crate::ui::{memo, reactive, rebuilt};
 
 const NIGHTS: [&str; 2] = ["Slow job", "Crash"];
-const SLOW: usize = 0;
-const CRASH: usize = 1;
-/// The slider begins here, at the lease that is nearest to the ten minutes of the scenes before.
-const FIRST_CHOICE: usize = 2;
+const SLOW_JOB_NIGHT: usize = 0;
+const CRASH_NIGHT: usize = 1;
+/// The slider's first position: the lease that is nearest to the ten minutes of the scenes before.
+const DEFAULT_LEASE_INDEX: usize = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct LeaseSetting {
@@ -51,37 +51,41 @@ impl LeaseSetting {
 }
 
 pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
-    let open = state.learner.read().run.as_ref().map(|run| run.script.clone());
-    let shown = state.scene(|scene| scene.runs.iter().position(|run| Some(&run.script) == open.as_ref()));
-    let shown = shown.map(LeaseSetting::of_run);
-    let lease = RwSignal::new(shown.map_or(FIRST_CHOICE, |setting| setting.lease));
+    let open_script = state.learner.read().run.as_ref().map(|run| run.script.clone());
+    let shown_index = state.scene(|scene| scene.runs.iter().position(|run| Some(&run.script) == open_script.as_ref()));
+    let shown = shown_index.map(LeaseSetting::of_run);
+    let lease = RwSignal::new(shown.map_or(DEFAULT_LEASE_INDEX, |setting| setting.lease));
     let is_renewed = RwSignal::new(shown.is_some_and(|setting| setting.is_renewed));
     let chosen = move || LeaseSetting { lease: lease.get(), is_renewed: is_renewed.get() };
     let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
-    let has_seen_failure = |night| LeaseSetting::all(false).any(|one| one.has_failed(state, night) == Some(true));
-    let offer = state.scene(|scene| scene.switch.clone()).filter(|_| has_seen_failure(SLOW) && has_seen_failure(CRASH));
-    let story = story(state, shown.filter(|_| phase == ScenePhase::Done), offer.clone(), is_complete);
-    let script = move || Some(chosen().run(state, SLOW).script);
+    let has_seen_failure =
+        |night| LeaseSetting::all(false).any(|setting| setting.has_failed(state, night) == Some(true));
+    let renewal_switch = state
+        .scene(|scene| scene.switch.clone())
+        .filter(|_| has_seen_failure(SLOW_JOB_NIGHT) && has_seen_failure(CRASH_NIGHT));
+    let story = story(state, shown.filter(|_| phase == ScenePhase::Done), renewal_switch.clone(), is_complete);
+    let script = move || Some(chosen().run(state, SLOW_JOB_NIGHT).script);
     let buttons = if phase == ScenePhase::Watch {
         dock::playing(state, None)
     } else {
         // Only the renewal changes the code. A new picture would move the slider away from under the finger.
         let renewal = memo(move || is_renewed.get());
-        follow_switches(state, move || {
-            Some(LeaseSetting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW).script)
+        preview_selected_run(state, move || {
+            Some(LeaseSetting { lease: 0, is_renewed: renewal.get() }.run(state, SLOW_JOB_NIGHT).script)
         });
         view! {
             {is_complete.then(|| actions(state, result::continue_buttons(state)))}
             <form class="acts with-scripts" method="post" action=state.address()>
-                {offer.as_ref().map(|offer| switch(&offer.label, is_renewed))}
-                <button class=if is_complete { "btn" } else { MAIN } name="open" value=script><Icon name="play" />"Run both nights"</button>
+                {renewal_switch.as_ref().map(|renewal_switch| switch(&renewal_switch.label, is_renewed))}
+                <button class=if is_complete { "btn" } else { MAIN_BUTTON } name="open" value=script><Icon name="play" />"Run both nights"</button>
             </form>
-            {without_scripts(state, offer.is_some())}
+            {form_without_scripts(state, renewal_switch.is_some())}
         }
         .into_any()
     };
-    let limit = format!("Take over within {TAKEOVER_MINUTES} min after the crash");
-    let goals = view! { <ul class="nights-goals">{goal("Pay the slow job once", false)}{goal(&limit, false)}</ul> };
+    let takeover_goal = format!("Take over within {TAKEOVER_MINUTES} min after the crash");
+    let goals =
+        view! { <ul class="nights-goals">{goal("Pay the slow job once", false)}{goal(&takeover_goal, false)}</ul> };
     view! {
         <div class="nights lease">
             <div class="nights-play">{slider(lease, phase)}{reactive(move || table(state, chosen()))}</div>
@@ -92,20 +96,26 @@ pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
     .into_any()
 }
 
-/// What to try next. `ended` is the setting whose nights have just been shown.
-fn story(state: SceneState, ended: Option<LeaseSetting>, offer: Option<SceneSwitch>, is_complete: bool) -> AnyView {
-    let failed = move |night| ended.and_then(|setting| setting.has_failed(state, night));
+/// What to try next. `ended_setting` is the setting whose nights have just been shown.
+fn story(
+    state: SceneState,
+    ended_setting: Option<LeaseSetting>,
+    renewal_switch: Option<SceneSwitch>,
+    is_complete: bool,
+) -> AnyView {
+    let has_failed = move |night| ended_setting.and_then(|setting| setting.has_failed(state, night));
     let lede = |html: String| view! { <div id="lede" class="lede" inner_html=html></div> }.into_any();
     let advice = move |text: &str| lede(format!("<p>{text}</p>"));
-    let draw = move |is_on_stage: bool| match (failed(SLOW), failed(CRASH), &offer) {
+    // Each of the first two values is `None` if that night has no result to show.
+    let draw = move |is_on_stage: bool| match (has_failed(SLOW_JOB_NIGHT), has_failed(CRASH_NIGHT), &renewal_switch) {
         (Some(false), Some(false), _) if is_on_stage && is_complete => {
             let (headline, after) = state.scene(|scene| (scene.headline.clone(), scene.after.clone()));
             view! { <div>{heading("", &headline)}{lede(after)}</div> }.into_any()
         }
-        (_, Some(true), _) if is_on_stage && ended.is_some_and(|setting| setting.is_renewed) => advice(
+        (_, Some(true), _) if is_on_stage && ended_setting.is_some_and(|setting| setting.is_renewed) => advice(
             "Renewal saves the slow job, but after a crash B still waits a whole lease. The lease can be shorter now.",
         ),
-        (.., Some(offer)) => lede(offer.html.clone()),
+        (.., Some(renewal_switch)) => lede(renewal_switch.html.clone()),
         (Some(true), ..) => {
             advice("That lease was too short for the slow job, so the retry paid it twice. Try a longer one.")
         }
@@ -139,11 +149,11 @@ fn slider(lease: RwSignal<usize>, phase: ScenePhase) -> AnyView {
 /// The results of the fixed leases, or of the renewed ones.
 fn table(state: SceneState, chosen: LeaseSetting) -> AnyView {
     let settings = move || LeaseSetting::all(chosen.is_renewed);
-    let head = |one: LeaseSetting| {
-        view! { <th scope="col" aria-current=(one == chosen).then_some("true")>{LEASE_MINUTES[one.lease]}</th> }
+    let head = |setting: LeaseSetting| {
+        view! { <th scope="col" aria-current=(setting == chosen).then_some("true")>{LEASE_MINUTES[setting.lease]}</th> }
     };
-    let cell = move |one: LeaseSetting, night| {
-        let script = one.run(state, night).script;
+    let cell = move |setting: LeaseSetting, night| {
+        let script = setting.run(state, night).script;
         let result = state.learner.read().results.get(&script).map(|stored| stored.result.clone());
         let button = result.map(|result| {
             let words = capitalized(&result.words);
@@ -157,7 +167,8 @@ fn table(state: SceneState, chosen: LeaseSetting) -> AnyView {
         view! { <td>{button}</td> }.into_any()
     };
     let row = |(night, name): (usize, &'static str)| {
-        view! { <tr><th scope="row">{name}</th>{settings().map(|one| cell(one, night)).collect_view()}</tr> }.into_any()
+        view! { <tr><th scope="row">{name}</th>{settings().map(|setting| cell(setting, night)).collect_view()}</tr> }
+            .into_any()
     };
     view! {
         <form method="post" action=state.address()>
@@ -170,10 +181,11 @@ fn table(state: SceneState, chosen: LeaseSetting) -> AnyView {
     .into_any()
 }
 
-fn without_scripts(state: SceneState, offers_renewal: bool) -> AnyView {
-    let option = |one: LeaseSetting| {
-        let label = format!("{} min{}", LEASE_MINUTES[one.lease], if one.is_renewed { ", renewed" } else { "" });
-        view! { <option value=one.run(state, SLOW).script>{label}</option> }
+fn form_without_scripts(state: SceneState, offers_renewal: bool) -> AnyView {
+    let option = |setting: LeaseSetting| {
+        let label =
+            format!("{} min{}", LEASE_MINUTES[setting.lease], if setting.is_renewed { ", renewed" } else { "" });
+        view! { <option value=setting.run(state, SLOW_JOB_NIGHT).script>{label}</option> }
     };
     let settings = LeaseSetting::all(false).chain(LeaseSetting::all(true).filter(|_| offers_renewal));
     view! {

@@ -3,8 +3,8 @@
 
 use leptos::prelude::*;
 
-use super::controls::{MAIN, actions, intro};
-use super::switches::{cell, current, ending, follow_switches, goal, switch};
+use super::controls::{MAIN_BUTTON, actions, intro};
+use super::switches::{cell, current, ending, goal, preview_selected_run, switch};
 use super::{dock, result};
 use crate::lesson::scenes::data::{SceneRunData, SceneSwitch};
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
@@ -12,34 +12,34 @@ use crate::ui::icons::Icon;
 use crate::ui::rebuilt;
 
 pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
-    let shown = state.single_run();
-    let (runs, offer) = state.scene(|scene| (scene.runs.clone(), scene.switch.clone().unwrap_or_default()));
-    let index = runs.iter().position(|run| Some(run) == shown.as_ref());
+    let shown_run = state.single_run();
+    let (runs, scene_switch) = state.scene(|scene| (scene.runs.clone(), scene.switch.clone().unwrap_or_default()));
+    let shown_index = runs.iter().position(|run| Some(run) == shown_run.as_ref());
     let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
-    let is_on = RwSignal::new(index == Some(1));
-    let mut ended = shown.filter(|_| phase == ScenePhase::Done);
-    if let Some(run) = ended.as_mut().filter(|_| !is_complete)
-        && let Some(answer) = state.scene(|scene| result::correction(scene, &state.learner.read()))
+    let is_on = RwSignal::new(shown_index == Some(1));
+    let mut ended_run = shown_run.filter(|_| phase == ScenePhase::Done);
+    if let Some(run) = ended_run.as_mut().filter(|_| !is_complete)
+        && let Some(correction) = state.scene(|scene| result::correction(scene, &state.learner.read()))
     {
-        run.after = format!("{answer} {}", run.after);
+        run.after = format!("{correction} {}", run.after);
     }
-    let change = offer.html.clone();
+    let switch_html = scene_switch.html.clone();
     let story = rebuilt(
         move || (state.player.last() > 0, is_on.get()),
-        move |(is_on_stage, is_on)| match ended.clone().filter(|_| is_on_stage) {
+        move |(is_on_stage, is_on)| match ended_run.clone().filter(|_| is_on_stage) {
             Some(run) => ending(state, run, is_complete && is_on),
-            None if is_on => view! { <div id="lede" class="lede" inner_html=change.clone()></div> }.into_any(),
+            None if is_on => view! { <div id="lede" class="lede" inner_html=switch_html.clone()></div> }.into_any(),
             None => intro(state),
         },
     );
     let buttons = match phase {
         ScenePhase::Watch => dock::playing(state, None),
         _ if is_complete => {
-            (actions(state, result::continue_buttons(state)), form(state, &offer, is_on, true)).into_any()
+            (actions(state, result::continue_buttons(state)), form(state, &scene_switch, is_on, true)).into_any()
         }
-        _ => form(state, &offer, is_on, false),
+        _ => form(state, &scene_switch, is_on, false),
     };
-    view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, &runs, index)}</div> }
+    view! { <div class="nights"><div class="nights-play">{buttons}</div>{story}{table(state, &runs, shown_index)}</div> }
         .into_any()
 }
 
@@ -50,24 +50,24 @@ fn form(
     is_complete: bool,
 ) -> AnyView {
     let script = move || state.scene(|scene| Some(scene.runs.get(usize::from(is_on.get()))?.script.clone()));
-    follow_switches(state, script);
-    let is_offered = state.scene(|scene| state.learner.read().has_result(scene));
+    preview_selected_run(state, script);
+    let shows_switch = state.scene(|scene| state.learner.read().has_result(scene));
     let task =
-        if is_offered { format!("Switch on “{label}”, and run it again") } else { "Run one tick".to_owned() };
-    let is_new = move || script().is_some_and(|script| !state.learner.read().results.contains_key(&script));
+        if shows_switch { format!("Switch on “{label}”, and run it again") } else { "Run one tick".to_owned() };
+    let has_no_result = move || script().is_some_and(|script| !state.learner.read().results.contains_key(&script));
     view! {
         {(!is_complete).then(|| view! { <ul class="nights-goals">{goal(&task, false)}</ul> })}
         <form class="acts with-scripts" method="post" action=state.address()>
-            {is_offered.then(|| switch(label, is_on))}
-            <button class=move || if is_new() { MAIN } else { "btn" } name="open" value=script><Icon name="play" />"Run the night"</button>
+            {shows_switch.then(|| switch(label, is_on))}
+            <button class=move || if has_no_result() { MAIN_BUTTON } else { "btn" } name="open" value=script><Icon name="play" />"Run the night"</button>
         </form>
     }
     .into_any()
 }
 
-fn table(state: SceneState, runs: &[SceneRunData], shown: Option<usize>) -> AnyView {
+fn table(state: SceneState, runs: &[SceneRunData], shown_index: Option<usize>) -> AnyView {
     let row = |(index, run): (usize, &SceneRunData)| {
-        let is_current = current(state, shown == Some(index));
+        let is_current = current(state, shown_index == Some(index));
         view! { <tr><th scope="row">{run.label.clone()}</th><td aria-current=is_current>{cell(state, run)}</td></tr> }
             .into_any()
     };

@@ -1,4 +1,6 @@
 //! The middle of a step's page: the stage, a comparison of several runs, or the tool of an activity.
+//!
+//! A *track* is the animation of one run. A scene that compares runs has one track for each.
 
 use film::{PictureKind, SceneResult, StageElement};
 use leptos::prelude::*;
@@ -15,27 +17,29 @@ use crate::timeline::{TimelineControl, below_stage, of_tracks};
 use crate::ui::{memo, reactive, rebuilt};
 
 pub(super) fn picture(state: SceneState) -> AnyView {
-    let key = move || {
-        let is_building = state.scene(|scene| scene.picture == PictureKind::Test) && state.status().is_none();
-        let tracks = state.player.animation.read().tracks.len();
+    let rebuild_key = move || {
+        let is_building_test = state.scene(|scene| scene.picture == PictureKind::Test) && state.status().is_none();
+        let track_count = state.player.animation.read().tracks.len();
         // Each setting of the switches has its own words beside its timelines.
-        let setting = state.run_id().filter(|_| tracks > 1 && state.scene(|scene| scene.picture.has_switches()));
-        (state.learner.read().scene.clone(), tracks, is_building, setting)
+        let setting = state.run_id().filter(|_| track_count > 1 && state.scene(|scene| scene.picture.has_switches()));
+        (state.learner.read().scene.clone(), track_count, is_building_test, setting)
     };
-    rebuilt(key, move |(_, tracks, is_building, _)| match state.scene(|scene| scene.activity.clone()) {
-        None if is_building => test_form::form(state),
-        None | Some(Activity::Puzzle(_)) => stage_panel(state, tracks),
-        Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
-        Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
-        Some(Activity::Matrix) => reactive(move || costs::costs(&state.learner.read().costs)),
-        Some(Activity::Quiz(_)) => ().into_any(),
+    rebuilt(rebuild_key, move |(_, track_count, is_building_test, _)| {
+        match state.scene(|scene| scene.activity.clone()) {
+            None if is_building_test => test_form::form(state),
+            None | Some(Activity::Puzzle(_)) => stage_panel(state, track_count),
+            Some(Activity::Tradeoffs(html)) => view! { <div inner_html=html></div> }.into_any(),
+            Some(Activity::Editor { example, strategies }) => editor::editor(state, example, strategies),
+            Some(Activity::Matrix) => reactive(move || costs::costs(&state.learner.read().costs)),
+            Some(Activity::Quiz(_)) => ().into_any(),
+        }
     })
 }
 
-fn stage_panel(state: SceneState, tracks: usize) -> AnyView {
+fn stage_panel(state: SceneState, track_count: usize) -> AnyView {
     let player = state.player;
-    let look = Signal::derive(move || {
-        state.scene(|scene| scene.look).filter(|_| state.phase() == ScenePhase::Stopped && player.is_at_end())
+    let highlighted = Signal::derive(move || {
+        state.scene(|scene| scene.highlighted).filter(|_| state.phase() == ScenePhase::Stopped && player.is_at_end())
     });
     let picture = state.scene(|scene| scene.picture);
     let view = ViewChoice::new(player);
@@ -47,26 +51,27 @@ fn stage_panel(state: SceneState, tracks: usize) -> AnyView {
     view.chosen.set(first_view.get_untracked());
     Effect::watch(move || first_view.get(), move |first, _, _| view.chosen.set(*first), false);
     // Unless a scene is about the strategies themselves, both views show the same states.
-    let strategies = player
+    let strategy_count = player
         .animation
         .with_untracked(|animation| animation.tracks.chunk_by(|a, b| a.config.strategy == b.config.strategy).count());
-    if !matches!(picture, PictureKind::Fleet | PictureKind::Turns) && strategies <= 1 {
+    if !matches!(picture, PictureKind::Fleet | PictureKind::Turns) && strategy_count <= 1 {
         view.kind.set(MachineKind::Task);
     }
     let body = match picture {
         PictureKind::SchedulerMap => scheduler_map::tick_path(state),
         PictureKind::Flow => view! { <Stage player view extent=StageExtent::Flow /> }.into_any(),
-        _ if tracks <= 1 => {
+        _ if track_count <= 1 => {
             let timeline = below_stage(of_tracks(player), Signal::default(), TimelineControl::of_tracks(player, true));
-            view! { <Stage player view highlighted=look />{timeline} }.into_any()
+            view! { <Stage player view highlighted=highlighted />{timeline} }.into_any()
         }
-        PictureKind::LockPlacements => scheduler_map::lock_positions(state, view, look),
+        PictureKind::LockPlacements => scheduler_map::lock_positions(state, view, highlighted),
         PictureKind::CommandLists => command_orders::view(state),
         _ => {
             let has_test = !state.learner.read_untracked().statements.is_empty();
             let test = has_test.then(|| test_code::running(state));
             // A question is about the first run.
-            view! { <div class="compared">{test}{timelines(state, view, look, 0, Signal::default())}</div> }.into_any()
+            view! { <div class="compared">{test}{timelines(state, view, highlighted, 0, Signal::default())}</div> }
+                .into_any()
         }
     };
     let is_complete = Signal::derive(move || state.status().is_none_or(|status| status.poll_ms().is_none()));
@@ -77,33 +82,33 @@ fn stage_panel(state: SceneState, tracks: usize) -> AnyView {
         .into_any()
 }
 
-/// The scene's runs as a stack of timelines. `asked` is the one that its question is about, and `picked` the learner's guess.
+/// Renders the scene's runs as a stack of timelines.
 pub(super) fn timelines(
     state: SceneState,
     view: ViewChoice,
     look: Signal<Option<StageElement>>,
-    asked: usize,
-    picked: Signal<Option<usize>>,
+    question_track: usize,
+    guessed_track: Signal<Option<usize>>,
 ) -> AnyView {
     let player = state.player;
-    let (picture, is_strike) = state.scene(|scene| (scene.picture, scene.strike.is_some()));
+    let (picture, is_strike) = state.scene(|scene| (scene.picture, scene.strike_label.is_some()));
     // A sync point of one run puts it on the stage. A lease is about lengths of time, so its timelines stay.
-    let turn = memo(move || {
+    let active_track = memo(move || {
         player.animation.read().steps.get(player.at.get())?.turn.filter(|_| picture != PictureKind::Lease)
     });
-    let opened = RwSignal::new(turn.get_untracked());
-    Effect::watch(move || turn.get(), move |turn, _, _| opened.set(*turn), false);
+    let expanded_track = RwSignal::new(active_track.get_untracked());
+    Effect::watch(move || active_track.get(), move |active_track, _, _| expanded_track.set(*active_track), false);
     let run = |(track, run): (usize, SceneRunData)| {
         let result = result(state, track);
         // A strike hits all runs.
-        let look = Signal::derive(move || look.get().filter(|_| track == asked || is_strike));
+        let look = Signal::derive(move || look.get().filter(|_| track == question_track || is_strike));
         let verdict = reactive(move || result.read().as_ref().map(verdict));
         let store = move |is_shown: bool| {
             is_shown.then(|| view! { <Stage player track view extent=StageExtent::Store /> }).into_any()
         };
         let (above, beside) = match picture {
             PictureKind::TimelinesWithStores | PictureKind::Votes => {
-                (Some(verdict), rebuilt(move || opened.read().is_none(), store))
+                (Some(verdict), rebuilt(move || expanded_track.read().is_none(), store))
             }
             _ => (None, verdict),
         };
@@ -116,7 +121,7 @@ pub(super) fn timelines(
         };
         let class = move || match look.get() {
             Some(_) => "look",
-            None if picked.get() == Some(track) && state.phase() != ScenePhase::Stopped => "picked",
+            None if guessed_track.get() == Some(track) && state.phase() != ScenePhase::Stopped => "picked",
             None => "",
         };
         RunDescription {
@@ -127,13 +132,13 @@ pub(super) fn timelines(
             look,
         }
     };
-    comparison(player, view, opened, runs(state).map(run).collect())
+    comparison(player, view, expanded_track, runs(state).map(run).collect())
 }
 
 /// The runs of the selected scene, or of its open setting, each with the index of its track.
 pub(super) fn runs(state: SceneState) -> impl Iterator<Item = (usize, SceneRunData)> {
-    let open = state.learner.read().run.as_ref().map(|run| run.script.clone());
-    let runs = state.scene(|scene| match open.filter(|_| scene.picture.has_switches()) {
+    let open_script = state.learner.read().run.as_ref().map(|run| run.script.clone());
+    let runs = state.scene(|scene| match open_script.filter(|_| scene.picture.has_switches()) {
         Some(script) => scene.setting_of(&script).to_vec(),
         None => scene.runs.clone(),
     });

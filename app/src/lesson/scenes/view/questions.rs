@@ -3,7 +3,7 @@
 use leptos::html;
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, body, heading, hint, reveal, submit};
+use super::controls::{MAIN_BUTTON, QUIET_BUTTON, actions, body, heading, hint, reveal, submit};
 use crate::lesson::scenes::data::{Choice, Question, SceneData};
 use crate::lesson::scenes::state::SceneState;
 use crate::ui::{memo, reactive};
@@ -12,11 +12,12 @@ use crate::ui::{memo, reactive};
 pub(super) fn predict(state: SceneState) -> AnyView {
     let (scene, learner) = (state.scene(SceneData::clone), state.learner.read());
     let script = scene.runs.first().map(|run| run.script.clone()).unwrap_or_default();
-    let earlier = scene.runs.iter().filter(|run| learner.results.contains_key(&run.script));
-    let earlier = earlier.map(|run| submit(QUIET, "watch", &run.script, &format!("Your earlier run: {}", run.label)));
-    let buttons = |start| actions(state, [start].into_iter().chain(earlier).collect());
+    let earlier_runs = scene.runs.iter().filter(|run| learner.results.contains_key(&run.script));
+    let earlier_runs =
+        earlier_runs.map(|run| submit(QUIET_BUTTON, "watch", &run.script, &format!("Your earlier run: {}", run.label)));
+    let buttons = |start| actions(state, [start].into_iter().chain(earlier_runs).collect());
     let Some(Question { id, html, choices, .. }) = open_prediction(state) else {
-        let content = buttons(submit(MAIN, "open", &script, "Run it"));
+        let content = buttons(submit(MAIN_BUTTON, "open", &script, "Run it"));
         return (heading("Before it runs", "Run it when you’re ready."), body(content)).into_any();
     };
     let options = (1..).zip(choices).map(|(number, Choice { value, html, note, .. }): (usize, _)| {
@@ -36,7 +37,7 @@ pub(super) fn predict(state: SceneState) -> AnyView {
         </form>
         <div class="dock-foot">
             <p class="dock-text">"Your guess starts the run."</p>
-            {buttons(submit(QUIET, "open", &script, "Just run it"))}
+            {buttons(submit(QUIET_BUTTON, "open", &script, "Just run it"))}
         </div>
     };
     (heading("Before it runs", &html), body(content)).into_any()
@@ -58,35 +59,38 @@ pub(super) fn with_guess(state: SceneState, label: &str) -> String {
     }
 }
 
-pub(super) fn quoted<'a>(choices: impl Iterator<Item = &'a Choice>, joint: &str) -> String {
-    choices.map(|choice| format!("“{}”", choice.html)).collect::<Vec<_>>().join(&format!(" {joint} "))
+pub(super) fn quoted<'a>(choices: impl Iterator<Item = &'a Choice>, conjunction: &str) -> String {
+    choices.map(|choice| format!("“{}”", choice.html)).collect::<Vec<_>>().join(&format!(" {conjunction} "))
 }
 
+/// Renders the dock of a stopped scene: either the button that injects the fault, or the key question.
 pub(super) fn stop(state: SceneState) -> AnyView {
-    if let Some(strike) = state.scene(|scene| scene.strike.clone()) {
-        let button = submit(MAIN, "go_on", &state.run_id().unwrap_or_default(), &strike);
+    if let Some(strike_label) = state.scene(|scene| scene.strike_label.clone()) {
+        let button = submit(MAIN_BUTTON, "go_on", &state.run_id().unwrap_or_default(), &strike_label);
         return (
             heading(&with_guess(state, "Stopped here"), "Now it’s your move."),
             body(actions(state, vec![button])),
         )
             .into_any();
     }
-    let key = state.scene(|scene| scene.key.clone()).unwrap_or_default();
-    let (run, help) = (state.run_id().unwrap_or_default(), key.hint.clone());
-    let below = move |is_right| match is_right {
-        true => actions(state, vec![submit(MAIN, "go_on", &run, "See what happens")]),
-        false => actions(state, vec![hint("A hint", &help), submit(QUIET, "skip", &run, "Skip the question")]),
+    let key_question = state.scene(|scene| scene.key_question.clone()).unwrap_or_default();
+    let (run, hint_html) = (state.run_id().unwrap_or_default(), key_question.hint.clone());
+    let render_buttons = move |is_right| match is_right {
+        true => actions(state, vec![submit(MAIN_BUTTON, "go_on", &run, "See what happens")]),
+        false => {
+            actions(state, vec![hint("A hint", &hint_html), submit(QUIET_BUTTON, "skip", &run, "Skip the question")])
+        }
     };
-    with_replies(state, Signal::stored("Stopped here for you".to_owned()), key, Box::new(below))
+    with_replies(state, Signal::stored("Stopped here for you".to_owned()), key_question, Box::new(render_buttons))
 }
 
-/// Renders a question that gives feedback on each answer. `below` renders the content beside the feedback, and is told
-/// whether the answer was correct.
+/// Renders a question that gives feedback on each answer. `render_buttons` renders the content beside the feedback, and
+/// is told whether the answer was correct.
 pub(super) fn with_replies(
     state: SceneState,
     label: Signal<String>,
     question: Question,
-    below: Box<dyn Fn(bool) -> AnyView + Send>,
+    render_buttons: Box<dyn Fn(bool) -> AnyView + Send>,
 ) -> AnyView {
     let Question { id, html, choices, after, .. } = question.clone();
     let chosen = memo(move || state.learner.read().chosen(&question).first().copied().cloned());
@@ -100,11 +104,11 @@ pub(super) fn with_replies(
         Some(view! { <p class="reply" inner_html=html></p> })
     };
     // Scroll the feedback into view, because it may be off screen on a phone.
-    let replied = NodeRef::<html::Div>::new();
-    Effect::new(move |before: Option<()>| {
+    let reply_element = NodeRef::<html::Div>::new();
+    Effect::new(move |previous_run: Option<()>| {
         chosen.track();
-        if let (Some(()), Some(replied)) = (before, replied.get_untracked()) {
-            reveal(replied.into());
+        if let (Some(()), Some(reply_element)) = (previous_run, reply_element.get_untracked()) {
+            reveal(reply_element.into());
         }
     });
     let options = (1..).zip(choices).map(|(number, choice)| option(number, choice, chosen)).collect_view();
@@ -113,9 +117,9 @@ pub(super) fn with_replies(
             <input type="hidden" name="predict" value=id />
             <div class="opts">{options}</div>
         </form>
-        <div class="dock-foot" node_ref=replied>
+        <div class="dock-foot" node_ref=reply_element>
             <div role="status">{reactive(reply)}</div>
-            {reactive(move || below(is_right.get()))}
+            {reactive(move || render_buttons(is_right.get()))}
         </div>
     };
     (move || heading(&label.get(), &html), body(content)).into_any()

@@ -3,7 +3,7 @@
 use film::PictureKind;
 use leptos::prelude::*;
 
-use super::controls::{MAIN, QUIET, actions, body, button, heading, open_hints, submit};
+use super::controls::{MAIN_BUTTON, QUIET_BUTTON, actions, body, button, heading, open_hints, submit};
 use super::{activity, explanation, questions};
 use crate::lesson::scenes::data::{Activity, LearnerState, RelatedExercise, SceneData, StrategyIntro};
 use crate::lesson::scenes::state::SceneState;
@@ -22,30 +22,30 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
             }
             _ => (heading("Done", &scene.title), None),
         };
-        return (head, body((text(&scene.after), score, actions(state, next(state))))).into_any();
+        return (head, body((text(&scene.after), score, actions(state, next_buttons(state))))).into_any();
     };
-    let again = button(QUIET, "Watch again", move || state.player.rewind(PlayMode::Reading));
+    let again_button = button(QUIET_BUTTON, "Watch again", move || state.player.rewind(PlayMode::Reading));
     if let Some(shown) = state.single_run() {
-        let buttons = vec![submit(MAIN, "scene", &scene.id, "Back to all runs"), again];
+        let buttons = vec![submit(MAIN_BUTTON, "scene", &scene.id, "Back to all runs"), again_button];
         return (heading("One run by itself", &shown.label), body((text(&shown.after), actions(state, buttons))))
             .into_any();
     }
     if scene.puzzle().is_some() || state.shows_retired_run() {
-        let buttons = vec![submit(MAIN, "scene", &scene.id, "Back to the scene"), again];
+        let buttons = vec![submit(MAIN_BUTTON, "scene", &scene.id, "Back to the scene"), again_button];
         return (heading("Your earlier run", &scene.title), body(actions(state, buttons))).into_any();
     }
     let is_test = scene.picture == PictureKind::Test;
-    let change = |class| submit(class, "test", "show", "Change my test");
+    let change_test_button = |class| submit(class, "test", "show", "Change my test");
     if let Some(hints) = learner.hints.as_ref().filter(|_| is_test) {
-        let content = (open_hints(hints), actions(state, vec![change(MAIN), again]));
+        let content = (open_hints(hints), actions(state, vec![change_test_button(MAIN_BUTTON), again_button]));
         return (heading("What happened", "This test doesn’t tell the two locks apart yet."), body(content)).into_any();
     }
-    let mut buttons = next(state);
+    let mut buttons = next_buttons(state);
     buttons.extend(scene.follow_up.iter().map(|(id, label)| submit("btn", "scene", id, label)));
-    buttons.push(again);
+    buttons.push(again_button);
     match is_test {
-        true => buttons.extend([submit("btn", "save", "test", "Save as file"), change(QUIET)]),
-        false => buttons.push(submit(QUIET, "open", &run.script, "Run again")),
+        true => buttons.extend([submit("btn", "save", "test", "Save as file"), change_test_button(QUIET_BUTTON)]),
+        false => buttons.push(submit(QUIET_BUTTON, "open", &run.script, "Run again")),
     }
     let head = view! {
         <div class="dock-side">
@@ -53,15 +53,15 @@ pub(super) fn conclusion(state: SceneState) -> AnyView {
             {correction(&scene, &learner).map(|html| view! { <p class="correction" inner_html=html></p> })}
         </div>
     };
-    (head, body((profile(state), text(&scene.after), actions(state, buttons)))).into_any()
+    (head, body((strategy_intro(state), text(&scene.after), actions(state, buttons)))).into_any()
 }
 
 pub(super) fn retry(state: SceneState) -> AnyView {
     let (Some(RunStatus::Failed(why)), Some(run)) = (state.status(), state.learner.read().run.clone()) else {
         return ().into_any();
     };
-    let again = submit(MAIN, "open", &run.script, "Run again");
-    (heading("This run doesn’t count", &escaped(&why)), body(actions(state, vec![again]))).into_any()
+    let again_button = submit(MAIN_BUTTON, "open", &run.script, "Run again");
+    (heading("This run doesn’t count", &escaped(&why)), body(actions(state, vec![again_button]))).into_any()
 }
 
 /// Answers the learner's prediction, as HTML.
@@ -74,7 +74,7 @@ pub(super) fn correction(scene: &SceneData, learner: &LearnerState) -> Option<St
 }
 
 /// The introduction of the scene's strategy, if it has one.
-fn profile(state: SceneState) -> Option<AnyView> {
+fn strategy_intro(state: SceneState) -> Option<AnyView> {
     let StrategyIntro { command, choose, beware } = state.scene(|scene| scene.profile.clone())?;
     let view = view! {
         <div class="profile">
@@ -86,16 +86,16 @@ fn profile(state: SceneState) -> Option<AnyView> {
     Some(view.into_any())
 }
 
-fn next(state: SceneState) -> Vec<AnyView> {
+fn next_buttons(state: SceneState) -> Vec<AnyView> {
     let mut buttons = continue_buttons(state);
-    buttons.extend(next_scene(state).is_none().then(|| explanation::opener(QUIET, "Explanation")));
+    buttons.extend(next_scene(state).is_none().then(|| explanation::opener(QUIET_BUTTON, "Explanation")));
     buttons
 }
 
 /// The button to continue. After the step's last scene, also a link to its first exercise.
 pub(super) fn continue_buttons(state: SceneState) -> Vec<AnyView> {
     if let Some(next) = state.shortcut() {
-        return vec![view! { <a class=MAIN href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
+        return vec![view! { <a class=MAIN_BUTTON href=next.path>{format!("Next: {}", next.title)}</a> }.into_any()];
     }
     let exercise = state.page(|page| page.exercises.first().cloned()).filter(|_| next_scene(state).is_none());
     let exercise = exercise.map(|RelatedExercise { path, title, minutes }| {
@@ -106,12 +106,12 @@ pub(super) fn continue_buttons(state: SceneState) -> Vec<AnyView> {
 
 /// Leads to the next open scene, or else to the next step or the finale.
 fn next_button(state: SceneState) -> AnyView {
-    if let Some(open) = next_scene(state) {
-        return submit(MAIN, "scene", &open.id, &format!("Next: {}", open.title));
+    if let Some(scene) = next_scene(state) {
+        return submit(MAIN_BUTTON, "scene", &scene.id, &format!("Next: {}", scene.title));
     }
     let number = state.page(|page| page.step);
     let step = state.learner.read().steps.iter().find(|step| step.number > number).cloned();
-    step.map(|step| view! { <a class=MAIN href=step.path()>{format!("Next: {}", step.title)}</a> }).into_any()
+    step.map(|step| view! { <a class=MAIN_BUTTON href=step.path()>{format!("Next: {}", step.title)}</a> }).into_any()
 }
 
 /// The first other scene that the step still needs, counted from the selected one.

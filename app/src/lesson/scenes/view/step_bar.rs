@@ -7,8 +7,8 @@ use crate::lesson::scenes::data::{RouteStop, StepProgress};
 use crate::ui::PAGES;
 use crate::ui::icons::Icon;
 
-const MENU: &str = "step-menu";
-const LAST_PAGE: &str = "Your own job";
+const MENU_ID: &str = "step-menu";
+const LAST_PAGE_TITLE: &str = "Your own job";
 
 impl StepProgress {
     pub fn is_finale(&self) -> bool {
@@ -27,24 +27,24 @@ pub(crate) fn step_bar(steps: &[StepProgress], current: Option<u8>, route: Optio
         view! { <li><a href=step.path() aria-current=current>{badge(step)}{step.title.clone()}</a></li> }
     });
     let step = steps.iter().find(|step| current == Some(step.number));
-    let numbered = steps.iter().filter(|step| !step.is_finale()).count();
+    let numbered_step_count = steps.iter().filter(|step| !step.is_finale()).count();
     let route_name = route.is_some().then(|| view! { <span class="step-route">"Short route, "</span> });
     let count = match route {
         Some(RouteStop { number, count }) => Some(format!("{number} of {count}")),
-        None => step.filter(|step| !step.is_finale()).map(|step| format!("{} of {numbered}", step.number)),
+        None => step.filter(|step| !step.is_finale()).map(|step| format!("{} of {numbered_step_count}", step.number)),
     };
     let pages = PAGES.map(|(path, name)| view! { <a href=path>{name}</a> });
     view! {
         <nav class="steps" id="l-steps" aria-label="Steps of the lesson">
-            <button type="button" class="step-now" popovertarget=MENU>
+            <button type="button" class="step-now" popovertarget=MENU_ID>
                 {count.map(|count| view! { <span>{route_name}{count}</span> })}
-                <b>{step.map_or(LAST_PAGE, |step| &step.title).to_owned()}</b>
+                <b>{step.map_or(LAST_PAGE_TITLE, |step| &step.title).to_owned()}</b>
                 <Icon name="down" small=true />
             </button>
-            <div id=MENU class="panel step-menu" popover="auto">
+            <div id=MENU_ID class="panel step-menu" popover="auto">
                 <ol>
                     {links.collect_view()}
-                    <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>{LAST_PAGE}</a></li>
+                    <li><a href="/lesson/guide" aria-current=current.is_none().then_some("step")>{LAST_PAGE_TITLE}</a></li>
                 </ol>
                 <p>{pages}</p>
             </div>

@@ -6,7 +6,7 @@
 use domain::outcome::{Summary, TickOutcome};
 use leptos::prelude::*;
 
-use super::controls::{MAIN, actions, heading, intro};
+use super::controls::{MAIN_BUTTON, actions, heading, intro};
 use super::{dock, result};
 use crate::lesson::scenes::data::SceneRunData;
 use crate::lesson::scenes::state::{ScenePhase, SceneState};
@@ -14,7 +14,8 @@ use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::rebuilt;
 
-const LOCKS: usize = 2;
+/// The number of columns in the table. The run in `row` and `column` has the index `row * LOCK_COUNT + column`.
+const LOCK_COUNT: usize = 2;
 const GOALS: [(TickOutcome, &str); 2] =
     [(TickOutcome::Twice, "Get it paid twice"), (TickOutcome::Never, "Leave it unpaid")];
 const ROWS: [(PartitionFaults, &str); 4] = [
@@ -31,40 +32,41 @@ struct PartitionFaults {
 }
 
 pub(super) fn dock(state: SceneState, phase: ScenePhase) -> AnyView {
-    let shown = state.single_run();
-    let index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown.as_ref()));
+    let shown_run = state.single_run();
+    let shown_index = state.scene(|scene| scene.runs.iter().position(|run| Some(run) == shown_run.as_ref()));
     let is_complete = state.scene(|scene| state.learner.read().is_complete(scene));
-    let has_cut = index.is_some_and(|index| ROWS[index / LOCKS].0.is_cut);
-    let story = story(state, shown.filter(|_| phase == ScenePhase::Done), is_complete && has_cut);
+    let has_cut = shown_index.is_some_and(|shown_index| ROWS[shown_index / LOCK_COUNT].0.is_cut);
+    let story = story(state, shown_run.filter(|_| phase == ScenePhase::Done), is_complete && has_cut);
     let buttons = match phase {
         ScenePhase::Watch => dock::playing(state, None),
-        _ => form(state, index.unwrap_or(0), is_complete),
+        _ => form(state, shown_index.unwrap_or(0), is_complete),
     };
-    let onward = (is_complete && phase != ScenePhase::Watch).then(|| actions(state, result::continue_buttons(state)));
+    let continue_buttons =
+        (is_complete && phase != ScenePhase::Watch).then(|| actions(state, result::continue_buttons(state)));
     view! {
         <div class="nights">
-            <div class="nights-play">{(!is_complete).then(|| goals(state))}{onward}{buttons}</div>
+            <div class="nights-play">{(!is_complete).then(|| goals(state))}{continue_buttons}{buttons}</div>
             {story}
-            {table(state, index)}
+            {table(state, shown_index)}
         </div>
     }
     .into_any()
 }
 
 /// The ending of the run on the stage, and the introduction before a run or once the switches have chosen another.
-pub(super) fn story(state: SceneState, ended: Option<SceneRunData>, is_complete: bool) -> AnyView {
-    let has_ended = ended.is_some();
+pub(super) fn story(state: SceneState, ended_run: Option<SceneRunData>, is_complete: bool) -> AnyView {
+    let has_ended = ended_run.is_some();
     rebuilt(
         move || has_ended && state.player.last() > 0,
-        move |is_shown| match ended.clone().filter(|_| is_shown) {
+        move |is_shown| match ended_run.clone().filter(|_| is_shown) {
             Some(run) => ending(state, run, is_complete),
             None => intro(state),
         },
     )
 }
 
-/// Sets the stage for the run that the switches choose.
-pub(super) fn follow_switches(state: SceneState, script: impl Fn() -> Option<String> + 'static) {
+/// Keeps the stage on the opening frame of the run that the switches select.
+pub(super) fn preview_selected_run(state: SceneState, script: impl Fn() -> Option<String> + 'static) {
     let set_stage = move |script: &Option<String>| {
         let opening = state.scene(|scene| {
             let index = scene.runs.iter().position(|run| Some(&run.script) == script.as_ref())?;
@@ -110,26 +112,26 @@ pub(super) fn goal(title: &str, is_reached: bool) -> AnyView {
 
 /// The switches begin as in the run with this index.
 fn form(state: SceneState, index: usize, is_complete: bool) -> AnyView {
-    let lock = RwSignal::new(index % LOCKS);
-    let (faults, _) = ROWS[index / LOCKS];
+    let lock_index = RwSignal::new(index % LOCK_COUNT);
+    let (faults, _) = ROWS[index / LOCK_COUNT];
     let is_cut = RwSignal::new(faults.is_cut);
     let is_dead = RwSignal::new(faults.is_dead);
     let script = move || {
         let chosen = PartitionFaults { is_cut: is_cut.get(), is_dead: is_dead.get() };
         let row = ROWS.iter().position(|(faults, _)| *faults == chosen)?;
-        state.scene(|scene| Some(scene.runs.get(row * LOCKS + lock.get())?.script.clone()))
+        state.scene(|scene| Some(scene.runs.get(row * LOCK_COUNT + lock_index.get())?.script.clone()))
     };
-    follow_switches(state, script);
+    preview_selected_run(state, script);
     let locks = lock_names(state).into_iter().enumerate().map(|(column, name)| {
-        let is_pressed = move || (lock.get() == column).to_string();
-        view! { <button type="button" aria-pressed=is_pressed on:click=move |_| lock.set(column)>{name}</button> }
+        let is_pressed = move || (lock_index.get() == column).to_string();
+        view! { <button type="button" aria-pressed=is_pressed on:click=move |_| lock_index.set(column)>{name}</button> }
     });
     view! {
         <form class="acts with-scripts" method="post" action=state.address()>
             <span class="seg" role="group" aria-label="Lock">{locks.collect_view()}</span>
             {switch("Cut A off", is_cut)}
             {switch("Crash A", is_dead)}
-            <button class=if is_complete { "btn" } else { MAIN } name="open" value=script><Icon name="play" />"Run the night"</button>
+            <button class=if is_complete { "btn" } else { MAIN_BUTTON } name="open" value=script><Icon name="play" />"Run the night"</button>
         </form>
     }
     .into_any()
@@ -145,15 +147,15 @@ pub(super) fn switch(label: &str, is_on: RwSignal<bool>) -> AnyView {
 }
 
 fn lock_names(state: SceneState) -> Vec<String> {
-    state.scene(|scene| scene.runs.iter().take(LOCKS).map(|run| run.label.clone()).collect())
+    state.scene(|scene| scene.runs.iter().take(LOCK_COUNT).map(|run| run.label.clone()).collect())
 }
 
-fn table(state: SceneState, shown: Option<usize>) -> AnyView {
+fn table(state: SceneState, shown_index: Option<usize>) -> AnyView {
     let heads = lock_names(state).into_iter().map(|name| view! { <th scope="col">{name}</th> });
     let rows = ROWS.into_iter().enumerate().map(|(row, (_, name))| {
-        let cells = (row * LOCKS..(row + 1) * LOCKS).map(|index| {
+        let cells = (row * LOCK_COUNT..(row + 1) * LOCK_COUNT).map(|index| {
             let content = state.scene(|scene| scene.runs.get(index).map(|run| cell(state, run)));
-            view! { <td aria-current=current(state, shown == Some(index))>{content}</td> }
+            view! { <td aria-current=current(state, shown_index == Some(index))>{content}</td> }
         });
         view! { <tr><th scope="row">{name}</th>{cells.collect_view()}</tr> }.into_any()
     });

@@ -11,31 +11,32 @@ use crate::ui::icons::Icon;
 use crate::ui::outcome::Chip;
 use crate::ui::{memo, reactive};
 
-const MENU: &str = "extras";
+const MENU_ID: &str = "extras";
 
 #[component]
 pub(super) fn Tabs() -> impl IntoView {
     let state = scene_state();
     let scenes = state.page(|page| page.scenes.clone());
     let (mut extras, required): (Vec<_>, Vec<_>) = scenes.into_iter().partition(|scene| scene.is_extra);
-    let ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
+    let extra_ids: Vec<String> = extras.iter().map(|scene| scene.id.clone()).collect();
     extras.retain(|scene| !scene.is_repeat);
-    let is_in_extra = memo(move || ids.contains(&state.learner.read().scene));
+    let is_in_extra = memo(move || extra_ids.contains(&state.learner.read().scene));
     let selected = memo(move || state.learner.read().scene.clone());
     Effect::new(move |_| {
         selected.track();
-        request_animation_frame(show_current_tab);
+        request_animation_frame(scroll_to_current_tab);
     });
     let is_finished = memo(move || state.is_complete());
     let has_extras = !extras.is_empty();
-    let more = move || if is_in_extra.get() { state.scene(|scene| scene.title.clone()) } else { "More".to_owned() };
+    let menu_label =
+        move || if is_in_extra.get() { state.scene(|scene| scene.title.clone()) } else { "More".to_owned() };
     view! {
         <form class="scene-tabs" method="post" action=state.address() aria-label="Scenes">
             {required.into_iter().map(|scene| tab(state, scene)).collect_view()}
-            <button type="button" class="scene-tab more" popovertarget=MENU aria-current=move || is_in_extra.get().to_string()>
-                <b><span>{reactive(more)}</span><Icon name="down" small=true /></b>
+            <button type="button" class="scene-tab more" popovertarget=MENU_ID aria-current=move || is_in_extra.get().to_string()>
+                <b><span>{reactive(menu_label)}</span><Icon name="down" small=true /></b>
             </button>
-            <div id=MENU class="panel scene-menu" popover="auto" on:click=|_| close_menu()>
+            <div id=MENU_ID class="panel scene-menu" popover="auto" on:click=|_| close_menu()>
                 {explanation::opener("scene-tab", "Read the explanation, with its sources")}
                 {reactive(move || is_finished.get().then(|| exercises(state)))}
                 {has_extras.then(|| view! { <p class="muted">"You don’t need these to finish the step."</p> })}
@@ -54,21 +55,21 @@ fn exercises(state: SceneState) -> AnyView {
 }
 
 /// On a phone the tabs scroll sideways.
-fn show_current_tab() {
+fn scroll_to_current_tab() {
     let found = [".scene-tabs", ".scene-tabs > [aria-current=true]"].map(|css| document().query_selector(css));
     if let [Ok(Some(tabs)), Ok(Some(tab))] = found {
-        let middle = |element: &web_sys::Element| {
+        let center_x = |element: &web_sys::Element| {
             let area = element.get_bounding_client_rect();
             area.left().midpoint(area.right())
         };
-        tabs.set_scroll_left(tabs.scroll_left() + (middle(&tab) - middle(&tabs)) as i32);
+        tabs.set_scroll_left(tabs.scroll_left() + (center_x(&tab) - center_x(&tabs)) as i32);
     }
 }
 
 /// Closes the menu once the click has had its effect, unless that has opened the explanation on top of it.
 fn close_menu() {
     request_animation_frame(|| {
-        let menu = document().get_element_by_id(MENU).filter(|_| !explanation::is_open());
+        let menu = document().get_element_by_id(MENU_ID).filter(|_| !explanation::is_open());
         _ = menu.map(|menu| wasm_bindgen::JsCast::unchecked_into::<web_sys::HtmlElement>(menu).hide_popover());
     });
 }
