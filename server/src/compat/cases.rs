@@ -28,7 +28,7 @@ pub const CASES: [(&str, Trial); 8] = [
 
 pub fn trial_of(script: &str) -> Option<Trial> {
     let (case, _) = script.split_once('@')?;
-    CASES.iter().find(|(name, _)| *name == case).map(|(_, trial)| *trial)
+    CASES.iter().find(|(case_name, _)| *case_name == case).map(|(_, trial)| *trial)
 }
 
 /// Two cases are no script of the lesson, and play the lab's incident.

@@ -26,32 +26,32 @@ use crate::matrix::board::{MatrixBoard, as_reported};
 use crate::tutor::{Tutor, TutorError};
 
 /// The elements of a JSON array, each with the value that it was made from.
-fn each<'a, T>(array: &'a mut Value, values: &'a [T]) -> impl Iterator<Item = (&'a mut Value, &'a T)> {
+fn zip_elements<'a, T>(array: &'a mut Value, values: &'a [T]) -> impl Iterator<Item = (&'a mut Value, &'a T)> {
     array.as_array_mut().into_iter().flatten().zip(values)
 }
 
-/// The JSON of something that has `show` as a field of that name.
-pub fn with_show(holder: &impl serde::Serialize, animation: &Animation) -> Value {
-    let mut answer = json!(holder);
-    for (json, track) in each(&mut answer["show"]["reels"], &animation.tracks) {
-        for (json, frame) in each(&mut json["frames"], &track.frames) {
+/// Serializes `value`, whose JSON has `animation` in the field `show`, and adds the former fields to each frame.
+pub fn with_show(value: &impl serde::Serialize, animation: &Animation) -> Value {
+    let mut response = json!(value);
+    for (json, track) in zip_elements(&mut response["show"]["reels"], &animation.tracks) {
+        for (json, frame) in zip_elements(&mut json["frames"], &track.frames) {
             let nodes = &frame.store.nodes;
             json["bank"]["is_owed"] = json!(frame.bank.outcome == Some(TickOutcome::Never));
             json["store"]["is_down"] =
                 json!(nodes.is_empty() && track.config.stores.iter().any(|store| frame.is_down(*store)));
-            for ((json, _), number) in each(&mut json["store"]["nodes"], nodes).zip(1..) {
+            for ((json, _), number) in zip_elements(&mut json["store"]["nodes"], nodes).zip(1..) {
                 json["is_down"] = json!(frame.is_down(Endpoint::Redis(number)));
             }
-            for (json, one) in each(&mut json["replicas"], &frame.replicas) {
+            for (json, snapshot) in zip_elements(&mut json["replicas"], &frame.replicas) {
                 let cuts = frame.faults.iter().filter_map(|fault| match fault {
-                    Fault::Cut { replica, endpoint, .. } if *replica == one.name => Some(json!(endpoint)),
+                    Fault::Cut { replica, endpoint, .. } if *replica == snapshot.name => Some(json!(endpoint)),
                     _ => None,
                 });
                 json["cut_from"] = cuts.collect();
             }
         }
     }
-    answer
+    response
 }
 
 /// `strategy` is the query's parameter of that name.
@@ -62,20 +62,20 @@ pub async fn matrix(
     page: &MatrixPage,
     strategy: Option<String>,
 ) -> Result<Value, LabError> {
-    let times = BTreeMap::from_iter(Control::of(lab).await?.guess_times(learner).await?);
-    let mut answer = json!(page);
-    answer["place"]["strategy"] = json!(strategy);
-    answer["score"]["predicted"] = json!(times.len());
-    answer["score"]["revealed"] = json!(page.score.checked);
+    let guess_times = BTreeMap::from_iter(Control::of(lab).await?.guess_times(learner).await?);
+    let mut response = json!(page);
+    response["place"]["strategy"] = json!(strategy);
+    response["score"]["predicted"] = json!(guess_times.len());
+    response["score"]["revealed"] = json!(page.score.checked);
     let mut opened = Value::Null;
-    let mut lines = Vec::new();
-    for (json, row) in each(&mut answer["rows"], &page.rows) {
+    let mut race_lines = Vec::new();
+    for (json, row) in zip_elements(&mut response["rows"], &page.rows) {
         json["fault"] = json!(row.heading.fault);
         json["title"] = json!(row.heading.title);
         json["group"] = json!(if row.heading.kind == RowKind::Incident { "Everyday faults" } else { "More faults" });
-        for (json, cell) in each(&mut json["cells"], &row.cells) {
+        for (json, cell) in zip_elements(&mut json["cells"], &row.cells) {
             let prediction = cell.guess.and_then(|guess| {
-                let at = times.get(&board.job(&cell.name, &page.query).ok()?.key())?;
+                let at = guess_times.get(&board.job(&cell.name, &page.query).ok()?.key())?;
                 Some(json!({ "covered": guess.expects_one_payment(), "at_ms": at.timestamp_millis() }))
             });
             json["strategy"] = json!(cell.name.strategy);
@@ -87,19 +87,19 @@ pub async fn matrix(
                 opened["cell"] = json.clone();
             }
             if page.race.is_some() {
-                lines.push(race_line(cell, json));
+                race_lines.push(race_line(cell, json));
             }
         }
     }
-    answer["opened"] = opened;
+    response["opened"] = opened;
     if let (Some(_), [row]) = (&page.race, &page.rows[..]) {
-        answer["race"]["script"] = json!(row.heading.fault);
-        answer["race"]["title"] = json!(row.heading.title);
-        answer["race"]["setup"] = json!(row.heading.detail);
-        answer["race"]["axis"] = Value::Null;
-        answer["race"]["lines"] = json!(lines);
+        response["race"]["script"] = json!(row.heading.fault);
+        response["race"]["title"] = json!(row.heading.title);
+        response["race"]["setup"] = json!(row.heading.detail);
+        response["race"]["axis"] = Value::Null;
+        response["race"]["lines"] = json!(race_lines);
     }
-    Ok(answer)
+    Ok(response)
 }
 
 async fn opened_cell(board: &MatrixBoard, page: &MatrixPage, cell: &ShownCell) -> Value {
@@ -107,24 +107,24 @@ async fn opened_cell(board: &MatrixBoard, page: &MatrixPage, cell: &ShownCell) -
     // Before the result, the expectation would give away the right guess.
     let measured = as_reported(cell, &page.query).filter(|measured| measured.coverage.is_conclusive());
     let expected = match measured.and_then(|measured| measured.cell.expected()) {
-        Some(Expectation::Coverage(it)) => {
-            json!({ "coverage": it.with_guard(guard), "limit": it.limit(guard), "why": it.why })
+        Some(Expectation::Coverage(expectation)) => {
+            json!({ "coverage": expectation.with_guard(guard), "limit": expectation.limit(guard), "why": expectation.why })
         }
         Some(Expectation::Outcome(_)) | None => Value::Null,
     };
     let events = board.events(cell).await;
     let verdict = judged(&events);
     let finding = verdict.stale_effects.iter().chain(&verdict.overlaps).find(|finding| finding.certain);
-    let double = events
+    let second_payment = events
         .iter()
-        .find(|event| matches!(event.kind, Kind::EffectSettled { nth: 2.., answer: EffectAnswer::Accepted, .. }));
+        .find(|event| matches!(event.kind, Kind::EffectSettled { nth: 2.., response: EffectAnswer::Accepted, .. }));
     let foreign_releases = verdict.foreign_releases.iter().filter(|finding| finding.certain).count();
     json!({
         "name": cell.name,
         "expected": expected,
         "timeline": null,
         "foreign_releases": (!events.is_empty()).then_some(foreign_releases),
-        "proof": finding.and_then(|finding| finding.events.last()).or(double.map(|event| &event.seq)),
+        "proof": finding.and_then(|finding| finding.events.last()).or(second_payment.map(|event| &event.seq)),
     })
 }
 
@@ -149,26 +149,26 @@ pub async fn guide(tutor: &Tutor, learner: &str) -> Result<Value, TutorError> {
         let chosen = chosen[question.field].as_str().unwrap_or_default().to_owned();
         json!([question.text, RadioGroup { field: question.field.to_owned(), choices: choices.collect(), chosen }])
     });
-    let watched = tutor.watched_case(learner).await?.and_then(|(stage, watched_run)| {
-        Some([case_line(&job, trial_of(&stage)?, &stage), with_show(&watched_run, &watched_run.animation)])
+    let watched = tutor.watched_case(learner).await?.and_then(|(script, watched_run)| {
+        Some([case_line(&job, trial_of(&script)?, &script), with_show(&watched_run, &watched_run.animation)])
     });
-    let mut answer = json!(tutor.job_page(learner).await?);
-    answer["questions"] = questions.collect();
-    answer["watched"] = json!(watched);
-    answer["advice"] = json!({
+    let mut response = json!(tutor.job_page(learner).await?);
+    response["questions"] = questions.collect();
+    response["watched"] = json!(watched);
+    response["advice"] = json!({
         "title": job.recommendation().title(),
         "why": job.why(),
         "timing": job.timing(),
         "covers": cases(&job, |outcome| outcome == TickOutcome::Once),
         "open": cases(&job, |outcome| outcome != TickOutcome::Once),
-        "method": method(&job),
+        "method": method_note(&job),
     });
-    Ok(answer)
+    Ok(response)
 }
 
-fn method(job: &JobProfile) -> String {
+fn method_note(job: &JobProfile) -> String {
     let recorded = recorded::find(&job.recommendation().measured_name());
-    let is_outdated = recorded.is_some_and(|one| one.is_outdated());
+    let is_outdated = recorded.is_some_and(|app| app.is_outdated());
     let warning = if is_outdated { " The results are outdated, because its rules have changed since." } else { "" };
     format!("We ran {} under `aegis app test`.{warning}", job.recommendation().measured_code())
 }
@@ -177,17 +177,17 @@ fn cases(job: &JobProfile, is_wanted: fn(TickOutcome) -> bool) -> Value {
     let mut lines = Vec::new();
     let mut others = Vec::new();
     for trial in Trial::every().filter(|trial| recorded_outcome(job, *trial).is_some_and(is_wanted)) {
-        match stage(job, trial) {
-            Some(stage) => lines.push(case_line(job, trial, &stage)),
+        match script_name(job, trial) {
+            Some(script) => lines.push(case_line(job, trial, &script)),
             None => others.push(trial.title()),
         }
     }
     json!({ "lines": lines, "others": (!others.is_empty()).then(|| format!("Also: {}.", others.join("; "))) })
 }
 
-fn case_line(job: &JobProfile, trial: Trial, stage: &str) -> Value {
-    let then = recorded_outcome(job, trial).map_or("Not measured", TickOutcome::title);
-    json!({ "what": trial.title(), "then": then, "stage": stage })
+fn case_line(job: &JobProfile, trial: Trial, script: &str) -> Value {
+    let outcome = recorded_outcome(job, trial).map_or("Not measured", TickOutcome::title);
+    json!({ "what": trial.title(), "then": outcome, "stage": script })
 }
 
 fn recorded_outcome(job: &JobProfile, trial: Trial) -> Option<TickOutcome> {
@@ -196,10 +196,10 @@ fn recorded_outcome(job: &JobProfile, trial: Trial) -> Option<TickOutcome> {
 }
 
 /// The value of `see=` that plays a fault, if the lab has a lock that meets it as the recommended one does.
-fn stage(job: &JobProfile, trial: Trial) -> Option<String> {
-    let Recommendation::Recipe(form) = job.recommendation() else { return None };
-    let (case, _) = CASES.iter().find(|(_, played)| *played == trial)?;
-    let (lock, key) = match (form.recipe, trial) {
+fn script_name(job: &JobProfile, trial: Trial) -> Option<String> {
+    let Recommendation::Recipe(variant) = job.recommendation() else { return None };
+    let (case, _) = CASES.iter().find(|(_, case_trial)| *case_trial == trial)?;
+    let (lock, key) = match (variant.recipe, trial) {
         (Recipe::Claim(JobStore::Redis), _)
         | (Recipe::Lease(..) | Recipe::Finale, Trial::LongJob | Trial::SlowStart) => {
             return None;

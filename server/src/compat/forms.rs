@@ -1,4 +1,7 @@
 //! The pages of earlier releases stepped some scenes with forms. Those scenes are puzzles now.
+//!
+//! A *stop* is a point at which such a form paused a replica. One click on its Step button makes all moves up to the
+//! next stop.
 
 use app::run::puzzle::{PuzzleCommand, PuzzleMove};
 use course::lesson::LessonStep;
@@ -39,8 +42,9 @@ impl Tutor {
             }
             _ => None,
         };
-        let stepped = scene.and_then(|scene| step.task_of_tab(&scene.id)?.stepped_scene());
-        let Some((scene, puzzle)) = stepped.and_then(|scene| Some((scene.id, puzzle::find(scene.puzzle)?))) else {
+        let stepped_scene = scene.and_then(|scene| step.task_of_tab(&scene.id)?.stepped_scene());
+        let Some((scene, puzzle)) = stepped_scene.and_then(|scene| Some((scene.id, puzzle::find(scene.puzzle)?)))
+        else {
             return match name {
                 "solve" => Err(bad_request("This scene has no solution to show. Reload the page.")),
                 "step" | "back" => Err(TutorError::NoRun),

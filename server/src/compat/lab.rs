@@ -27,11 +27,11 @@ pub const FAULTS: [(&str, &str, Incident); 4] = [
 pub async fn set_gated(sessions: &Sessions, learner: &str, gated: bool) -> Result<(), OpenError> {
     let mut setup = sessions.initial_setup();
     if let Some(live) = sessions.find(learner) {
-        let now = live.setup();
-        if (now.gated != Gated::No) == gated {
+        let current = live.setup();
+        if (current.gated != Gated::No) == gated {
             return Ok(());
         }
-        let Setup { strategy, guard, handler, sink, schedules, .. } = now;
+        let Setup { strategy, guard, handler, sink, schedules, .. } = current;
         setup = Setup { strategy, guard, handler, sink, schedules, ..setup };
     }
     if gated {

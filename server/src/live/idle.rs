@@ -16,7 +16,7 @@ use super::session::Purpose;
 use super::{LiveSession, OpenError, Sessions, Shared};
 
 /// No further move is repeated after this time, because the learner waits for their lab.
-const REPEAT_LIMIT: Duration = Duration::from_secs(90);
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// What is left of a lab that was closed for being idle.
 #[derive(Clone)]
@@ -27,19 +27,20 @@ pub(super) struct IdleLab {
     end: IdleEnd,
 }
 
-/// Closes an idle lab. The caller must hold its owner's `opening` lock.
+/// Closes an idle lab. The caller must hold its owner's lock in `opening_locks`.
 pub(super) async fn close(live: &LiveSession, shared: &Shared, reason: IdleReason) {
     // The place counts as free from here on, so that no second lab is closed for the same visitor.
-    live.ending.cancel();
+    live.close_token.cancel();
     let move_list = live.move_list().await;
     let is_by_hand = [&move_list.from, &live.setup()].iter().all(|setup| setup.gated != Gated::No);
-    let moves = if is_by_hand { move_list.undoable() } else { 0 };
+    let move_count = if is_by_hand { move_list.undoable() } else { 0 };
     let incident = live.log().page(0, 1).first().and_then(|event| match &event.kind {
         Kind::Began { name, .. } => Incident::named(name),
         _ => None,
     });
-    let lab = IdleLab { run: live.id(), incident, move_list, end: IdleEnd { reason, moves, repeated: 0 } };
-    shared.idle.lock().insert(live.owner().to_owned(), lab);
+    let idle_lab =
+        IdleLab { run: live.id(), incident, move_list, end: IdleEnd { reason, moves: move_count, repeated: 0 } };
+    shared.idle_labs.lock().insert(live.owner().to_owned(), idle_lab);
     live.suspend(CloseReason::Idle).await;
 }
 
@@ -48,30 +49,33 @@ impl Sessions {
     /// idle.
     pub(super) async fn reopen_idle(&self, owner: &str) -> Result<Option<Arc<LiveSession>>, OpenError> {
         let Some((run, chosen)) = self.0.suspended.lock().get(owner).cloned() else { return Ok(None) };
-        let lab = self.0.idle.lock().get(owner).cloned();
-        let Some(mut lab) = lab.filter(|lab| lab.run == run && lab.end.moves > 0) else { return Ok(None) };
-        let (opening, moves) = lab.move_list.moves.split_at(lab.move_list.opening);
+        let idle_lab = self.0.idle_labs.lock().get(owner).cloned();
+        let Some(mut idle_lab) = idle_lab.filter(|idle_lab| idle_lab.run == run && idle_lab.end.moves > 0) else {
+            return Ok(None);
+        };
+        let (opening, moves) = idle_lab.move_list.moves.split_at(idle_lab.move_list.opening);
 
-        let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: lab.incident };
+        let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: idle_lab.incident };
         let opening = opening.iter().map(|listed_move| listed_move.action.clone()).collect();
-        let live = self.begin(owner, purpose, lab.move_list.from.clone(), opening, None).await?;
+        let live = self.open_session(owner, purpose, idle_lab.move_list.from.clone(), opening, None).await?;
 
-        let began = Instant::now();
+        let replay_started_at = Instant::now();
         for listed_move in moves {
-            if began.elapsed() >= REPEAT_LIMIT || !live.play(vec![listed_move.clone()]).await {
+            if replay_started_at.elapsed() >= REPLAY_TIMEOUT || !live.play(vec![listed_move.clone()]).await {
                 break;
             }
         }
         live.note_activity();
-        lab.end.repeated = live.move_summary().await.count;
-        self.0.idle.lock().insert(owner.to_owned(), lab);
+        idle_lab.end.repeated = live.move_summary().await.count;
+        self.0.idle_labs.lock().insert(owner.to_owned(), idle_lab);
         Ok(Some(live))
     }
 
     /// Says what became of the learner's previous lab, if the present one has taken over from it. It says so only once.
     pub fn take_previous(&self, owner: &str) -> Option<PreviousRun> {
         let (id, _) = self.0.suspended.lock().remove(owner)?;
-        let idle = self.0.idle.lock().remove(owner).filter(|lab| lab.run == id).map(|lab| lab.end);
+        let idle =
+            self.0.idle_labs.lock().remove(owner).filter(|idle_lab| idle_lab.run == id).map(|idle_lab| idle_lab.end);
         Some(PreviousRun { id, idle })
     }
 }

@@ -1,4 +1,7 @@
 //! How many live sessions a server runs, and for how long.
+//!
+//! A *stepped* session is a lesson session, such as a puzzle, in which the learner moves the replicas by hand. An
+//! *arena* is the set of stores and replica processes of one run.
 
 use std::time::Duration;
 
@@ -8,9 +11,9 @@ const LABS_PER_CORE: usize = 4;
 /// The memory budget per learner, in bytes: enough for one lab session and one lesson session.
 const BYTES_PER_LAB: u64 = 384 << 20;
 /// How many lesson sessions may wait for their learner's next step, per lab session. They use memory, but no CPU time.
-const STEPPED_PER_LAB: usize = 4;
+const STEPPED_SESSIONS_PER_LAB: usize = 4;
 /// The memory budget of such a session, in bytes.
-const BYTES_PER_STEPPED: u64 = 128 << 20;
+const BYTES_PER_STEPPED_SESSION: u64 = 128 << 20;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -18,38 +21,37 @@ pub struct Limits {
     /// same limit.
     pub sessions: usize,
     /// The maximum number of lesson sessions that learners step by hand.
-    pub stepped: usize,
+    pub stepped_sessions: usize,
     /// A session is idle if no page has shown it for this long. An idle lab session is paused, and an idle lesson
     /// session is closed.
-    pub unwatched: Duration,
+    pub unwatched_timeout: Duration,
     /// A lab session counts as idle after this long without user input, even if a page still shows it.
-    pub inactive: Duration,
+    pub inactivity_timeout: Duration,
     /// A lab session that no page has shown for this long is closed, even if the server has spare capacity.
-    pub abandoned: Duration,
+    pub abandoned_timeout: Duration,
     /// How long the set-up, the moves and the links of a closed lab are kept for its owner's return.
-    pub remembered: Duration,
-    /// The maximum number of events in one log segment.
-    pub segment: u64,
+    pub retention: Duration,
+    pub max_segment_events: u64,
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Limits::with_labs(labs_for(cores(), memory_bytes()))
+        Limits::with_labs(max_labs(cores(), memory_bytes()))
     }
 }
 
 impl Limits {
     pub fn with_labs(sessions: usize) -> Limits {
         // Labs and puzzles stay open. A third of the arenas is kept for runs that end, or those would wait for ever.
-        let most = Platform::current().max_arenas().map_or(usize::MAX, |arenas| arenas / 3);
+        let max_by_arenas = Platform::current().max_arenas().map_or(usize::MAX, |arenas| arenas / 3);
         Limits {
-            sessions: sessions.min(most),
-            stepped: stepped_for(sessions, memory_bytes()).min(most),
-            unwatched: Duration::from_secs(60),
-            inactive: Duration::from_secs(10 * 60),
-            abandoned: Duration::from_secs(15 * 60),
-            remembered: Duration::from_hours(24),
-            segment: 50_000,
+            sessions: sessions.min(max_by_arenas),
+            stepped_sessions: max_stepped_sessions(sessions, memory_bytes()).min(max_by_arenas),
+            unwatched_timeout: Duration::from_secs(60),
+            inactivity_timeout: Duration::from_secs(10 * 60),
+            abandoned_timeout: Duration::from_secs(15 * 60),
+            retention: Duration::from_hours(24),
+            max_segment_events: 50_000,
         }
     }
 }
@@ -63,12 +65,12 @@ fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-fn stepped_for(labs: usize, memory_bytes: Option<u64>) -> usize {
-    let by_memory = memory_bytes.map_or(usize::MAX, |bytes| (bytes / BYTES_PER_STEPPED) as usize);
-    by_memory.clamp(labs, labs * STEPPED_PER_LAB)
+fn max_stepped_sessions(labs: usize, memory_bytes: Option<u64>) -> usize {
+    let by_memory = memory_bytes.map_or(usize::MAX, |bytes| (bytes / BYTES_PER_STEPPED_SESSION) as usize);
+    by_memory.clamp(labs, labs * STEPPED_SESSIONS_PER_LAB)
 }
 
-fn labs_for(cores: usize, memory_bytes: Option<u64>) -> usize {
+fn max_labs(cores: usize, memory_bytes: Option<u64>) -> usize {
     let by_memory = memory_bytes.map_or(usize::MAX, |bytes| (bytes / BYTES_PER_LAB) as usize);
     (cores * LABS_PER_CORE).min(by_memory).max(1)
 }
@@ -84,19 +86,19 @@ fn memory_bytes() -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{labs_for, stepped_for};
+    use super::{max_labs, max_stepped_sessions};
 
     #[test]
     fn more_labs_never_mean_fewer_puzzles() {
-        assert_eq!([8, 12, 30].map(|labs| stepped_for(labs, Some(16 << 30))), [32, 48, 120]);
-        assert_eq!([4, 12, 30].map(|labs| stepped_for(labs, Some(2 << 30))), [16, 16, 30]);
+        assert_eq!([8, 12, 30].map(|labs| max_stepped_sessions(labs, Some(16 << 30))), [32, 48, 120]);
+        assert_eq!([4, 12, 30].map(|labs| max_stepped_sessions(labs, Some(2 << 30))), [16, 16, 30]);
     }
 
     #[test]
     fn the_scarcer_resource_limits_the_labs() {
-        assert_eq!(labs_for(2, Some(64 << 30)), 8);
-        assert_eq!(labs_for(16, Some(3 << 30)), 8);
-        assert_eq!(labs_for(1, Some(1 << 20)), 1);
-        assert_eq!(labs_for(1, None), 4);
+        assert_eq!(max_labs(2, Some(64 << 30)), 8);
+        assert_eq!(max_labs(16, Some(3 << 30)), 8);
+        assert_eq!(max_labs(1, Some(1 << 20)), 1);
+        assert_eq!(max_labs(1, None), 4);
     }
 }

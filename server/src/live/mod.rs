@@ -77,19 +77,19 @@ struct Shared {
     limits: Limits,
     initial_setup: Setup,
     /// The folder with the journal files of open sessions, used for crash recovery.
-    folder: PathBuf,
-    open: Mutex<Vec<Arc<LiveSession>>>,
+    journal_folder: PathBuf,
+    open_sessions: Mutex<Vec<Arc<LiveSession>>>,
     /// Held while a session is opened, so that two pages of one learner get the same session.
-    opening: LearnerLocks,
-    /// To avoid a deadlock, never lock this while holding `open`.
+    opening_locks: LearnerLocks,
+    /// To avoid a deadlock, never lock this while holding `open_sessions`.
     queue: Mutex<WaitingQueue>,
     /// The run id and set-up of each learner's lab session that was closed for being idle. The entry is removed when
     /// the learner sees their next session.
     suspended: Mutex<BTreeMap<String, (RunId, Setup)>>,
     /// The last lab that each learner has lost by being idle.
-    idle: Mutex<BTreeMap<String, IdleLab>>,
+    idle_labs: Mutex<BTreeMap<String, IdleLab>>,
     /// The owner of each lab run that was named, shared or watched.
-    linked: Mutex<BTreeMap<RunId, String>>,
+    linked_run_owners: Mutex<BTreeMap<RunId, String>>,
     /// When each learner's latest lab ended. The three maps above forget those who have been away for too long.
     ended_at: Mutex<BTreeMap<String, Instant>>,
 }
@@ -100,20 +100,20 @@ impl Sessions {
     }
 
     pub fn starting_with(lab: Arc<Lab>, archive: RunArchive, limits: Limits, initial_setup: Setup) -> Sessions {
-        let folder = lab.data_dir().root().join("live");
+        let journal_folder = lab.data_dir().root().join("live");
 
         Sessions(Arc::new(Shared {
             lab,
             archive,
             limits,
             initial_setup,
-            folder,
-            open: Mutex::default(),
-            opening: LearnerLocks::default(),
+            journal_folder,
+            open_sessions: Mutex::default(),
+            opening_locks: LearnerLocks::default(),
             queue: Mutex::default(),
             suspended: Mutex::default(),
-            idle: Mutex::default(),
-            linked: Mutex::default(),
+            idle_labs: Mutex::default(),
+            linked_run_owners: Mutex::default(),
             ended_at: Mutex::default(),
         }))
     }
@@ -125,7 +125,7 @@ impl Sessions {
 
     /// Saves the runs of the sessions that a server crash interrupted. Call this once, before any session is opened.
     pub async fn recover(&self) {
-        let interrupted = match journal::read_interrupted(&self.0.folder) {
+        let interrupted = match journal::read_interrupted(&self.0.journal_folder) {
             Ok(interrupted) => interrupted,
             Err(error) => return tracing::error!(%error, "interrupted runs cannot be read"),
         };
@@ -162,21 +162,21 @@ impl Sessions {
         self.open_lab(owner, setup, true).await
     }
 
-    async fn open_lab(&self, owner: &str, setup: Setup, replaces: bool) -> Result<Arc<LiveSession>, OpenError> {
+    async fn open_lab(&self, owner: &str, setup: Setup, should_replace: bool) -> Result<Arc<LiveSession>, OpenError> {
         let reservation = self.reserve(owner)?;
         run_detached(async move {
             let LabReservation { sessions, owner } = &reservation;
-            let _guard = sessions.0.opening.lock(owner).await;
+            let _guard = sessions.0.opening_locks.lock(owner).await;
             let old = match sessions.find(owner) {
-                Some(live) if !replaces => return Ok(live),
+                Some(live) if !should_replace => return Ok(live),
                 old => old,
             };
             let purpose = Purpose::Lab { chosen: Box::new(setup.clone()), incident: None };
-            let live = sessions.begin(owner, purpose, setup, Vec::new(), old.as_deref()).await?;
+            let live = sessions.open_session(owner, purpose, setup, Vec::new(), old.as_deref()).await?;
             if let Some(old) = old {
                 old.close_as(CloseReason::Replaced).await;
             }
-            if replaces {
+            if should_replace {
                 sessions.0.suspended.lock().remove(owner);
             }
             Ok(live)
@@ -216,7 +216,7 @@ impl Sessions {
         label: SessionLabel,
         setup: Setup,
     ) -> Result<Arc<LiveSession>, OpenError> {
-        self.begin(owner, Purpose::Page(label), setup, Vec::new(), None).await
+        self.open_session(owner, Purpose::Page(label), setup, Vec::new(), None).await
     }
 
     /// Refuses a run that needs what this server lacks.
@@ -233,7 +233,7 @@ impl Sessions {
 
     /// Opens a session, and sets its scene with `opening`. The session `old` goes on if that fails, and otherwise the
     /// caller closes it.
-    async fn begin(
+    async fn open_session(
         &self,
         owner: &str,
         purpose: Purpose,
@@ -242,7 +242,7 @@ impl Sessions {
         old: Option<&LiveSession>,
     ) -> Result<Arc<LiveSession>, OpenError> {
         self.check(&setup, &opening)?;
-        let (connections, room) = match old {
+        let (connections, replacement_order) = match old {
             Some(old) => old.reserve_successor(&setup).await?,
             None => connections::reserve_new(&self.0.lab, &setup, None).await?,
         };
@@ -257,37 +257,44 @@ impl Sessions {
             Ok(live)
         });
         let live = match old {
-            Some(old) if room == ReplacementOrder::OldRunEndsFirst => Box::pin(old.close_stores_for(start)).await?,
+            Some(old) if replacement_order == ReplacementOrder::OldRunEndsFirst => {
+                Box::pin(old.close_stores_for(start)).await?
+            }
             _ => start.await?,
         };
-        self.0.open.lock().push(live.clone());
+        self.0.open_sessions.lock().push(live.clone());
         tokio::spawn(watchdog::supervise(live.clone()));
         Ok(live)
     }
 
     /// Finds the learner's lab session.
     pub fn find(&self, owner: &str) -> Option<Arc<LiveSession>> {
-        self.0.open.lock().iter().find(|live| live.owner() == owner && live.tag().is_none() && !live.is_over()).cloned()
+        self.0
+            .open_sessions
+            .lock()
+            .iter()
+            .find(|live| live.owner() == owner && live.tag().is_none() && !live.is_over())
+            .cloned()
     }
 
     /// Finds the live session that continues run `id`, which is one of the session's earlier log segments.
     pub fn continuing(&self, id: &str) -> Option<Arc<LiveSession>> {
-        self.0.open.lock().iter().find(|live| live.continues(id)).cloned()
+        self.0.open_sessions.lock().iter().find(|live| live.continues(id)).cloned()
     }
 
     /// The session whose current log segment has this id.
     pub fn get(&self, id: &str) -> Option<Arc<LiveSession>> {
-        self.0.open.lock().iter().find(|live| live.id() == id).cloned()
+        self.0.open_sessions.lock().iter().find(|live| live.id() == id).cloned()
     }
 
     /// The number of open sessions.
     pub fn count(&self) -> usize {
-        self.0.open.lock().len()
+        self.0.open_sessions.lock().len()
     }
 
     /// Closes and stores all sessions, before the server ends.
     pub async fn close_all(&self) {
-        let all = self.0.open.lock().clone();
+        let all = self.0.open_sessions.lock().clone();
         join_all(all.iter().map(|live| live.close_as(CloseReason::ServerStopped))).await;
     }
 }
@@ -314,7 +321,7 @@ async fn run_detached(
 
 impl Shared {
     fn lab_owners(&self) -> Vec<String> {
-        self.open
+        self.open_sessions
             .lock()
             .iter()
             .filter(|live| live.tag().is_none() && !live.is_over())
@@ -324,16 +331,16 @@ impl Shared {
 
     /// Notes the end of a learner's lab, and forgets the learners who have not come back.
     fn note_departure(&self, owner: &str) {
-        let present = self.lab_owners();
+        let current_owners = self.lab_owners();
         let mut ended_at = self.ended_at.lock();
         ended_at.insert(owner.to_owned(), Instant::now());
         let is_gone = |other: &String, at: &mut Instant| {
-            other != owner && at.elapsed() >= self.limits.remembered && !present.contains(other)
+            other != owner && at.elapsed() >= self.limits.retention && !current_owners.contains(other)
         };
         let gone: BTreeMap<String, Instant> = ended_at.extract_if(.., is_gone).collect();
         self.suspended.lock().retain(|other, _| !gone.contains_key(other));
-        self.idle.lock().retain(|other, _| !gone.contains_key(other));
-        self.linked.lock().retain(|_, other| !gone.contains_key(other));
+        self.idle_labs.lock().retain(|other, _| !gone.contains_key(other));
+        self.linked_run_owners.lock().retain(|_, other| !gone.contains_key(other));
     }
 
     /// Saves a finished log segment to the database, then deletes its journal file.

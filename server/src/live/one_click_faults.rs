@@ -16,9 +16,10 @@ use engine::run::state::{AttemptState, RunState};
 use super::LiveSession;
 
 const MAX_PAUSE_S: u64 = 600;
+/// The longest period for which `pause_holder` waits for the next timer instead of firing the schedule itself.
 const MAX_AWAITED_PERIOD_S: u64 = 10;
 /// How long to wait for a replica to enter or leave its critical section.
-const HOLDER_LIMIT: Duration = Duration::from_secs(3);
+const HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The minimum remaining work time of a holder that is to be paused. With less, it could finish before the pause takes
 /// effect.
 const MIN_WORK_LEFT_US: u64 = 50_000;
@@ -39,16 +40,17 @@ impl LiveSession {
                 "this works only on timers; when you step by hand, pause the holder from its card".to_owned(),
             ));
         }
-        let own_work_ms = setup.schedules.iter().find(|one| one.name == schedule).and_then(|one| one.work_ms);
-        if own_work_ms.unwrap_or(setup.work_ms) * 1000 < 2 * MIN_WORK_LEFT_US {
+        let schedule_work_ms =
+            setup.schedules.iter().find(|entry| entry.name == schedule).and_then(|entry| entry.work_ms);
+        if schedule_work_ms.unwrap_or(setup.work_ms) * 1000 < 2 * MIN_WORK_LEFT_US {
             let why = "the job is too short to be paused midway; set Work to 100 ms or more";
             return Err(ActionError::BadValue(why.to_owned()));
         }
         let follows_timer = setup.cron
-            && setup.catalog().iter().any(|one| one.name == schedule && one.follows_every_s() && !one.paused);
+            && setup.catalog().iter().any(|entry| entry.name == schedule && entry.follows_every_s() && !entry.paused);
         let awaits_timer = seconds.is_none() && follows_timer && setup.every_s <= MAX_AWAITED_PERIOD_S;
-        let wait_limit = Duration::from_secs(if awaits_timer { setup.every_s + 1 } else { 0 });
-        let name = self.find_holder(schedule, wait_limit).await?;
+        let timer_wait = Duration::from_secs(if awaits_timer { setup.every_s + 1 } else { 0 });
+        let name = self.find_holder(schedule, timer_wait).await?;
         self.act(Action::Pause(vec![name.clone()])).await?;
         if let Some(seconds) = seconds {
             tokio::spawn(self.resume_after(name.clone(), Duration::from_secs(seconds)));
@@ -56,23 +58,23 @@ impl LiveSession {
         Ok(name)
     }
 
-    async fn find_holder(&self, schedule: &str, wait_limit: Duration) -> Result<String, ActionError> {
-        let holder = |run: &RunState| {
-            let enough_us = Some(now_us() + MIN_WORK_LEFT_US);
+    async fn find_holder(&self, schedule: &str, timer_wait: Duration) -> Result<String, ActionError> {
+        let pausable_holder = |run: &RunState| {
+            let min_work_end_us = Some(now_us() + MIN_WORK_LEFT_US);
             let found = running_attempts(run).find(|(_, attempt)| {
-                attempt.progress.schedule() == Some(schedule) && attempt.works_until_us > enough_us
+                attempt.progress.schedule() == Some(schedule) && attempt.works_until_us > min_work_end_us
             });
             found.map(|(id, _)| id.replica.clone())
         };
-        if let Some(name) = self.env().state_watch.until(wait_limit, holder).await {
+        if let Some(name) = self.env().state_watch.until(timer_wait, pausable_holder).await {
             return Ok(name);
         }
         // Retry, because the replicas skip a fired slot if the previous holder has not released the lock yet.
         for _ in 0..MAX_TRIES {
-            if self.env().state_watch.read(holder).is_none() {
+            if self.env().state_watch.read(pausable_holder).is_none() {
                 self.fire_on_running_replicas(schedule, false).await?;
             }
-            if let Some(name) = self.env().state_watch.until(HOLDER_LIMIT, holder).await {
+            if let Some(name) = self.env().state_watch.until(HOLDER_TIMEOUT, pausable_holder).await {
                 return Ok(name);
             }
         }
@@ -85,7 +87,7 @@ impl LiveSession {
     async fn resume_after(self: Arc<Self>, name: String, pause: Duration) {
         let env = self.env();
         let ended_early = env.state_watch.until(pause, |run| (!run.replicas.get(&name)?.is_paused()).then_some(()));
-        if self.ending.run_until_cancelled(ended_early).await == Some(None) {
+        if self.close_token.run_until_cancelled(ended_early).await == Some(None) {
             // Ignore the error here: it is already reported in the event log.
             _ = self.act(Action::Resume(vec![name])).await;
         }
@@ -107,7 +109,7 @@ impl LiveSession {
                 })
                 .then_some(())
         };
-        self.env().state_watch.until(HOLDER_LIMIT, others_are_done).await;
+        self.env().state_watch.until(HOLDER_TIMEOUT, others_are_done).await;
         self.env().state().fired.insert(schedule.to_owned(), slot.clone());
         self.fire_on_running_replicas(schedule, true).await?;
         Ok(slot)
@@ -117,9 +119,9 @@ impl LiveSession {
         self.env().state_watch.read(|run| {
             let paused = run.replicas.values().filter(|replica| replica.is_paused());
             let attempts = paused.flat_map(|replica| replica.attempts.values());
-            let open = attempts
+            let unfinished = attempts
                 .filter(|attempt| attempt.progress.schedule() == Some(schedule) && attempt.progress.finished.is_none());
-            open.filter_map(|attempt| attempt.progress.slot.clone()).max()
+            unfinished.filter_map(|attempt| attempt.progress.slot.clone()).max()
         })
     }
 

@@ -19,23 +19,23 @@ pub(super) struct WaitingQueue {
 
 impl WaitingQueue {
     /// Adds the learner to the waiting queue if needed, and returns their position. 0 means that they may open a lab
-    /// session now. `labs` is the session limit, and `owners` are the learners who already have a session.
-    pub fn position(&mut self, learner: &str, labs: usize, owners: &[String], now: Instant) -> usize {
+    /// session now. `max_labs` is the session limit, and `owners` are the learners who already have a session.
+    pub fn position(&mut self, learner: &str, max_labs: usize, owners: &[String], now: Instant) -> usize {
         if owners.iter().chain(&self.starting).any(|other| other == learner) {
             return 0;
         }
-        self.waiting.retain(|(_, asked)| now - *asked < FORGOTTEN_AFTER);
+        self.waiting.retain(|(_, last_polled_at)| now - *last_polled_at < FORGOTTEN_AFTER);
         match self.waiting.iter_mut().find(|(other, _)| other == learner) {
-            Some((_, asked)) => *asked = now,
+            Some((_, last_polled_at)) => *last_polled_at = now,
             None => self.waiting.push((learner.to_owned(), now)),
         }
-        let ahead = self.present(now).take_while(|other| *other != learner).count();
-        (ahead + 1).saturating_sub(self.free(labs, owners))
+        let learners_ahead = self.present_learners(now).take_while(|other| *other != learner).count();
+        (learners_ahead + 1).saturating_sub(self.free_lab_count(max_labs, owners))
     }
 
     /// Whether more learners are waiting than there are free labs.
-    pub fn needs_a_lab(&self, labs: usize, owners: &[String], now: Instant) -> bool {
-        self.present(now).count() > self.free(labs, owners)
+    pub fn needs_a_lab(&self, max_labs: usize, owners: &[String], now: Instant) -> bool {
+        self.present_learners(now).count() > self.free_lab_count(max_labs, owners)
     }
 
     /// Removes the learner from the waiting queue, and reserves a lab session for them until [`WaitingQueue::release`].
@@ -50,12 +50,15 @@ impl WaitingQueue {
         }
     }
 
-    fn free(&self, labs: usize, owners: &[String]) -> usize {
-        labs.saturating_sub(owners.iter().chain(&self.starting).collect::<BTreeSet<_>>().len())
+    fn free_lab_count(&self, max_labs: usize, owners: &[String]) -> usize {
+        max_labs.saturating_sub(owners.iter().chain(&self.starting).collect::<BTreeSet<_>>().len())
     }
 
-    fn present(&self, now: Instant) -> impl Iterator<Item = &str> {
-        self.waiting.iter().filter(move |(_, asked)| now - *asked < ABSENT_AFTER).map(|(learner, _)| learner.as_str())
+    fn present_learners(&self, now: Instant) -> impl Iterator<Item = &str> {
+        self.waiting
+            .iter()
+            .filter(move |(_, last_polled_at)| now - *last_polled_at < ABSENT_AFTER)
+            .map(|(learner, _)| learner.as_str())
     }
 }
 

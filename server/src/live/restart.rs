@@ -14,11 +14,11 @@ use crate::control::runs::StoredRun;
 impl Sessions {
     /// Treats each learner's latest lab like one that has just been closed, unless it ended too long ago.
     pub(super) async fn restore_setups(&self) -> Result<(), LabError> {
-        let mut names = Incident::ALL.map(Incident::name).to_vec();
-        names.push("live");
-        let since = Utc::now() - self.0.limits.remembered;
-        for run in Control::of(&self.0.lab).await?.latest_lab_runs(&names, since).await? {
-            if let Some((owner, setup)) = run.owner.clone().zip(self.setup_after(&run)) {
+        let mut lab_run_names = Incident::ALL.map(Incident::name).to_vec();
+        lab_run_names.push("live");
+        let since = Utc::now() - self.0.limits.retention;
+        for run in Control::of(&self.0.lab).await?.latest_lab_runs(&lab_run_names, since).await? {
+            if let Some((owner, setup)) = run.owner.clone().zip(self.setup_to_restore(&run)) {
                 self.0.ended_at.lock().insert(owner.clone(), Instant::now());
                 self.0.suspended.lock().insert(owner, (run.id, setup));
             }
@@ -27,7 +27,7 @@ impl Sessions {
     }
 
     /// `None` if the server can no longer run that set-up, because it was restarted without a lock or a store.
-    fn setup_after(&self, run: &StoredRun) -> Option<Setup> {
+    fn setup_to_restore(&self, run: &StoredRun) -> Option<Setup> {
         let mut setup: Setup = serde_json::from_value(run.setup.clone()).ok()?;
         if Incident::named(&run.name).is_some() {
             // The other settings may come from the incident's script, and not from the learner.
@@ -39,7 +39,7 @@ impl Sessions {
         setup.replicas.truncate(Setup::MAX_LIVE_REPLICAS);
         let own_locks = engine::own::all(&self.0.lab);
         setup.own_locks = own_locks.iter().map(|lock| (lock.name.clone(), lock.profile.clone())).collect();
-        let lacks_lock = setup.strategy_names().any(|name| name.own().is_some() && setup.profile(name).is_none());
-        (!lacks_lock && self.check(&setup, &[]).is_ok()).then_some(setup)
+        let is_lock_missing = setup.strategy_names().any(|name| name.own().is_some() && setup.profile(name).is_none());
+        (!is_lock_missing && self.check(&setup, &[]).is_ok()).then_some(setup)
     }
 }

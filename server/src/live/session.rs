@@ -37,10 +37,10 @@ use super::watchdog::LastActivity;
 use super::{SessionLabel, Shared};
 
 /// How long `move_summary` waits for a running action to finish.
-const SUMMARY_LIMIT: Duration = Duration::from_millis(100);
+const SUMMARY_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// How long `wait_until_quiet` waits for the stores.
-const SETTLE_LIMIT: Duration = Duration::from_millis(500);
+const SETTLE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long an event from a replica, a store or the simulated bank may take to reach the event log.
 pub const REPORT_DELAY: Duration = Duration::from_millis(150);
@@ -76,7 +76,7 @@ pub struct LiveSession {
     /// The ids of the earlier log segments.
     full_segments: Mutex<Vec<RunId>>,
     /// Cancelled when the session is closed. The running action is aborted, and new ones are refused.
-    pub(super) ending: CancellationToken,
+    pub(super) close_token: CancellationToken,
     /// Writes the current log segment to disk.
     journal: Mutex<Option<Journal>>,
     pub(super) shared: Weak<Shared>,
@@ -122,13 +122,13 @@ impl LiveSession {
         setup: Setup,
         connections: Reservation,
     ) -> Result<Arc<LiveSession>, ActionError> {
-        let empty = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
-        let script = script_hash(&empty);
+        let empty_scenario = Scenario { setup: Setup { cron: false, ..setup.clone() }, ..script::of_log(&[]) };
+        let script = script_hash(&empty_scenario);
         let first_setup = setup.clone();
-        let mut plan = RunSpec {
+        let mut spec = RunSpec {
             id: new_run_id(),
-            name: empty.name,
-            title: empty.title,
+            name: empty_scenario.name,
+            title: empty_scenario.title,
             tag: None,
             script,
             setup,
@@ -139,16 +139,16 @@ impl LiveSession {
             Purpose::Lab { chosen, incident: None } => *chosen,
             Purpose::Lab { chosen, incident: Some(incident) } => {
                 let title = incident.title_among(&first_setup.replicas).to_owned();
-                plan = RunSpec { name: incident.name().to_owned(), title, ..plan };
+                spec = RunSpec { name: incident.name().to_owned(), title, ..spec };
                 *chosen
             }
             Purpose::Page(SessionLabel { id, tag, title }) => {
-                plan = RunSpec { id, tag: Some(tag), title, ..plan };
+                spec = RunSpec { id, tag: Some(tag), title, ..spec };
                 first_setup.clone()
             }
         };
-        let tag = plan.tag.clone();
-        let env = Environment::open(&shared.lab, plan, connections).await?;
+        let tag = spec.tag.clone();
+        let env = Environment::open(&shared.lab, spec, connections).await?;
         let player = Player::new(&env, first_setup.clone(), 0);
         let summary = Mutex::new(MoveSummary::of(&player.move_list, None));
         let history = MoveLog { player, undo_count: 0, should_store: true, has_ended: false };
@@ -164,7 +164,7 @@ impl LiveSession {
             summary,
             activity: Mutex::new(LastActivity::now()),
             full_segments: Mutex::default(),
-            ending: CancellationToken::new(),
+            close_token: CancellationToken::new(),
             journal: Mutex::default(),
             shared: Arc::downgrade(shared),
         };
@@ -204,18 +204,18 @@ impl LiveSession {
 
     /// The set-up that the learner chose, with what they have changed during the run.
     pub(super) fn chosen_setup(&self) -> Setup {
-        let now = self.setup();
+        let current = self.setup();
         let mut chosen = self.chosen.clone();
-        chosen.apply(&self.first_setup.change_to(&now));
+        chosen.apply(&self.first_setup.change_to(&current));
         // Like a crashed replica, one that was drained or removed is back in the next run.
-        for name in now.replicas {
+        for name in current.replicas {
             let is_added = !self.first_setup.replicas.contains(&name) && !chosen.replicas.contains(&name);
             if is_added && chosen.replicas.len() < Setup::MAX_LIVE_REPLICAS {
                 chosen.replicas.push(name);
             }
         }
-        if now.schedules != self.first_setup.schedules {
-            chosen.schedules = now.schedules;
+        if current.schedules != self.first_setup.schedules {
+            chosen.schedules = current.schedules;
         }
         chosen
     }
@@ -250,16 +250,16 @@ impl LiveSession {
                 continue;
             };
             loop {
-                let mut movers = Vec::new();
+                let mut replicas_with_move = Vec::new();
                 for name in replicas {
                     if actions::has_move(&self.env(), name, until).await? {
-                        movers.push(name.clone());
+                        replicas_with_move.push(name.clone());
                     }
                 }
-                if movers.is_empty() {
+                if replicas_with_move.is_empty() {
                     break;
                 }
-                self.perform(ListedMove::now(Action::step(&movers, None)), Some(0)).await?;
+                self.perform(ListedMove::now(Action::step(&replicas_with_move, None)), Some(0)).await?;
                 if until.is_none() {
                     break;
                 }
@@ -296,7 +296,7 @@ impl LiveSession {
     /// Waits until the log has what replicas and stores report about the latest action.
     pub async fn settle(&self) {
         // If the stores cannot be read, the log simply ends with their previous state.
-        _ = self.ending.run_until_cancelled(self.env().observer.read_now()).await;
+        _ = self.close_token.run_until_cancelled(self.env().observer.read_now()).await;
         sleep(REPORT_DELAY).await;
     }
 
@@ -306,9 +306,9 @@ impl LiveSession {
         let names = env.replicas.names();
         // A paused or crashed replica answers with an error, and is at rest too.
         let replicas = join_all(names.iter().map(|name| actions::has_move(&env, name, None)));
-        self.ending.run_until_cancelled(replicas).await;
+        self.close_token.run_until_cancelled(replicas).await;
         // A paused store cannot be read.
-        _ = timeout(SETTLE_LIMIT, self.settle()).await;
+        _ = timeout(SETTLE_TIMEOUT, self.settle()).await;
         self.wait_for_judge().await;
     }
 
@@ -326,26 +326,26 @@ impl LiveSession {
         }
     }
 
-    /// Executes an action. If the action is part of a script, `script` holds the `undo_count` from when that script
-    /// began, and the action is refused if the learner has used undo since then.
-    async fn perform(&self, listed_move: ListedMove, script: Option<u32>) -> Result<u32, ActionError> {
+    /// Executes an action. If the action is part of a script, `script_undo_count` holds the `undo_count` from when that
+    /// script began, and the action is refused if the learner has used undo since then.
+    async fn perform(&self, listed_move: ListedMove, script_undo_count: Option<u32>) -> Result<u32, ActionError> {
         let mut history = self.history.lock().await;
-        if self.is_over() || script.is_some_and(|undo_count| undo_count != history.undo_count) {
+        if self.is_over() || script_undo_count.is_some_and(|undo_count| undo_count != history.undo_count) {
             return Err(ActionError::Ended);
         }
         let env = self.env();
         let player = &mut history.player;
-        if script.is_none() {
+        if script_undo_count.is_none() {
             player.record_time(&env);
         }
         let step = player.step + 1;
-        let Some(played) = self.ending.run_until_cancelled(Box::pin(player.play(&env, listed_move))).await else {
+        let Some(result) = self.close_token.run_until_cancelled(Box::pin(player.play(&env, listed_move))).await else {
             if player.step == step {
                 env.recorder.note(Kind::StepEnded { step, problem: Some(ActionError::Ended.problem()) });
             }
             return Err(ActionError::Ended);
         };
-        played?;
+        result?;
         self.publish_summary(MoveSummary::of(&player.move_list, None));
         Ok(step)
     }
@@ -358,7 +358,7 @@ impl LiveSession {
 
     /// Records the time since the last move if something has run out in it, so that links and files end at the present.
     pub async fn record_change(&self) {
-        let Ok(mut history) = timeout(SUMMARY_LIMIT, self.history.lock()).await else { return };
+        let Ok(mut history) = timeout(SUMMARY_TIMEOUT, self.history.lock()).await else { return };
         if !self.is_over() {
             history.player.record_change(&self.env());
             let taken_back = self.summary.lock().taken_back.clone();
@@ -381,7 +381,7 @@ impl LiveSession {
 
     /// Keeps the session open until the returned guard is dropped.
     pub fn watch(self: &Arc<Self>) -> WatchGuard {
-        self.activity.lock().pages += 1;
+        self.activity.lock().open_pages += 1;
         WatchGuard(self.clone())
     }
 
@@ -397,7 +397,7 @@ pub struct WatchGuard(Arc<LiveSession>);
 impl Drop for WatchGuard {
     fn drop(&mut self) {
         let mut activity = self.0.activity.lock();
-        activity.pages -= 1;
+        activity.open_pages -= 1;
         activity.watched_at = Instant::now();
     }
 }

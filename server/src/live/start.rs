@@ -14,7 +14,7 @@ use super::session::Purpose;
 use super::{LabReservation, LiveSession, OpenError, Sessions, run_detached};
 
 /// An own lock's lease passes in real time, so an incident shortens it to this.
-const OWN_LEASE_MS: u64 = 5000;
+const MAX_OWN_LOCK_LEASE_MS: u64 = 5000;
 
 /// What differs from the learner's latest choice.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -41,14 +41,14 @@ impl StartRequest {
         if self.set.lock_at_least_ms.is_none() && setup.check_minimum().is_err() {
             setup.lock_at_least_ms = 0;
         }
-        if let Some(count) = self.replicas {
-            let most = Setup::MAX_LIVE_REPLICAS;
-            if !(1..=most).contains(&count) {
-                return Err(OpenError::Bad(format!("A lab has 1 to {most} replicas, not {count}.")));
+        if let Some(replica_count) = self.replicas {
+            let max_replicas = Setup::MAX_LIVE_REPLICAS;
+            if !(1..=max_replicas).contains(&replica_count) {
+                return Err(OpenError::Bad(format!("A lab has 1 to {max_replicas} replicas, not {replica_count}.")));
             }
             setup.replicas = match self.incident {
-                Some(_) => setup.replicas_resized(count),
-                None => ('A'..).take(count).map(String::from).collect(),
+                Some(_) => setup.replicas_resized(replica_count),
+                None => ('A'..).take(replica_count).map(String::from).collect(),
             };
             setup.replica.retain(|name, _| setup.replicas.contains(name));
         }
@@ -67,12 +67,13 @@ impl StartRequest {
         let mut setup =
             Setup { retry: chosen.retry || chosen.retries_by_itself(), lockstep: !chosen.cron, ..chosen.clone() };
         let Some(incident) = self.incident else {
-            let first = setup.catalog().into_iter().next().filter(|_| !setup.cron);
-            let fire = first.map(|schedule| Action::Fire(Fire { schedule: schedule.name, to: None, again: false }));
+            let first_schedule = setup.catalog().into_iter().next().filter(|_| !setup.cron);
+            let fire =
+                first_schedule.map(|schedule| Action::Fire(Fire { schedule: schedule.name, to: None, again: false }));
             return Ok((setup, fire.into_iter().collect()));
         };
         if setup.strategy.own().is_some() {
-            setup.lease_ms = setup.lease_ms.min(OWN_LEASE_MS);
+            setup.lease_ms = setup.lease_ms.min(MAX_OWN_LOCK_LEASE_MS);
         }
         let scenario =
             scenario::incident::script_among(incident, &setup, self.replicas.unwrap_or(2)).ok_or_else(|| {
@@ -97,7 +98,7 @@ impl Sessions {
         let reservation = self.reserve(owner)?;
         run_detached(async move {
             let LabReservation { sessions, owner } = &reservation;
-            let _guard = sessions.0.opening.lock(owner).await;
+            let _guard = sessions.0.opening_locks.lock(owner).await;
             match (start, sessions.find(owner)) {
                 (None, Some(live)) => {
                     live.note_activity();
@@ -121,13 +122,15 @@ impl Sessions {
         let chosen = start.applied_to(self.latest_choice(owner))?;
         let (setup, mut opening) = start.script(&chosen)?;
         self.check(&setup, &opening)?;
-        let tick_is_due = opening.iter().position(|action| matches!(action, Action::Fire(_))).map_or(0, |at| at + 1);
-        let moves = opening.split_off(tick_is_due);
+        // The opening sets the scene, up to the first tick, and cannot be undone. The rest is played as moves.
+        let opening_len =
+            opening.iter().position(|action| matches!(action, Action::Fire(_))).map_or(0, |index| index + 1);
+        let moves = opening.split_off(opening_len);
         let old = self.find(owner);
         let purpose = Purpose::Lab { chosen: Box::new(chosen), incident: start.incident };
-        let live = self.begin(owner, purpose, setup, opening, old.as_deref()).await?;
+        let live = self.open_session(owner, purpose, setup, opening, old.as_deref()).await?;
         if let Some(old) = old {
-            if self.0.linked.lock().contains_key(&old.id()) {
+            if self.0.linked_run_owners.lock().contains_key(&old.id()) {
                 old.close_as(CloseReason::Replaced).await;
             } else {
                 old.close_for_restart().await;

@@ -15,7 +15,7 @@ const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 #[derive(Clone, Copy)]
 pub(super) struct LastActivity {
     /// The number of open pages that show the session.
-    pub pages: usize,
+    pub open_pages: usize,
     /// When a browser page last stopped showing the session.
     pub watched_at: Instant,
     /// When the owner last did something.
@@ -24,7 +24,7 @@ pub(super) struct LastActivity {
 
 impl LastActivity {
     pub fn now() -> LastActivity {
-        LastActivity { pages: 0, watched_at: Instant::now(), acted_at: Instant::now() }
+        LastActivity { open_pages: 0, watched_at: Instant::now(), acted_at: Instant::now() }
     }
 }
 
@@ -35,12 +35,12 @@ pub(super) async fn supervise(live: Arc<LiveSession>) {
 /// Timers keep the log moving by themselves, and a puzzle waits for the judge as part of each move.
 async fn decide_quiet_ticks(live: &LiveSession) {
     let mut judged_seq = 0;
-    while live.tag().is_none() && live.ending.run_until_cancelled(sleep(IDLE_CHECK_INTERVAL)).await.is_some() {
-        let newest = live.log().newest();
-        if newest != judged_seq && !live.setup().cron {
-            judged_seq = newest;
+    while live.tag().is_none() && live.close_token.run_until_cancelled(sleep(IDLE_CHECK_INTERVAL)).await.is_some() {
+        let newest_seq = live.log().newest();
+        if newest_seq != judged_seq && !live.setup().cron {
+            judged_seq = newest_seq;
             // What runs out while nobody looks is not part of the moves that an idle lab gets back.
-            if live.activity.lock().pages > 0 {
+            if live.activity.lock().open_pages > 0 {
                 live.record_change().await;
             }
             live.wait_for_judge().await;
@@ -51,11 +51,11 @@ async fn decide_quiet_ticks(live: &LiveSession) {
 async fn keep_within_limits(live: &LiveSession) {
     while !live.is_over() {
         let Some(shared) = live.shared.upgrade() else { return };
-        let mut grown = live.log().changed();
+        let mut log_length = live.log().changed();
         tokio::select! {
-            () = live.ending.cancelled() => {}
+            () = live.close_token.cancelled() => {}
             () = sleep(IDLE_CHECK_INTERVAL) => pause_or_close_if_idle(live, &shared).await,
-            true = async { grown.wait_for(|newest| *newest >= shared.limits.segment).await.is_ok() } => {
+            true = async { log_length.wait_for(|newest_seq| *newest_seq >= shared.limits.max_segment_events).await.is_ok() } => {
                 live.new_segment().await;
             }
             () = shared.lab.warden_died() => live.end(EndReason::LabFailed, None).await,
@@ -64,10 +64,11 @@ async fn keep_within_limits(live: &LiveSession) {
 }
 
 async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
-    let LastActivity { pages, watched_at, acted_at } = *live.activity.lock();
+    let LastActivity { open_pages, watched_at, acted_at } = *live.activity.lock();
     let (limits, is_lab) = (shared.limits, live.tag().is_none());
-    let unwatched = if pages == 0 { watched_at.max(acted_at).elapsed() } else { Duration::ZERO };
-    let is_idle = unwatched >= limits.unwatched || (is_lab && acted_at.elapsed() >= limits.inactive);
+    let unwatched_for = if open_pages == 0 { watched_at.max(acted_at).elapsed() } else { Duration::ZERO };
+    let is_idle =
+        unwatched_for >= limits.unwatched_timeout || (is_lab && acted_at.elapsed() >= limits.inactivity_timeout);
     if !is_idle {
         return;
     }
@@ -75,11 +76,12 @@ async fn pause_or_close_if_idle(live: &LiveSession, shared: &Shared) {
         return live.suspend(CloseReason::Idle).await;
     }
     // A learner who waits for a start is not idle.
-    let Some(_guard) = shared.opening.try_lock(live.owner()).filter(|_| !live.is_over()) else { return };
-    let is_needed = shared.queue.lock().needs_a_lab(limits.sessions, &shared.lab_owners(), Instant::now().into_std());
-    if is_needed {
+    let Some(_guard) = shared.opening_locks.try_lock(live.owner()).filter(|_| !live.is_over()) else { return };
+    let is_place_needed =
+        shared.queue.lock().needs_a_lab(limits.sessions, &shared.lab_owners(), Instant::now().into_std());
+    if is_place_needed {
         idle::close(live, shared, IdleReason::PlaceNeeded).await;
-    } else if unwatched >= limits.abandoned {
+    } else if unwatched_for >= limits.abandoned_timeout {
         idle::close(live, shared, IdleReason::Abandoned).await;
     } else if live.setup().cron {
         live.stop_timers().await;

@@ -21,15 +21,17 @@ impl Tutor {
     /// Returns each strategy's acquire latency, commands per slot and takeover time. Values that the learner has not
     /// measured are `None`.
     pub(super) async fn costs(&self, learner: &str) -> Result<Vec<(String, StrategyCost)>, LabError> {
-        let measured = Control::of(&self.0.lab).await?.measured(learner).await?;
+        let measured_cells = Control::of(&self.0.lab).await?.measured(learner).await?;
         let mut costs = Vec::new();
         for info in strategy::ALL {
             let mut cost = StrategyCost::default();
-            for script in MEASURED_FAULTS {
+            for fault in MEASURED_FAULTS {
                 let key =
-                    CellKey { script: script.to_owned(), strategy: info.name.to_owned(), guard: None, retry: false };
-                if let Some(run) = measured.iter().find(|(of, _)| *of == key).and_then(|(_, row)| row.run.as_ref()) {
-                    cost = cost.or(self.cost_of(run, script).await);
+                    CellKey { script: fault.to_owned(), strategy: info.name.to_owned(), guard: None, retry: false };
+                if let Some(run) =
+                    measured_cells.iter().find(|(cell_key, _)| *cell_key == key).and_then(|(_, row)| row.run.as_ref())
+                {
+                    cost = cost.or(self.cached_cost(run, fault).await);
                 }
             }
             costs.push((info.name.to_owned(), cost));
@@ -37,7 +39,7 @@ impl Tutor {
         Ok(costs)
     }
 
-    async fn cost_of(&self, run: &str, script: &str) -> StrategyCost {
+    async fn cached_cost(&self, run: &str, fault: &str) -> StrategyCost {
         if let Some(cost) = self.0.costs.lock().get(run) {
             return *cost;
         }
@@ -51,7 +53,7 @@ impl Tutor {
             }
         };
         // A fault distorts the number of store commands, so take that number only from the fault-free run.
-        let cost = if script == MEASURED_FAULTS[0] { cost } else { StrategyCost { commands: None, ..cost } };
+        let cost = if fault == MEASURED_FAULTS[0] { cost } else { StrategyCost { commands: None, ..cost } };
         let mut costs = self.0.costs.lock();
         if costs.len() >= MAX_CACHED {
             costs.clear();

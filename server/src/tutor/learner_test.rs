@@ -9,14 +9,14 @@ use film::{PictureKind, StageConfig};
 use super::service::{Tutor, TutorError, bad_request, text};
 
 /// The storage key of the learner's test. The value is the name of its first run.
-const KEY: &str = "lesson/test";
+const TEST_KEY: &str = "lesson/test";
 
 /// The fields of the form, in the order of [`LearnerTest::of`].
 pub const FIELDS: [&str; 4] = ["bug", "strike", "gap", "promise"];
 
 impl Tutor {
     pub async fn learner_test(&self, learner: &str) -> Result<LearnerTest, LabError> {
-        Ok(LearnerTest::of_script(&self.stored::<String>(learner, KEY).await?).unwrap_or_default())
+        Ok(LearnerTest::of_script(&self.stored::<String>(learner, TEST_KEY).await?).unwrap_or_default())
     }
 
     /// Stores the form's choices, and shows the form.
@@ -24,7 +24,7 @@ impl Tutor {
         let scene = test_scene(step)?;
         let learner_test =
             LearnerTest::of(ids).ok_or_else(|| bad_request("Choose one answer in each of the four groups."))?;
-        self.store(learner, KEY, &learner_test.scripts()[0]).await?;
+        self.store(learner, TEST_KEY, &learner_test.scripts()[0]).await?;
         self.clear(learner, step, &scene.id).await
     }
 
@@ -45,20 +45,24 @@ pub(super) fn test_scene(step: &LessonStep) -> Result<&'static SceneData, TutorE
 }
 
 pub(super) fn form(learner_test: &LearnerTest) -> TestForm {
-    fn picks<T>(field: &str, all: &[FormOption<T>], chosen: &FormOption<T>) -> RadioGroup {
+    fn radio_group<T>(field: &str, options: &[FormOption<T>], chosen: &FormOption<T>) -> RadioGroup {
         let choice =
-            |pick: &FormOption<T>| Choice { value: pick.id.into(), html: pick.text.into(), ..Choice::default() };
-        RadioGroup { field: field.to_owned(), choices: all.iter().map(choice).collect(), chosen: chosen.id.to_owned() }
+            |option: &FormOption<T>| Choice { value: option.id.into(), html: option.text.into(), ..Choice::default() };
+        RadioGroup {
+            field: field.to_owned(),
+            choices: options.iter().map(choice).collect(),
+            chosen: chosen.id.to_owned(),
+        }
     }
     let [bug, strike, gap, promise] = FIELDS;
     let mut config =
-        scripts::find(&learner_test.scripts()[0]).map(|found| StageConfig::of(&found.setup)).unwrap_or_default();
+        scripts::find(&learner_test.scripts()[0]).map(|scenario| StageConfig::of(&scenario.setup)).unwrap_or_default();
     config.add_retry();
     TestForm {
-        bug: picks(bug, &BUGS, learner_test.bug),
-        strike: picks(strike, &FAULTS, learner_test.fault),
-        gap: picks(gap, &FAULT_POINTS, learner_test.point),
-        promise: picks(promise, &ASSERTIONS, learner_test.assertion),
+        bug: radio_group(bug, &BUGS, learner_test.bug),
+        strike: radio_group(strike, &FAULTS, learner_test.fault),
+        gap: radio_group(gap, &FAULT_POINTS, learner_test.point),
+        promise: radio_group(promise, &ASSERTIONS, learner_test.assertion),
         lines: config.lines,
         below: FAULT_POINTS.iter().map(|point| point.value.before).collect(),
         file: learner_test.file(),

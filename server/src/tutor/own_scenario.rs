@@ -26,41 +26,41 @@ use crate::matrix::job;
 /// The maximum number of learner-written scenarios that run concurrently on the server.
 pub(super) const MAX_RUNNING: usize = 2;
 /// The time limit of a run. Time spent in the queue does not count.
-const RUN_LIMIT: Duration = Duration::from_secs(180);
+const RUN_TIMEOUT: Duration = Duration::from_secs(180);
 /// The storage key of the scenario that the learner last submitted.
 const OWN_SCENARIO_KEY: &str = "lesson/own";
 /// The storage key of the results of the learner's scenarios.
 const FINISHED_RUNS_KEY: &str = "lesson/tried";
 /// The maximum number of stored results of a learner. Older results are dropped.
-const MAX_FINISHED: usize = 60;
+const MAX_FINISHED_RUNS: usize = 60;
 /// The file name that parse errors show for a scenario from the editor.
-const FILE: &str = "own.toml";
+const EDITOR_FILE_NAME: &str = "own.toml";
 
 impl Tutor {
     /// Runs the scenario in `script` with `strategy` in the background. An empty `script` stops the current run
     /// instead, or resets the editor to the lesson's example if nothing is running.
-    pub(super) fn start_own(&self, learner: &str, script: &str, strategy: &str) -> Result<(), TutorError> {
+    pub(super) fn start_editor_run(&self, learner: &str, script: &str, strategy: &str) -> Result<(), TutorError> {
         let (script, strategy) = (script.replace("\r\n", "\n"), strategy.to_owned());
         if script.contains('\0') || strategy.contains('\0') {
             return Err(TutorError::Bad("A scenario must not contain a NUL character.".to_owned()));
         }
-        if script.trim().is_empty() && self.stop_own(learner) {
+        if script.trim().is_empty() && self.stop_editor_run(learner) {
             return Ok(());
         }
         let (run, scenario) = match script.trim().is_empty() {
             true => (None, None),
             false => {
-                let (state, scenario) = match read(&script, &strategy) {
+                let (state, scenario) = match parse_scenario(&script, &strategy) {
                     Ok(scenario) => (EditorRunState::Running, Some(scenario)),
                     Err(why) => (EditorRunState::Refused(why), None),
                 };
                 (Some(EditorRun { script, strategy, state }), scenario)
             }
         };
-        self.set_own(learner, run.clone())?;
+        self.replace_editor_run(learner, run.clone())?;
         let (tutor, learner) = (self.clone(), learner.to_owned());
         self.0.tasks.spawn(async move {
-            if let Err(error) = tutor.store_own(&learner, run.as_ref()).await {
+            if let Err(error) = tutor.store_editor_run(&learner, run.as_ref()).await {
                 tracing::error!(%error, "cannot store a learner's scenario");
             }
             if let Some((run, scenario)) = run.zip(scenario) {
@@ -71,65 +71,66 @@ impl Tutor {
     }
 
     /// Stops the learner's current run. Returns whether there was one.
-    fn stop_own(&self, learner: &str) -> bool {
-        let stop = self.0.stops.lock().get(learner).cloned();
+    fn stop_editor_run(&self, learner: &str) -> bool {
+        let stop = self.0.editor_cancel_tokens.lock().get(learner).cloned();
         stop.inspect(CancellationToken::cancel).is_some()
     }
 
     /// Replaces the learner's scenario. Fails if the previous scenario is still running.
-    fn set_own(&self, learner: &str, run: Option<EditorRun>) -> Result<(), TutorError> {
-        let mut own = self.0.own.lock();
-        if own.get(learner).is_some_and(|own| own.state == EditorRunState::Running) {
+    fn replace_editor_run(&self, learner: &str, run: Option<EditorRun>) -> Result<(), TutorError> {
+        let mut editor_runs = self.0.editor_runs.lock();
+        if editor_runs.get(learner).is_some_and(|previous| previous.state == EditorRunState::Running) {
             let text = "Your last scenario is still running. Wait for it to finish, or press “Stop the run”.";
             return Err(TutorError::Bad(text.to_owned()));
         }
         if run.as_ref().is_some_and(|run| run.state == EditorRunState::Running) {
-            self.0.stops.lock().insert(learner.to_owned(), self.0.shutdown.child_token());
+            self.0.editor_cancel_tokens.lock().insert(learner.to_owned(), self.0.shutdown.child_token());
         }
         match run {
-            Some(run) => drop(own.insert(learner.to_owned(), run)),
-            None => drop(own.remove(learner)),
+            Some(run) => drop(editor_runs.insert(learner.to_owned(), run)),
+            None => drop(editor_runs.remove(learner)),
         }
-        drop(own);
+        drop(editor_runs);
         self.0.changed();
         Ok(())
     }
 
-    async fn store_own(&self, learner: &str, run: Option<&EditorRun>) -> Result<(), LabError> {
-        let kept = run.map_or(Value::Null, |run| json!({ "script": run.script, "strategy": run.strategy }));
-        Control::of(&self.0.lab).await?.set_progress(learner, OWN_SCENARIO_KEY, &kept).await
+    async fn store_editor_run(&self, learner: &str, run: Option<&EditorRun>) -> Result<(), LabError> {
+        let stored = run.map_or(Value::Null, |run| json!({ "script": run.script, "strategy": run.strategy }));
+        Control::of(&self.0.lab).await?.set_progress(learner, OWN_SCENARIO_KEY, &stored).await
     }
 
     async fn run_to_end(&self, learner: &str, run: EditorRun, scenario: Scenario) {
-        let stop = self.0.stops.lock().get(learner).cloned().unwrap_or_else(|| self.0.shutdown.child_token());
+        let cancel =
+            self.0.editor_cancel_tokens.lock().get(learner).cloned().unwrap_or_else(|| self.0.shutdown.child_token());
         // Acquiring cannot fail, because the semaphore is never closed. If the run is stopped while it waits for a
         // permit, `run_scenario` below returns immediately.
-        let _permit = stop.run_until_cancelled(self.0.permits.acquire()).await;
+        let _permit = cancel.run_until_cancelled(self.0.editor_permits.acquire()).await;
         let tag = RunKind::Lesson.tag("7/own");
-        let began = Instant::now();
-        let in_time = run_scenario(&self.0.lab, &scenario, Some(tag), &stop);
-        let late = async {
-            sleep(RUN_LIMIT).await;
-            stop.cancel();
+        let started_at = Instant::now();
+        let running = run_scenario(&self.0.lab, &scenario, Some(tag), &cancel);
+        let cancel_on_timeout = async {
+            sleep(RUN_TIMEOUT).await;
+            cancel.cancel();
             std::future::pending().await
         };
-        let finished = tokio::select! { finished = in_time => finished, finished = late => finished };
-        self.0.stops.lock().remove(learner);
-        let (exit, mut outcome) = self::exit(&finished.outcome);
+        let finished = tokio::select! { finished = running => finished, finished = cancel_on_timeout => finished };
+        self.0.editor_cancel_tokens.lock().remove(learner);
+        let (exit, mut outcome) = self::exit_status_and_text(&finished.outcome);
         if matches!(finished.outcome, RunOutcome::Interrupted) && !self.0.shutdown.is_cancelled() {
-            outcome = match began.elapsed() >= RUN_LIMIT {
-                true => format!("the run was stopped at this page's time limit of {RUN_LIMIT:?}"),
+            outcome = match started_at.elapsed() >= RUN_TIMEOUT {
+                true => format!("the run was stopped at this page's time limit of {RUN_TIMEOUT:?}"),
                 false => "stopped by you".to_owned(),
             };
         }
-        let mut stored = None;
+        let mut stored_run_id = None;
         if !finished.events.is_empty() {
             match self.0.archive.save(Some(learner), &finished.events).await {
-                Ok(id) => stored = Some(id),
+                Ok(id) => stored_run_id = Some(id),
                 Err(error) => outcome = format!("{outcome}; the run could not be stored: {error}"),
             }
         }
-        if let Some(id) = &stored {
+        if let Some(id) = &stored_run_id {
             let result = scenario_run(&scenario, exit, false, id, &finished.events);
             if let Err(error) = self.add_finished(learner, result).await {
                 tracing::error!(%error, "cannot store the result of a learner's scenario");
@@ -139,8 +140,8 @@ impl Tutor {
             .checks
             .into_iter()
             .map(|check| (check.title().to_owned(), check.expected, check.observed, check.holds));
-        let state = EditorRunState::Finished { exit, outcome, checks: checks.collect(), run: stored };
-        self.0.note_own(learner, EditorRun { state, ..run });
+        let state = EditorRunState::Finished { exit, outcome, checks: checks.collect(), run: stored_run_id };
+        self.0.update_editor_run(learner, EditorRun { state, ..run });
     }
 
     /// Records a run that the learner imported from a file. One lesson task needs this to compare a run exported by
@@ -166,20 +167,20 @@ impl Tutor {
     }
 
     async fn add_finished(&self, learner: &str, run: ScenarioRun) -> Result<(), LabError> {
-        let _guard = self.0.updating_runs.lock().await;
+        let _guard = self.0.results_update_lock.lock().await;
         let mut runs = self.finished_runs(learner).await?;
         runs.push(run);
-        let from = runs.len().saturating_sub(MAX_FINISHED);
-        Control::of(&self.0.lab).await?.set_progress(learner, FINISHED_RUNS_KEY, &json!(runs[from..])).await
+        let first_kept = runs.len().saturating_sub(MAX_FINISHED_RUNS);
+        Control::of(&self.0.lab).await?.set_progress(learner, FINISHED_RUNS_KEY, &json!(runs[first_kept..])).await
     }
 
     /// The scenario that the learner ran last.
-    pub(super) async fn own(&self, learner: &str) -> Result<Option<EditorRun>, LabError> {
-        if let Some(own) = self.0.own.lock().get(learner) {
+    pub(super) async fn last_editor_run(&self, learner: &str) -> Result<Option<EditorRun>, LabError> {
+        if let Some(own) = self.0.editor_runs.lock().get(learner) {
             return Ok(Some(own.clone()));
         }
-        let kept: Value = self.stored(learner, OWN_SCENARIO_KEY).await?;
-        let text = |key: &str| kept[key].as_str().map(str::to_owned);
+        let stored: Value = self.stored(learner, OWN_SCENARIO_KEY).await?;
+        let text = |key: &str| stored[key].as_str().map(str::to_owned);
         Ok(text("script").zip(text("strategy")).map(|(script, strategy)| EditorRun {
             script,
             strategy,
@@ -189,8 +190,9 @@ impl Tutor {
 }
 
 /// Parses a scenario and sets its strategy. The error tells the learner why the scenario cannot run.
-fn read(text: &str, strategy: &str) -> Result<Scenario, String> {
-    let mut scenario = Scenario::parse(text).map_err(|problems| FileProblem::render_all(&problems, FILE))?;
+fn parse_scenario(text: &str, strategy: &str) -> Result<Scenario, String> {
+    let mut scenario =
+        Scenario::parse(text).map_err(|problems| FileProblem::render_all(&problems, EDITOR_FILE_NAME))?;
     let name: StrategyName = strategy.into();
     domain::strategy::find(&name).map_err(|error| error.to_string())?;
     scenario.setup.strategy = name;
@@ -222,7 +224,7 @@ fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, eve
         is_holder_hit: record.has_fault_hit_holder(),
         has_chaos,
         is_chaos_idle: has_chaos && !has_chaos_hit(&record, events),
-        figures: figures(events),
+        figures: figures_text(events),
         is_imported,
         run: run.to_owned(),
         event: record.seq,
@@ -231,12 +233,12 @@ fn scenario_run(scenario: &Scenario, exit: u8, is_imported: bool, run: &str, eve
 
 /// Whether a fault of a `chaos` step came while somebody held the lock.
 fn has_chaos_hit(record: &RunRecord, events: &[Arc<Event>]) -> bool {
-    let mut open = None;
+    let mut current_chaos = None;
     for event in events {
-        match (&event.kind, open) {
-            (Kind::StepBegan { step, action: Action::Chaos { .. } }, _) => open = Some((*step, event.seq)),
-            (Kind::StepEnded { step, .. }, Some((chaos, began)))
-                if *step == chaos && record.has_fault_hit_holder_within(began..event.seq) =>
+        match (&event.kind, current_chaos) {
+            (Kind::StepBegan { step, action: Action::Chaos { .. } }, _) => current_chaos = Some((*step, event.seq)),
+            (Kind::StepEnded { step, .. }, Some((chaos_step, began_seq)))
+                if *step == chaos_step && record.has_fault_hit_holder_within(began_seq..event.seq) =>
             {
                 return true;
             }
@@ -248,7 +250,7 @@ fn has_chaos_hit(record: &RunRecord, events: &[Arc<Event>]) -> bool {
 
 /// Formats a run's counts of overlaps and other violations, for comparison with another run. Durations are omitted,
 /// because they differ from run to run.
-fn figures(events: &[Arc<Event>]) -> String {
+fn figures_text(events: &[Arc<Event>]) -> String {
     let Figures { overlaps, effects_per_slot, stale_effects, missed_slots, .. } = Figures::of(&judged(events));
     format!(
         "overlaps {overlaps}, payments per tick {effects_per_slot}, by a former holder {stale_effects}, unpaid ticks {missed_slots}"
@@ -256,7 +258,7 @@ fn figures(events: &[Arc<Event>]) -> String {
 }
 
 /// Maps an outcome to the exit status of `aegis run` and a short description.
-fn exit(outcome: &RunOutcome) -> (u8, String) {
+fn exit_status_and_text(outcome: &RunOutcome) -> (u8, String) {
     match outcome {
         RunOutcome::Held => (0, "all expectations held".to_owned()),
         RunOutcome::Failed => (1, "an expectation failed".to_owned()),
@@ -275,11 +277,11 @@ mod tests {
 
     #[test]
     fn a_scenario_without_expectations_is_refused() {
-        assert!(read(TEXT, "pg-lease").unwrap_err().contains("no run of it can fail"));
-        assert!(read("name = 3", "pg-lease").unwrap_err().contains(FILE));
+        assert!(parse_scenario(TEXT, "pg-lease").unwrap_err().contains("no run of it can fail"));
+        assert!(parse_scenario("name = 3", "pg-lease").unwrap_err().contains(EDITOR_FILE_NAME));
         let text = format!("{TEXT}[expect]\noverlaps = 0\n");
-        assert!(read(&text, "pg-leese").is_err());
-        let (one, other) = (read(&text, "pg-lease").unwrap(), read(&text, "none").unwrap());
+        assert!(parse_scenario(&text, "pg-leese").is_err());
+        let (one, other) = (parse_scenario(&text, "pg-lease").unwrap(), parse_scenario(&text, "none").unwrap());
         assert_eq!(script_id(&one), script_id(&other), "the strategy does not change the script");
     }
 }

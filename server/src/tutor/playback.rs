@@ -1,4 +1,7 @@
 //! Decides from the event logs of a scene's runs which frames the learner may see, and whether the runs count.
+//!
+//! A *film* is the series of frames that the stage shows for one run. A *sync point* is a captioned moment that the
+//! runs of a scene reach together when they play side by side.
 
 use app::lesson::pages::StepText;
 use app::stage::run_status::RunStatus;
@@ -14,10 +17,10 @@ use scenario::Scenario;
 
 use crate::live::REPORT_DELAY;
 
-const UNEXPECTED: &str = "The run didn’t go as planned, which can happen on a busy machine.";
+const UNEXPECTED_ENDING_MESSAGE: &str = "The run didn’t go as planned, which can happen on a busy machine.";
 
 /// The queue ends a learner's run when that learner starts another.
-pub(super) const CLOSED: &str =
+pub(super) const CLOSED_EARLY_MESSAGE: &str =
     "The run was closed early. That happens if you start another scene in any tab, or stop the lab.";
 
 /// One run, as far as it has come.
@@ -64,7 +67,7 @@ impl Recording {
     /// Fails a run that has ended in another way than its text says.
     pub(crate) fn expect(&mut self, ending: ExpectedEnding) {
         if self.status == RunStatus::Ended && !ending.holds(&self.film, &self.record) {
-            self.status = RunStatus::Failed(UNEXPECTED.to_owned());
+            self.status = RunStatus::Failed(UNEXPECTED_ENDING_MESSAGE.to_owned());
         }
     }
 }
@@ -75,12 +78,12 @@ fn status(film: &Film, record: &RunRecord, scenario: &Scenario) -> RunStatus {
     }
     let steps = scenario.steps.len() as u32;
     match &record.failed_step {
-        Some((_, problem)) if problem.whose == Blame::Nobody => RunStatus::Failed(CLOSED.to_owned()),
+        Some((_, problem)) if problem.whose == Blame::Nobody => RunStatus::Failed(CLOSED_EARLY_MESSAGE.to_owned()),
         Some((step, problem)) if *step <= steps => {
             RunStatus::Failed(format!("The script could not continue: {}.", problem.text))
         }
         _ if !film.is_over => RunStatus::Playing,
-        _ if film.steps < steps => RunStatus::Failed(CLOSED.to_owned()),
+        _ if film.steps < steps => RunStatus::Failed(CLOSED_EARLY_MESSAGE.to_owned()),
         _ => RunStatus::Ended,
     }
 }
@@ -111,19 +114,19 @@ impl Playback {
         {
             last.caption = measure(&self.runs[0].record);
         }
-        let stop = self.stop_in(&animation);
-        if let Some((step, caption)) = stop.zip(self.text.stop_captions.get(self.scene.id)) {
+        let question_step = self.question_step(&animation);
+        if let Some((step, caption)) = question_step.zip(self.text.stop_captions.get(self.scene.id)) {
             animation.steps[step].caption.clone_from(caption);
         }
         if !must_stop {
             return (animation, status);
         }
-        let status = if stop.is_none() && status == RunStatus::Ended {
-            RunStatus::Failed(UNEXPECTED.to_owned())
+        let status = if question_step.is_none() && status == RunStatus::Ended {
+            RunStatus::Failed(UNEXPECTED_ENDING_MESSAGE.to_owned())
         } else {
             status
         };
-        match (status, stop) {
+        match (status, question_step) {
             (failed @ RunStatus::Failed(_), _) => {
                 // Playing on would give away the answer.
                 animation.end_at(0);
@@ -147,7 +150,8 @@ impl Playback {
         let runs: Vec<_> = self.runs.iter().map(|run| (&run.film, &run.record)).collect();
         let proved = self.scene.marks_of(&runs);
         for task in self.step.tasks {
-            let marks: Vec<_> = proved.iter().copied().filter(|(of, _)| *of == task.id).map(|(_, mark)| mark).collect();
+            let marks: Vec<_> =
+                proved.iter().copied().filter(|(task_id, _)| *task_id == task.id).map(|(_, mark)| mark).collect();
             let evaluation = match (task.check, &self.runs[..]) {
                 _ if marks.is_empty() => continue,
                 (Check::LearnerTest(check), [broken, correct]) => check(&broken.record, &correct.record),
@@ -182,9 +186,9 @@ impl Playback {
 
     /// Empty if the learner watches one of several runs by itself, or a retired run.
     fn sync_points(&self) -> Vec<SyncPoint> {
-        let is_whole = self.scene.picture.has_switches()
+        let shows_all_runs = self.scene.picture.has_switches()
             || self.text.scene(self.scene.id).is_some_and(|scene| scene.runs.len() == self.runs.len());
-        if !is_whole || self.runs.iter().any(|run| legacy::is_retired_run(run.record.script())) {
+        if !shows_all_runs || self.runs.iter().any(|run| legacy::is_retired_run(run.record.script())) {
             return Vec::new();
         }
         match self.learner_test {
@@ -213,7 +217,7 @@ impl Playback {
     }
 
     /// The step at which the question is asked, once its frame is complete.
-    fn stop_in(&self, animation: &Animation) -> Option<usize> {
+    fn question_step(&self, animation: &Animation) -> Option<usize> {
         let stop = self.scene.stop?;
         let Recording { film, status, .. } = self.runs.get(stop.run)?;
         let frame =

@@ -133,17 +133,20 @@ fn check_unique<'a>(what: &str, mut ids: impl Iterator<Item = &'a String>) -> Re
 
 fn check_answer(row: &AnswerRow) -> Result<(), InvalidFile> {
     let AnswerRow { question, answer, said_at, .. } = row;
-    let known = split_step(question)
-        .and_then(|(step, id)| Lesson::step(step)?.questions().find(|known| known.id == id || known.miss_id() == id));
-    let is_possible = match known {
-        Some(known) => known.accepts(&answer.split(',').collect::<Vec<_>>()),
+    let lesson_question = split_step(question).and_then(|(step, id)| {
+        Lesson::step(step)?
+            .questions()
+            .find(|lesson_question| lesson_question.id == id || lesson_question.miss_id() == id)
+    });
+    let is_possible = match lesson_question {
+        Some(lesson_question) => lesson_question.accepts(&answer.split(',').collect::<Vec<_>>()),
         None if legacy::is_retired_question(question) => is_short_text(answer),
         None => return Err(InvalidFile(format!("The lesson has no question {question:?}."))),
     };
     if !is_possible {
         return Err(InvalidFile(format!("{answer:?} is not a possible answer to question {question:?}.")));
     }
-    match is_plausible(said_at) {
+    match is_plausible_time(said_at) {
         true => Ok(()),
         false => Err(InvalidFile(format!("{question:?} cannot have been answered at {said_at}."))),
     }
@@ -155,10 +158,10 @@ pub(super) fn is_short_text(text: &str) -> bool {
 
 fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
     let ProofRow { mark, run, event, proved_at } = row;
-    let needs_run =
-        needs_run(mark).ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
-    let is_run = run.is_empty() || is_run_id(run);
-    if *event < 0 || !is_run {
+    let needs_run = needs_run_as_proof(mark)
+        .ok_or_else(|| InvalidFile(format!("The lesson has no task goal with the id {mark:?}.")))?;
+    let has_valid_run_id = run.is_empty() || is_run_id(run);
+    if *event < 0 || !has_valid_run_id {
         return Err(InvalidFile(format!(
             "The proof of task {mark:?} has an invalid run id ({run:?}) or event number ({event})."
         )));
@@ -168,7 +171,7 @@ fn check_proof(row: &ProofRow) -> Result<(), InvalidFile> {
             "Task {mark:?} needs a run as proof, but the run id or event number is missing from the file."
         )));
     }
-    match is_plausible(proved_at) {
+    match is_plausible_time(proved_at) {
         true => Ok(()),
         false => Err(InvalidFile(format!("{mark:?} cannot have been proved at {proved_at}."))),
     }
@@ -196,7 +199,7 @@ fn check_homework(slug: &str, saved: &SavedExercise) -> Result<(), InvalidFile> 
         // The number of passed test cases must fit in an `i32`, because the database reads it as one.
         let overflows =
             matches!(submission.graded, Graded::Passed { case_count, .. } if i32::try_from(case_count).is_err());
-        is_valid_text(&submission.text) && is_plausible(&submission.submitted_at) && !overflows
+        is_valid_text(&submission.text) && is_plausible_time(&submission.submitted_at) && !overflows
     });
     if are_submissions_valid
         && saved.submissions.len() <= MAX_SUBMISSIONS
@@ -222,13 +225,13 @@ pub fn number(text: &str) -> Option<u8> {
     STEPS.iter().map(|step| step.number).find(|number| number.to_string() == text)
 }
 
-fn is_plausible(at: &DateTime<Utc>) -> bool {
+fn is_plausible_time(at: &DateTime<Utc>) -> bool {
     (2000..=2200).contains(&at.year())
 }
 
 /// Returns whether only a run can prove the subgoal that `name` refers to, or `None` if the name is unknown. The name
 /// has the form `<lesson step>/<task>/<subgoal>`.
-fn needs_run(name: &str) -> Option<bool> {
+fn needs_run_as_proof(name: &str) -> Option<bool> {
     if legacy::is_retired_mark(name) || finale::NIGHTS.into_iter().any(|night| finale::mark(night) == name) {
         return Some(true);
     }

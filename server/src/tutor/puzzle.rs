@@ -1,5 +1,7 @@
 //! Plays a learner's puzzle on a live session, and stores what they have found. The session waits in the lesson's
 //! queue, and leaves the learner's lab alone.
+//!
+//! A *board* is the part of a page on which the learner plays a puzzle. It sends one command per click.
 
 mod forms;
 mod game;
@@ -27,7 +29,7 @@ use super::service::{Tutor, TutorError};
 use crate::live::{LiveSession, SessionLabel};
 
 /// How long a request waits for a session before it reports the place in the queue.
-const READY_LIMIT: Duration = Duration::from_secs(2);
+const SESSION_READY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How much of which log a board has.
 #[derive(Default, Deserialize)]
@@ -64,10 +66,10 @@ impl Tutor {
     ) -> Result<PuzzleState, TutorError> {
         let _guard = self.0.run_queue.lock_learner(learner).await;
         let key = game_key(puzzle.id);
-        let before: SavedGame = self.stored(learner, &key).await?;
-        let mut request = PuzzleRequest { tutor: self, learner, puzzle, game: before.clone() };
+        let game_before: SavedGame = self.stored(learner, &key).await?;
+        let mut request = PuzzleRequest { tutor: self, learner, puzzle, game: game_before.clone() };
         let state = request.handle(command, known).await;
-        if request.game != before {
+        if request.game != game_before {
             self.store(learner, &key, &request.game).await?;
         }
         let mut state = state?;
@@ -110,9 +112,9 @@ impl PuzzleRequest<'_> {
         let live = match self.session().await? {
             PuzzleSession::Ready(live) => live,
             PuzzleSession::Starting(status) => {
-                return Ok(PuzzleState { wait: Some(status), ..self.idle() });
+                return Ok(PuzzleState { wait: Some(status), ..self.state_without_session() });
             }
-            PuzzleSession::Closed if command == PuzzleCommand::Look => return Ok(self.idle()),
+            PuzzleSession::Closed if command == PuzzleCommand::Look => return Ok(self.state_without_session()),
             PuzzleSession::Closed => return Err(ActionError::Ended.into()),
         };
         let _keep_open = live.watch();
@@ -121,12 +123,14 @@ impl PuzzleRequest<'_> {
             PuzzleCommand::Undo => self.undo(&live, known.count.map_or(1, NonZeroUsize::get)).await?,
             _ => {}
         }
-        let made = live.move_list().await.moves.into_iter().enumerate();
-        self.game.times = made.filter(|(_, one)| !one.is_move()).map(|(place, one)| (place, one.action)).collect();
-        self.judge(&live, known).await
+        // Keep the time that passed between the moves, so that a later session can replay it.
+        let entries = live.move_list().await.moves.into_iter().enumerate();
+        self.game.times =
+            entries.filter(|(_, entry)| !entry.is_move()).map(|(index, entry)| (index, entry.action)).collect();
+        self.evaluate(&live, known).await
     }
 
-    fn idle(&self) -> PuzzleState {
+    fn state_without_session(&self) -> PuzzleState {
         let animation = Animation::of(Film::before(&(self.puzzle.setup)(), scripts::TICK_MS));
         PuzzleState { idle: Some(animation), ..self.game.overview(self.puzzle) }
     }
@@ -150,7 +154,7 @@ impl PuzzleRequest<'_> {
                 shared.shutdown.child_token(),
             )?);
         }
-        _ = timeout(READY_LIMIT, shared.run_queue.played(&self.game.run)).await;
+        _ = timeout(SESSION_READY_TIMEOUT, shared.run_queue.played(&self.game.run)).await;
         Ok(())
     }
 
@@ -197,10 +201,10 @@ impl PuzzleRequest<'_> {
     }
 
     async fn undo(&mut self, live: &LiveSession, count: usize) -> Result<(), TutorError> {
-        let moves = self.game.moves.len();
-        let left = moves.checked_sub(count).ok_or_else(|| ActionError::bad_undo_count(moves))?;
-        let actions = self.game.moves.drain(left..).map(|one| one.actions.len()).sum();
-        live.undo_actions(actions).await.inspect_err(|_| self.game.run.clear())?;
+        let move_count = self.game.moves.len();
+        let remaining_count = move_count.checked_sub(count).ok_or_else(|| ActionError::bad_undo_count(move_count))?;
+        let action_count = self.game.moves.drain(remaining_count..).map(|game_move| game_move.actions.len()).sum();
+        live.undo_actions(action_count).await.inspect_err(|_| self.game.run.clear())?;
         if self.game.moves.is_empty() && self.game.round == PuzzleRound::Shown {
             self.game.round = PuzzleRound::Own;
         }
@@ -208,7 +212,7 @@ impl PuzzleRequest<'_> {
         Ok(())
     }
 
-    async fn judge(&mut self, live: &LiveSession, known: &KnownEvents) -> Result<PuzzleState, TutorError> {
+    async fn evaluate(&mut self, live: &LiveSession, known: &KnownEvents) -> Result<PuzzleState, TutorError> {
         let log = live.log().after(0);
         let record = RunRecord::of(log.iter().map(Arc::as_ref));
         let status = self.puzzle.status(&record);
@@ -238,10 +242,15 @@ impl PuzzleRequest<'_> {
             goal_status,
             last_move: self.last_move(&log),
             text,
-            moves: self.game.moves.iter().map(|one| (one.replica.clone(), one.label.clone())).collect(),
+            moves: self
+                .game
+                .moves
+                .iter()
+                .map(|game_move| (game_move.replica.clone(), game_move.label.clone()))
+                .collect(),
             move_seqs: self.move_seqs(&log),
             actions: self.game.actions().map(short_form).collect(),
-            action_counts: self.game.moves.iter().map(|one| one.actions.len()).collect(),
+            action_counts: self.game.moves.iter().map(|game_move| game_move.actions.len()).collect(),
             events: domain::packed::pack_text(&events),
             ..self.game.overview(self.puzzle)
         })
@@ -255,9 +264,10 @@ impl PuzzleRequest<'_> {
         });
         let mut steps = steps.skip(self.puzzle.opening().len());
         let mut seqs = Vec::new();
-        for one in &self.game.moves {
-            let found = one.actions.iter().filter_map(|action| steps.find(|(_, made)| *made == action));
-            seqs.extend(found.map(|(seq, _)| seq).min());
+        for game_move in &self.game.moves {
+            let matching_steps =
+                game_move.actions.iter().filter_map(|action| steps.find(|(_, logged_action)| *logged_action == action));
+            seqs.extend(matching_steps.map(|(seq, _)| seq).min());
         }
         seqs
     }

@@ -18,7 +18,7 @@ use crate::live::{LiveSession, OpenError, SessionLabel, Sessions};
 /// The most batches that may wait or play.
 const MAX_BATCHES: usize = 500;
 /// How often a run tries to get connections to a shared Postgres. Each try waits for them for a while.
-const MAX_TRIES: usize = 12;
+const MAX_OPEN_TRIES: usize = 12;
 
 pub(super) struct RunQueue {
     sessions: Arc<Sessions>,
@@ -70,7 +70,7 @@ impl RunQueue {
             batches: Mutex::default(),
             learner_locks: LearnerLocks::default(),
             script_permits: Semaphore::new(limits.sessions),
-            board_permits: Semaphore::new(limits.stepped),
+            board_permits: Semaphore::new(limits.stepped_sessions),
         }
     }
 
@@ -111,8 +111,11 @@ impl RunQueue {
     /// The status of a run that has no log yet. `None` if it has one, or if the queue does not know it.
     pub(super) fn status(&self, run: &str) -> Option<RunStatus> {
         let batches = self.batches.lock();
-        let state = |batch: &RunBatch| Some(batch.runs.iter().find(|(id, _)| id == run)?.1.borrow().clone());
-        let (index, state) = batches.iter().enumerate().find_map(|(index, batch)| Some((index, state(batch)?)))?;
+        let state_in = |batch: &RunBatch| {
+            let (_, state) = batch.runs.iter().find(|(id, _)| id == run)?;
+            Some(state.borrow().clone())
+        };
+        let (index, state) = batches.iter().enumerate().find_map(|(index, batch)| Some((index, state_in(batch)?)))?;
         let is_ahead = |batch: &&RunBatch| {
             let shares_permits = (batch.mode == RunMode::Script) == (batches[index].mode == RunMode::Script);
             shares_permits && batch.runs.iter().any(|(_, run)| *run.borrow() == QueuedRunState::Waiting)
@@ -149,7 +152,7 @@ impl RunQueue {
             .iter()
             .flat_map(|batch| &batch.runs)
             .find(|(id, _)| id == run)
-            .map(|run| run.1.subscribe());
+            .map(|(_, state)| state.subscribe());
         if let Some(mut state) = found {
             _ = state.wait_for(|state| matches!(state, QueuedRunState::Played | QueuedRunState::Failed(_))).await;
         }
@@ -173,7 +176,7 @@ impl RunQueue {
             }
         };
         state.send_replace(QueuedRunState::Playing);
-        let script = async {
+        let play_script = async {
             let keep_open = live.watch();
             let actions = request.scenario.steps.into_iter().map(|step| step.action);
             if mode == RunMode::Board {
@@ -189,11 +192,11 @@ impl RunQueue {
             }
             state.send_replace(QueuedRunState::Played);
         };
-        let end = async {
-            cancel.run_until_cancelled(live.over()).await;
+        let close_when_cancelled = async {
+            cancel.run_until_cancelled(live.wait_until_ending()).await;
             live.close().await;
         };
-        tokio::join!(script, end);
+        tokio::join!(play_script, close_when_cancelled);
     }
 
     async fn open(
@@ -203,10 +206,10 @@ impl RunQueue {
         cancel: &CancellationToken,
     ) -> Result<Arc<LiveSession>, OpenError> {
         let open = || self.sessions.open_labelled(learner, request.label.clone(), request.scenario.setup.clone());
-        for _ in 1..MAX_TRIES {
+        for _ in 1..MAX_OPEN_TRIES {
             match open().await {
                 Err(OpenError::Full(_)) if !cancel.is_cancelled() => {}
-                opened => return opened,
+                result => return result,
             }
         }
         open().await

@@ -1,5 +1,8 @@
 //! Tracks which scene and runs a lesson page shows, and saves their results. A task is completed once the event log
 //! shows that its goal was reached, the learner has passed the scene's question, and playback has ended.
+//!
+//! A *script* is the name of one of the lesson's scenarios. In a scene with switches, a *setting* is one position of
+//! those switches, and has its own runs.
 
 use app::lesson::scenes::data::{LearnerState, OpenRun, SceneData, StoredResult};
 use app::stage::run_status::RunStatus;
@@ -12,7 +15,7 @@ use film::PictureKind;
 use scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
-use super::playback::{CLOSED, Playback, Recording};
+use super::playback::{CLOSED_EARLY_MESSAGE, Playback, Recording};
 use super::progress::{self, Results};
 use super::run_queue::{RunMode, RunRequest};
 use super::service::{LESSON, Tutor, TutorError, bad_request, text};
@@ -42,6 +45,7 @@ pub(crate) struct SceneRuns {
 enum SceneRunsState {
     /// The scene stops at its question.
     BeforeQuestion,
+    /// The runs play to their end, because no question holds them back.
     #[serde(alias = "Solution")]
     Free,
     /// The runs are stored results.
@@ -66,50 +70,55 @@ impl SceneRun {
 impl Tutor {
     /// Loads the learner's state in a lesson step: the results, the selected scene, and that scene's runs or activity.
     pub async fn learner_state(&self, learner: &str, step: &'static LessonStep) -> Result<LearnerState, TutorError> {
-        let (text, mut learned) = (text(step)?, self.step_progress(learner, step).await?);
+        let text = text(step)?;
+        let mut learner_state = self.step_progress(learner, step).await?;
         let selection = self.selection(learner, step).await?;
-        let required = || text.page.scenes.iter().filter(|scene| !scene.is_extra);
-        let scene = text.scene(&selection.scene).or_else(|| required().find(|scene| !learned.is_complete(scene)));
-        let scene = scene.or(required().next_back()).ok_or(TutorError::NoStep)?;
-        learned.scene.clone_from(&scene.id);
+        let required_scenes = || text.page.scenes.iter().filter(|scene| !scene.is_extra);
+        let scene =
+            text.scene(&selection.scene).or_else(|| required_scenes().find(|scene| !learner_state.is_complete(scene)));
+        let scene = scene.or(required_scenes().next_back()).ok_or(TutorError::NoStep)?;
+        learner_state.scene.clone_from(&scene.id);
         let mut opened = selection.opened.filter(|opened| opened.scene == scene.id);
         if let Some(activity) = &scene.activity {
             // A puzzle can have the result of an earlier release.
-            opened = opened.filter(|opened| opened.runs.iter().any(|run| learned.result_of(&run.id).is_some()));
+            opened = opened.filter(|opened| opened.runs.iter().any(|run| learner_state.result_of(&run.id).is_some()));
             if opened.is_none() {
-                return self.with_activity(learner, step, activity, learned).await;
+                return self.with_activity(learner, step, activity, learner_state).await;
             }
         }
         if scene.picture == PictureKind::Test {
-            learned.test = Some(learner_test::form(&self.learner_test(learner).await?));
+            learner_state.test = Some(learner_test::form(&self.learner_test(learner).await?));
         }
-        let opened = opened.or_else(|| replay(scene, &learned));
+        let opened = opened.or_else(|| stored_runs(scene, &learner_state));
         let Some(opened) = opened.filter(|opened| !opened.runs.is_empty()) else {
-            let opening = self.opening(learner, step, scene).await?;
-            learned.animation = opening.visible(false).0;
-            learned.animation.end_at(0);
-            learned.statements = opening.statements();
-            return Ok(learned);
+            let opening = self.playback_before_start(learner, step, scene).await?;
+            learner_state.animation = opening.visible(false).0;
+            learner_state.animation.end_at(0);
+            learner_state.statements = opening.statements();
+            return Ok(learner_state);
         };
         // A run that has counted is not checked again, because its script may have changed since.
-        let is_kept = opened.runs.iter().all(|run| learned.result_of(&run.id).is_some());
-        let opened = if is_kept { SceneRuns { state: SceneRunsState::Replay, ..opened } } else { opened };
+        let are_results_stored = opened.runs.iter().all(|run| learner_state.result_of(&run.id).is_some());
+        let opened = if are_results_stored { SceneRuns { state: SceneRunsState::Replay, ..opened } } else { opened };
         let playback = self.playback(learner, step, &opened).await?;
         if opened.state == SceneRunsState::Replay && playback.runs.iter().all(|run| run.status == RunStatus::Ended) {
             // An earlier release may have judged these runs by other rules.
             for (run, result) in opened.runs.iter().zip(playback.results()) {
-                learned.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
+                learner_state.results.entry(run.script.clone()).and_modify(|stored| stored.result = result);
             }
         }
-        learned.statements = playback.statements();
-        let status;
-        (learned.animation, status) = playback.visible(opened.state == SceneRunsState::BeforeQuestion);
+        learner_state.statements = playback.statements();
+        let must_stop = opened.state == SceneRunsState::BeforeQuestion;
+        let (animation, status) = playback.visible(must_stop);
+        learner_state.animation = animation;
         if scene.picture == PictureKind::Test {
-            learned.hints = playback.evaluations().first().and_then(|(task, found)| tasks::hints(text, task, found));
+            learner_state.hints =
+                playback.evaluations().first().and_then(|(task, evaluation)| tasks::hints(text, task, evaluation));
         }
         let SceneRun { id, script } = opened.runs[0].clone();
-        learned.run = Some(OpenRun { id, script, runs: opened.runs.into_iter().map(|run| run.id).collect(), status });
-        Ok(learned)
+        learner_state.run =
+            Some(OpenRun { id, script, runs: opened.runs.into_iter().map(|run| run.id).collect(), status });
+        Ok(learner_state)
     }
 
     /// Selects the scene that the lesson page shows. The last runs that the learner started are remembered, and
@@ -136,12 +145,13 @@ impl Tutor {
         let names = if scene.picture.has_switches() {
             scene.setting_of(legacy::current_run_name(script)).iter().map(|run| run.script.clone()).collect()
         } else {
-            self.scripts(learner, scene).await?
+            self.initial_scripts(learner, scene).await?
         };
         let scripts = names.into_iter().map(with_scenario).collect::<Option<_>>();
         let runs = self.start(learner, &step.number.to_string(), scripts.ok_or(TutorError::NoRun)?).await?;
-        let state = self.step_progress(learner, step).await?;
-        let has_question = scene.strike.is_some() || scene.key.as_ref().is_some_and(|key| !state.is_right(key));
+        let progress = self.step_progress(learner, step).await?;
+        let has_question =
+            scene.strike_label.is_some() || scene.key_question.as_ref().is_some_and(|key| !progress.is_right(key));
         let state = if has_question { SceneRunsState::BeforeQuestion } else { SceneRunsState::Free };
         self.select_runs(learner, step, SceneRuns { scene: scene.id.clone(), runs, state }).await
     }
@@ -190,8 +200,9 @@ impl Tutor {
             PictureKind::Lease => scene.setting_of(script).iter().map(|run| run.script.as_str()).collect(),
             _ => vec![script],
         };
-        let kept = |script: &str| Some(SceneRun { id: results.get(script)?.run.clone(), script: script.to_owned() });
-        let runs = scripts.into_iter().map(kept).collect::<Option<_>>().ok_or_else(no_result)?;
+        let stored_run =
+            |script: &str| Some(SceneRun { id: results.get(script)?.run.clone(), script: script.to_owned() });
+        let runs = scripts.into_iter().map(stored_run).collect::<Option<_>>().ok_or_else(no_result)?;
         self.select_runs(learner, step, SceneRuns { scene: scene.id.clone(), runs, state: SceneRunsState::Replay })
             .await
     }
@@ -199,9 +210,9 @@ impl Tutor {
     /// Goes on after the scene's question. Fails unless the learner has answered it correctly.
     pub async fn resume(&self, learner: &str, step: &'static LessonStep, run: &str) -> Result<(), TutorError> {
         let opened = self.selected_runs(learner, step, run).await?;
-        let state = self.step_progress(learner, step).await?;
-        match text(step)?.scene(&opened.scene).and_then(|scene| scene.key.as_ref()) {
-            Some(key) if !state.is_right(key) => Err(TutorError::OpenQuestion),
+        let progress = self.step_progress(learner, step).await?;
+        match text(step)?.scene(&opened.scene).and_then(|scene| scene.key_question.as_ref()) {
+            Some(key) if !progress.is_right(key) => Err(TutorError::OpenQuestion),
             _ => self.skip_question(learner, step, run).await,
         }
     }
@@ -233,7 +244,7 @@ impl Tutor {
         for (task, evaluation) in playback.evaluations() {
             self.store_proofs(learner, step, task, &evaluation).await?;
         }
-        let _guard = self.0.updating_runs.lock().await;
+        let _guard = self.0.results_update_lock.lock().await;
         let key = progress::results_key(step.number);
         let mut results: Results = self.stored(learner, &key).await?;
         let names = playback.text.scene(&opened.scene).into_iter().flat_map(|scene| &scene.runs);
@@ -271,7 +282,7 @@ impl Tutor {
         };
         let recording = log.and_then(|log| Recording::of(&log, scenario.as_ref().filter(|_| is_new)));
         // A new run has no log if it was closed while it waited in the queue.
-        let why = if is_new { CLOSED } else { "This run is not stored on this server." };
+        let why = if is_new { CLOSED_EARLY_MESSAGE } else { "This run is not stored on this server." };
         let missing = || RunStatus::Failed(why.to_owned());
         Ok(recording.unwrap_or_else(|| Recording::before(&setup, missing())))
     }
@@ -301,7 +312,7 @@ impl Tutor {
     }
 
     /// A scene before its runs.
-    async fn opening(
+    async fn playback_before_start(
         &self,
         learner: &str,
         step: &'static LessonStep,
@@ -310,7 +321,7 @@ impl Tutor {
         let before = |script: &String| {
             Some(Recording::before(&scripts::find(script)?.setup, RunStatus::Starting).of_script(script))
         };
-        let runs = self.scripts(learner, scene).await?.iter().filter_map(before).collect();
+        let runs = self.initial_scripts(learner, scene).await?.iter().filter_map(before).collect();
         let learner_test =
             if scene.picture == PictureKind::Test { Some(self.learner_test(learner).await?) } else { None };
         Ok(Playback {
@@ -323,7 +334,7 @@ impl Tutor {
     }
 
     /// The names of the scenarios that a scene opens with for this learner.
-    async fn scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
+    async fn initial_scripts(&self, learner: &str, scene: &SceneData) -> Result<Vec<String>, LabError> {
         Ok(match scene.picture {
             PictureKind::Test => self.learner_test(learner).await?.scripts().into(),
             picture if picture.has_switches() => scene.runs.iter().take(1).map(|run| run.script.clone()).collect(),
@@ -342,7 +353,7 @@ impl Tutor {
             opened.state != SceneRunsState::Replay && opened.runs.iter().any(|run| legacy::is_retired_run(&run.script))
         });
         // A scene may have gained a run since an earlier release opened it.
-        selection.opened.take_if(|opened| opened.state != SceneRunsState::Replay && lacks_a_run(step, opened));
+        selection.opened.take_if(|opened| opened.state != SceneRunsState::Replay && is_missing_a_run(step, opened));
         // An earlier release may have stopped for a question that the scene no longer has.
         if let Some(opened) = &mut selection.opened
             && opened.state == SceneRunsState::BeforeQuestion
@@ -376,18 +387,18 @@ impl Tutor {
     }
 }
 
-fn lacks_a_run(step: &LessonStep, opened: &SceneRuns) -> bool {
+fn is_missing_a_run(step: &LessonStep, opened: &SceneRuns) -> bool {
     let scene = text(step).ok().and_then(|text| text.scene(&opened.scene));
     scene.is_some_and(|scene| !scene.picture.has_switches() && opened.runs.len() < scene.runs.len())
 }
 
 /// The stored runs of a scene that the learner has completed.
-fn replay(scene: &SceneData, learned: &LearnerState) -> Option<SceneRuns> {
-    let runs = scene
-        .runs
-        .iter()
-        .map(|run| Some(SceneRun { id: learned.results.get(&run.script)?.run.clone(), script: run.script.clone() }));
-    let runs = runs.collect::<Option<_>>().filter(|_| learned.is_complete(scene) && !scene.picture.has_switches())?;
+fn stored_runs(scene: &SceneData, learner_state: &LearnerState) -> Option<SceneRuns> {
+    let runs = scene.runs.iter().map(|run| {
+        Some(SceneRun { id: learner_state.results.get(&run.script)?.run.clone(), script: run.script.clone() })
+    });
+    let runs =
+        runs.collect::<Option<_>>().filter(|_| learner_state.is_complete(scene) && !scene.picture.has_switches())?;
     Some(SceneRuns { scene: scene.id.clone(), runs, state: SceneRunsState::Replay })
 }
 
@@ -407,6 +418,6 @@ mod tests {
             state: SceneRunsState::Free,
         };
         let all = [opened("calm", 4), opened("calm", 5), opened("partition", 1)];
-        assert_eq!(all.map(|opened| lacks_a_run(course::lesson::step(6).unwrap(), &opened)), [true, false, false]);
+        assert_eq!(all.map(|opened| is_missing_a_run(course::lesson::step(6).unwrap(), &opened)), [true, false, false]);
     }
 }

@@ -62,17 +62,17 @@ pub(super) struct TutorState {
     pub(super) sessions: Arc<Sessions>,
     pub(super) run_queue: Arc<RunQueue>,
     /// Incremented whenever any learner's lesson page needs a refresh.
-    changed: signal::Sender<u64>,
+    change_counter: signal::Sender<u64>,
     /// The scenario that each learner last submitted in the editor.
-    pub(super) own: Mutex<BTreeMap<String, EditorRun>>,
+    pub(super) editor_runs: Mutex<BTreeMap<String, EditorRun>>,
     /// The cancellation token of each learner's running scenario.
-    pub(super) stops: Mutex<BTreeMap<String, CancellationToken>>,
+    pub(super) editor_cancel_tokens: Mutex<BTreeMap<String, CancellationToken>>,
     /// Caches the latencies and command counts measured in each run, keyed by run id.
     pub(super) costs: Mutex<BTreeMap<String, StrategyCost>>,
     /// Serializes read-modify-write updates of the stored run results.
-    pub(super) updating_runs: tokio::sync::Mutex<()>,
+    pub(super) results_update_lock: tokio::sync::Mutex<()>,
     /// Limits how many scenarios run at the same time.
-    pub(super) permits: Semaphore,
+    pub(super) editor_permits: Semaphore,
     /// Cancelled when the server shuts down.
     pub(super) shutdown: CancellationToken,
     pub(super) tasks: TaskTracker,
@@ -85,12 +85,12 @@ impl Tutor {
             archive,
             run_queue: Arc::new(RunQueue::new(sessions.clone())),
             sessions,
-            changed: signal::Sender::new(0),
-            own: Mutex::default(),
-            stops: Mutex::default(),
+            change_counter: signal::Sender::new(0),
+            editor_runs: Mutex::default(),
+            editor_cancel_tokens: Mutex::default(),
             costs: Mutex::default(),
-            updating_runs: tokio::sync::Mutex::default(),
-            permits: Semaphore::new(super::own_scenario::MAX_RUNNING),
+            results_update_lock: tokio::sync::Mutex::default(),
+            editor_permits: Semaphore::new(super::own_scenario::MAX_RUNNING),
             shutdown: CancellationToken::new(),
             tasks: TaskTracker::new(),
         }))
@@ -105,7 +105,7 @@ impl Tutor {
 
     /// Notifies when any lesson page may have changed.
     pub fn changes(&self) -> signal::Receiver<u64> {
-        self.0.changed.subscribe()
+        self.0.change_counter.subscribe()
     }
 
     /// Loads the learner's answers, and the references to log events that prove progress on lesson tasks.
@@ -126,8 +126,8 @@ impl Tutor {
     }
 
     pub async fn page(&self, learner: &str, step: &'static LessonStep) -> Result<ScenePage, TutorError> {
-        let learned = self.learner_state(learner, step).await?;
-        let mut page = ScenePage { learner: learned, ..text(step)?.page.clone() };
+        let learner_state = self.learner_state(learner, step).await?;
+        let mut page = ScenePage { learner: learner_state, ..text(step)?.page.clone() };
         for scene in &mut page.scenes {
             if let Some(Activity::Tradeoffs(html)) = &mut scene.activity {
                 *html = super::tradeoffs::html();
@@ -162,9 +162,9 @@ impl Tutor {
         let text = text(step)?;
         let mut results = progress::Results::new();
         for moved in legacy::MOVED_SCENES.iter().filter(|moved| moved.to.0 == step.number) {
-            let before: progress::Results = self.stored(learner, &progress::results_key(moved.from.0)).await?;
+            let former_results: progress::Results = self.stored(learner, &progress::results_key(moved.from.0)).await?;
             let is_moved = |script: &str| text.scene_of(script).is_some_and(|scene| scene.id == moved.to.1);
-            results.extend(before.into_iter().filter(|(script, _)| is_moved(script)));
+            results.extend(former_results.into_iter().filter(|(script, _)| is_moved(script)));
         }
         results.extend(self.stored::<progress::Results>(learner, &progress::results_key(step.number)).await?);
         Ok(results)
@@ -174,18 +174,18 @@ impl Tutor {
     pub async fn proved(&self, learner: &str) -> Result<CertificateData, TutorError> {
         let lesson_progress = self.lesson_progress(learner).await?;
         let control = Control::of(&self.0.lab).await?;
-        let mut here = BTreeSet::new();
+        let mut existing_runs = BTreeSet::new();
         let runs: BTreeSet<&String> =
             lesson_progress.proofs.values().map(|proof| &proof.run).filter(|run| !run.is_empty()).collect();
         for run in runs {
             let is_live = self.0.sessions.get(run).is_some_and(|live| live.owner() == learner);
             if is_live || control.load_run(run).await?.is_some() {
-                here.insert(run.clone());
+                existing_runs.insert(run.clone());
             }
         }
         Ok(CertificateData {
             progress: lesson_progress,
-            here,
+            existing_runs,
             homework: HomeworkProgress::default(),
             at_ms: Utc::now().timestamp_millis(),
         })
@@ -206,18 +206,18 @@ impl Tutor {
             return Err(bad_request("Choose one of the answers first."));
         }
         let state = self.step_progress(learner, step).await?;
-        let late =
+        let is_late =
             text.page.scenes.iter().any(|scene| scene.prediction.as_ref() == Some(question) && state.has_result(scene));
-        if late && state.answers.contains_key(id) {
+        if is_late && state.answers.contains_key(id) {
             return Err(bad_request(
                 "The measured result is already shown, so the prediction cannot be changed any more.",
             ));
         }
         let is_first_in_quiz = text.quiz().any(|other| other == question) && !state.answers.contains_key(id);
         if is_first_in_quiz && !question.right().any(|choice| choice.value == answer) {
-            self.save_answer(learner, step, &question.miss_id(), answer.clone(), late).await?;
+            self.save_answer(learner, step, &question.miss_id(), answer.clone(), is_late).await?;
         }
-        self.save_answer(learner, step, id, answer, late).await
+        self.save_answer(learner, step, id, answer, is_late).await
     }
 
     async fn save_answer(
@@ -236,7 +236,7 @@ impl Tutor {
     /// Runs a scenario that the learner wrote. Fails unless the lesson step has a scenario editor.
     pub fn run_own(&self, learner: &str, step: &LessonStep, script: &str, strategy: &str) -> Result<(), TutorError> {
         match text(step)?.page.scenes.iter().any(|scene| matches!(scene.activity, Some(Activity::Editor { .. }))) {
-            true => self.start_own(learner, script, strategy),
+            true => self.start_editor_run(learner, script, strategy),
             false => Err(TutorError::Bad("This step has no editor for scenarios. Step 7 has one.".to_owned())),
         }
     }
@@ -248,9 +248,9 @@ impl Tutor {
     /// Imports a progress file completely, or not at all.
     pub async fn import(&self, learner: &str, file: &[u8]) -> Result<(), TutorError> {
         let bytes = file.to_vec();
-        let reading = tokio::task::spawn_blocking(move || ProgressFile::read(&bytes));
-        let read = reading.await.map_err(|error| LabError::Lab(error.to_string()))?;
-        let file = read.map_err(|error| TutorError::Bad(error.to_string()))?;
+        let parsing = tokio::task::spawn_blocking(move || ProgressFile::read(&bytes));
+        let parsed = parsing.await.map_err(|error| LabError::Lab(error.to_string()))?;
+        let file = parsed.map_err(|error| TutorError::Bad(error.to_string()))?;
         file.add(&*Control::of(&self.0.lab).await?, learner).await?;
         self.0.changed();
         Ok(())
@@ -292,11 +292,11 @@ fn has_all_marks(progress: &LessonProgress, (step, scene): (u8, &str)) -> bool {
 
 impl TutorState {
     pub(super) fn changed(&self) {
-        self.changed.send_modify(|n| *n += 1);
+        self.change_counter.send_modify(|n| *n += 1);
     }
 
-    pub(super) fn note_own(&self, learner: &str, run: EditorRun) {
-        self.own.lock().insert(learner.to_owned(), run);
+    pub(super) fn update_editor_run(&self, learner: &str, run: EditorRun) {
+        self.editor_runs.lock().insert(learner.to_owned(), run);
         self.changed();
     }
 }

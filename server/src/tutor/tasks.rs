@@ -14,26 +14,28 @@ use crate::control::lesson::ProofRow;
 use crate::matrix::outdated::is_current;
 
 impl Tutor {
-    /// Adds to `learned` what the page needs for `activity`: hints, and the strategy costs or the learner's scenario.
+    /// Adds to `learner_state` what the page needs for `activity`: hints, and the strategy costs or the learner's
+    /// scenario.
     pub(super) async fn with_activity(
         &self,
         learner: &str,
         step: &LessonStep,
         activity: &Activity,
-        mut learned: LearnerState,
+        mut learner_state: LearnerState,
     ) -> Result<LearnerState, TutorError> {
         match activity {
-            Activity::Matrix => learned.costs = self.costs(learner).await?,
-            Activity::Editor { .. } => learned.own = self.own(learner).await?,
+            Activity::Matrix => learner_state.costs = self.costs(learner).await?,
+            Activity::Editor { .. } => learner_state.own = self.last_editor_run(learner).await?,
             Activity::Quiz(_) => {}
             Activity::Puzzle(id) => {
-                learned.shows_solution = self.shows_solution(learner, id).await?;
-                return Ok(learned);
+                learner_state.shows_solution = self.shows_solution(learner, id).await?;
+                return Ok(learner_state);
             }
-            Activity::Tradeoffs(_) => return Ok(learned),
+            Activity::Tradeoffs(_) => return Ok(learner_state),
         }
-        learned.hints = hints(text(step)?, &learned.scene, &self.evaluate(learner, step, &learned.scene).await?);
-        Ok(learned)
+        learner_state.hints =
+            hints(text(step)?, &learner_state.scene, &self.evaluate(learner, step, &learner_state.scene).await?);
+        Ok(learner_state)
     }
 
     /// Marks a matrix, editor or quiz task as completed. Fails if the task's check does not pass yet.

@@ -25,11 +25,11 @@ use crate::live::starts_at_once;
 /// One learner's runs play side by side even on a small machine.
 const MIN_PERMITS: usize = 4;
 /// No more runs may wait or play. That is four for each of 64 learners.
-const MAX_OPEN: usize = 256;
-const MAX_KEPT: usize = 256;
+const MAX_UNFINISHED_RUNS: usize = 256;
+const MAX_CACHED_RUNS: usize = 256;
 /// How long a request waits for runs to end. The page then asks again.
-const WAIT_LIMIT: Duration = Duration::from_secs(10);
-const TOO_SLOW: &str = "This machine was too busy to follow your times, so the run says nothing about them.";
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
+const TOO_SLOW_MESSAGE: &str = "This machine was too busy to follow your times, so the run says nothing about them.";
 
 #[derive(Clone)]
 pub struct LockTimes(Arc<LockTimesState>);
@@ -42,7 +42,7 @@ struct LockTimesState {
     tutor: Tutor,
     permits: FairQueue,
     runs: Mutex<TimesRuns>,
-    ended: watch::Sender<()>,
+    run_ended: watch::Sender<()>,
 }
 
 /// What a run has shown, or why it shows nothing.
@@ -50,11 +50,11 @@ type TimesRunOutcome = Result<(Findings, Timeline), String>;
 
 #[derive(Default)]
 struct TimesRuns {
-    open: Vec<UnfinishedRun>,
+    unfinished: Vec<UnfinishedRun>,
     /// The oldest first.
     ended: VecDeque<(Scenario, TimesRunOutcome)>,
     /// What each learner waits for.
-    wanted: BTreeMap<String, Vec<Scenario>>,
+    awaited: BTreeMap<String, Vec<Scenario>>,
 }
 
 struct UnfinishedRun {
@@ -65,27 +65,32 @@ struct UnfinishedRun {
 impl LockTimes {
     pub fn new(tutor: Tutor) -> LockTimes {
         let permits = FairQueue::new(starts_at_once().max(MIN_PERMITS));
-        LockTimes(Arc::new(LockTimesState { tutor, permits, runs: Mutex::default(), ended: watch::Sender::new(()) }))
+        LockTimes(Arc::new(LockTimesState {
+            tutor,
+            permits,
+            runs: Mutex::default(),
+            run_ended: watch::Sender::new(()),
+        }))
     }
 
     /// Starts the request's runs, and waits for as many of them as it asks for.
     pub async fn page(&self, learner: &str, request: &TimesRequest) -> Result<TimesPage, TooManyRuns> {
         let plans = request.plans();
         let scenarios: Vec<Scenario> = plans.iter().map(RunPlan::scenario).collect();
-        let mut ended = self.0.ended.subscribe();
-        let wanted = match request.wait_for {
+        let mut run_ended = self.0.run_ended.subscribe();
+        let required_count = match request.wait_for {
             WaitFor::Nothing => 0,
             WaitFor::Count(count) => count.min(plans.len()),
             WaitFor::All => plans.len(),
         };
         self.request_runs(learner, &plans, &scenarios, request.wait_for)?;
-        let enough = ended.wait_for(|()| {
+        let enough_ended = run_ended.wait_for(|()| {
             let runs = self.0.runs.lock();
-            scenarios.iter().filter(|scenario| runs.played(scenario).is_some()).count() >= wanted
+            scenarios.iter().filter(|scenario| runs.outcome_of(scenario).is_some()).count() >= required_count
         });
-        self.0.tutor.0.shutdown.run_until_cancelled(tokio::time::timeout(WAIT_LIMIT, enough)).await;
+        self.0.tutor.0.shutdown.run_until_cancelled(tokio::time::timeout(WAIT_TIMEOUT, enough_ended)).await;
         let runs = self.0.runs.lock();
-        let status = |(plan, scenario)| match runs.played(scenario).cloned() {
+        let status = |(plan, scenario)| match runs.outcome_of(scenario).cloned() {
             None => TimesRunStatus::Running,
             Some(Err(why)) => TimesRunStatus::Inconclusive(why),
             Some(Ok((findings, timeline))) => TimesRunStatus::Measured(compose::measured(plan, findings, timeline)),
@@ -103,11 +108,11 @@ impl LockTimes {
         let mut runs = self.0.runs.lock();
         // Sending the form again repeats the runs that were inconclusive.
         if !matches!(wait_for, WaitFor::Count(_)) {
-            runs.ended.retain(|(scenario, played)| played.is_ok() || !scenarios.contains(scenario));
+            runs.ended.retain(|(scenario, outcome)| outcome.is_ok() || !scenarios.contains(scenario));
         }
-        for index in runs.want(learner, scenarios)? {
+        for index in runs.set_awaited(learner, scenarios)? {
             let cancel = self.0.tutor.0.shutdown.child_token();
-            runs.open.push(UnfinishedRun { scenario: scenarios[index].clone(), cancel: cancel.clone() });
+            runs.unfinished.push(UnfinishedRun { scenario: scenarios[index].clone(), cancel: cancel.clone() });
             self.0.tutor.0.tasks.spawn(self.0.clone().play(learner.to_owned(), plans[index].clone(), cancel));
         }
         Ok(())
@@ -115,34 +120,35 @@ impl LockTimes {
 }
 
 impl TimesRuns {
-    fn played(&self, scenario: &Scenario) -> Option<&TimesRunOutcome> {
-        self.ended.iter().find(|(other, _)| other == scenario).map(|(_, played)| played)
+    fn outcome_of(&self, scenario: &Scenario) -> Option<&TimesRunOutcome> {
+        self.ended.iter().find(|(other, _)| other == scenario).map(|(_, outcome)| outcome)
     }
 
     /// Replaces what the learner waits for. Returns the indices of the scenarios that have to be started.
-    fn want(&mut self, learner: &str, scenarios: &[Scenario]) -> Result<Vec<usize>, TooManyRuns> {
-        self.wanted.insert(learner.to_owned(), scenarios.to_vec());
-        let wanted = &self.wanted;
-        let is_unwanted = |run: &mut UnfinishedRun| !wanted.values().any(|scenarios| scenarios.contains(&run.scenario));
-        self.open.extract_if(.., is_unwanted).for_each(|run| run.cancel.cancel());
+    fn set_awaited(&mut self, learner: &str, scenarios: &[Scenario]) -> Result<Vec<usize>, TooManyRuns> {
+        self.awaited.insert(learner.to_owned(), scenarios.to_vec());
+        let awaited = &self.awaited;
+        let is_unwanted =
+            |run: &mut UnfinishedRun| !awaited.values().any(|scenarios| scenarios.contains(&run.scenario));
+        self.unfinished.extract_if(.., is_unwanted).for_each(|run| run.cancel.cancel());
         let is_new = |index: &usize| {
             let scenario = &scenarios[*index];
-            self.played(scenario).is_none() && !self.open.iter().any(|run| run.scenario == *scenario)
+            self.outcome_of(scenario).is_none() && !self.unfinished.iter().any(|run| run.scenario == *scenario)
         };
-        let new: Vec<usize> = (0..scenarios.len()).filter(is_new).collect();
-        let is_full = self.open.len() + new.len() > MAX_OPEN;
-        if is_full || scenarios.iter().all(|scenario| self.played(scenario).is_some()) {
-            self.wanted.remove(learner);
+        let new_indices: Vec<usize> = (0..scenarios.len()).filter(is_new).collect();
+        let is_full = self.unfinished.len() + new_indices.len() > MAX_UNFINISHED_RUNS;
+        if is_full || scenarios.iter().all(|scenario| self.outcome_of(scenario).is_some()) {
+            self.awaited.remove(learner);
         }
-        if is_full { Err(TooManyRuns) } else { Ok(new) }
+        if is_full { Err(TooManyRuns) } else { Ok(new_indices) }
     }
 
-    fn end(&mut self, scenario: Scenario, played: TimesRunOutcome) {
-        self.open.retain(|run| run.scenario != scenario);
-        let open = &self.open;
-        self.wanted.retain(|_, scenarios| open.iter().any(|run| scenarios.contains(&run.scenario)));
-        self.ended.push_back((scenario, played));
-        if self.ended.len() > MAX_KEPT {
+    fn record_outcome(&mut self, scenario: Scenario, outcome: TimesRunOutcome) {
+        self.unfinished.retain(|run| run.scenario != scenario);
+        let unfinished = &self.unfinished;
+        self.awaited.retain(|_, scenarios| unfinished.iter().any(|run| scenarios.contains(&run.scenario)));
+        self.ended.push_back((scenario, outcome));
+        if self.ended.len() > MAX_CACHED_RUNS {
             self.ended.pop_front();
         }
     }
@@ -151,16 +157,16 @@ impl TimesRuns {
 impl LockTimesState {
     async fn play(self: Arc<Self>, learner: String, plan: RunPlan, cancel: CancellationToken) {
         let Some(_permit) = cancel.run_until_cancelled(self.permits.take(&learner)).await else { return };
-        let mut played = Box::pin(self.play_once(&plan, &cancel)).await;
-        if played.is_err() && !cancel.is_cancelled() {
-            played = Box::pin(self.play_once(&plan, &cancel)).await;
+        let mut outcome = Box::pin(self.play_once(&plan, &cancel)).await;
+        if outcome.is_err() && !cancel.is_cancelled() {
+            outcome = Box::pin(self.play_once(&plan, &cancel)).await;
         }
         let mut runs = self.runs.lock();
         if !cancel.is_cancelled() {
-            runs.end(plan.scenario(), played);
+            runs.record_outcome(plan.scenario(), outcome);
         }
         drop(runs);
-        self.ended.send_replace(());
+        self.run_ended.send_replace(());
     }
 
     async fn play_once(&self, plan: &RunPlan, cancel: &CancellationToken) -> TimesRunOutcome {
@@ -174,7 +180,7 @@ impl LockTimesState {
             | RunOutcome::NotApplicable(why)
             | RunOutcome::LabFailed(why) => return Err(format!("The run could not be finished: {why}.")),
         }
-        let findings = plan.findings(&finished.verdict).ok_or(TOO_SLOW)?;
+        let findings = plan.findings(&finished.verdict).ok_or(TOO_SLOW_MESSAGE)?;
         let draw = move || {
             let log: Vec<Event> = finished.events.into_iter().map(Arc::unwrap_or_clone).collect();
             let index = film::LogIndex::of(&log);
@@ -204,9 +210,9 @@ mod tests {
         let scenarios = scenarios(minutes);
         let start =
             |index: usize| UnfinishedRun { scenario: scenarios[index].clone(), cancel: CancellationToken::new() };
-        let started: Vec<UnfinishedRun> = runs.want(learner, &scenarios)?.into_iter().map(start).collect();
+        let started: Vec<UnfinishedRun> = runs.set_awaited(learner, &scenarios)?.into_iter().map(start).collect();
         let tokens = started.iter().map(|run| run.cancel.clone()).collect();
-        runs.open.extend(started);
+        runs.unfinished.extend(started);
         Ok(tokens)
     }
 
@@ -220,22 +226,22 @@ mod tests {
         request_runs(&mut runs, "bob", 2).unwrap();
         assert!(first.iter().all(CancellationToken::is_cancelled));
         assert!(!second.iter().any(CancellationToken::is_cancelled));
-        assert_eq!(runs.open.len(), 4);
+        assert_eq!(runs.unfinished.len(), 4);
     }
 
     #[test]
     fn too_many_learners_are_refused_until_runs_end_and_no_state_is_left() {
         let mut runs = TimesRuns::default();
-        let crowd = (MAX_OPEN / TimesCase::ALL.len()) as u64;
+        let crowd = (MAX_UNFINISHED_RUNS / TimesCase::ALL.len()) as u64;
         for learner in 1..=crowd {
             request_runs(&mut runs, &learner.to_string(), learner).unwrap();
         }
         assert!(request_runs(&mut runs, "one more", crowd + 1).is_err());
         assert!(request_runs(&mut runs, "one who shares", 1).is_ok());
         for minutes in 1..=crowd + 1 {
-            scenarios(minutes).into_iter().for_each(|scenario| runs.end(scenario, Err(String::new())));
+            scenarios(minutes).into_iter().for_each(|scenario| runs.record_outcome(scenario, Err(String::new())));
         }
-        assert_eq!((runs.open.len(), runs.wanted.len(), runs.ended.len()), (0, 0, MAX_KEPT));
+        assert_eq!((runs.unfinished.len(), runs.awaited.len(), runs.ended.len()), (0, 0, MAX_CACHED_RUNS));
         assert_eq!(request_runs(&mut runs, "one more", 1).unwrap().len(), 4, "the oldest runs have been forgotten");
     }
 }

@@ -1,4 +1,6 @@
 //! Ends a session, or a full segment of its log, and stores it as a run. Until then, a journal keeps the log on disk.
+//!
+//! A long session's event log is split into *segments* of limited size, and each segment has its own run id.
 
 use domain::event::{CloseReason, EndReason, Kind};
 use domain::setup::{Gated, Setup};
@@ -14,12 +16,12 @@ impl LiveSession {
 
     /// Has the session ended, or is it about to end?
     pub fn is_over(&self) -> bool {
-        self.ending.is_cancelled()
+        self.close_token.is_cancelled()
     }
 
     /// Returns when the session begins to end.
-    pub async fn over(&self) {
-        self.ending.cancelled().await;
+    pub async fn wait_until_ending(&self) {
+        self.close_token.cancelled().await;
     }
 
     /// Ends and stores the session. Returns when all its processes are gone.
@@ -44,10 +46,10 @@ impl LiveSession {
 
     /// Closes the session for a new start. A run in which nothing but the opening has happened is not stored.
     pub(in crate::live) async fn close_for_restart(&self) {
-        self.ending.cancel();
+        self.close_token.cancel();
         let mut history = self.history.lock().await;
-        let opening = history.player.move_list.opening;
-        history.should_store = opening == 0 || history.player.step as usize > opening;
+        let opening_move_count = history.player.move_list.opening;
+        history.should_store = opening_move_count == 0 || history.player.step as usize > opening_move_count;
         drop(history);
         self.close_as(CloseReason::Replaced).await;
     }
@@ -58,8 +60,8 @@ impl LiveSession {
         self.close().await;
     }
 
-    pub(in crate::live) async fn end(&self, why: EndReason, cause: Option<CloseReason>) {
-        self.ending.cancel();
+    pub(in crate::live) async fn end(&self, reason: EndReason, cause: Option<CloseReason>) {
+        self.close_token.cancel();
         // Wait for the cancelled action to release the `history` mutex.
         let mut history = self.history.lock().await;
         if std::mem::replace(&mut history.has_ended, true) {
@@ -72,7 +74,7 @@ impl LiveSession {
         }
         // The stores may have been closed already, to make room for others.
         if !self.log().is_ended() {
-            self.env().end(why).await;
+            self.env().end(reason).await;
         }
         self.closing_stores.close();
         self.closing_stores.wait().await;
@@ -86,22 +88,22 @@ impl LiveSession {
         } else if let Some(journal) = journal {
             journal.discard();
         }
-        shared.open.lock().retain(|live| !std::ptr::eq(&**live, self));
+        shared.open_sessions.lock().retain(|live| !std::ptr::eq(&**live, self));
     }
 
     pub(in crate::live) async fn new_segment(&self) {
         let _guard = self.history.lock().await;
         let Some(shared) = self.shared.upgrade().filter(|_| !self.is_over()) else { return };
-        let (old, id) = (self.log(), self.id());
+        let (full_log, id) = (self.log(), self.id());
         self.full_segments.lock().push(id);
         self.env().new_segment();
         let journal = self.journal.lock().take();
         self.start_journal(&shared);
-        shared.store(&self.owner, &old, journal).await;
+        shared.store(&self.owner, &full_log, journal).await;
     }
 
     pub(super) fn start_journal(&self, shared: &Shared) {
-        match Journal::start(&shared.folder, &self.id(), &self.owner, self.log()) {
+        match Journal::start(&shared.journal_folder, &self.id(), &self.owner, self.log()) {
             Ok(journal) => *self.journal.lock() = Some(journal),
             Err(error) => tracing::error!(%error, "cannot create the file for a live session's event log"),
         }

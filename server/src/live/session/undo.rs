@@ -30,21 +30,23 @@ impl LiveSession {
             return Err(ActionError::BadValue("on timers there are no moves to undo; choose By hand first".to_owned()));
         }
         let move_list = history.player.move_list.clone();
-        let (undone, earlier) =
+        let (first_undone, remaining_moves) =
             move_list.before(count).ok_or_else(|| ActionError::bad_undo_count(move_list.undoable()))?;
-        let not_undone = |error: ActionError| match error {
+        let to_undo_error = |error: ActionError| match error {
             ActionError::Lab(_) => error,
             _ => ActionError::NotUndone(error.to_string()),
         };
-        let (connections, room) = self.reserve_successor(&self.setup()).await.map_err(not_undone)?;
-        let present = if room == ReplacementOrder::OldRunEndsFirst {
+        let (connections, replacement_order) = self.reserve_successor(&self.setup()).await.map_err(to_undo_error)?;
+        let current_state = if replacement_order == ReplacementOrder::OldRunEndsFirst {
             Some(self.close_stores(&mut history.player, CloseReason::StoresLost).await)
         } else {
             None
         };
-        if let Err(error) = self.rebuild(&mut history.player, connections, earlier, &undone.condition).await {
-            if let Some(present) = present
-                && self.restore(&mut history.player, &present).await.is_err()
+        if let Err(error) =
+            self.rebuild(&mut history.player, connections, remaining_moves, &first_undone.condition).await
+        {
+            if let Some(current_state) = current_state
+                && self.restore(&mut history.player, &current_state).await.is_err()
             {
                 drop(history);
                 self.suspend(CloseReason::StoresLost).await;
@@ -54,11 +56,11 @@ impl LiveSession {
                 Some(why) if !matches!(error, ActionError::Lab(_)) => {
                     ActionError::NotUndone(format!("{error}. {}", why.warning()))
                 }
-                _ => not_undone(error),
+                _ => to_undo_error(error),
             });
         }
         history.undo_count += 1;
-        let summary = MoveSummary::of(&history.player.move_list, Some(short_form(&undone.action)));
+        let summary = MoveSummary::of(&history.player.move_list, Some(short_form(&first_undone.action)));
         self.publish_summary(summary.clone());
         Ok(summary)
     }
@@ -75,11 +77,11 @@ impl LiveSession {
             self.suspend(CloseReason::Replaced).await;
             return start.await;
         }
-        let present = self.close_stores(&mut history.player, CloseReason::Replaced).await;
+        let current_state = self.close_stores(&mut history.player, CloseReason::Replaced).await;
         let started = start.await;
         if started.is_ok() {
-            self.give_up();
-        } else if self.restore(&mut history.player, &present).await.is_err() {
+            self.end_without_stores();
+        } else if self.restore(&mut history.player, &current_state).await.is_err() {
             drop(history);
             self.suspend(CloseReason::StoresLost).await;
         }
@@ -99,55 +101,58 @@ impl LiveSession {
     async fn close_stores(&self, player: &mut Player, cause: CloseReason) -> StartCondition {
         let env = self.env();
         player.record_time(&env);
-        let present = StartCondition::Recorded(player.current_state(&env));
+        let current_state = StartCondition::Recorded(player.current_state(&env));
         self.detached_log.lock().get_or_insert_with(|| env.recorder.detach());
         env.recorder.note(Kind::BrokenOff { cause: Some(cause) });
         env.end(EndReason::Closed).await;
-        present
+        current_state
     }
 
-    async fn restore(&self, player: &mut Player, present: &StartCondition) -> Result<(), ActionError> {
+    /// Replays all moves on new stores, after `close_stores`. Ends the session if that fails.
+    async fn restore(&self, player: &mut Player, current_state: &StartCondition) -> Result<(), ActionError> {
         let restored = async {
             let (connections, _) = self.reserve_successor(&self.setup()).await?;
-            self.rebuild(player, connections, &player.move_list.moves.clone(), present).await
+            self.rebuild(player, connections, &player.move_list.moves.clone(), current_state).await
         };
-        restored.await.inspect_err(|_| self.give_up())
+        restored.await.inspect_err(|_| self.end_without_stores())
     }
 
     /// Ends the session. The detached log gets the events that were recorded when its stores were closed.
-    fn give_up(&self) {
-        self.ending.cancel();
+    fn end_without_stores(&self) {
+        self.close_token.cancel();
         if let Some(log) = self.detached_log.lock().take() {
             self.env().recorder.take_over(log);
         }
     }
 
+    /// Opens new stores and replicas, replays `moves` on them, and then switches the session over to them.
     async fn rebuild(
         &self,
         player: &mut Player,
         connections: Reservation,
         moves: &[ListedMove],
-        end: &StartCondition,
+        end_condition: &StartCondition,
     ) -> Result<(), ActionError> {
         let shared = self.shared.upgrade().ok_or(ActionError::Ended)?;
-        let old = self.env();
-        let new = old.open_again(&shared.lab, player.move_list.from.clone(), connections).await?;
-        let repeated = self.ending.run_until_cancelled(Box::pin(player.repeat(&new, moves, end))).await;
+        let old_env = self.env();
+        let new_env = old_env.open_again(&shared.lab, player.move_list.from.clone(), connections).await?;
+        let repeated =
+            self.close_token.run_until_cancelled(Box::pin(player.repeat(&new_env, moves, end_condition))).await;
         match repeated.unwrap_or(Err(ActionError::Ended)) {
             Ok(successor) => *player = successor,
             Err(error) => {
-                new.end(EndReason::Closed).await;
+                new_env.end(EndReason::Closed).await;
                 return Err(error);
             }
         }
         {
             let mut detached = self.detached_log.lock();
-            new.recorder.take_over(detached.take().unwrap_or_else(|| old.recorder.detach()));
-            player.mark_all_recorded(&new);
-            *self.env.lock() = new;
+            new_env.recorder.take_over(detached.take().unwrap_or_else(|| old_env.recorder.detach()));
+            player.mark_all_recorded(&new_env);
+            *self.env.lock() = new_env;
         }
-        if !old.recorder.log().is_ended() {
-            self.closing_stores.spawn(async move { old.end(EndReason::Closed).await });
+        if !old_env.recorder.log().is_ended() {
+            self.closing_stores.spawn(async move { old_env.end(EndReason::Closed).await });
         }
         Ok(())
     }

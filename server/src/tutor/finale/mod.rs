@@ -19,7 +19,7 @@ use super::{Tutor, TutorError};
 use crate::control::Control;
 use crate::control::lesson::ProofRow;
 
-const BENCH_KEY: &str = "lesson/fix/bench";
+const PROGRESS_KEY: &str = "lesson/fix/bench";
 
 #[derive(Clone)]
 pub struct Finale {
@@ -58,20 +58,25 @@ impl Finale {
 
     /// The learner's page. The finale counts as soon as that page has six good nights with the lock on.
     pub async fn page(&self, learner: &str) -> Result<FinaleMainPage, TutorError> {
-        let mut bench = self.bench(learner).await?;
-        self.nights.request_runs(learner, bench.switches).await?;
-        let runs = self.nights.runs(bench.switches);
+        let mut progress = self.load_or_create_progress(learner).await?;
+        self.nights.request_runs(learner, progress.switches).await?;
+        let runs = self.nights.runs(progress.switches);
         if Goal::ExactlyOnce.is_reached(&runs.review()) {
             self.store_proofs(learner, &runs).await?;
         }
-        let progress = self.tutor.lesson_progress(learner).await?;
-        if progress.has_fixed_the_job() {
-            bench.goal = Goal::Free;
+        let lesson_progress = self.tutor.lesson_progress(learner).await?;
+        if lesson_progress.has_fixed_the_job() {
+            progress.goal = Goal::Free;
         }
         let route = self.tutor.route_stop(learner).await?.filter(|stop| *stop == short_route::FINALE);
         Ok(FinaleMainPage {
             route,
-            ..compose::main_page(bench, &runs, &self.nights.runs(bench.before).review(), progress.steps())
+            ..compose::main_page(
+                progress,
+                &runs,
+                &self.nights.runs(progress.previous_switches).review(),
+                lesson_progress.steps(),
+            )
         })
     }
 
@@ -85,77 +90,88 @@ impl Finale {
             _ => finale::script(switches, night).map(|script| Film::before(&script.setup, TICK_MS)),
         };
         let steps = self.tutor.lesson_progress(learner).await?.steps();
-        let bench = self.tutor.stored(learner, BENCH_KEY).await?;
-        Ok(compose::night(bench, night, &runs, film.ok_or(TutorError::NoRun)?, steps))
+        let progress = self.tutor.stored(learner, PROGRESS_KEY).await?;
+        Ok(compose::night(progress, night, &runs, film.ok_or(TutorError::NoRun)?, steps))
     }
 
     pub async fn handle(&self, learner: &str, request: FinaleRequest) -> Result<(), TutorError> {
-        let mut bench = self.bench(learner).await?;
-        let before = bench.switches;
+        let mut progress = self.load_or_create_progress(learner).await?;
+        let old_switches = progress.switches;
         let switches = match request {
-            FinaleRequest::TurnOn(switch) => before.with(switch)?,
-            FinaleRequest::TurnOff(switch) => before.without(switch),
+            FinaleRequest::TurnOn(switch) => old_switches.with(switch)?,
+            FinaleRequest::TurnOff(switch) => old_switches.without(switch),
             FinaleRequest::Consider(switch) => {
-                bench.asked = FinaleQuestion::before(switch);
-                bench.answer = None;
-                before
+                progress.open_question = FinaleQuestion::before(switch);
+                progress.answer = None;
+                old_switches
             }
             FinaleRequest::Answer(answer) if answer.turns_on() => {
-                bench.asked = None;
-                bench.passed = bench.passed.max(Some(answer.question()));
-                before.with(answer.question().switch())?
+                progress.open_question = None;
+                progress.last_passed_question = progress.last_passed_question.max(Some(answer.question()));
+                old_switches.with(answer.question().switch())?
             }
-            FinaleRequest::Answer(_) => before,
+            FinaleRequest::Answer(_) => old_switches,
             FinaleRequest::Set(switches) => {
-                bench.goal = Goal::Free;
+                progress.goal = Goal::Free;
                 switches
             }
             FinaleRequest::NextGoal => {
                 // A server that was restarted since the page was shown has to load the nights first.
-                self.nights.request_runs(learner, before).await?;
-                if let Some(goal) = bench.goal.next()
-                    && bench.goal.is_reached(&self.nights.runs(before).review())
+                self.nights.request_runs(learner, old_switches).await?;
+                if let Some(goal) = progress.goal.next()
+                    && progress.goal.is_reached(&self.nights.runs(old_switches).review())
                 {
-                    bench = FinaleProgress { goal, before, hints: 0, is_shown: false, answer: None, ..bench };
+                    progress = FinaleProgress {
+                        goal,
+                        previous_switches: old_switches,
+                        hint_count: 0,
+                        is_change_by_show_me: false,
+                        answer: None,
+                        ..progress
+                    };
                 }
-                before
+                old_switches
             }
-            FinaleRequest::ShowMe => before.first_off().map_or(Ok(before), |switch| before.with(switch))?,
+            FinaleRequest::ShowMe => {
+                old_switches.first_off().map_or(Ok(old_switches), |switch| old_switches.with(switch))?
+            }
             FinaleRequest::Hint => {
-                bench.hints += usize::from(self.nights.runs(before).review().is_complete());
-                before
+                progress.hint_count += usize::from(self.nights.runs(old_switches).review().is_complete());
+                old_switches
             }
             FinaleRequest::RunAgain => {
-                self.nights.forget_inconclusive(before);
-                before
+                self.nights.forget_inconclusive(old_switches);
+                old_switches
             }
         };
-        if switches != before {
-            bench = FinaleProgress {
-                goal: bench.goal,
-                passed: bench.passed,
-                asked: bench.asked.filter(|open| switches.allows(open.switch()) && !switches.has(open.switch())),
-                before,
-                is_shown: request == FinaleRequest::ShowMe,
-                ..self.new_bench(learner, switches).await?
+        if switches != old_switches {
+            progress = FinaleProgress {
+                goal: progress.goal,
+                last_passed_question: progress.last_passed_question,
+                open_question: progress
+                    .open_question
+                    .filter(|question| switches.allows(question.switch()) && !switches.has(question.switch())),
+                previous_switches: old_switches,
+                is_change_by_show_me: request == FinaleRequest::ShowMe,
+                ..self.new_progress(learner, switches).await?
             };
         }
         if let FinaleRequest::Answer(answer) = request {
-            bench.answer = Some(answer);
+            progress.answer = Some(answer);
         }
-        Ok(self.tutor.store(learner, BENCH_KEY, &bench).await?)
+        Ok(self.tutor.store(learner, PROGRESS_KEY, &progress).await?)
     }
 
-    async fn bench(&self, learner: &str) -> Result<FinaleProgress, TutorError> {
-        if let Some(bench) = self.tutor.stored::<Option<FinaleProgress>>(learner, BENCH_KEY).await? {
-            return Ok(FinaleProgress { goal: bench.goal.first_that_permits(bench.switches), ..bench });
+    async fn load_or_create_progress(&self, learner: &str) -> Result<FinaleProgress, TutorError> {
+        if let Some(progress) = self.tutor.stored::<Option<FinaleProgress>>(learner, PROGRESS_KEY).await? {
+            return Ok(FinaleProgress { goal: progress.goal.first_that_permits(progress.switches), ..progress });
         }
-        let bench = self.new_bench(learner, Switches::default()).await?;
-        self.tutor.store(learner, BENCH_KEY, &bench).await?;
-        Ok(bench)
+        let progress = self.new_progress(learner, Switches::default()).await?;
+        self.tutor.store(learner, PROGRESS_KEY, &progress).await?;
+        Ok(progress)
     }
 
-    async fn new_bench(&self, learner: &str, switches: Switches) -> Result<FinaleProgress, TutorError> {
+    async fn new_progress(&self, learner: &str, switches: Switches) -> Result<FinaleProgress, TutorError> {
         Ok(FinaleProgress {
             switches,
             is_reused: self.nights.request_runs(learner, switches).await? == RunOrigin::Reused,

@@ -69,26 +69,26 @@ impl Nights {
         learner: &str,
         switches: Switches,
     ) -> Result<RunOrigin, RunArchiveError> {
-        let mut found = Vec::new();
+        let mut stored_statuses = Vec::new();
         for key in NIGHTS.map(|night| (switches, night)) {
             let is_known = self.states.lock().contains_key(&key);
-            found.push((key, if is_known { None } else { self.stored(key).await? }));
+            stored_statuses.push((key, if is_known { None } else { self.load_stored_status(key).await? }));
         }
         let now = Instant::now();
         let mut states = self.states.lock();
-        let mut started = 0;
-        for (key, stored) in found {
+        let mut new_count = 0;
+        for (key, stored) in stored_statuses {
             let state =
                 states.entry(key).or_insert(stored.map_or(NightState::Waiting(BTreeMap::new()), NightState::Begun));
-            let NightState::Waiting(asked) = state else { continue };
-            if asked.is_empty() {
-                started += 1;
+            let NightState::Waiting(requested_at) = state else { continue };
+            if requested_at.is_empty() {
+                new_count += 1;
             }
-            if asked.insert(learner.to_owned(), now).is_none() {
+            if requested_at.insert(learner.to_owned(), now).is_none() {
                 self.tutor.0.tasks.spawn(self.clone().play_next(learner.to_owned()));
             }
         }
-        Ok(if started == NIGHTS.len() { RunOrigin::New } else { RunOrigin::Reused })
+        Ok(if new_count == NIGHTS.len() { RunOrigin::New } else { RunOrigin::Reused })
     }
 
     pub(super) fn runs(&self, switches: Switches) -> NightRuns {
@@ -106,12 +106,12 @@ impl Nights {
         });
     }
 
-    async fn stored(&self, key: NightKey) -> Result<Option<NightStatus>, RunArchiveError> {
+    async fn load_stored_status(&self, key: NightKey) -> Result<Option<NightStatus>, RunArchiveError> {
         let Some(trial) = trial(key) else { return Ok(None) };
         let control = Control::of(&self.tutor.0.lab).await?;
         let Some(run) = control.shared_run(&trial.tag, &script_hash(&trial.scenario)).await? else { return Ok(None) };
         let events = self.tutor.0.archive.log(&run).await?.after(0);
-        Ok(measured(run, &events))
+        Ok(measured_status(run, &events))
     }
 
     async fn play_next(self: Arc<Self>, learner: String) {
@@ -128,7 +128,7 @@ impl Nights {
     fn begin_next(&self, learner: &str) -> Option<NightKey> {
         let mut states = self.states.lock();
         let waiting = states.iter().filter_map(|(key, state)| match state {
-            NightState::Waiting(asked) => Some((Reverse(*asked.get(learner)?), *key)),
+            NightState::Waiting(requested_at) => Some((Reverse(*requested_at.get(learner)?), *key)),
             NightState::Begun(_) => None,
         });
         let (_, key) = waiting.min()?;
@@ -142,7 +142,7 @@ impl Nights {
         if matches!(result.coverage, Coverage::Inconclusive | Coverage::NotApplicable) {
             return Err(result.why.map_or(NightError::Undecided, NightError::Disturbed));
         }
-        measured(shared.archive.save(None, &result.events).await?, &result.events).ok_or(NightError::Undecided)
+        measured_status(shared.archive.save(None, &result.events).await?, &result.events).ok_or(NightError::Undecided)
     }
 }
 
@@ -151,6 +151,6 @@ fn trial((switches, night): NightKey) -> Option<MatrixTrial> {
     Some(MatrixTrial::of_scenario(night.name().to_owned(), finale::script(switches, night)?, tag, None))
 }
 
-fn measured(run: String, events: &[Arc<Event>]) -> Option<NightStatus> {
+fn measured_status(run: String, events: &[Arc<Event>]) -> Option<NightStatus> {
     Some(NightStatus::Measured { run, last_event: events.last()?.seq, summary: judged(events).summary()? })
 }

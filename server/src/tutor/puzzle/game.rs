@@ -1,5 +1,9 @@
 //! What is stored of a learner's puzzle, and the rules for changing it. The moves outlast their session, so a session
 //! can be closed whenever it is idle.
+//!
+//! An *approach* is one way to reach a puzzle's goal. A *remedy* replays the winning moves with a check at the bank
+//! that prevents the harm. A *round* says which of these is being played: the learner's own try, a second goal, a shown
+//! solution or the remedy.
 
 use std::collections::BTreeSet;
 
@@ -30,14 +34,18 @@ pub(super) struct SavedGame {
     pub round: PuzzleRound,
     /// The job with which the moves were made. In earlier releases every job checked its lease, which is the default.
     handler: Handler,
-    /// Whether the job's check is a move of its own in `moves`, and in `winning`. In earlier releases it never was.
+    /// Whether the job's check is a move of its own in `moves`, and in `winning_moves`. In earlier releases it never
+    /// was.
     has_check_move: bool,
     winning_has_check_move: bool,
     /// The ids of the approaches that the learner has found, and of those that "Show me" has played.
-    found: BTreeSet<String>,
-    shown: BTreeSet<String>,
+    #[serde(rename = "found")]
+    found_approaches: BTreeSet<String>,
+    #[serde(rename = "shown")]
+    shown_approaches: BTreeSet<String>,
     /// The moves that last reached the goal.
-    winning: Vec<Move>,
+    #[serde(rename = "winning")]
+    winning_moves: Vec<Move>,
     winning_times: Vec<(usize, Action)>,
     has_seen_remedy: bool,
 }
@@ -58,8 +66,8 @@ impl SavedGame {
 
     /// A second goal stays until it is reached.
     pub fn begin_again(&mut self, puzzle: &Puzzle) {
-        let is_open = self.round == PuzzleRound::Second && !self.knows(&puzzle.approaches[0]);
-        self.begin(if is_open { PuzzleRound::Second } else { PuzzleRound::Own }, Vec::new());
+        let is_second_goal_open = self.round == PuzzleRound::Second && !self.has_seen(&puzzle.approaches[0]);
+        self.begin(if is_second_goal_open { PuzzleRound::Second } else { PuzzleRound::Own }, Vec::new());
     }
 
     pub fn begin_solution(&mut self, puzzle: &Puzzle) -> Result<(), TutorError> {
@@ -78,7 +86,7 @@ impl SavedGame {
             .ok_or_else(|| bad_request("There is nothing more to show right now. Reload the page."))?
         {
             FollowUp::SecondGoal => self.begin(PuzzleRound::Second, Vec::new()),
-            FollowUp::Remedy(_) => self.begin(PuzzleRound::Remedy, self.winning.clone()),
+            FollowUp::Remedy(_) => self.begin(PuzzleRound::Remedy, self.winning_moves.clone()),
         }
         Ok(())
     }
@@ -126,12 +134,12 @@ impl SavedGame {
         match status {
             PuzzleStatus::Solved { approach, .. } => {
                 let approaches = if matches!(self.round, PuzzleRound::Own | PuzzleRound::Second) {
-                    &mut self.found
+                    &mut self.found_approaches
                 } else {
-                    &mut self.shown
+                    &mut self.shown_approaches
                 };
                 approaches.insert((*approach).to_owned());
-                self.winning.clone_from(&self.moves);
+                self.winning_moves.clone_from(&self.moves);
                 self.winning_times.clone_from(&self.times);
                 self.winning_has_check_move = self.has_check_move;
             }
@@ -153,11 +161,11 @@ impl SavedGame {
     }
 
     pub fn is_done(&self) -> bool {
-        !self.winning.is_empty()
+        !self.winning_moves.is_empty()
     }
 
     pub fn actions(&self) -> impl Iterator<Item = &Action> {
-        self.moves.iter().flat_map(|one| &one.actions)
+        self.moves.iter().flat_map(|game_move| &game_move.actions)
     }
 
     /// Sets the scene, and makes the moves. A game without moves takes the puzzle's present job.
@@ -168,17 +176,17 @@ impl SavedGame {
             self.has_check_move = true;
         }
         setup.handler = self.handler;
-        if let (Gated::Yes(further), false) = (&mut setup.gated, self.has_check_move) {
-            further.retain(|command| *command != CommandName::Effect);
+        if let (Gated::Yes(gated_commands), false) = (&mut setup.gated, self.has_check_move) {
+            gated_commands.retain(|command| *command != CommandName::Effect);
         }
         if let Some(remedy) = self.remedy(puzzle) {
             setup.guard = vec![remedy.guard];
         }
         let mut actions: Vec<Action> = puzzle.opening().into_iter().chain(self.actions().cloned()).collect();
-        for (place, time) in &self.times {
+        for (index, time) in &self.times {
             // After an Undo that failed, the last ones may belong to a move that is gone.
-            if *place <= actions.len() {
-                actions.insert(*place, time.clone());
+            if *index <= actions.len() {
+                actions.insert(*index, time.clone());
             }
         }
         Scenario {
@@ -194,8 +202,10 @@ impl SavedGame {
 
     /// The part of the board that needs no session.
     pub fn overview(&self, puzzle: &'static Puzzle) -> PuzzleState {
-        let approach = |approach: &Approach| match (self.found.contains(approach.id), self.shown.contains(approach.id))
-        {
+        let approach = |approach: &Approach| match (
+            self.found_approaches.contains(approach.id),
+            self.shown_approaches.contains(approach.id),
+        ) {
             (true, _) => puzzle::WayStatus::Found(approach.title.to_owned()),
             (_, true) => puzzle::WayStatus::Shown(approach.title.to_owned()),
             _ => puzzle::WayStatus::Unknown,
@@ -225,19 +235,22 @@ impl SavedGame {
         puzzle.remedy.as_ref().filter(|_| self.round == PuzzleRound::Remedy)
     }
 
-    fn knows(&self, approach: &Approach) -> bool {
-        self.found.contains(approach.id) || self.shown.contains(approach.id)
+    fn has_seen(&self, approach: &Approach) -> bool {
+        self.found_approaches.contains(approach.id) || self.shown_approaches.contains(approach.id)
     }
 
     fn next_approach(&self, puzzle: &Puzzle) -> &'static Approach {
-        puzzle.approaches.iter().find(|approach| !self.knows(approach)).unwrap_or(&puzzle.approaches[0])
+        puzzle.approaches.iter().find(|approach| !self.has_seen(approach)).unwrap_or(&puzzle.approaches[0])
     }
 
     fn follow_up(&self, puzzle: &'static Puzzle) -> Option<FollowUp> {
-        let goal =
-            (self.round != PuzzleRound::Second && !self.knows(&puzzle.approaches[0])).then_some(FollowUp::SecondGoal);
-        let remedy = puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(FollowUp::Remedy);
-        goal.or(remedy).filter(|_| self.is_done())
+        if !self.is_done() {
+            return None;
+        }
+        if self.round != PuzzleRound::Second && !self.has_seen(&puzzle.approaches[0]) {
+            return Some(FollowUp::SecondGoal);
+        }
+        puzzle.remedy.as_ref().filter(|_| !self.has_seen_remedy).map(FollowUp::Remedy)
     }
 }
 
@@ -268,7 +281,7 @@ mod tests {
         assert!(!stops(&mut game));
         game.begin_again(puzzle);
         assert!(stops(&mut game));
-        game.begin(PuzzleRound::Remedy, game.winning.clone());
+        game.begin(PuzzleRound::Remedy, game.winning_moves.clone());
         assert!(!stops(&mut game), "the winning moves are still the old ones");
     }
 }
