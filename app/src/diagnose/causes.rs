@@ -37,7 +37,7 @@ impl MarkdownSection {
     }
 
     fn subsections(self, separator: &'static str) -> impl Iterator<Item = MarkdownSection> {
-        self.body.split(separator).skip(1).map(MarkdownSection::read)
+        self.body.split(separator).skip(1).map(MarkdownSection::parse)
     }
 }
 

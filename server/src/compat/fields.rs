@@ -107,8 +107,8 @@ async fn opened_cell(board: &MatrixBoard, page: &MatrixPage, cell: &ShownCell) -
     // Before the result, the expectation would give away the right guess.
     let measured = as_reported(cell, &page.query).filter(|measured| measured.coverage.is_conclusive());
     let expected = match measured.and_then(|measured| measured.cell.expected()) {
-        Some(Expectation::Coverage(expectation)) => {
-            json!({ "coverage": expectation.with_guard(guard), "limit": expectation.limit(guard), "why": expectation.why })
+        Some(Expectation::Coverage(known)) => {
+            json!({ "coverage": known.with_guard(guard), "limit": known.limit(guard), "why": known.why })
         }
         Some(Expectation::Outcome(_)) | None => Value::Null,
     };
@@ -117,7 +117,7 @@ async fn opened_cell(board: &MatrixBoard, page: &MatrixPage, cell: &ShownCell) -
     let finding = verdict.stale_effects.iter().chain(&verdict.overlaps).find(|finding| finding.certain);
     let second_payment = events
         .iter()
-        .find(|event| matches!(event.kind, Kind::EffectSettled { nth: 2.., response: EffectAnswer::Accepted, .. }));
+        .find(|event| matches!(event.kind, Kind::EffectSettled { nth: 2.., answer: EffectAnswer::Accepted, .. }));
     let foreign_releases = verdict.foreign_releases.iter().filter(|finding| finding.certain).count();
     json!({
         "name": cell.name,

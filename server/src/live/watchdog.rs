@@ -52,10 +52,11 @@ async fn keep_within_limits(live: &LiveSession) {
     while !live.is_over() {
         let Some(shared) = live.shared.upgrade() else { return };
         let mut log_length = live.log().changed();
+        let max_events = shared.limits.max_segment_events;
         tokio::select! {
             () = live.close_token.cancelled() => {}
             () = sleep(IDLE_CHECK_INTERVAL) => pause_or_close_if_idle(live, &shared).await,
-            true = async { log_length.wait_for(|newest_seq| *newest_seq >= shared.limits.max_segment_events).await.is_ok() } => {
+            true = async { log_length.wait_for(|length| *length >= max_events).await.is_ok() } => {
                 live.new_segment().await;
             }
             () = shared.lab.warden_died() => live.end(EndReason::LabFailed, None).await,

@@ -300,7 +300,7 @@ impl<'a> StepParser<'a> {
                     let [label, text] = columns(switch);
                     data.switch = Some(SceneSwitch { label: plain_text(label), html: self.html(text) });
                 }
-                Some(("^ ", follow_up)) => data.follow_up = Some(columns::<2>(follow_up).map(plain).into()),
+                Some(("^ ", follow_up)) => data.follow_up = Some(columns::<2>(follow_up).map(plain_text).into()),
                 Some(("! ", text)) => data.headline = self.inline_html(text),
                 Some(("= ", text)) => data.after += &self.html(text),
                 _ => story.push(*line),

@@ -86,7 +86,7 @@ fn the_short_route_keeps_its_time_and_leads_to_the_finale() {
         assert_eq!(path, short_route::path((step, scene)));
         let text = Lesson::step(step).unwrap();
         seconds += minutes::scene_seconds(text, text.scene(scene).unwrap());
-        path = short_route::after(step, scene).unwrap().path;
+        path = short_route::next_link(step, scene).unwrap().path;
     }
     assert_eq!(path, "/lesson/fix?route=short");
     assert!(seconds <= f64::from(short_route::MINUTES) * 60.0, "{seconds}");

@@ -95,7 +95,7 @@ fn run_button(
 
 /// Names the one fault that a phone shows, between links to its neighbours.
 fn pager(state: MatrixState) -> AnyView {
-    let heading = move |offset: isize| {
+    let heading_at = move |offset: isize| {
         let page = state.page.read();
         let index = (page.current_row() + page.rows.len()).checked_add_signed(offset)?.checked_rem(page.rows.len())?;
         Some(page.rows[index].heading.clone())
