@@ -1,7 +1,7 @@
 //! The conditions under which all SQL and Lua exercises test an answer, with the values and steps that bring them
 //! about. A mistake that one exercise catches is thus caught by every exercise in which it can be made.
 
-use super::sql::{LOOK, WRITE, install_look_gate};
+use super::sql::{AFTER_READ_GATE, BEFORE_WRITE_GATE, install_after_read_gate};
 use super::test_case::{Arg, CaseStep, Replica, learner};
 
 /// What is special about a test case. Together with the broken rule, it selects the explanation.
@@ -57,7 +57,7 @@ pub const MANY_ROWS: i64 = 2000;
 
 /// Durations that go wrong if they are rounded to seconds in either direction, or kept in 32 bits. They are too long
 /// to run out during a test.
-pub const UNEVEN_MS: [i64; 3] = [61_650, 90_350, 2_592_000_550];
+pub const UNEVEN_DURATIONS_MS: [i64; 3] = [61_650, 90_350, 2_592_000_550];
 
 /// How far before a limit a time lies that must not count as beyond it. This is less than half a second, and more than
 /// the steps of such a test case may take.
@@ -77,8 +77,9 @@ pub const ZONES_WITH_OTHER_DATES: [&str; 2] = ["Pacific/Pago_Pago", "Pacific/Kir
 
 /// Puts the sessions of A, B and C into these time zones, and goes on with `steps`.
 pub fn in_zones(zones: &[&str], steps: Vec<CaseStep>) -> Vec<CaseStep> {
-    let set = |(by, zone): (Replica, &&str)| CaseStep::Set(learner(by), "TimeZone", (*zone).to_owned());
-    ["A", "B", "C"].into_iter().zip(zones).map(set).chain(steps).collect()
+    let set_time_zone =
+        |(replica, zone): (Replica, &&str)| CaseStep::Set(learner(replica), "TimeZone", (*zone).to_owned());
+    ["A", "B", "C"].into_iter().zip(zones).map(set_time_zone).chain(steps).collect()
 }
 
 /// Different names that become equal if an answer folds, trims or shortens them.
@@ -104,32 +105,32 @@ pub const LOOK_ALIKE_NUMBERS: [[i64; 2]; 4] = [
 pub type Call = (Replica, Vec<Arg>);
 
 /// The second call comes while the transaction of the first is open. The step `end` ends that transaction.
-pub fn rival_uncommitted(first: Call, second: Call, end: CaseStep) -> Vec<CaseStep> {
+pub fn rival_uncommitted((first, first_args): Call, (second, second_args): Call, end: CaseStep) -> Vec<CaseStep> {
     vec![
-        CaseStep::Begin(learner(first.0)),
-        CaseStep::Submit(first.0, first.1),
-        CaseStep::Send(second.0, second.1, None),
-        CaseStep::WaitUntilDoneOrBlocked(learner(second.0)),
+        CaseStep::Begin(learner(first)),
+        CaseStep::Submit(first, first_args),
+        CaseStep::Send(second, second_args, None),
+        CaseStep::WaitUntilDoneOrBlocked(learner(second)),
         end,
-        CaseStep::ReadReply(learner(second.0)),
+        CaseStep::ReadReply(learner(second)),
     ]
 }
 
 /// The steps of the `rival` come after the call has read a row of `table`, and before it locks one.
-pub fn rival_after_read(table: &str, (by, args): Call, rival: Vec<CaseStep>) -> Vec<CaseStep> {
-    let read = vec![install_look_gate(table), CaseStep::Send(by, args, Some(LOOK))];
-    [read, rival, vec![CaseStep::OpenGate(by), CaseStep::ReadReply(learner(by))]].concat()
+pub fn rival_after_read(table: &str, (replica, args): Call, rival: Vec<CaseStep>) -> Vec<CaseStep> {
+    let read = vec![install_after_read_gate(table), CaseStep::Send(replica, args, Some(AFTER_READ_GATE))];
+    [read, rival, vec![CaseStep::OpenGate(replica), CaseStep::ReadReply(learner(replica))]].concat()
 }
 
 /// Both calls stop just before they write, and then go on in their order.
-pub fn both_before_write(first: Call, second: Call) -> Vec<CaseStep> {
+pub fn both_before_write((first, first_args): Call, (second, second_args): Call) -> Vec<CaseStep> {
     vec![
-        CaseStep::Send(first.0, first.1, Some(WRITE)),
-        CaseStep::Send(second.0, second.1, Some(WRITE)),
-        CaseStep::OpenGate(first.0),
-        CaseStep::OpenGate(second.0),
-        CaseStep::ReadReply(learner(first.0)),
-        CaseStep::ReadReply(learner(second.0)),
+        CaseStep::Send(first, first_args, Some(BEFORE_WRITE_GATE)),
+        CaseStep::Send(second, second_args, Some(BEFORE_WRITE_GATE)),
+        CaseStep::OpenGate(first),
+        CaseStep::OpenGate(second),
+        CaseStep::ReadReply(learner(first)),
+        CaseStep::ReadReply(learner(second)),
     ]
 }
 

@@ -49,26 +49,27 @@ pub(super) fn look_alike_keys() -> Vec<String> {
 
 /// Builds a test step in which the grader itself takes a lock with `SET NX`. Without `lease_ms`, the lock never
 /// expires.
-pub(super) fn acquire(by: Option<Replica>, key: &str, token: &[u8], lease_ms: Option<u64>) -> CaseStep {
+pub(super) fn acquire(replica: Option<Replica>, key: &str, token: &[u8], lease_ms: Option<u64>) -> CaseStep {
     let mut parts = vec![b"SET".to_vec(), key.as_bytes().to_vec(), token.to_vec(), b"NX".to_vec()];
     if let Some(ms) = lease_ms {
         parts.extend([b"PX".to_vec(), ms.to_string().into_bytes()]);
     }
-    CaseStep::Redis(by, parts)
+    CaseStep::Redis(replica, parts)
 }
 
 /// A token that holds the lock, and other tokens that a lenient comparison takes for the same one.
 pub(super) struct LookAlikes {
     pub title: &'static str,
-    pub held: String,
-    pub others: Vec<String>,
+    pub held_token: String,
+    pub similar_tokens: Vec<String>,
 }
 
 /// Tokens that are equal only after a script has dropped, folded or reordered some of their characters.
 pub(super) fn look_alike_tokens() -> [LookAlikes; 4] {
     const UUID: &str = "7f3a9c21-e05d-44b8-a1c6-02d9b7e4f358";
-    let marks = || (' '..='~').filter(|c| !c.is_ascii_alphanumeric()).chain(['0', '\t', '\r', '\n']);
-    let of = |title, held: &str, others| LookAlikes { title, held: held.to_owned(), others };
+    let extra_characters = || (' '..='~').filter(|c| !c.is_ascii_alphanumeric()).chain(['0', '\t', '\r', '\n']);
+    let look_alikes =
+        |title, held: &str, others| LookAlikes { title, held_token: held.to_owned(), similar_tokens: others };
     let spellings = vec![
         UUID.replace('-', ""),
         UUID.to_uppercase(),
@@ -77,15 +78,27 @@ pub(super) fn look_alike_tokens() -> [LookAlikes; 4] {
         UUID.replace("44b8", "4b48"),
     ];
     [
-        of("tokens that look like the same UUID", UUID, spellings),
-        of("tokens with one more character in the middle", "7f3a", marks().map(|c| format!("7f{c}3a")).collect()),
-        of("tokens with one more character at the start", "7f3a", marks().map(|c| format!("{c}7f3a")).collect()),
-        of("tokens with one more character at the end", "7f3a", marks().map(|c| format!("7f3a{c}")).collect()),
+        look_alikes("tokens that look like the same UUID", UUID, spellings),
+        look_alikes(
+            "tokens with one more character in the middle",
+            "7f3a",
+            extra_characters().map(|c| format!("7f{c}3a")).collect(),
+        ),
+        look_alikes(
+            "tokens with one more character at the start",
+            "7f3a",
+            extra_characters().map(|c| format!("{c}7f3a")).collect(),
+        ),
+        look_alikes(
+            "tokens with one more character at the end",
+            "7f3a",
+            extra_characters().map(|c| format!("7f3a{c}")).collect(),
+        ),
     ]
 }
 
 /// A token with every punctuation mark. A script that cleans up only one side of its comparison does not recognise it.
-pub(super) fn token_of_all_marks() -> String {
+pub(super) fn token_with_all_punctuation() -> String {
     ('!'..='~').filter(char::is_ascii_punctuation).chain(['a', 'B']).collect()
 }
 
@@ -96,7 +109,7 @@ pub type Keys = BTreeMap<Vec<u8>, (Vec<u8>, Option<i64>)>;
 #[derive(Debug)]
 pub struct Observation {
     /// The return value of the last script that ran in the step.
-    pub answer: Option<RedisResponse>,
+    pub reply: Option<RedisResponse>,
     /// All keys after the step.
     pub keys: Keys,
     /// Whether any key expired during the step. Deleted keys do not count.
@@ -114,7 +127,7 @@ pub trait LuaJudge: Send {
 }
 
 /// A key with its value and its remaining time, for a message to the learner.
-pub(super) fn describe(keys: &Keys, key: &[u8], seen: &Observation) -> String {
+pub(super) fn describe_key(keys: &Keys, key: &[u8], seen: &Observation) -> String {
     let name = escape(key);
     match keys.get(key) {
         None => format!("{name} does not exist"),
@@ -124,23 +137,23 @@ pub(super) fn describe(keys: &Keys, key: &[u8], seen: &Observation) -> String {
 }
 
 /// Whether a step has changed a key. A script that sets the remaining time again moves the expiry by as long as it runs.
-pub(super) fn is_changed(before: &Keys, key: &[u8], seen: &Observation) -> bool {
+pub(super) fn is_key_changed(before: &Keys, key: &[u8], seen: &Observation) -> bool {
     match (before.get(key), seen.keys.get(key)) {
-        (Some((old, Some(from))), Some((new, Some(to)))) => {
-            old != new || (to - from).abs() > seen.ended_ms - seen.began_ms + ROUNDING_MS
+        (Some((old, Some(old_expiry_ms))), Some((new, Some(new_expiry_ms)))) => {
+            old != new || (new_expiry_ms - old_expiry_ms).abs() > seen.ended_ms - seen.began_ms + ROUNDING_MS
         }
         (old, new) => old != new,
     }
 }
 
 /// Formats a script's reply for a message to the learner.
-pub fn reply_in_words(answer: Option<&RedisResponse>) -> String {
-    match answer {
+pub fn reply_in_words(reply: Option<&RedisResponse>) -> String {
+    match reply {
         Some(RedisResponse::Int(number)) => format!("the integer {number}"),
         Some(RedisResponse::Nil) | None => "nil".to_owned(),
         Some(RedisResponse::Text(text)) => format!("the string `{}`", escape(text)),
-        Some(RedisResponse::Other(what)) => what.clone(),
-        Some(RedisResponse::Error(words)) => words.clone(),
+        Some(RedisResponse::Other(description)) => description.clone(),
+        Some(RedisResponse::Error(message)) => message.clone(),
         Some(RedisResponse::TooLong | RedisResponse::Closed) => "none".to_owned(),
     }
 }

@@ -21,15 +21,17 @@ const SYNTAX_OF_OTHER_LANGUAGES: [(&str, &str); 11] = [
     ("+=", "Lua has no +=, so write “a = a + b”"),
 ];
 
-const NEEDS_LOCAL: &str = "Redis does not allow global variables, so write “local” before a new variable or function";
-const NEEDS_TONUMBER: &str = "ARGV and GET give you strings, so use tonumber(…) before you compare one with a number";
-const MISSING_KEY: &str =
+const NEEDS_LOCAL_ADVICE: &str =
+    "Redis does not allow global variables, so write “local” before a new variable or function";
+const NEEDS_TONUMBER_ADVICE: &str =
+    "ARGV and GET give you strings, so use tonumber(…) before you compare one with a number";
+const MISSING_KEY_ADVICE: &str =
     "This value is false, which is what Redis gives you for a missing key, so check for that first";
-const MISSING_VALUE: &str = "A value is nil here: KEYS and ARGV count from 1, and hold only what the task lists";
-const NO_SUCH_COMMAND: &str = "The first argument must be just the name of a command, such as GET, SET or DEL";
+const MISSING_VALUE_ADVICE: &str = "A value is nil here: KEYS and ARGV count from 1, and hold only what the task lists";
+const NO_SUCH_COMMAND_ADVICE: &str = "The first argument must be just the name of a command, such as GET, SET or DEL";
 
 /// How Redis and Valkey refuse a command or an option that they do not know, or that the sandbox does not allow.
-const REFUSALS: [&str; 5] =
+const REFUSAL_MESSAGES: [&str; 5] =
     ["Unknown Redis command", "Unknown command", "can't run this command", "no permissions to run", "syntax error"];
 
 /// What newer servers offer in place of a script. The first match counts.
@@ -44,9 +46,9 @@ const NEWER_COMMANDS: [(&str, &str); 3] = [
 ];
 
 /// Parts of the messages of a running script, and their causes. The first match counts.
-const CAUSES: [(&str, &str); 23] = [
-    ("readonly table", NEEDS_LOCAL),
-    ("create global variable", NEEDS_LOCAL),
+const RUNTIME_ERROR_ADVICE: [(&str, &str); 23] = [
+    ("readonly table", NEEDS_LOCAL_ADVICE),
+    ("create global variable", NEEDS_LOCAL_ADVICE),
     ("global variable 'null'", "Lua has no null, and GET returns false for a missing key"),
     ("global variable 'keys'", "KEYS is written in capitals"),
     ("global variable 'ARGS'", "The arguments are in ARGV"),
@@ -56,59 +58,69 @@ const CAUSES: [(&str, &str); 23] = [
         "global variable",
         "Lua does not know this name: put a string in quotes, and declare a variable with “local” first",
     ),
-    ("compare number with string", NEEDS_TONUMBER),
-    ("compare string with number", NEEDS_TONUMBER),
+    ("compare number with string", NEEDS_TONUMBER_ADVICE),
+    ("compare string with number", NEEDS_TONUMBER_ADVICE),
     ("'equals'", "Lua compares strings with =="),
     ("attempt to call field", "There is no such function, and every command goes through redis.call('NAME', …)"),
-    ("a boolean value", MISSING_KEY),
-    ("got boolean", MISSING_KEY),
-    ("a nil value", MISSING_VALUE),
-    ("with nil", MISSING_VALUE),
-    ("must be strings or integers", MISSING_VALUE),
+    ("a boolean value", MISSING_KEY_ADVICE),
+    ("got boolean", MISSING_KEY_ADVICE),
+    ("a nil value", MISSING_VALUE_ADVICE),
+    ("with nil", MISSING_VALUE_ADVICE),
+    ("must be strings or integers", MISSING_VALUE_ADVICE),
     ("perform arithmetic", "+ only adds numbers, and Lua joins strings with two dots"),
     ("syntax error", "Redis does not understand these options. Pass each one as a separate argument"),
-    ("Unknown Redis command", NO_SUCH_COMMAND),
-    ("Unknown command", NO_SUCH_COMMAND),
+    ("Unknown Redis command", NO_SUCH_COMMAND_ADVICE),
+    ("Unknown command", NO_SUCH_COMMAND_ADVICE),
     ("keys mentioned", "The lock's key is KEYS[1], without quotes"),
     ("access a key", "The lock's key is KEYS[1], without quotes"),
 ];
 
 /// Explains why a script does not compile. Lua often notices that some lines too late, so this may move the line.
 pub fn explain_compile_error(mistake: Mistake, answer: &str) -> Mistake {
-    let words = lua_message(&mistake.message);
+    let lua_error = lua_message(&mistake.message);
     let code = without_strings_and_comments(answer);
     let lines = || (1..=mistake.line.unwrap_or(u32::MAX)).zip(code.lines());
     // Lua may report such a character as a missing “end” or “then”, or quote only its first byte.
-    if let Some((line, character)) = lines().find_map(|(at, line)| Some((at, line.chars().find(|c| !c.is_ascii())?))) {
-        return Mistake { message: not_ascii(character), line: Some(line), ..mistake };
+    let first_non_ascii = lines().find_map(|(number, line)| Some((number, line.chars().find(|c| !c.is_ascii())?)));
+    if let Some((line, character)) = first_non_ascii {
+        return Mistake { message: non_ascii_advice(character), line: Some(line), ..mistake };
     }
-    let found =
-        lines().zip(answer.lines()).find_map(|((number, line), whole)| Some((number, foreign_syntax(line, whole)?)));
+    let found = lines()
+        .zip(answer.lines())
+        .find_map(|((number, line), original_line)| Some((number, foreign_syntax_advice(line, original_line)?)));
     if let Some((line, advice)) = found {
         return Mistake { message: advice.to_owned(), line: Some(line), ..mistake };
     }
-    let last_with = |is_meant: fn(&str) -> bool| lines().filter(|(_, line)| is_meant(line)).last().map(|(at, _)| at);
-    let else_if = last_with(|line| line.contains("else if"));
-    let (advice, line) = if words.contains("expected near '='") {
+    let last_line_matching =
+        |predicate: fn(&str) -> bool| lines().filter(|(_, line)| predicate(line)).last().map(|(at, _)| at);
+    let else_if_line = last_line_matching(|line| line.contains("else if"));
+    let (advice, line) = if lua_error.contains("expected near '='") {
         ("Lua compares with ==, because a single = assigns", None)
-    } else if words.contains("'then' expected") {
-        ("The condition of an “if” ends with “then”", last_with(|line| matches!(first_word(line), "if" | "elseif")))
-    } else if words.contains("'end' expected") && else_if.is_some() {
-        ("Lua writes “elseif” as one word, because “else if” needs a second “end”", else_if)
-    } else if words.contains("'end' expected") {
-        let opened = words.split_once("at line ").and_then(|(_, rest)| rest.split(')').next()?.parse().ok());
+    } else if lua_error.contains("'then' expected") {
+        (
+            "The condition of an “if” ends with “then”",
+            last_line_matching(|line| matches!(first_word(line), "if" | "elseif")),
+        )
+    } else if lua_error.contains("'end' expected") && else_if_line.is_some() {
+        ("Lua writes “elseif” as one word, because “else if” needs a second “end”", else_if_line)
+    } else if lua_error.contains("'end' expected") {
+        let block_start_line =
+            lua_error.split_once("at line ").and_then(|(_, rest)| rest.split(')').next()?.parse().ok());
         let is_one_script = split(answer).len() == 1;
-        ("This block needs an “end”, and only that or “else” may follow a “return”", opened.filter(|_| is_one_script))
+        (
+            "This block needs an “end”, and only that or “else” may follow a “return”",
+            block_start_line.filter(|_| is_one_script),
+        )
     } else {
-        return Mistake { message: words.to_owned(), ..mistake };
+        return Mistake { message: lua_error.to_owned(), ..mistake };
     };
     Mistake { message: advice.to_owned(), line: line.or(mistake.line), ..mistake }
 }
 
-/// Explains why a script has failed while it ran. `earlier` holds the scripts that stand before it in the answer.
-pub fn explain_runtime_error(mistake: Mistake, script: &str, earlier: &str) -> Mistake {
-    let words = lua_message(&mistake.message);
-    if REFUSALS.iter().any(|refusal| words.contains(refusal))
+/// Explains why a script has failed while it ran. `earlier_scripts` are those that come before it in the answer.
+pub fn explain_runtime_error(mistake: Mistake, script: &str, earlier_scripts: &str) -> Mistake {
+    let lua_error = lua_message(&mistake.message);
+    if REFUSAL_MESSAGES.iter().any(|refusal| lua_error.contains(refusal))
         && let Some((_, shortcut)) = NEWER_COMMANDS.iter().find(|(word, _)| uses_command(script, &[word]))
     {
         let message = format!(
@@ -116,21 +128,21 @@ pub fn explain_runtime_error(mistake: Mistake, script: &str, earlier: &str) -> M
         );
         return Mistake { message, ..mistake };
     }
-    let unknown = words.split_once("global variable '").and_then(|(_, rest)| rest.split('\'').next());
-    let advice = if unknown.is_some_and(|name| earlier.contains(&format!("local {name}"))) {
+    let unknown_global = lua_error.split_once("global variable '").and_then(|(_, rest)| rest.split('\'').next());
+    let advice = if unknown_global.is_some_and(|name| earlier_scripts.contains(&format!("local {name}"))) {
         Some("The line of three dashes splits your answer into separate scripts, which share no variables")
-    } else if matches!(unknown, Some("max" | "min" | "floor" | "ceil" | "abs" | "greatest" | "least")) {
+    } else if matches!(unknown_global, Some("max" | "min" | "floor" | "ceil" | "abs" | "greatest" | "least")) {
         Some("Lua keeps these functions in “math”, so write math.max, math.min, math.floor and so on")
-    } else if words.contains("not an integer") {
-        Some(why_no_integer(script))
+    } else if lua_error.contains("not an integer") {
+        Some(non_integer_advice(script))
     } else {
-        CAUSES.iter().find(|(part, _)| words.contains(part)).map(|(_, advice)| *advice)
+        RUNTIME_ERROR_ADVICE.iter().find(|(part, _)| lua_error.contains(part)).map(|(_, advice)| *advice)
     };
-    let message = advice.map_or_else(|| words.to_owned(), |advice| format!("{advice} (Redis says: {words})"));
+    let message = advice.map_or_else(|| lua_error.to_owned(), |advice| format!("{advice} (Redis says: {lua_error})"));
     Mistake { message, ..mistake }
 }
 
-fn why_no_integer(script: &str) -> &'static str {
+fn non_integer_advice(script: &str) -> &'static str {
     let code = without_strings_and_comments(script);
     let has_fraction = code.as_bytes().windows(2).any(|pair| pair[0] == b'.' && pair[1].is_ascii_digit());
     if compact_lines(script).any(|line| line.contains("setex',keys[1],argv[1]") || line.contains("setex',key,token")) {
@@ -213,13 +225,15 @@ pub fn pitfall(answer: &str) -> Option<&'static str> {
 
 /// Leaves out how Redis wraps Lua's message.
 fn lua_message(message: &str) -> &str {
-    let own = message.rsplit_once("user_script:").and_then(|(_, rest)| rest.split_once(": "));
-    own.map_or(message, |(_, words)| words).trim_end()
+    let location_and_text = message.rsplit_once("user_script:").and_then(|(_, rest)| rest.split_once(": "));
+    location_and_text.map_or(message, |(_, text)| text).trim_end()
 }
 
-/// `whole` is the same line with its strings.
-fn foreign_syntax(line: &str, whole: &str) -> Option<&'static str> {
-    let is_beside_string = compact_lines(whole).any(|whole| whole.contains("'||") || whole.contains("||'"));
+/// Returns advice if the line uses the syntax of another language. `line` has no strings or comments, and
+/// `original_line` still has them.
+fn foreign_syntax_advice(line: &str, original_line: &str) -> Option<&'static str> {
+    let is_beside_string = compact_lines(original_line)
+        .any(|original_line| original_line.contains("'||") || original_line.contains("||'"));
     if line.contains("||") && is_beside_string && !["==", "~=", "!="].iter().any(|sign| line.contains(sign)) {
         return Some("Lua joins strings with two dots instead of ||, as in 'a' .. b. For a default value, write “or”");
     }
@@ -243,7 +257,7 @@ fn foreign_syntax(line: &str, whole: &str) -> Option<&'static str> {
     }
 }
 
-fn not_ascii(character: char) -> String {
+fn non_ascii_advice(character: char) -> String {
     const RULE: &str = "Outside strings and comments, Lua allows only ASCII";
     match character {
         '≠' => "Lua writes ~= instead of ≠".to_owned(),
@@ -262,11 +276,12 @@ fn first_word(line: &str) -> &str {
 
 /// The script without its strings and comments, but with all its line breaks.
 pub(super) fn without_strings_and_comments(script: &str) -> String {
-    const TEXTS: [(&str, &str); 5] = [("--[[", "]]"), ("--", "\n"), ("[[", "]]"), ("'", "'"), ("\"", "\"")];
+    const DELIMITERS: [(&str, &str); 5] = [("--[[", "]]"), ("--", "\n"), ("[[", "]]"), ("'", "'"), ("\"", "\"")];
     let mut code = String::new();
     let mut rest = script;
     while let Some(first) = rest.chars().next() {
-        let Some((inner, end)) = TEXTS.iter().find_map(|(begin, end)| Some((rest.strip_prefix(begin)?, end))) else {
+        let Some((inner, end)) = DELIMITERS.iter().find_map(|(begin, end)| Some((rest.strip_prefix(begin)?, end)))
+        else {
             code.push(first);
             rest = &rest[first.len_utf8()..];
             continue;

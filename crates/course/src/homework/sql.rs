@@ -42,15 +42,15 @@ pub const FUNCTIONS: &str = "every function except those that wait, take advisor
                              change settings, run SQL, or access files or other sessions";
 
 /// The name of the gate that pauses the learner's statement just before it writes a row. It is a check constraint.
-pub const WRITE: &str = "write";
+pub const BEFORE_WRITE_GATE: &str = "write";
 
 /// The name of the gate that pauses the learner's statement after it reads a row, and before it locks or writes
 /// one.
-pub const LOOK: &str = "look";
+pub const AFTER_READ_GATE: &str = "look";
 
-/// Enables the gate [`LOOK`] on a table. The gate is a row-level security policy. It can pause a statement
+/// Enables the gate [`AFTER_READ_GATE`] on a table. The gate is a row-level security policy. It can pause a statement
 /// at each row that the statement reads.
-pub fn install_look_gate(table: &str) -> CaseStep {
+pub fn install_after_read_gate(table: &str) -> CaseStep {
     let sql = format!("alter table {table} enable row level security");
     CaseStep::Sql(with_note(&sql, "sets up a gate that can pause your statement after it has read a row"))
 }
@@ -87,7 +87,7 @@ pub struct Observation {
     /// When the step ended, in microseconds since the Unix epoch.
     pub ended_us: i64,
     /// The statement's reply, if this step read one.
-    pub answer: Option<QueryResult>,
+    pub reply: Option<QueryResult>,
     /// Changes that were committed during the step.
     pub changes: Vec<RowChange>,
     /// Whether the pending statement is blocked on a Postgres lock. Only set by [`CaseStep::WaitUntilDoneOrBlocked`].

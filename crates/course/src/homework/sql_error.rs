@@ -86,13 +86,13 @@ pub fn explain(code: &str, message: &str, answer: &str, tables: &ExerciseTables)
 
 /// The names in `set a = 1, b = 2`.
 fn assigned_columns(sql: &str) -> Vec<String> {
-    let spaced = sql.replace(',', " , ").replace('=', " = ").replace('"', "");
-    let words: Vec<&str> = spaced.split_whitespace().collect();
+    let spaced_sql = sql.replace(',', " , ").replace('=', " = ").replace('"', "");
+    let words: Vec<&str> = spaced_sql.split_whitespace().collect();
     let mut is_in_set = false;
     let mut names = Vec::new();
-    for three in words.windows(3) {
-        is_in_set = three[0] == "set" || (is_in_set && !matches!(three[0], "from" | "where" | "returning"));
-        if let (true, ["set" | ",", name, "="]) = (is_in_set, three) {
+    for window in words.windows(3) {
+        is_in_set = window[0] == "set" || (is_in_set && !matches!(window[0], "from" | "where" | "returning"));
+        if let (true, ["set" | ",", name, "="]) = (is_in_set, window) {
             names.push((*name).to_owned());
         }
     }

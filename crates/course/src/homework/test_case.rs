@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::conditions::Condition;
 
 /// How long [`CaseStep::WaitUntilDoneOrBlocked`] waits for a statement to complete or block, in milliseconds.
-const LIMIT_MS: u64 = 5000;
+const BLOCK_WAIT_TIMEOUT_MS: u64 = 5000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TestCase {
@@ -146,31 +146,37 @@ impl Arg {
 impl CaseStep {
     /// Converts the step into an action, for the event log and for scenario files.
     pub fn action(&self) -> Action {
-        let session = |session: &CaseSession, what: &[(&str, Value)]| {
+        let session = |session: &CaseSession, extra_fields: &[(&str, Value)]| {
             let mut fields = BTreeMap::from([("replica".to_owned(), json!(session.replica))]);
             if session.is_grader {
                 fields.insert("own".to_owned(), json!(true));
             }
-            fields.extend(what.iter().map(|(name, value)| ((*name).to_owned(), value.clone())));
+            fields.extend(extra_fields.iter().map(|(name, value)| ((*name).to_owned(), value.clone())));
             Action::Session(fields)
         };
-        let with = |args: &[Arg]| json!(args.iter().map(Arg::json).collect::<Vec<_>>());
+        let args_json = |args: &[Arg]| json!(args.iter().map(Arg::json).collect::<Vec<_>>());
         match self {
-            CaseStep::Begin(by) => session(by, &[("do", json!("begin"))]),
-            CaseStep::Commit(by) => session(by, &[("do", json!("commit"))]),
-            CaseStep::Rollback(by) => session(by, &[("do", json!("rollback"))]),
-            CaseStep::Set(by, name, value) => session(by, &[("set", json!({ *name: value }))]),
-            CaseStep::Submit(by, args) => session(&learner(by), &[("do", json!("submit")), ("with", with(args))]),
-            CaseStep::Send(by, args, None) => session(&learner(by), &[("do", json!("send")), ("with", with(args))]),
-            CaseStep::Send(by, args, Some(gate)) => {
-                session(&learner(by), &[("do", json!("send")), ("with", with(args)), ("until", json!(gate))])
+            CaseStep::Begin(caller) => session(caller, &[("do", json!("begin"))]),
+            CaseStep::Commit(caller) => session(caller, &[("do", json!("commit"))]),
+            CaseStep::Rollback(caller) => session(caller, &[("do", json!("rollback"))]),
+            CaseStep::Set(caller, name, value) => session(caller, &[("set", json!({ *name: value }))]),
+            CaseStep::Submit(caller, args) => {
+                session(&learner(caller), &[("do", json!("submit")), ("with", args_json(args))])
             }
-            CaseStep::SendGraderSql(by, sql) => session(&grader(by), &[("do", json!("send")), ("sql", json!(sql))]),
-            CaseStep::WaitUntilDoneOrBlocked(by) => {
-                Action::Wait(Wait::Blocked { replica: by.replica.to_owned(), limit_ms: LIMIT_MS })
+            CaseStep::Send(caller, args, None) => {
+                session(&learner(caller), &[("do", json!("send")), ("with", args_json(args))])
             }
-            CaseStep::ReadReply(by) => session(by, &[("do", json!("answer"))]),
-            CaseStep::OpenGate(by) => session(&learner(by), &[("do", json!("pass"))]),
+            CaseStep::Send(caller, args, Some(gate)) => {
+                session(&learner(caller), &[("do", json!("send")), ("with", args_json(args)), ("until", json!(gate))])
+            }
+            CaseStep::SendGraderSql(caller, sql) => {
+                session(&grader(caller), &[("do", json!("send")), ("sql", json!(sql))])
+            }
+            CaseStep::WaitUntilDoneOrBlocked(caller) => {
+                Action::Wait(Wait::Blocked { replica: caller.replica.to_owned(), limit_ms: BLOCK_WAIT_TIMEOUT_MS })
+            }
+            CaseStep::ReadReply(caller) => session(caller, &[("do", json!("answer"))]),
+            CaseStep::OpenGate(caller) => session(&learner(caller), &[("do", json!("pass"))]),
             CaseStep::Wait(ms) => Action::Wait(Wait::Ms(*ms)),
             CaseStep::Elapse(ms) => Action::Elapse { ms: ms.unsigned_abs() },
             CaseStep::Sql(sql) => Action::Sql(sql.clone()),

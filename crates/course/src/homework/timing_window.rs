@@ -9,10 +9,10 @@ use super::sql::QueryResult;
 use super::test_case::CaseStep;
 use super::trace::with_note;
 
-const TENTH_US: i64 = 100_000;
+const TENTH_SECOND_US: i64 = 100_000;
 /// The part of a second in which the steps must run. A time in it is rounded down to seconds, and the time 600 ms
 /// later is still in the same second.
-const WINDOW_US: Range<i64> = TENTH_US..4 * TENTH_US;
+const WINDOW_US: Range<i64> = TENTH_SECOND_US..4 * TENTH_SECOND_US;
 /// The number of steps that the window has room for.
 const MAX_STEPS: usize = 4;
 
@@ -29,9 +29,9 @@ pub fn align_to_tenth() -> CaseStep {
 pub struct TimingWindow {
     /// The index of the step [`align_to_tenth`], and of the steps that must follow it promptly.
     pub steps: Range<usize>,
-    aligned_us: i64,
+    alignment_ended_us: i64,
     /// When each statement of these steps was sent and answered.
-    statements_us: Vec<(i64, i64)>,
+    statement_spans_us: Vec<(i64, i64)>,
 }
 
 impl TimingWindow {
@@ -41,28 +41,29 @@ impl TimingWindow {
             let runs_without_waiting = |step: &&CaseStep| matches!(step, CaseStep::Sql(_) | CaseStep::Submit(..));
             first..first + steps[first..].iter().take(1 + MAX_STEPS).take_while(runs_without_waiting).count()
         });
-        TimingWindow { steps: in_window, aligned_us: 0, statements_us: Vec::new() }
+        TimingWindow { steps: in_window, alignment_ended_us: 0, statement_spans_us: Vec::new() }
     }
 
     /// Records the step with this index.
-    pub fn record_step(&mut self, index: usize, ended_us: i64, answer: Option<&QueryResult>) {
+    pub fn record_step(&mut self, index: usize, ended_us: i64, reply: Option<&QueryResult>) {
         if index == self.steps.start {
-            self.aligned_us = ended_us;
+            self.alignment_ended_us = ended_us;
         }
-        let answer = answer.filter(|_| self.steps.contains(&index));
-        self.statements_us.extend(answer.map(|answer| (answer.sent_us, answer.answered_us)));
+        let reply = reply.filter(|_| self.steps.contains(&index));
+        self.statement_spans_us.extend(reply.map(|reply| (reply.sent_us, reply.answered_us)));
     }
 
     /// Whether a statement that rounds times may have gone unnoticed.
     pub fn is_missed(&self) -> bool {
-        let Some((_, ended_us)) = self.statements_us.last() else { return false };
-        let second_us = self.aligned_us - self.aligned_us % (10 * TENTH_US);
-        let is_inside = [self.aligned_us, *ended_us].iter().all(|us| WINDOW_US.contains(&(us - second_us)));
+        let Some((_, ended_us)) = self.statement_spans_us.last() else { return false };
+        let second_start_us = self.alignment_ended_us - self.alignment_ended_us % (10 * TENTH_SECOND_US);
+        let is_within_window =
+            [self.alignment_ended_us, *ended_us].iter().all(|us| WINDOW_US.contains(&(us - second_start_us)));
         // A time that was rounded to a tenth of a second looks right if the statement was running at that time. Judges
         // allow another millisecond on either side.
         let is_between_tenths =
-            |(from_us, to_us): &(i64, i64)| (from_us - 1001) / TENTH_US == (to_us + 1000) / TENTH_US;
-        !is_inside || !self.statements_us.iter().any(is_between_tenths)
+            |(from_us, to_us): &(i64, i64)| (from_us - 1001) / TENTH_SECOND_US == (to_us + 1000) / TENTH_SECOND_US;
+        !is_within_window || !self.statement_spans_us.iter().any(is_between_tenths)
     }
 }
 
@@ -87,9 +88,9 @@ mod tests {
             let mut window = TimingWindow::of(&[align_to_tenth(), submit(), submit()]);
             window.record_step(0, aligned_ms * 1000, None);
             for (index, (sent_ms, answered_ms)) in (1..).zip(statements_ms) {
-                let answer =
+                let reply =
                     QueryResult { sent_us: sent_ms * 1000, answered_us: answered_ms * 1000, ..QueryResult::default() };
-                window.record_step(index, answer.answered_us, Some(&answer));
+                window.record_step(index, reply.answered_us, Some(&reply));
             }
             assert_eq!(window.is_missed(), is_missed, "{aligned_ms}, {statements_ms:?}");
         }

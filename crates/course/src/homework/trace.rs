@@ -3,20 +3,20 @@
 
 use chrono::DateTime;
 
-const COMMENT: &str = " -- ";
+const NOTE_SEPARATOR: &str = " -- ";
 
 /// The note continues a sentence that begins with who acts, such as "adds tick 1".
 pub fn with_note(sql: &str, note: &str) -> String {
-    format!("{sql}{COMMENT}{note}")
+    format!("{sql}{NOTE_SEPARATOR}{note}")
 }
 
 /// `None` for the statements in logs and files of earlier releases.
 pub fn note(sql: &str) -> Option<&str> {
-    sql.split_once(COMMENT).map(|(_, note)| note)
+    sql.split_once(NOTE_SEPARATOR).map(|(_, note)| note)
 }
 
 pub fn without_note(sql: &str) -> &str {
-    sql.split_once(COMMENT).map_or(sql, |(statement, _)| statement)
+    sql.split_once(NOTE_SEPARATOR).map_or(sql, |(statement, _)| statement)
 }
 
 /// A timestamp as its distance from `now_ms`, such as "in 30 s". `None` if the value is no timestamp.

@@ -18,7 +18,7 @@ impl Mistake {
 
 /// Whether [`Mistake::explain_typography`] names this character.
 pub(super) fn is_typographic(character: char) -> bool {
-    hint(character, 0).is_some()
+    hint_for_character(character, 0).is_some()
 }
 
 /// Passes over a comment, and over an apostrophe within a word, which are both harmless.
@@ -27,14 +27,14 @@ fn first_hint(line: &str) -> Option<String> {
     let is_letter = |index: usize| code.get(index).is_some_and(|character| character.is_alphabetic());
     for (index, character) in code.iter().enumerate() {
         let is_apostrophe = *character == '’' && index > 0 && is_letter(index - 1) && is_letter(index + 1);
-        if !is_apostrophe && let Some(hint) = hint(*character, index + 1) {
+        if !is_apostrophe && let Some(hint) = hint_for_character(*character, index + 1) {
             return Some(hint);
         }
     }
     None
 }
 
-fn hint(character: char, column: usize) -> Option<String> {
+fn hint_for_character(character: char, column: usize) -> Option<String> {
     match character {
         '‘' | '’' => Some(format!("the curly quote {character}; type ' instead")),
         '“' | '”' => Some(format!("the curly quote {character}; type \" instead")),

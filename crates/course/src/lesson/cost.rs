@@ -11,14 +11,16 @@ use super::record::{AttemptRecord, RunRecord};
 const BOOKKEEPING_COMMANDS: [CommandName; 1] = [CommandName::Audit];
 
 pub fn cost_of(record: &RunRecord) -> StrategyCost {
-    let sent = record.attempts.values().flat_map(|attempt| attempt.commands.values());
-    let sent = sent
-        .filter(|one| one.sent.is_some() && !one.name.is_some_and(|name| BOOKKEEPING_COMMANDS.contains(&name)))
+    let commands = record.attempts.values().flat_map(|attempt| attempt.commands.values());
+    let sent_count = commands
+        .filter(|command| {
+            command.sent.is_some() && !command.name.is_some_and(|name| BOOKKEEPING_COMMANDS.contains(&name))
+        })
         .count();
-    let slots = record.slots().len();
+    let slot_count = record.slots().len();
     StrategyCost {
         grant_us: record.attempts.values().filter_map(grant_us).min(),
-        commands: (sent as u64).checked_div(slots as u64).filter(|_| sent > 0),
+        commands: (sent_count as u64).checked_div(slot_count as u64).filter(|_| sent_count > 0),
         takeover_ms: record.verdict().takeover_with_skips_ms.iter().flatten().max().copied(),
     }
 }
@@ -27,20 +29,20 @@ pub fn cost_of(record: &RunRecord) -> StrategyCost {
 /// measurement starts at the first request of the successful round.
 fn grant_us(attempt: &AttemptRecord) -> Option<u64> {
     let granted = attempt.granted.as_ref()?.at;
-    let before = attempt.commands.values().filter_map(|one| Some((one.sent?.at_us, one)));
-    let mut before: Vec<_> = before.filter(|(at_us, _)| *at_us <= granted.at_us).collect();
-    before.sort_by_key(|(at_us, _)| *at_us);
-    let (_, last) = before.last()?;
-    let same_name = before.iter().rev().take_while(|(_, one)| one.name == last.name);
+    let sent_commands = attempt.commands.values().filter_map(|command| Some((command.sent?.at_us, command)));
+    let mut sent_before_grant: Vec<_> = sent_commands.filter(|(at_us, _)| *at_us <= granted.at_us).collect();
+    sent_before_grant.sort_by_key(|(at_us, _)| *at_us);
+    let (_, last) = sent_before_grant.last()?;
+    let same_command_backwards = sent_before_grant.iter().rev().take_while(|(_, command)| command.name == last.name);
     // Walk backwards through the requests. Stop when a node appears for the second time, because that request belongs
     // to an earlier round.
-    let mut nodes = Vec::new();
-    let first = same_name.take_while(|(_, one)| {
-        let is_first = !nodes.contains(&one.to);
-        nodes.push(one.to);
-        is_first
+    let mut seen_nodes = Vec::new();
+    let last_round = same_command_backwards.take_while(|(_, command)| {
+        let is_new_node = !seen_nodes.contains(&command.to);
+        seen_nodes.push(command.to);
+        is_new_node
     });
-    let (first_us, _) = first.last()?;
+    let (first_us, _) = last_round.last()?;
     Some(granted.at_us.saturating_sub(*first_us))
 }
 

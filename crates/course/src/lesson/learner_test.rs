@@ -30,7 +30,8 @@ pub enum TestFault {
 #[derive(Debug)]
 pub struct FaultPoint {
     /// The line below this point, or `None` after the last line.
-    pub before: Option<Anchor>,
+    pub next_line: Option<Anchor>,
+    /// The name that scenario files give to this point, at which a replica can be stopped.
     gate: &'static str,
     is_lock_held: bool,
 }
@@ -56,43 +57,47 @@ pub static FAULTS: [FormOption<TestFault>; 2] = [
 ];
 
 pub static FAULT_POINTS: [FormOption<FaultPoint>; 5] = [
-    point("lock", "before it asks for the lock", Some(Anchor::Acquire), "send:acquire", false),
-    point("work", "just as it starts the job", Some(Anchor::Work), "enter", true),
-    point("pay", "before it pays, after any check", Some(Anchor::Pay), "effect", true),
-    point("release", "before it releases", Some(Anchor::Release), "send:release", true),
-    point("end", "after it has released", None, "done", false),
+    fault_point_option("lock", "before it asks for the lock", Some(Anchor::Acquire), "send:acquire", false),
+    fault_point_option("work", "just as it starts the job", Some(Anchor::Work), "enter", true),
+    fault_point_option("pay", "before it pays, after any check", Some(Anchor::Pay), "effect", true),
+    fault_point_option("release", "before it releases", Some(Anchor::Release), "send:release", true),
+    fault_point_option("end", "after it has released", None, "done", false),
 ];
 
 pub static ASSERTIONS: [FormOption<Assertion>; 4] = [
-    assertion(
+    assertion_option(
         "once",
         "The tick is not paid twice",
         "effects_per_slot = { max = 1 }",
         "assertNotPaidTwice();",
-        |found| found.most_effects() <= 1,
+        |verdict| verdict.most_effects() <= 1,
     ),
-    assertion("paid", "The tick is not missed", "missed_slots = 0", "assertPaid();", |found| {
-        found.missed_slots.is_empty()
+    assertion_option("paid", "The tick is not missed", "missed_slots = 0", "assertPaid();", |verdict| {
+        verdict.missed_slots.is_empty()
     }),
-    assertion("apart", "A and B never run at once", "overlaps = 0", "assertNeverRanTogether();", |found| {
-        is_clear(&found.overlaps)
+    assertion_option("apart", "A and B never run at once", "overlaps = 0", "assertNeverRanTogether();", |verdict| {
+        has_no_certain_finding(&verdict.overlaps)
     }),
-    assertion("own", "A never releases B’s lock", "foreign_releases = 0", "assertReleasedOnlyOwnLock(A);", |found| {
-        is_clear(&found.foreign_releases)
-    }),
+    assertion_option(
+        "own",
+        "A never releases B’s lock",
+        "foreign_releases = 0",
+        "assertReleasedOnlyOwnLock(A);",
+        |verdict| has_no_certain_finding(&verdict.foreign_releases),
+    ),
 ];
 
-const fn point(
+const fn fault_point_option(
     id: &'static str,
     text: &'static str,
-    before: Option<Anchor>,
+    next_line: Option<Anchor>,
     gate: &'static str,
     is_lock_held: bool,
 ) -> FormOption<FaultPoint> {
-    FormOption { id, text, value: FaultPoint { before, gate, is_lock_held } }
+    FormOption { id, text, value: FaultPoint { next_line, gate, is_lock_held } }
 }
 
-const fn assertion(
+const fn assertion_option(
     id: &'static str,
     text: &'static str,
     expectation: &'static str,
@@ -102,7 +107,7 @@ const fn assertion(
     FormOption { id, text, value: Assertion { expectation, statement, holds } }
 }
 
-fn is_clear(findings: &[Finding]) -> bool {
+fn has_no_certain_finding(findings: &[Finding]) -> bool {
     findings.iter().all(|finding| !finding.certain)
 }
 
@@ -156,15 +161,15 @@ impl LearnerTest {
 
     /// Whether A pauses between the correct lock's last check and the payment.
     pub fn pauses_after_the_check(&self) -> bool {
-        self.fault.value == TestFault::Pause && self.point.value.before == Some(Anchor::Pay)
+        self.fault.value == TestFault::Pause && self.point.value.next_line == Some(Anchor::Pay)
     }
 
     /// The scenario file, set to the broken lock.
     pub fn file(&self) -> String {
-        let FaultPoint { gate, is_lock_held, before } = self.point.value;
+        let FaultPoint { gate, is_lock_held, next_line } = self.point.value;
         // A replica that pauses or crashes before it has entered would skip the tick, and the listing has no line for
         // that.
-        let is_in_job = before == Some(Anchor::Work);
+        let is_in_job = next_line == Some(Anchor::Work);
         let slow_job = if is_in_job { "[setup.replica.A]\nwork_ms = 60000\n\n" } else { "" };
         let is_pause = self.fault.value == TestFault::Pause;
         let advance =

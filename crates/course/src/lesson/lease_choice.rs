@@ -1,6 +1,8 @@
 //! "Choose the lease" in step 5: the leases on offer, and the two nights that run with each.
 //!
 //! A script moves each replica when its time has come. One long skip would let A finish before B has retried.
+//!
+//! A night is one scripted run with one kind of trouble: a slow job, or a crash.
 
 use film::lease_choice::{LEASE_MINUTES, TAKEOVER_MINUTES};
 use film::{Film, SceneResult};
@@ -90,7 +92,8 @@ impl LeaseRun {
             LeaseNight::Slow => (SLOW_JOB_MS, self.slow_night()),
             LeaseNight::Crash => (USUAL_JOB_MS, self.crash_night()),
         };
-        let opening = ["fire = { schedule = \"settle-invoices\" }".to_owned(), step("A", "work"), step("B", "done")];
+        let opening =
+            ["fire = { schedule = \"settle-invoices\" }".to_owned(), step_until("A", "work"), step_until("B", "done")];
         let steps: String = opening.iter().chain(&moves).map(|step| format!("\n[[step]]\n{step}\n")).collect();
         format!(
             "name = \"{}\"\ntitle = \"{}, with a {}lease of {} min\"\n\n[setup]\nstrategy = \"pg-lease\"\n\
@@ -116,12 +119,12 @@ impl LeaseRun {
     /// B retries when the lease could be over, or else shortly before A's job is.
     fn slow_night(self) -> Vec<String> {
         let retry_ms = self.lease_ms().min(SLOW_JOB_MS - MINUTE_MS) + MARGIN_MS;
-        let mut steps = vec![pass_time(retry_ms), RETRY.to_owned(), step("B", "work")];
-        steps.extend([pass_time(SLOW_JOB_MS + MARGIN_MS - retry_ms), step("A", "done")]);
+        let mut steps = vec![pass_time(retry_ms), RETRY_STEP.to_owned(), step_until("B", "work")];
+        steps.extend([pass_time(SLOW_JOB_MS + MARGIN_MS - retry_ms), step_until("A", "done")]);
         if self.runs_out_under_slow_job() {
             steps.push(pass_time(retry_ms));
         }
-        steps.push(step("B", "done"));
+        steps.push(step_until("B", "done"));
         steps
     }
 
@@ -131,17 +134,17 @@ impl LeaseRun {
             pass_time(CRASH_AFTER_MS),
             "kill = \"A\"".to_owned(),
             pass_time(self.lease_ms() + MARGIN_MS - CRASH_AFTER_MS),
-            RETRY.to_owned(),
-            step("B", "work"),
+            RETRY_STEP.to_owned(),
+            step_until("B", "work"),
             pass_time(USUAL_JOB_MS + MARGIN_MS),
-            step("B", "done"),
+            step_until("B", "done"),
         ]
     }
 }
 
-const RETRY: &str = "step = \"B\"";
+const RETRY_STEP: &str = "step = \"B\"";
 
-fn step(replica: &str, until: &str) -> String {
+fn step_until(replica: &str, until: &str) -> String {
     format!("step = {{ replica = \"{replica}\", until = \"{until}\" }}")
 }
 

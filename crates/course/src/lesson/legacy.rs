@@ -18,12 +18,12 @@ pub const STEPPED_SCENES: &[SteppedScene] = &[
     SteppedScene { id: "version", script: "claim-by-hand", puzzle: "same-version" },
 ];
 
-const QUESTIONS: [&str; 11] =
+const RETIRED_QUESTIONS: [&str; 11] =
     ["1/k1", "3/p2", "3/p3", "3/p4", "3/k1", "4/p5", "5/k2", "6/p8", "7/p1", "7/k1", "8/case-4"];
 
 /// Whether only earlier releases asked this question. Its answer is kept, but no page shows it.
 pub fn is_retired_question(question: &str) -> bool {
-    QUESTIONS.contains(&question) || (1..=10).any(|number| question == format!("8/quiz-{number}"))
+    RETIRED_QUESTIONS.contains(&question) || (1..=10).any(|number| question == format!("8/quiz-{number}"))
 }
 
 /// Whether a task needed this mark only in earlier releases.
@@ -81,7 +81,7 @@ pub fn current_scene_id(step: u8, scene: &str) -> &str {
 /// The step and the main scene that show the same as this extra. No menu offers such an extra, and its address leads a
 /// browser to that main scene. Programs can still play it, and its results stay.
 pub fn repeated_scene(step: u8, scene: &str) -> Option<(u8, &'static str)> {
-    let main = match (step, current_scene_id(step, scene)) {
+    let main_scene = match (step, current_scene_id(step, scene)) {
         (1, "one") => "two",
         (1, "checked") => "key",
         (2, "both") => "next",
@@ -95,7 +95,7 @@ pub fn repeated_scene(step: u8, scene: &str) -> Option<(u8, &'static str)> {
         (6, "partition") => return Some((8, "partition")),
         _ => return None,
     };
-    Some((step, main))
+    Some((step, main_scene))
 }
 
 /// The scene that has taken the place of this one on the short route.

@@ -1,11 +1,11 @@
 //! Estimates how long a learner needs who makes no mistake.
 
 const WORDS_PER_MINUTE: f64 = 220.0;
-const CLICK_S: f64 = 3.0;
+const SECONDS_PER_CLICK: f64 = 3.0;
 /// The time to find one's way around a new picture.
-const PICTURE_S: f64 = 15.0;
+const SECONDS_PER_PICTURE: f64 = 15.0;
 /// The time to think of a solution.
-const PUZZLE_S: f64 = 30.0;
+const SECONDS_PER_PUZZLE: f64 = 30.0;
 
 /// The sentences of a puzzle come from its run. The tests on real stores check that they stay within these numbers: the
 /// average for a move, and the most for a conclusion.
@@ -23,7 +23,10 @@ pub struct LearnerEffort {
 impl LearnerEffort {
     pub fn seconds(&self) -> f64 {
         let reading = self.words as f64 * 60.0 / WORDS_PER_MINUTE;
-        reading + self.clicks as f64 * CLICK_S + self.pictures as f64 * PICTURE_S + self.puzzles as f64 * PUZZLE_S
+        reading
+            + self.clicks as f64 * SECONDS_PER_CLICK
+            + self.pictures as f64 * SECONDS_PER_PICTURE
+            + self.puzzles as f64 * SECONDS_PER_PUZZLE
     }
 }
 

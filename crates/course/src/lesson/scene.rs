@@ -1,6 +1,8 @@
 //! A scene is a situation that the learner predicts, watches and explains. It is one tab of its step's page. If it has
 //! several runs, they run together, unless the learner picks one with switches.
 //! A `:::scene` block in the step's `text.md` defines the texts and runs.
+//!
+//! A film is the series of frames that the page shows for a run. A mark is a subgoal of one of the step's tasks.
 
 use domain::outcome::TickOutcome;
 use film::{Film, Frame, PictureKind, SceneResult, StageElement, Tally};
@@ -56,7 +58,9 @@ impl Scene {
 pub struct QuestionStop {
     /// The index of the run that the question is about.
     pub run: usize,
+    /// Whether the scene stops at this frame.
     pub at: fn(&Frame) -> bool,
+    /// The part of the picture that is highlighted while the scene waits.
     pub look: StageElement,
 }
 
@@ -119,7 +123,7 @@ impl ExpectedEnding {
             ExpectedEnding::TakenOverWithin(minutes) => takeover_ms(film).is_some_and(|ms| ms <= minutes * 60_000),
             ExpectedEnding::TakenOverAfter(minutes) => takeover_ms(film).is_some_and(|ms| ms > minutes * 60_000),
             ExpectedEnding::Counts { jobs, payments } => {
-                tally(film).is_some_and(|tally| tally.jobs == jobs) && record.verdict().most_effects() == payments
+                last_tally(film).is_some_and(|tally| tally.jobs == jobs) && record.verdict().most_effects() == payments
             }
             ExpectedEnding::Open => true,
         }
@@ -146,10 +150,10 @@ pub fn payments(_: &Film, record: &RunRecord) -> SceneResult {
 
 /// Like [`payments`], with what the last tick has cost.
 pub fn costs(film: &Film, record: &RunRecord) -> SceneResult {
-    SceneResult { tally: tally(film), ..payments(film, record) }
+    SceneResult { tally: last_tally(film), ..payments(film, record) }
 }
 
-fn tally(film: &Film) -> Option<Tally> {
+fn last_tally(film: &Film) -> Option<Tally> {
     film.frames.last()?.tallies.last().copied()
 }
 
@@ -158,7 +162,7 @@ pub fn entries(film: &Film, _: &RunRecord) -> SceneResult {
     let last = film.frames.last().map_or(&[][..], |frame| &frame.replicas);
     let words = match last.iter().filter(|replica| replica.is_running).collect::<Vec<_>>()[..] {
         [] => "nobody running".to_owned(),
-        [one] => format!("only {} running", one.name),
+        [replica] => format!("only {} running", replica.name),
         _ => "both running".to_owned(),
     };
     SceneResult { words, note: String::new(), is_harm: film.has_overlap(), ..SceneResult::default() }

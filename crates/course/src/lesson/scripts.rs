@@ -84,7 +84,7 @@ const INCIDENTS: [(&str, Incident); 11] = [
 ];
 
 /// The files whose script hands out an unfinished tick again, as a retry would, or did so in runs that are still stored.
-const RETRIED: [&str; 14] = [
+const RETRYING_FILES: [&str; 14] = [
     "lost-answer",
     "split-retry",
     "long-job",
@@ -132,7 +132,7 @@ pub fn incidents() -> Vec<IncidentRun> {
 
 /// Whether the script retries the tick in this run.
 pub fn retries(script: &str) -> bool {
-    RETRIED.contains(&file_name(script))
+    RETRYING_FILES.contains(&file_name(script))
 }
 
 fn file_name(script: &str) -> &str {
@@ -177,7 +177,7 @@ mod tests {
             assert!(all.iter().any(|incident_run| file_name(incident_run.script) == name), "no scene plays {name}");
             assert_eq!(find(name).unwrap().title, incident.title());
         }
-        assert!(RETRIED.iter().all(|name| file(name).is_some()));
+        assert!(RETRYING_FILES.iter().all(|name| file(name).is_some()));
     }
 
     #[test]

@@ -40,7 +40,7 @@ pub const CAPTION: &str = "The bank checks nothing, and the row lock has a limit
 /// Stands below an outcome that is good without Retry, and bad with it.
 pub const NOBODY_ASKED: &str = "nobody retries";
 
-const ONE_NODE: &str = "only 1 of 5 fails";
+const ONE_NODE_CAVEAT: &str = "only 1 of 5 fails";
 
 pub const LOCKS: [LockTradeoffs; 6] = [
     LockTradeoffs {
@@ -91,7 +91,7 @@ pub const LOCKS: [LockTradeoffs; 6] = [
         needs: "Five independent Redis nodes",
         costs: "The same wait, and five times as many commands.",
         used_by: "Redisson, which has deprecated it.",
-        caveats: &[(Incident::StoreRestarts, ONE_NODE), (Incident::StoreFailsOver, ONE_NODE)],
+        caveats: &[(Incident::StoreRestarts, ONE_NODE_CAVEAT), (Incident::StoreFailsOver, ONE_NODE_CAVEAT)],
         retry_caveats: &[],
     },
 ];

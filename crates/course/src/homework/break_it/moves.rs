@@ -18,7 +18,7 @@ pub const PARTS: [BreakPart; 2] = [
 const MAX_MOVES: usize = 20;
 
 /// The maximum number of actions from the stage in each part, including the waits between them.
-const MAX_PLAYED: usize = 120;
+const MAX_STAGE_ACTIONS: usize = 120;
 
 /// The lease is so long that it never expires by itself during a run, even on a slow machine.
 const LEASE_MS: u64 = 600_000;
@@ -60,6 +60,7 @@ pub const REASONS: [ReasonOption; 5] = [
     },
 ];
 
+/// One part of the exercise: a lock that the learner must break by moving replicas and injecting faults.
 #[derive(Debug)]
 pub struct BreakPart {
     /// The name of the TOML table that holds this part's moves, such as `part1`.
@@ -102,9 +103,9 @@ impl BreakAnswer {
     pub fn read(text: &str) -> Result<BreakAnswer, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
-        let read = if problems.is_empty() { answer(&root, &mut problems) } else { None };
-        match (read, problems.in_text(text).into_iter().next()) {
-            (Some(read), None) => Ok(read),
+        let parsed = if problems.is_empty() { read_answer(&root, &mut problems) } else { None };
+        match (parsed, problems.in_text(text).into_iter().next()) {
+            (Some(parsed), None) => Ok(parsed),
             (_, Some(problem)) => Err(Mistake::of(problem)),
             // The fallback is never used, because the parser records an error whenever it returns `None`.
             (None, None) => Err(Mistake { message: "no moves".to_owned(), ..Mistake::default() }),
@@ -114,26 +115,26 @@ impl BreakAnswer {
 
 /// The parts that this answer is shown and graded with.
 pub fn parts(root: &Node) -> &'static [BreakPart] {
-    let top = Table::of(root, "the file", &mut Problems::default());
-    if top.is_some_and(|top| top.has(PARTS[0].name)) { &PARTS } else { &PARTS[1..] }
+    let top_table = Table::of(root, "the file", &mut Problems::default());
+    if top_table.is_some_and(|top_table| top_table.has(PARTS[0].name)) { &PARTS } else { &PARTS[1..] }
 }
 
-fn answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
-    let mut top = Table::of(root, "the file", problems)?;
-    let wanted = parts(root);
+fn read_answer(root: &Node, problems: &mut Problems) -> Option<BreakAnswer> {
+    let mut top_table = Table::of(root, "the file", problems)?;
+    let required_parts = parts(root);
     let mut parts = Vec::new();
-    for part in wanted {
-        let read = top.require(part.name, problems).and_then(|node| part.read(node, problems));
-        parts.extend(read.map(|(scenario, moves)| (part, scenario, moves)));
+    for part in required_parts {
+        let parsed = top_table.require(part.name, problems).and_then(|node| part.read(node, problems));
+        parts.extend(parsed.map(|(scenario, moves)| (part, scenario, moves)));
     }
-    let third = top.require("part3", problems).and_then(|node| Table::of(node, "[part3]", problems));
-    let because = third.and_then(|mut table| {
-        let because = table.require("because", problems).and_then(|node| reason(node, problems));
+    let part3_table = top_table.require("part3", problems).and_then(|node| Table::of(node, "[part3]", problems));
+    let because = part3_table.and_then(|mut table| {
+        let because = table.require("because", problems).and_then(|node| read_reason(node, problems));
         table.done(problems);
         because
     });
-    top.done(problems);
-    (parts.len() == wanted.len()).then_some(BreakAnswer { parts, because: because? })
+    top_table.done(problems);
+    (parts.len() == required_parts.len()).then_some(BreakAnswer { parts, because: because? })
 }
 
 impl BreakPart {
@@ -146,22 +147,22 @@ impl BreakPart {
     /// the scenario and the number of moves.
     pub fn read(&self, node: &Node, problems: &mut Problems) -> Option<(Scenario, usize)> {
         let mut table = Table::of(node, format!("[{}]", self.name), problems)?;
-        let read = if table.has("played") {
-            let actions = read_moves(table.get("played")?, "played", MAX_PLAYED, problems);
+        let parsed = if table.has("played") {
+            let actions = read_moves(table.get("played")?, "played", MAX_STAGE_ACTIONS, problems);
             played::scenario(self, &actions, problems).map(|scenario| {
                 let count = played::in_words(&scenario).len();
                 (scenario, count)
             })
         } else {
             let moves = table.require("moves", problems).map(|node| read_moves(node, "moves", MAX_MOVES, problems));
-            moves.and_then(|moves| Some((scenario(self, &moves, problems)?, moves.len())))
+            moves.and_then(|moves| Some((scenario_from_moves(self, &moves, problems)?, moves.len())))
         };
         table.done(problems);
-        read
+        parsed
     }
 
     /// The scenario file up to the first move.
-    pub(super) fn opening(&self) -> String {
+    pub(super) fn scenario_header(&self) -> String {
         let BreakPart { name, strategy, .. } = self;
         let title = film::strategy_title(strategy).unwrap_or(strategy);
         format!(
@@ -174,7 +175,7 @@ impl BreakPart {
     }
 }
 
-fn reason(node: &Node, problems: &mut Problems) -> Option<ReasonOption> {
+fn read_reason(node: &Node, problems: &mut Problems) -> Option<ReasonOption> {
     let found = match &node.value {
         Value::Text(text) => REASONS.into_iter().find(|reason| reason.name == text),
         _ => None,
@@ -210,22 +211,30 @@ fn read_moves(node: &Node, key: &str, max: usize, problems: &mut Problems) -> Ve
 
 /// Builds a scenario from the moves. A move that is impossible after the earlier ones is reported with its position in
 /// the file.
-fn scenario(part: &BreakPart, moves: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
-    let mut text = part.opening();
+fn scenario_from_moves(part: &BreakPart, moves: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
+    let mut text = part.scenario_header();
     let mut scenario = None;
-    for one in moves {
-        match step(part, &one.text) {
+    for submitted_move in moves {
+        match move_to_step(part, &submitted_move.text) {
             Some(step) => text.push_str(&format!("[[step]]\n{step}\n")),
             None => {
-                problems.add(&one.span, format!("`{}` is not a move", one.text), allowed_moves(part));
+                problems.add(
+                    &submitted_move.span,
+                    format!("`{}` is not a move", submitted_move.text),
+                    allowed_moves(part),
+                );
                 return None;
             }
         }
         match Scenario::parse(&text) {
             Ok(valid) => scenario = Some(valid),
-            Err(found) => {
-                let what = found.into_iter().next().map_or_else(String::new, |problem| problem.what);
-                problems.add(&one.span, format!("`{}` cannot be done here: {what}", one.text), "");
+            Err(parse_problems) => {
+                let what = parse_problems.into_iter().next().map_or_else(String::new, |problem| problem.what);
+                problems.add(
+                    &submitted_move.span,
+                    format!("`{}` cannot be done here: {what}", submitted_move.text),
+                    "",
+                );
                 return None;
             }
         }
@@ -241,7 +250,7 @@ fn allowed_moves(part: &BreakPart) -> String {
 
 /// Translates a move such as `pause A` into a scenario step in TOML. Returns `None` if the move is malformed, or not
 /// allowed in `part`.
-fn step(part: &BreakPart, text: &str) -> Option<String> {
+fn move_to_step(part: &BreakPart, text: &str) -> Option<String> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let is_replica = |name: &&str| matches!(*name, "A" | "B");
     let node = |number: &str| number.parse::<u8>().ok().filter(|n| (1..=5).contains(n));

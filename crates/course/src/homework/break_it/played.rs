@@ -1,5 +1,7 @@
 //! Handles the moves that a learner played on the stage: extracts them from a run's log, parses them from a submitted
 //! answer, and describes them in words. An answer stores each move as a step of a scenario file, such as `step = "A"`.
+//!
+//! The stage is the page's live picture of the replicas and stores, on which the learner clicks to move a replica.
 
 use domain::action::{Action, Advance, Direction, LinkSet, NodeAction, Wait};
 use domain::event::{Event, Kind};
@@ -57,7 +59,9 @@ impl<'a> MoveCollector<'a> {
                 self.push_wait(*ms);
             }
             Kind::TimeRepeated { ms } => self.skipped_us += ms * 1000,
-            Kind::StepBegan { step: step @ 1.., action } if PARTS.iter().any(|part| allows(part, action)) => {
+            Kind::StepBegan { step: step @ 1.., action }
+                if PARTS.iter().any(|part| is_allowed_action(part, action)) =>
+            {
                 self.close_wait(now_us);
                 self.running_move = Some((*step, action));
             }
@@ -101,7 +105,7 @@ impl<'a> MoveCollector<'a> {
 }
 
 /// Whether the action is a short wait, or a move that the stage offers in this part of the exercise.
-fn allows(part: &BreakPart, action: &Action) -> bool {
+fn is_allowed_action(part: &BreakPart, action: &Action) -> bool {
     matches!(action, Action::Wait(Wait::Ms(..=MAX_WAIT_MS)))
         || puzzle::find(part.puzzle).is_some_and(|puzzle| puzzle.allows(action))
 }
@@ -109,12 +113,14 @@ fn allows(part: &BreakPart, action: &Action) -> bool {
 /// Builds the scenario that repeats the actions on the stage's set-up. It refuses what the stage does not offer.
 pub(super) fn scenario(part: &BreakPart, actions: &[SubmittedMove], problems: &mut Problems) -> Option<Scenario> {
     let setup = (puzzle::find(part.puzzle)?.setup)();
-    let mut scenario = Scenario { setup, ..Scenario::parse(&part.opening()).ok()? };
+    let mut scenario = Scenario { setup, ..Scenario::parse(&part.scenario_header()).ok()? };
     for SubmittedMove { text, span } in actions {
         let step = match Scenario::parse(&format!("{}\n[[step]]\n{text}\n", scenario.to_toml())) {
-            Ok(mut longer) => longer.steps.pop().filter(|step| allows(part, &step.action) && !text.contains('\n')),
-            Err(found) => {
-                let what = found.into_iter().next().map_or_else(String::new, |problem| problem.what);
+            Ok(mut longer) => {
+                longer.steps.pop().filter(|step| is_allowed_action(part, &step.action) && !text.contains('\n'))
+            }
+            Err(parse_problems) => {
+                let what = parse_problems.into_iter().next().map_or_else(String::new, |problem| problem.what);
                 problems.add(span, format!("`{text}` cannot be done here: {what}"), "");
                 return None;
             }
@@ -133,7 +139,7 @@ pub(super) fn scenario(part: &BreakPart, actions: &[SubmittedMove], problems: &m
 pub fn in_words(scenario: &Scenario) -> Vec<String> {
     let actions = scenario.steps.iter().map(|step| &step.action);
     let actions: Vec<_> = actions.filter(|action| !matches!(action, Action::Fire(_) | Action::Wait(_))).collect();
-    actions.chunk_by(|first, next| belong_to_one_move(first, next)).map(sentence).collect()
+    actions.chunk_by(|first, next| belong_to_one_move(first, next)).map(describe_move).collect()
 }
 
 fn belong_to_one_move(first: &Action, next: &Action) -> bool {
@@ -147,7 +153,7 @@ fn belong_to_one_move(first: &Action, next: &Action) -> bool {
 }
 
 /// Describes the clicks of one move. `clicks` is never empty.
-fn sentence(clicks: &[&Action]) -> String {
+fn describe_move(clicks: &[&Action]) -> String {
     let endpoints = clicks.iter().filter_map(|click| click.links()).flat_map(|links| &links.endpoint);
     let endpoints = endpoints.map(|endpoint| endpoint_name(*endpoint)).collect::<Vec<_>>().join(" and ");
     let wire = |links: &LinkSet| format!("the wire from {} to {endpoints}", links.replica.join(" and "));

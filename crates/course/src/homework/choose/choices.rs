@@ -27,7 +27,7 @@ pub struct LockChoice {
 
 impl LockChoice {
     /// Summarises the chosen strategy, guard and lease in one line.
-    pub fn words(&self) -> String {
+    pub fn summary(&self) -> String {
         let guard = self.guard.map_or_else(|| "none".to_owned(), |guard| guard.to_string());
         let renewed = if self.renew { ", renewed" } else { "" };
         format!("{}, check {guard}, a lease of {} ms{renewed}", self.strategy, self.lease_ms)
@@ -39,31 +39,31 @@ impl LockChoice {
 pub fn read(text: &str) -> Result<Vec<LockChoice>, Mistake> {
     let mut problems = Problems::default();
     let root = Node::of_toml(text, &mut problems);
-    let read = if problems.is_empty() { all(&root, &mut problems) } else { None };
-    match (read, problems.in_text(text).into_iter().next()) {
-        (Some(read), None) => Ok(read),
+    let choices = if problems.is_empty() { read_choices(&root, &mut problems) } else { None };
+    match (choices, problems.in_text(text).into_iter().next()) {
+        (Some(choices), None) => Ok(choices),
         (_, Some(problem)) => Err(Mistake::of(problem)),
         // The fallback is never used, because the parser records an error whenever it returns `None`.
         (None, None) => Err(Mistake { message: "the answer contains no choices".to_owned(), ..Mistake::default() }),
     }
 }
 
-fn all(root: &Node, problems: &mut Problems) -> Option<Vec<LockChoice>> {
-    let mut top = Table::of(root, "the file", problems)?;
+fn read_choices(root: &Node, problems: &mut Problems) -> Option<Vec<LockChoice>> {
+    let mut top_table = Table::of(root, "the file", problems)?;
     let mut choices = Vec::new();
     for story in &STORIES {
         let name = story.name;
-        let table = top.require(name, problems).and_then(|node| Table::of(node, format!("[{name}]"), problems));
-        choices.extend(table.and_then(|table| choice(table, problems)));
+        let table = top_table.require(name, problems).and_then(|node| Table::of(node, format!("[{name}]"), problems));
+        choices.extend(table.and_then(|table| read_choice(table, problems)));
     }
-    top.done(problems);
+    top_table.done(problems);
     (choices.len() == STORIES.len()).then_some(choices)
 }
 
-fn choice(mut table: Table, problems: &mut Problems) -> Option<LockChoice> {
-    let strategy = table.require("strategy", problems).and_then(|node| self::strategy(node, problems));
-    let guard = table.require("guard", problems).and_then(|node| self::guard(node, problems));
-    let lease_ms = table.require("lease_ms", problems).and_then(|node| lease(node, problems));
+fn read_choice(mut table: Table, problems: &mut Problems) -> Option<LockChoice> {
+    let strategy = table.require("strategy", problems).and_then(|node| read_strategy(node, problems));
+    let guard = table.require("guard", problems).and_then(|node| read_guard(node, problems));
+    let lease_ms = table.require("lease_ms", problems).and_then(|node| read_lease(node, problems));
     let renew = table.require("renew", problems).and_then(|node| match node.value {
         Value::Bool(renew) => Some(renew),
         _ => {
@@ -75,7 +75,7 @@ fn choice(mut table: Table, problems: &mut Problems) -> Option<LockChoice> {
     Some(LockChoice { strategy: strategy?, guard: guard?, lease_ms: lease_ms?, renew: renew? })
 }
 
-fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
+fn read_strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
     let names = || STRATEGIES.into_iter();
     let found = match &node.value {
         Value::Text(text) => names().find(|name| name == text),
@@ -88,7 +88,8 @@ fn strategy(node: &Node, problems: &mut Problems) -> Option<StrategyName> {
     found.map(StrategyName::from)
 }
 
-fn guard(node: &Node, problems: &mut Problems) -> Option<Option<Guard>> {
+/// Returns `Some(None)` for the guard `"none"`, and `None` if the value is invalid.
+fn read_guard(node: &Node, problems: &mut Problems) -> Option<Option<Guard>> {
     let found = match &node.value {
         Value::Text(text) if text == "none" => Some(None),
         Value::Text(text) => text.parse().ok().map(Some),
@@ -101,7 +102,7 @@ fn guard(node: &Node, problems: &mut Problems) -> Option<Option<Guard>> {
     found
 }
 
-fn lease(node: &Node, problems: &mut Problems) -> Option<u64> {
+fn read_lease(node: &Node, problems: &mut Problems) -> Option<u64> {
     let found = match node.value {
         Value::Int(n) => LEASES_MS.into_iter().find(|lease| i128::from(*lease) == n),
         _ => None,

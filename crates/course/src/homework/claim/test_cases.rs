@@ -1,3 +1,6 @@
+//! The test cases of the exercise `claim`. A slot is one scheduled run of a job, which the texts for learners call a
+//! tick.
+
 use std::collections::BTreeMap;
 
 use crate::homework::conditions::{
@@ -8,10 +11,9 @@ use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, grade
 use crate::homework::timing_window::align_to_tenth;
 use crate::homework::trace::with_note;
 
-/// The number of randomly generated test cases.
-const RANDOM_CASES: u64 = 30;
+const RANDOM_CASE_COUNT: u64 = 30;
 /// The number of steps in a randomly generated test case.
-const SERIES_STEPS: usize = 25;
+const RANDOM_CASE_STEPS: usize = 25;
 
 /// Groups of Postgres planner methods. Each group is disabled in turn, to force a different query plan.
 const DISABLED_PLANS: [&[&str]; 7] = [
@@ -24,23 +26,25 @@ const DISABLED_PLANS: [&[&str]; 7] = [
     &["hashagg", "sort"],
 ];
 
-fn claim_args(by: Replica, number: usize) -> Vec<Arg> {
-    vec![Arg::text(by), Arg::Text(format!("{by}-{number}"))]
+fn claim_args(replica: Replica, number: usize) -> Vec<Arg> {
+    vec![Arg::text(replica), Arg::Text(format!("{replica}-{number}"))]
 }
 
-fn call(by: Replica) -> Call {
-    (by, claim_args(by, 1))
+fn call(replica: Replica) -> Call {
+    (replica, claim_args(replica, 1))
 }
 
-fn submit(by: Replica, number: usize) -> CaseStep {
-    CaseStep::Submit(by, claim_args(by, number))
+fn submit(replica: Replica, number: usize) -> CaseStep {
+    CaseStep::Submit(replica, claim_args(replica, number))
 }
 
 /// Inserts one slot per `(id, seconds until it fires, state)` tuple. Negative seconds lie in the past.
 fn insert_slots(rows: &[(i64, i64, &str)]) -> CaseStep {
-    let rows = rows.iter().map(|(id, in_s, state)| {
-        let by = if *state == "due" { "null, null" } else { "'Z', 'Z-1'" };
-        format!("({id}, 'settle', clock_timestamp() + {in_s} * interval '1 s', '{state}', {by})")
+    let rows = rows.iter().map(|(id, fires_in_s, state)| {
+        let claimed_by_and_token = if *state == "due" { "null, null" } else { "'Z', 'Z-1'" };
+        format!(
+            "({id}, 'settle', clock_timestamp() + {fires_in_s} * interval '1 s', '{state}', {claimed_by_and_token})"
+        )
     });
     let sql = format!("insert into slot values {}", rows.collect::<Vec<_>>().join(", "));
     CaseStep::Sql(with_note(&sql, "adds ticks"))
@@ -57,34 +61,37 @@ fn insert_many(first_id: i64, count: i64) -> CaseStep {
 }
 
 /// The SQL prefix that [`lock_above`] writes and [`locked_above`] parses.
-const LOCK_ABOVE: &str = "select from slot where id > ";
+const LOCK_ABOVE_SQL_PREFIX: &str = "select from slot where id > ";
 
-/// Makes replica `by` lock every slot with an id above `id`, as if it were claiming them. The locks last until its
+/// Makes `replica` lock every slot with an id above `id`, as if it were claiming them. The locks last until its
 /// transaction ends.
-fn lock_above(by: Replica, id: i64) -> CaseStep {
+fn lock_above(replica: Replica, id: i64) -> CaseStep {
     CaseStep::SendGraderSql(
-        by,
-        with_note(&format!("{LOCK_ABOVE}{id} for update"), &format!("locks all ticks with an id above {id}")),
+        replica,
+        with_note(
+            &format!("{LOCK_ABOVE_SQL_PREFIX}{id} for update"),
+            &format!("locks all ticks with an id above {id}"),
+        ),
     )
 }
 
 /// Extracts the id from a statement that `lock_above` built.
 pub fn locked_above(sql: &str) -> Option<i64> {
-    sql.strip_prefix(LOCK_ABOVE)?.split(' ').next()?.parse().ok()
+    sql.strip_prefix(LOCK_ABOVE_SQL_PREFIX)?.split(' ').next()?.parse().ok()
 }
 
-const NOW: &str = "clock_timestamp()";
+const NOW_SQL: &str = "clock_timestamp()";
 
 /// Inserts one slot in state `due` per `(id, schedule, offset)` tuple. The slot fires `offset` microseconds after
 /// `base`, a SQL expression.
 fn insert_due(base: &str, rows: &[(i64, &str, i64)]) -> CaseStep {
     // A trace rounds times, and these can differ by a microsecond.
     let mut by_time = BTreeMap::<i64, Vec<String>>::new();
-    for (id, _, in_us) in rows {
-        by_time.entry(*in_us).or_default().push(id.to_string());
+    for (id, _, offset_us) in rows {
+        by_time.entry(*offset_us).or_default().push(id.to_string());
     }
     let order = by_time.values().map(|ids| ids.join(" together with ")).collect::<Vec<_>>().join(", ");
-    let rows = rows.iter().map(|(id, schedule, in_us)| format!("({id}, '{schedule}', {in_us})"));
+    let rows = rows.iter().map(|(id, schedule, offset_us)| format!("({id}, '{schedule}', {offset_us})"));
     let sql = format!(
         "insert into slot select id, schedule, {base} + in_us * interval '1 us', 'due', null, null from (values {}) as of \
          (id, schedule, in_us)",
@@ -98,11 +105,11 @@ fn analyze() -> CaseStep {
 }
 
 pub fn test_cases() -> Vec<TestCase> {
-    let three = || insert_slots(&[(3, -30, "due"), (2, -20, "due"), (1, -10, "due")]);
+    let insert_three_due = || insert_slots(&[(3, -30, "due"), (2, -20, "due"), (1, -10, "due")]);
     // B claims a slot while A's transaction is open. The step `end` then ends A's transaction, and C claims a slot.
     let while_a_is_open = |end: CaseStep| {
         vec![
-            three(),
+            insert_three_due(),
             CaseStep::Begin(learner("A")),
             submit("A", 1),
             CaseStep::Send("B", claim_args("B", 1), None),
@@ -112,7 +119,7 @@ pub fn test_cases() -> Vec<TestCase> {
             submit("C", 1),
         ]
     };
-    let mut all = vec![
+    let mut cases = vec![
         TestCase::new(
             "1",
             "A claims three ticks, and the last one became due only 5 ms ago",
@@ -121,7 +128,7 @@ pub fn test_cases() -> Vec<TestCase> {
                 submit("A", 1),
                 submit("A", 2),
                 align_to_tenth(),
-                insert_due(NOW, &[(6, "settle", -5000)]),
+                insert_due(NOW_SQL, &[(6, "settle", -5000)]),
                 submit("A", 3),
             ],
         ),
@@ -157,7 +164,7 @@ pub fn test_cases() -> Vec<TestCase> {
             "6",
             "A holds two of three ticks, B takes the third, and none is left for C",
             vec![
-                three(),
+                insert_three_due(),
                 CaseStep::Begin(learner("A")),
                 submit("A", 1),
                 submit("A", 2),
@@ -180,19 +187,23 @@ pub fn test_cases() -> Vec<TestCase> {
         )
         .with_condition(Condition::OtherPlans),
     ];
-    for (number, off) in DISABLED_PLANS.iter().enumerate() {
+    for (number, disabled_plans) in DISABLED_PLANS.iter().enumerate() {
         let mut steps = vec![insert_many(1, 20), analyze()];
-        steps.extend(off.iter().map(|plan| {
+        steps.extend(disabled_plans.iter().map(|plan| {
             let name: &'static str = plan_setting(plan);
             CaseStep::Set(learner("A"), name, "off".to_owned())
         }));
         steps.extend([submit("A", 1), submit("A", 2)]);
-        all.push(
-            TestCase::new(format!("8-{}", number + 1), format!("plans without {}", off.join(" and ")), steps)
-                .with_condition(Condition::OtherPlans),
+        cases.push(
+            TestCase::new(
+                format!("8-{}", number + 1),
+                format!("plans without {}", disabled_plans.join(" and ")),
+                steps,
+            )
+            .with_condition(Condition::OtherPlans),
         );
     }
-    all.extend([
+    cases.extend([
         TestCase::new("9-1", "two thousand ticks", vec![insert_many(1, MANY_ROWS), submit("A", 1), submit("B", 1)]).with_condition(Condition::ManyRows),
         TestCase::new(
             "9-2",
@@ -202,12 +213,12 @@ pub fn test_cases() -> Vec<TestCase> {
         TestCase::new(
             "10",
             "A and B both select a tick before either updates its row",
-            [vec![three()], both_before_write(call("A"), call("B"))].concat(),
+            [vec![insert_three_due()], both_before_write(call("A"), call("B"))].concat(),
         ).with_condition(Condition::BothBeforeWrite),
         TestCase::new(
             "11",
             "A claims after B has read the ticks and before B has picked one",
-            [vec![three()], rival_after_read("slot", call("B"), vec![
+            [vec![insert_three_due()], rival_after_read("slot", call("B"), vec![
                 submit("A", 1),
                 ])].concat(),
         ).with_condition(Condition::RivalAfterRead),
@@ -226,13 +237,13 @@ pub fn test_cases() -> Vec<TestCase> {
             ],
         ),
     ]);
-    all.extend(about_order());
-    all.extend([
+    cases.extend(ordering_cases());
+    cases.extend([
         TestCase::new(
             "18",
             "a tick is claimed and given back after B has read it and before B has picked it",
             [
-                vec![three()],
+                vec![insert_three_due()],
                 rival_after_read(
                     "slot",
                     call("B"),
@@ -254,16 +265,16 @@ pub fn test_cases() -> Vec<TestCase> {
         TestCase::new(
             "19",
             "the replica's name and its token have capitals and spaces",
-            vec![three(), CaseStep::Submit("A", vec![Arg::text(" Node-a "), Arg::text(" 7F-3a ")])],
+            vec![insert_three_due(), CaseStep::Submit("A", vec![Arg::text(" Node-a "), Arg::text(" 7F-3a ")])],
         )
         .with_condition(Condition::LookAlikeNames),
     ]);
-    all.push(long_values());
-    all.extend((1..=RANDOM_CASES).map(random_series));
-    all
+    cases.push(long_values_case());
+    cases.extend((1..=RANDOM_CASE_COUNT).map(random_series));
+    cases
 }
 
-fn long_values() -> TestCase {
+fn long_values_case() -> TestCase {
     let ticks: Vec<_> =
         (1..).zip(LOOK_ALIKE_NUMBERS.as_flattened()).map(|(age, id)| (*id, -age * 8_640_000, "due")).collect();
     let names = look_alike_names().into_iter().rev().take(ticks.len());
@@ -274,7 +285,7 @@ fn long_values() -> TestCase {
 }
 
 /// Returns test cases in which the submission must claim the earliest slot that is due and unlocked.
-fn about_order() -> [TestCase; 6] {
+fn ordering_cases() -> [TestCase; 6] {
     const MINUTE_US: i64 = 60_000_000;
 
     [
@@ -300,7 +311,7 @@ fn about_order() -> [TestCase; 6] {
             vec![
                 align_to_tenth(),
                 insert_due(
-                    NOW,
+                    NOW_SQL,
                     &[
                         (4, "settle", -5000),
                         (3, "settle", 600_000),
@@ -356,7 +367,7 @@ fn about_order() -> [TestCase; 6] {
                 &ZONES,
                 vec![
                     insert_due(
-                        NOW,
+                        NOW_SQL,
                         &[
                             (3, "settle", -60 * MINUTE_US),
                             (2, "settle", -10 * MINUTE_US),
@@ -378,7 +389,7 @@ fn about_order() -> [TestCase; 6] {
                 &ZONES_AT_END_OF_SUMMER[..2],
                 vec![
                     insert_due(
-                        NOW,
+                        NOW_SQL,
                         &[(3, "settle", -10 * MINUTE_US), (2, "settle", -5 * MINUTE_US), (1, "settle", 30 * MINUTE_US)],
                     ),
                     submit("B", 1),
@@ -412,37 +423,37 @@ fn plan_setting(plan: &str) -> &'static str {
 fn random_series(seed: u64) -> TestCase {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);
-    let mut open: BTreeMap<Replica, bool> = BTreeMap::new();
+    let mut has_open_transaction: BTreeMap<Replica, bool> = BTreeMap::new();
     let mut next_id = 1000;
     let mut steps =
         vec![insert_slots(&[(900, -900, "due"), (901, -890, "due"), (902, 3600, "due"), (903, -880, "done")])];
-    for number in 0..SERIES_STEPS {
-        let by = random.choose(&REPLICAS);
-        let is_open = open.entry(by).or_insert(false);
+    for number in 0..RANDOM_CASE_STEPS {
+        let replica = random.choose(&REPLICAS);
+        let is_open = has_open_transaction.entry(replica).or_insert(false);
         match random.between(1, 10) {
             1..=2 if !*is_open => {
                 *is_open = true;
-                steps.push(CaseStep::Begin(learner(by)));
+                steps.push(CaseStep::Begin(learner(replica)));
             }
             1..=3 if *is_open => {
                 *is_open = false;
                 steps.push(if random.percent(60) {
-                    CaseStep::Commit(learner(by))
+                    CaseStep::Commit(learner(replica))
                 } else {
-                    CaseStep::Rollback(learner(by))
+                    CaseStep::Rollback(learner(replica))
                 });
             }
             4..=5 => {
                 next_id -= 1;
                 let state = if random.percent(80) { "due" } else { "claimed" };
-                let in_s = if random.percent(80) { -random.between(10, 800) } else { 3600 };
+                let fires_in_s = if random.percent(80) { -random.between(10, 800) } else { 3600 };
                 // All firing times differ, so exactly one slot is the earliest.
-                steps.push(insert_slots(&[(next_id, in_s * 1000 - number as i64, state)]));
+                steps.push(insert_slots(&[(next_id, fires_in_s * 1000 - number as i64, state)]));
             }
-            _ => steps.push(submit(by, number)),
+            _ => steps.push(submit(replica, number)),
         }
     }
-    let still_open = open.into_iter().filter(|(_, is_open)| *is_open);
-    steps.extend(still_open.map(|(by, _)| CaseStep::Commit(learner(by))));
+    let still_open = has_open_transaction.into_iter().filter(|(_, is_open)| *is_open);
+    steps.extend(still_open.map(|(replica, _)| CaseStep::Commit(learner(replica))));
     TestCase::random(seed, steps)
 }

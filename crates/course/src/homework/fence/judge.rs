@@ -22,51 +22,59 @@ struct LedgerEntry {
 }
 
 impl LedgerEntry {
-    fn words(&self) -> String {
+    fn describe(&self) -> String {
         let LedgerEntry { id, lock, slot, epoch, cents, replica } = self;
         format!("entry {id}: lock {lock}, tick {slot}, fencing token {epoch}, {cents} cents, replica {replica}")
     }
 }
 
+/// The judge's picture of the locks and the ledger: what has been committed, and what is still in progress.
 #[derive(Default)]
 pub struct Model {
     /// The newest committed epoch and the holder of each lock.
-    newest: BTreeMap<String, (i64, String)>,
+    newest_grants: BTreeMap<String, (i64, String)>,
     /// The epoch of the latest accepted write for each lock.
-    written: BTreeMap<String, i64>,
+    last_written_epochs: BTreeMap<String, i64>,
     /// The parameters of each session's pending statement.
-    pending: BTreeMap<CaseSession, Vec<Arg>>,
+    pending_statements: BTreeMap<CaseSession, Vec<Arg>>,
     /// Accepted writes in open transactions.
-    open: BTreeMap<CaseSession, Vec<LedgerEntry>>,
+    open_transactions: BTreeMap<CaseSession, Vec<LedgerEntry>>,
     /// Committed writes that have not appeared in the audit log yet.
-    unconfirmed: Vec<LedgerEntry>,
+    unconfirmed_entries: Vec<LedgerEntry>,
     /// Row changes from the audit log that have not been matched to an accepted write yet.
-    changes: Vec<RowChange>,
+    unmatched_changes: Vec<RowChange>,
 }
 
 impl SqlJudge for Model {
     fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
         if let Some(state) = &seen.state {
-            let newest = |row| Some((column(row, "name"), (row.get("epoch")?.as_i64()?, column(row, "holder"))));
-            self.newest = state.iter().filter_map(newest).collect();
+            let parse_grant = |row: &RowMap| {
+                let epoch = row.get("epoch")?.as_i64()?;
+                Some((column(row, "name"), (epoch, column(row, "holder"))))
+            };
+            self.newest_grants = state.iter().filter_map(parse_grant).collect();
         }
-        let (entries, touches): (Vec<_>, Vec<_>) =
+        let (ledger_entries, lock_row_changes): (Vec<_>, Vec<_>) =
             seen.changes.iter().cloned().partition(|change| change.table == "ledger");
-        self.changes.extend(entries);
+        self.unmatched_changes.extend(ledger_entries);
         let is_rejected =
-            matches!(step, CaseStep::Submit(..)) && seen.answer.as_ref().is_some_and(|answer| answer.rows.is_empty());
+            matches!(step, CaseStep::Submit(..)) && seen.reply.as_ref().is_some_and(|reply| reply.rows.is_empty());
         match step {
-            CaseStep::Begin(by) => _ = self.open.insert(*by, Vec::new()),
-            CaseStep::Commit(by) => self.unconfirmed.extend(self.open.remove(by).unwrap_or_default()),
-            CaseStep::Rollback(by) => _ = self.open.remove(by),
-            CaseStep::Send(by, args, _) => _ = self.pending.insert(learner(by), args.clone()),
-            CaseStep::Submit(by, args) => self.check_reply(learner(by), args, seen.answer.as_ref())?,
-            CaseStep::ReadReply(by) if !by.is_grader => {
-                let args = self.pending.remove(by).unwrap_or_default();
-                self.check_reply(*by, &args, seen.answer.as_ref())?;
+            CaseStep::Begin(caller) => _ = self.open_transactions.insert(*caller, Vec::new()),
+            CaseStep::Commit(caller) => {
+                self.unconfirmed_entries.extend(self.open_transactions.remove(caller).unwrap_or_default())
             }
-            CaseStep::WaitUntilDoneOrBlocked(by)
-                if by.is_grader && !seen.is_blocked && self.open.values().any(|entries| !entries.is_empty()) =>
+            CaseStep::Rollback(caller) => _ = self.open_transactions.remove(caller),
+            CaseStep::Send(caller, args, _) => _ = self.pending_statements.insert(learner(caller), args.clone()),
+            CaseStep::Submit(caller, args) => self.check_reply(learner(caller), args, seen.reply.as_ref())?,
+            CaseStep::ReadReply(caller) if !caller.is_grader => {
+                let args = self.pending_statements.remove(caller).unwrap_or_default();
+                self.check_reply(*caller, &args, seen.reply.as_ref())?;
+            }
+            CaseStep::WaitUntilDoneOrBlocked(caller)
+                if caller.is_grader
+                    && !seen.is_blocked
+                    && self.open_transactions.values().any(|ledger_entries| !ledger_entries.is_empty()) =>
             {
                 return Err(Violation::new(
                     Rule::TakeoverBeforeCommit,
@@ -76,30 +84,30 @@ impl SqlJudge for Model {
             }
             _ => {}
         }
-        if is_rejected && touches.iter().any(|change| change.old != change.new) {
+        if is_rejected && lock_row_changes.iter().any(|change| change.old != change.new) {
             return Err(Violation::new(Rule::TouchedWhenRejecting, "nothing is written", "the lock's row was changed"));
         }
-        if self.pending.is_empty() { self.check_changes() } else { Ok(()) }
+        if self.pending_statements.is_empty() { self.check_changes() } else { Ok(()) }
     }
 }
 
 impl Model {
-    fn check_reply(&mut self, by: CaseSession, args: &[Arg], answer: Option<&QueryResult>) -> Result<(), Violation> {
-        let Some(answer) = answer else { return Ok(()) };
+    fn check_reply(&mut self, caller: CaseSession, args: &[Arg], reply: Option<&QueryResult>) -> Result<(), Violation> {
+        let Some(reply) = reply else { return Ok(()) };
         let [Arg::Text(lock), Arg::Text(slot), Arg::Int(epoch), Arg::Int(cents), Arg::Text(replica)] = args else {
             return Ok(());
         };
-        let newest = self.newest.get(lock);
+        let newest = self.newest_grants.get(lock);
         let is_current = newest.is_some_and(|(newest, _)| newest == epoch);
         // The learner's statement may reject a write from a replica that is not the holder, even if the write has the
         // newest epoch.
         let is_holder = newest.is_some_and(|(_, holder)| holder == replica);
-        let is = match newest {
+        let lock_state = match newest {
             Some((newest, _)) => format!("whose newest fencing token is {newest}"),
             None => "which nobody ever took".to_owned(),
         };
-        let what = format!("{replica}'s write with fencing token {epoch} to {lock}, {is}");
-        match (is_current, answer.rows.as_slice()) {
+        let write_description = format!("{replica}'s write with fencing token {epoch} to {lock}, {lock_state}");
+        match (is_current, reply.rows.as_slice()) {
             (false, []) => Ok(()),
             (true, []) if !is_holder => Ok(()),
             (true, [row]) => {
@@ -107,7 +115,7 @@ impl Model {
                 let Some(id) = id else {
                     return Err(Violation::new(Rule::WrongReply, "one row: the id", row_in_words(row)));
                 };
-                self.written.insert(lock.clone(), *epoch);
+                self.last_written_epochs.insert(lock.clone(), *epoch);
                 let entry = LedgerEntry {
                     id,
                     lock: lock.clone(),
@@ -116,18 +124,20 @@ impl Model {
                     cents: cents.to_string(),
                     replica: replica.clone(),
                 };
-                self.open.get_mut(&by).unwrap_or(&mut self.unconfirmed).push(entry);
+                self.open_transactions.get_mut(&caller).unwrap_or(&mut self.unconfirmed_entries).push(entry);
                 Ok(())
             }
-            (true, []) => Err(Violation::new(Rule::Rejected, format!("accepted: {what}"), "no row")),
+            (true, []) => Err(Violation::new(Rule::Rejected, format!("accepted: {write_description}"), "no row")),
             (false, [row, ..]) => Err(Violation::new(
                 match newest {
                     None => Rule::AcceptedUnknownLock,
                     Some((newest, _)) if epoch > newest => Rule::AcceptedUngrantedToken,
-                    Some((newest, _)) if self.written.get(lock) != Some(newest) => Rule::AcceptedBeforeNewerWrote,
+                    Some((newest, _)) if self.last_written_epochs.get(lock) != Some(newest) => {
+                        Rule::AcceptedBeforeNewerWrote
+                    }
                     Some(_) => Rule::StaleAccepted,
                 },
-                format!("no row: {what}"),
+                format!("no row: {write_description}"),
                 format!("accepted: the statement returned {}", row_in_words(row)),
             )),
             (true, rows) => Err(Violation::new(Rule::WrongReply, "one row: the id", format!("{} rows", rows.len()))),
@@ -136,9 +146,9 @@ impl Model {
 
     /// Checks that the row changes in the audit log match the accepted writes.
     fn check_changes(&mut self) -> Result<(), Violation> {
-        for change in std::mem::take(&mut self.changes) {
+        for change in std::mem::take(&mut self.unmatched_changes) {
             let entry = match (&change.old, &change.new) {
-                (None, Some(row)) => entry(row),
+                (None, Some(row)) => parse_entry(row),
                 _ => {
                     return Err(Violation::new(
                         Rule::NotWritten,
@@ -147,11 +157,11 @@ impl Model {
                     ));
                 }
             };
-            match self.unconfirmed.iter().position(|expected| *expected == entry) {
-                Some(at) => drop(self.unconfirmed.remove(at)),
+            match self.unconfirmed_entries.iter().position(|expected| *expected == entry) {
+                Some(index) => drop(self.unconfirmed_entries.remove(index)),
                 None => {
-                    let rule = if self.unconfirmed.is_empty() { Rule::StaleAccepted } else { Rule::NotWritten };
-                    let observed = entry.words();
+                    let rule = if self.unconfirmed_entries.is_empty() { Rule::StaleAccepted } else { Rule::NotWritten };
+                    let observed = entry.describe();
                     return Err(Violation::new(
                         rule,
                         "the ledger contains only the writes that your statement reported as accepted",
@@ -160,15 +170,15 @@ impl Model {
                 }
             }
         }
-        match self.unconfirmed.first() {
-            Some(entry) => Err(Violation::new(Rule::NotWritten, entry.words(), "no such entry")),
+        match self.unconfirmed_entries.first() {
+            Some(entry) => Err(Violation::new(Rule::NotWritten, entry.describe(), "no such entry")),
             None => Ok(()),
         }
     }
 }
 
-fn entry(row: &RowMap) -> LedgerEntry {
-    let of = |name| column(row, name);
-    let (id, lock, slot, epoch) = (of("id"), of("lock"), of("slot"), of("epoch"));
-    LedgerEntry { id, lock, slot, epoch, cents: of("cents"), replica: of("replica") }
+fn parse_entry(row: &RowMap) -> LedgerEntry {
+    let value_of = |name| column(row, name);
+    let (id, lock, slot, epoch) = (value_of("id"), value_of("lock"), value_of("slot"), value_of("epoch"));
+    LedgerEntry { id, lock, slot, epoch, cents: value_of("cents"), replica: value_of("replica") }
 }

@@ -1,13 +1,14 @@
+//! The test cases of the exercise `fence`. An epoch is a fencing token: a number that grows with each grant of a lock.
+
 use std::collections::BTreeMap;
 
 use crate::homework::conditions::{Condition, MANY_ROWS, both_before_write, look_alike_names};
 use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, grader, learner};
 use crate::homework::trace::with_note;
 
-/// The number of randomly generated test cases.
-const RANDOM_CASES: u64 = 40;
+const RANDOM_CASE_COUNT: u64 = 40;
 /// The number of grants and writes in a randomly generated test case.
-const SERIES_STEPS: usize = 40;
+const RANDOM_CASE_STEPS: usize = 40;
 
 /// Grants the lock to `holder` by writing the lock's row directly.
 fn grant(lock: &str, epoch: i64, holder: &str) -> CaseStep {
@@ -20,13 +21,13 @@ fn grant(lock: &str, epoch: i64, holder: &str) -> CaseStep {
     CaseStep::Sql(with_note(&sql, &format!("gives {holder} the lock “{lock}”, with fencing token {epoch}")))
 }
 
-/// The grader takes over the lock on behalf of replica `by`.
-fn take_over(by: Replica) -> CaseStep {
+/// The grader takes over the lock on behalf of replica `replica`.
+fn take_over(replica: Replica) -> CaseStep {
     let sql = format!(
-        "update lock set epoch = epoch + 1, holder = '{by}', token = '{by}-' || (epoch + 1), \
+        "update lock set epoch = epoch + 1, holder = '{replica}', token = '{replica}-' || (epoch + 1), \
          expires_at = clock_timestamp() + interval '1 min' where name = 'settle'"
     );
-    CaseStep::SendGraderSql(by, with_note(&sql, "takes the lock over, with the next fencing token"))
+    CaseStep::SendGraderSql(replica, with_note(&sql, "takes the lock over, with the next fencing token"))
 }
 
 fn args(lock: &str, slot: &str, epoch: i64, replica: &str) -> Vec<Arg> {
@@ -34,12 +35,12 @@ fn args(lock: &str, slot: &str, epoch: i64, replica: &str) -> Vec<Arg> {
     vec![Arg::text(lock), Arg::text(slot), Arg::Int(epoch), Arg::Int(cents), Arg::text(replica)]
 }
 
-fn write(by: Replica, slot: &str, epoch: i64) -> CaseStep {
-    CaseStep::Submit(by, args("settle", slot, epoch, by))
+fn write(replica: Replica, slot: &str, epoch: i64) -> CaseStep {
+    CaseStep::Submit(replica, args("settle", slot, epoch, replica))
 }
 
 pub fn test_cases() -> Vec<TestCase> {
-    let mut all = vec![
+    let mut cases = vec![
         TestCase::new("1", "the current holder writes", vec![grant("settle", 1, "A"), write("A", "s1", 1)]),
         TestCase::new(
             "2",
@@ -137,7 +138,7 @@ pub fn test_cases() -> Vec<TestCase> {
         ];
         TestCase::new(name, title, steps)
     };
-    all.extend([
+    cases.extend([
         during_takeover("11-1", "A writes during B's takeover, and B then commits", CaseStep::Commit(grader("B")))
             .with_condition(Condition::RivalUncommitted),
         during_takeover("11-2", "A writes during B's takeover, and B then rolls back", CaseStep::Rollback(grader("B")))
@@ -187,8 +188,8 @@ pub fn test_cases() -> Vec<TestCase> {
         look_alike_locks(),
         many_locks(),
     ]);
-    all.extend((1..=RANDOM_CASES).map(random_series));
-    all
+    cases.extend((1..=RANDOM_CASE_COUNT).map(random_series));
+    cases
 }
 
 fn many_locks() -> TestCase {
@@ -222,7 +223,7 @@ fn random_series(seed: u64) -> TestCase {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);
     let (mut epochs, mut slots, mut holders) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-    let steps = (0..SERIES_STEPS).map(|_| {
+    let steps = (0..RANDOM_CASE_STEPS).map(|_| {
         let (lock, replica) = (random.choose(&LOCKS), random.choose(&REPLICAS));
         let epoch = epochs.entry(lock).or_insert(0);
         if random.percent(30) {

@@ -24,9 +24,9 @@ pub fn trace_lines(trace: &ModelTrace, table: &TransitionTable) -> Vec<TraceLine
     for (transition, state) in trace {
         lines.push(TraceLine {
             second: state.now,
-            what: what_happens(*transition, &before, state),
-            a: what_a_does(state, table),
-            row: row(state),
+            what: describe_transition(*transition, &before, state),
+            a: describe_replica_a(state, table),
+            row: describe_row(state),
             is_b_inside: state.row == LockRow::HeldByB,
         });
         before = *state;
@@ -34,7 +34,7 @@ pub fn trace_lines(trace: &ModelTrace, table: &TransitionTable) -> Vec<TraceLine
     lines
 }
 
-fn what_happens(transition: ModelTransition, before: &ModelState, state: &ModelState) -> String {
+fn describe_transition(transition: ModelTransition, before: &ModelState, state: &ModelState) -> String {
     let is_asking = before.a == HolderPhase::Asking;
     match transition {
         ModelTransition::SecondPasses => format!("time passes to second {}", state.now),
@@ -54,19 +54,29 @@ fn what_happens(transition: ModelTransition, before: &ModelState, state: &ModelS
             "a renewal reaches the store after A has stopped waiting for the answer".to_owned()
         }
         ModelTransition::ReplyArrives(StoreReply::Ok) if is_asking => {
-            format!("A reads its grant and enters{}", a_continues(before, state))
+            format!("A reads its grant and enters{}", describe_reaction_of_a(before, state))
         }
-        ModelTransition::ReplyArrives(StoreReply::Ok) => format!("A reads `ok`{}", a_continues(before, state)),
-        ModelTransition::ReplyArrives(StoreReply::Zero) => format!("A reads `zero`{}", a_continues(before, state)),
-        ModelTransition::ReplyArrives(StoreReply::Error) => format!("A reads `error`{}", a_continues(before, state)),
+        ModelTransition::ReplyArrives(StoreReply::Ok) => {
+            format!("A reads `ok`{}", describe_reaction_of_a(before, state))
+        }
+        ModelTransition::ReplyArrives(StoreReply::Zero) => {
+            format!("A reads `zero`{}", describe_reaction_of_a(before, state))
+        }
+        ModelTransition::ReplyArrives(StoreReply::Error) => {
+            format!("A reads `error`{}", describe_reaction_of_a(before, state))
+        }
         ModelTransition::GrantArrivesTooLate => {
             "A's deadline has passed when the grant arrives, so A does not enter the critical section".to_owned()
         }
         ModelTransition::TimerFires(Timer::Deadline) => {
-            format!("A's deadline is reached{}", a_continues(before, state))
+            format!("A's deadline is reached{}", describe_reaction_of_a(before, state))
         }
-        ModelTransition::TimerFires(Timer::RenewDue) => format!("a renewal is due{}", a_continues(before, state)),
-        ModelTransition::TimerFires(Timer::Timeout) => format!("A's call times out{}", a_continues(before, state)),
+        ModelTransition::TimerFires(Timer::RenewDue) => {
+            format!("a renewal is due{}", describe_reaction_of_a(before, state))
+        }
+        ModelTransition::TimerFires(Timer::Timeout) => {
+            format!("A's call times out{}", describe_reaction_of_a(before, state))
+        }
         ModelTransition::RowDeleted => "an operator deletes the row".to_owned(),
         ModelTransition::BTakesOver => {
             "the lease has expired in the store, so B takes the lock and enters the critical section".to_owned()
@@ -74,10 +84,10 @@ fn what_happens(transition: ModelTransition, before: &ModelState, state: &ModelS
     }
 }
 
-fn a_continues(before: &ModelState, state: &ModelState) -> String {
-    let asks = state.call == CallState::RequestInFlight && state.a == HolderPhase::Renewing;
+fn describe_reaction_of_a(before: &ModelState, state: &ModelState) -> String {
+    let sends_renewal = state.call == CallState::RequestInFlight && state.a == HolderPhase::Renewing;
     match state.a {
-        HolderPhase::Renewing if asks => ": it sends a renewal".to_owned(),
+        HolderPhase::Renewing if sends_renewal => ": it sends a renewal".to_owned(),
         HolderPhase::Stopped => ": it stops".to_owned(),
         _ if before.a == HolderPhase::Asking => String::new(),
         HolderPhase::Holding if state.deadline != before.deadline => {
@@ -87,7 +97,7 @@ fn a_continues(before: &ModelState, state: &ModelState) -> String {
     }
 }
 
-fn what_a_does(state: &ModelState, table: &TransitionTable) -> String {
+fn describe_replica_a(state: &ModelState, table: &TransitionTable) -> String {
     use super::table::Reaction::Ignore;
     let has_deadline = match state.a {
         HolderPhase::Asking => return "Asking".to_owned(),
@@ -95,13 +105,13 @@ fn what_a_does(state: &ModelState, table: &TransitionTable) -> String {
         HolderPhase::Holding => table.holding_deadline != Ignore,
         HolderPhase::Renewing => table.renewing_deadline != Ignore,
     };
-    match has_deadline && !state.is_deadline_over {
+    match has_deadline && !state.has_deadline_fired {
         true => format!("{:?}, until second {}", state.a, state.deadline),
         false => format!("{:?}, without a deadline", state.a),
     }
 }
 
-fn row(state: &ModelState) -> String {
+fn describe_row(state: &ModelState) -> String {
     match state.row {
         LockRow::Empty => "free".to_owned(),
         LockRow::HeldByA if state.now < state.expires => format!("A, until second {}", state.expires),
@@ -123,14 +133,14 @@ pub(super) fn failure(violation: BrokenRule, trace: &ModelTrace, table: &Transit
                 }
                 _ => "A must leave the critical section before B gets the lock.",
             };
-            let believed = match (table.base, last.deadline > last.expires) {
+            let deadline_note = match (table.lease_start, last.deadline > last.expires) {
                 (LeaseStart::Answered, true) => {
                     format!(" A counts its lease from the reply's arrival, so it works until second {}.", last.deadline)
                 }
                 _ => String::new(),
             };
             let observed = format!(
-                "At second {} B is in the critical section, and A is still in state {:?}.{believed}",
+                "At second {} B is in the critical section, and A is still in state {:?}.{deadline_note}",
                 last.now, last.a
             );
             ("both inside", "A and B are in the critical section at the same time.", expected.to_owned(), observed)
@@ -180,7 +190,7 @@ impl TraceLine {
 }
 
 /// Tells the learner how many states were explored. Shown when a submission passes.
-pub(super) fn explored(states: u32) -> String {
+pub(super) fn describe_search(states: u32) -> String {
     format!(
         "All {states} states were explored: every order of events up to second {MAX_SECOND}, and every run without \
          failures up to second {MAX_FAULT_FREE_SECOND}, with a lease of 6 seconds and at most two calls in flight."

@@ -48,7 +48,7 @@ pub fn grade(text: &str) -> Graded {
         search::SearchOutcome::Passed(states) => Graded::Passed {
             case_count: states,
             score: None,
-            details: Some(explain::explored(states)),
+            details: Some(explain::describe_search(states)),
             nights: Vec::new(),
         },
         search::SearchOutcome::Violation(violation, trace) => {

@@ -38,29 +38,30 @@ pub enum SearchOutcome {
 
 /// Explores all interleavings up to [`MAX_SECOND`], then all fault-free runs up to [`MAX_FAULT_FREE_SECOND`].
 pub fn search(table: &TransitionTable) -> SearchOutcome {
-    let violation = |state: &ModelState| match state.row {
+    let safety_violation = |state: &ModelState| match state.row {
         _ if !state.is_a_inside() => None,
         LockRow::HeldByB => Some(BrokenRule::BothInside),
-        _ => state.has_read_zero.then_some(BrokenRule::IgnoredLoss),
+        _ => state.knows_lock_is_lost.then_some(BrokenRule::IgnoredLoss),
     };
     // Once A has left the critical section, no rule can be broken any more.
-    let next = |state: &ModelState| match state.a {
+    let successors = |state: &ModelState| match state.a {
         HolderPhase::Stopped => Vec::new(),
         _ => state.moves(table).into_iter().filter(|(_, state)| state.now <= MAX_SECOND).collect(),
     };
-    let all = match breadth_first(ModelState::start(), next, violation) {
+    let interleaving_states = match breadth_first(ModelState::start(), successors, safety_violation) {
         SearchOutcome::Passed(states) => states,
         violated => return violated,
     };
-    let violation =
-        |fault_free: &FaultFree| (fault_free.state.a == HolderPhase::Stopped).then_some(BrokenRule::NeedlessRelease);
-    let start = FaultFree { state: ModelState::start(), is_answered: false };
-    let next = |fault_free: &FaultFree| match fault_free.state.now < MAX_FAULT_FREE_SECOND {
+    let needless_release = |fault_free: &FaultFreeState| {
+        (fault_free.state.a == HolderPhase::Stopped).then_some(BrokenRule::NeedlessRelease)
+    };
+    let start = FaultFreeState { state: ModelState::start(), is_reply_delayed: false };
+    let fault_free_successors = |fault_free: &FaultFreeState| match fault_free.state.now < MAX_FAULT_FREE_SECOND {
         true => fault_free.moves(table),
         false => Vec::new(),
     };
-    match breadth_first(start, next, violation) {
-        SearchOutcome::Passed(states) => SearchOutcome::Passed(all + states),
+    match breadth_first(start, fault_free_successors, needless_release) {
+        SearchOutcome::Passed(states) => SearchOutcome::Passed(interleaving_states + states),
         violated => violated,
     }
 }
@@ -76,7 +77,7 @@ impl SearchNode for ModelState {
     }
 }
 
-impl SearchNode for FaultFree {
+impl SearchNode for FaultFreeState {
     fn state(&self) -> ModelState {
         self.state
     }
@@ -84,32 +85,32 @@ impl SearchNode for FaultFree {
 
 fn breadth_first<S: SearchNode>(
     start: S,
-    next: impl Fn(&S) -> Vec<(ModelTransition, S)>,
-    violation: impl Fn(&S) -> Option<BrokenRule>,
+    successors: impl Fn(&S) -> Vec<(ModelTransition, S)>,
+    broken_rule: impl Fn(&S) -> Option<BrokenRule>,
 ) -> SearchOutcome {
     // Maps each visited state to its predecessor and the move between them.
-    let mut from: HashMap<S, Option<(S, ModelTransition)>> = HashMap::from([(start, None)]);
-    let mut open = VecDeque::from([start]);
-    while let Some(state) = open.pop_front() {
-        for (transition, after) in next(&state) {
-            if from.contains_key(&after) {
+    let mut predecessors: HashMap<S, Option<(S, ModelTransition)>> = HashMap::from([(start, None)]);
+    let mut queue = VecDeque::from([start]);
+    while let Some(state) = queue.pop_front() {
+        for (transition, successor) in successors(&state) {
+            if predecessors.contains_key(&successor) {
                 continue;
             }
-            from.insert(after, Some((state, transition)));
-            if let Some(violation) = violation(&after) {
-                return SearchOutcome::Violation(violation, trace_to(&from, after));
+            predecessors.insert(successor, Some((state, transition)));
+            if let Some(rule) = broken_rule(&successor) {
+                return SearchOutcome::Violation(rule, trace_to(&predecessors, successor));
             }
-            open.push_back(after);
+            queue.push_back(successor);
         }
     }
-    SearchOutcome::Passed(u32::try_from(from.len()).unwrap_or(u32::MAX))
+    SearchOutcome::Passed(u32::try_from(predecessors.len()).unwrap_or(u32::MAX))
 }
 
-fn trace_to<S: SearchNode>(from: &HashMap<S, Option<(S, ModelTransition)>>, to: S) -> ModelTrace {
-    let (mut trace, mut at) = (ModelTrace::new(), to);
-    while let Some((before, transition)) = from.get(&at).copied().flatten() {
-        trace.push((transition, at.state()));
-        at = before;
+fn trace_to<S: SearchNode>(predecessors: &HashMap<S, Option<(S, ModelTransition)>>, last: S) -> ModelTrace {
+    let (mut trace, mut current) = (ModelTrace::new(), last);
+    while let Some((before, transition)) = predecessors.get(&current).copied().flatten() {
+        trace.push((transition, current.state()));
+        current = before;
     }
     trace.reverse();
     trace
@@ -119,17 +120,17 @@ fn trace_to<S: SearchNode>(from: &HashMap<S, Option<(S, ModelTransition)>>, to: 
 /// not interfere. Within a second, replica A handles its deadline first. If both a reply and a timeout are due, A
 /// handles the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct FaultFree {
+struct FaultFreeState {
     state: ModelState,
     /// Whether the store's reply to A's pending call has already been in flight for one second.
-    is_answered: bool,
+    is_reply_delayed: bool,
 }
 
-impl FaultFree {
-    fn moves(&self, table: &TransitionTable) -> Vec<(ModelTransition, FaultFree)> {
+impl FaultFreeState {
+    fn moves(&self, table: &TransitionTable) -> Vec<(ModelTransition, FaultFreeState)> {
         let state = self.state;
-        let fault_free = |state| FaultFree { state, is_answered: false };
-        let due = state.due(table);
+        let fault_free = |state| FaultFreeState { state, is_reply_delayed: false };
+        let due = state.due_timers(table);
         if due.contains(&Timer::Deadline) {
             return vec![(
                 ModelTransition::TimerFires(Timer::Deadline),
@@ -137,8 +138,12 @@ impl FaultFree {
             )];
         }
         // The reply was already delayed by one second, so A must read it now.
-        if self.is_answered {
-            return state.read(table).into_iter().map(|(transition, state)| (transition, fault_free(state))).collect();
+        if self.is_reply_delayed {
+            return state
+                .deliver_reply(table)
+                .into_iter()
+                .map(|(transition, state)| (transition, fault_free(state)))
+                .collect();
         }
         match state.call {
             CallState::RequestInFlight => vec![(
@@ -147,9 +152,12 @@ impl FaultFree {
             )],
             CallState::ReplyInFlight(_) => {
                 let second = ModelState { now: state.now + 1, ..state };
-                let mut moves: Vec<(ModelTransition, FaultFree)> =
-                    state.read(table).into_iter().map(|(transition, state)| (transition, fault_free(state))).collect();
-                moves.push((ModelTransition::SecondPasses, FaultFree { state: second, is_answered: true }));
+                let mut moves: Vec<(ModelTransition, FaultFreeState)> = state
+                    .deliver_reply(table)
+                    .into_iter()
+                    .map(|(transition, state)| (transition, fault_free(state)))
+                    .collect();
+                moves.push((ModelTransition::SecondPasses, FaultFreeState { state: second, is_reply_delayed: true }));
                 moves
             }
             CallState::None => match due.first() {

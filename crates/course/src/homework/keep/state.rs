@@ -90,11 +90,11 @@ pub struct ModelState {
     /// The second by which A must have left the critical section.
     pub deadline: u8,
     /// Whether A stayed in the critical section after its deadline timer fired. Keeps the timer from firing twice.
-    pub is_deadline_over: bool,
+    pub has_deadline_fired: bool,
     /// The second at which A sent its latest request to the store.
     pub sent: u8,
     /// Whether the store has told A that it lost the lock.
-    pub has_read_zero: bool,
+    pub knows_lock_is_lost: bool,
     pub call: CallState,
     /// Whether a renewal that A no longer waits for is still on its way to the store.
     pub has_late_call: bool,
@@ -110,9 +110,9 @@ impl ModelState {
             now: 0,
             a: HolderPhase::Asking,
             deadline: 0,
-            is_deadline_over: false,
+            has_deadline_fired: false,
             sent: 0,
-            has_read_zero: false,
+            knows_lock_is_lost: false,
             call: CallState::RequestInFlight,
             has_late_call: false,
             row: LockRow::Empty,
@@ -127,13 +127,13 @@ impl ModelState {
     /// Lists every possible next move with its resulting state. Time advances only when none of A's timers is due.
     pub fn moves(&self, table: &TransitionTable) -> Vec<(ModelTransition, ModelState)> {
         let mut moves = Vec::with_capacity(8);
-        let due = self.due(table);
+        let due = self.due_timers(table);
         for timer in &due {
             moves.push((ModelTransition::TimerFires(*timer), self.after_timer(*timer, table)));
         }
         if self.call == CallState::RequestInFlight {
-            let answer = self.answer();
-            moves.push((ModelTransition::RequestArrives(answer), self.after_request_arrives(answer)));
+            let reply = self.store_reply();
+            moves.push((ModelTransition::RequestArrives(reply), self.after_request_arrives(reply)));
             if self.a == HolderPhase::Renewing {
                 moves.push((
                     ModelTransition::RequestArrives(StoreReply::Error),
@@ -142,13 +142,13 @@ impl ModelState {
             }
         }
         if self.has_late_call {
-            let extended = self.after_request_arrives(self.answer());
+            let extended = self.after_request_arrives(self.store_reply());
             moves.push((
                 ModelTransition::LateRenewalArrives,
                 ModelState { call: self.call, has_late_call: false, ..extended },
             ));
         }
-        moves.extend(self.read(table));
+        moves.extend(self.deliver_reply(table));
         if self.row == LockRow::HeldByA {
             moves.push((ModelTransition::RowDeleted, ModelState { row: LockRow::Deleted, ..*self }));
         }
@@ -162,47 +162,43 @@ impl ModelState {
     }
 
     /// The timers that are due now. The deadline timer takes priority over the other timers.
-    pub(super) fn due(&self, table: &TransitionTable) -> Vec<Timer> {
-        let (deadline, others): (Reaction, &[(Timer, u8, Reaction)]) = match self.a {
-            HolderPhase::Holding => (
-                table.holding_deadline,
-                &[(Timer::RenewDue, self.sent.saturating_add(table.renew_every), table.renew_due)],
-            ),
-            HolderPhase::Renewing => {
-                (table.renewing_deadline, &[(Timer::Timeout, self.sent.saturating_add(table.timeout), table.timed_out)])
-            }
+    pub(super) fn due_timers(&self, table: &TransitionTable) -> Vec<Timer> {
+        // Besides the deadline, each phase has one timer, which starts when A sends a request.
+        let (deadline_reaction, timer, delay, timer_reaction) = match self.a {
+            HolderPhase::Holding => (table.holding_deadline, Timer::RenewDue, table.renew_every, table.renew_due),
+            HolderPhase::Renewing => (table.renewing_deadline, Timer::Timeout, table.timeout, table.timed_out),
             HolderPhase::Asking | HolderPhase::Stopped => return Vec::new(),
         };
-        if deadline != Reaction::Ignore && !self.is_deadline_over && self.now >= self.deadline {
+        if deadline_reaction != Reaction::Ignore && !self.has_deadline_fired && self.now >= self.deadline {
             return vec![Timer::Deadline];
         }
-        let is_due = |(_, at, reaction): &&(Timer, u8, Reaction)| *reaction != Reaction::Ignore && self.now >= *at;
-        others.iter().filter(is_due).map(|(timer, ..)| *timer).collect()
+        let is_due = timer_reaction != Reaction::Ignore && self.now >= self.sent.saturating_add(delay);
+        if is_due { vec![timer] } else { Vec::new() }
     }
 
     pub(super) fn after_timer(&self, timer: Timer, table: &TransitionTable) -> ModelState {
         let is_holding = self.a == HolderPhase::Holding;
         match timer {
             Timer::Deadline => {
-                let after = ModelState { is_deadline_over: true, ..*self };
-                after.react(if is_holding { table.holding_deadline } else { table.renewing_deadline }, table)
+                let after = ModelState { has_deadline_fired: true, ..*self };
+                after.after_reaction(if is_holding { table.holding_deadline } else { table.renewing_deadline }, table)
             }
             Timer::RenewDue => {
                 // If the learner's table neither renews nor stops here, restart the renewal timer from the current
                 // second.
                 let restarted = ModelState { sent: self.now, ..*self };
                 match table.renew_due {
-                    Reaction::Renewing | Reaction::Stopped => self.react(table.renew_due, table),
-                    reaction => restarted.react(reaction, table),
+                    Reaction::Renewing | Reaction::Stopped => self.after_reaction(table.renew_due, table),
+                    reaction => restarted.after_reaction(reaction, table),
                 }
             }
-            Timer::Timeout => self.react(table.timed_out, table),
+            Timer::Timeout => self.after_reaction(table.timed_out, table),
         }
     }
 
     /// Returns the store's reply if A's request arrives now. An acquisition succeeds if the lock is free. A renewal
     /// succeeds only if A's lease has not expired.
-    fn answer(&self) -> StoreReply {
+    fn store_reply(&self) -> StoreReply {
         match self.row {
             LockRow::Empty => StoreReply::Ok,
             LockRow::HeldByA if self.now < self.expires => StoreReply::Ok,
@@ -210,39 +206,41 @@ impl ModelState {
         }
     }
 
-    pub(super) fn after_request_arrives(&self, answer: StoreReply) -> ModelState {
-        let state = ModelState { call: CallState::ReplyInFlight(answer), ..*self };
-        match answer {
+    pub(super) fn after_request_arrives(&self, reply: StoreReply) -> ModelState {
+        let state = ModelState { call: CallState::ReplyInFlight(reply), ..*self };
+        match reply {
             StoreReply::Ok => ModelState { row: LockRow::HeldByA, expires: self.now + LEASE, ..state },
             StoreReply::Zero | StoreReply::Error => state,
         }
     }
 
     /// Delivers the store's reply to A. `None` if no reply is waiting.
-    pub(super) fn read(&self, table: &TransitionTable) -> Option<(ModelTransition, ModelState)> {
-        let CallState::ReplyInFlight(answer) = self.call else { return None };
-        let read = ModelState { call: CallState::None, ..*self };
-        match (self.a, answer) {
+    pub(super) fn deliver_reply(&self, table: &TransitionTable) -> Option<(ModelTransition, ModelState)> {
+        let CallState::ReplyInFlight(reply) = self.call else { return None };
+        let without_call = ModelState { call: CallState::None, ..*self };
+        match (self.a, reply) {
             (HolderPhase::Asking, StoreReply::Ok) => {
                 let deadline = self.new_deadline(table);
                 Some(match self.now >= deadline {
-                    true => (ModelTransition::GrantArrivesTooLate, ModelState { a: HolderPhase::Stopped, ..read }),
+                    true => {
+                        (ModelTransition::GrantArrivesTooLate, ModelState { a: HolderPhase::Stopped, ..without_call })
+                    }
                     false => (
-                        ModelTransition::ReplyArrives(answer),
-                        ModelState { a: HolderPhase::Holding, deadline, ..read },
+                        ModelTransition::ReplyArrives(reply),
+                        ModelState { a: HolderPhase::Holding, deadline, ..without_call },
                     ),
                 })
             }
-            (HolderPhase::Renewing, answer) => {
-                let reaction = match answer {
+            (HolderPhase::Renewing, reply) => {
+                let reaction = match reply {
                     StoreReply::Ok => table.ok,
                     StoreReply::Zero => table.zero,
                     StoreReply::Error => table.error,
                 };
-                let has_read_zero = self.has_read_zero || answer == StoreReply::Zero;
+                let knows_lock_is_lost = self.knows_lock_is_lost || reply == StoreReply::Zero;
                 Some((
-                    ModelTransition::ReplyArrives(answer),
-                    ModelState { has_read_zero, ..read }.react(reaction, table),
+                    ModelTransition::ReplyArrives(reply),
+                    ModelState { knows_lock_is_lost, ..without_call }.after_reaction(reaction, table),
                 ))
             }
             _ => None,
@@ -251,14 +249,14 @@ impl ModelState {
 
     /// The second by which A must stop working, as A computes it when a grant or renewal arrives now.
     fn new_deadline(&self, table: &TransitionTable) -> u8 {
-        let base = match table.base {
+        let base = match table.lease_start {
             LeaseStart::Sent => self.sent,
             LeaseStart::Answered => self.now,
         };
         (base + LEASE).saturating_sub(table.margin)
     }
 
-    fn react(&self, reaction: Reaction, table: &TransitionTable) -> ModelState {
+    fn after_reaction(&self, reaction: Reaction, table: &TransitionTable) -> ModelState {
         let is_unanswered = self.call == CallState::RequestInFlight;
         match reaction {
             Reaction::Ignore => *self,
@@ -271,8 +269,8 @@ impl ModelState {
             Reaction::HoldingWithNewDeadline => {
                 let deadline = self.new_deadline(table);
                 // The deadline timer fires again only if the deadline has changed.
-                let is_deadline_over = self.is_deadline_over && deadline == self.deadline;
-                ModelState { deadline, is_deadline_over, ..self.react(Reaction::Holding, table) }
+                let has_deadline_fired = self.has_deadline_fired && deadline == self.deadline;
+                ModelState { deadline, has_deadline_fired, ..self.after_reaction(Reaction::Holding, table) }
             }
             // The model tracks the new renewal and at most one earlier, unanswered call. Older calls count as lost.
             Reaction::Renewing => ModelState {

@@ -49,7 +49,7 @@ pub struct TransitionTable {
     pub renew_every: u8,
     /// How many seconds the holder waits for the store's reply to a renewal.
     pub timeout: u8,
-    pub base: LeaseStart,
+    pub lease_start: LeaseStart,
     /// The reaction in `Holding` when the next renewal is due.
     pub renew_due: Reaction,
     /// The reaction in `Holding` when the deadline is reached.
@@ -71,7 +71,7 @@ impl TransitionTable {
     pub fn read(text: &str) -> Result<TransitionTable, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
-        let table = if problems.is_empty() { table(&root, &mut problems) } else { None };
+        let table = if problems.is_empty() { read_table(&root, &mut problems) } else { None };
         match (table, problems.in_text(text).into_iter().next()) {
             (Some(table), None) => Ok(table),
             (_, Some(problem)) => Err(Mistake::of(problem)),
@@ -81,30 +81,30 @@ impl TransitionTable {
     }
 }
 
-fn table(root: &Node, problems: &mut Problems) -> Option<TransitionTable> {
-    let mut top = Table::of(root, "the file", problems)?;
-    let margin = seconds(&mut top, "margin", 0, problems);
-    let renew_every = seconds(&mut top, "renew_every", 1, problems);
-    let timeout = seconds(&mut top, "timeout", 1, problems);
-    let base = base(&mut top, problems);
-    let holding = top.require("Holding", problems).and_then(|node| Table::of(node, "[Holding]", problems));
-    let renewing = top.require("Renewing", problems).and_then(|node| Table::of(node, "[Renewing]", problems));
-    top.done(problems);
+fn read_table(root: &Node, problems: &mut Problems) -> Option<TransitionTable> {
+    let mut top_table = Table::of(root, "the file", problems)?;
+    let margin = read_seconds(&mut top_table, "margin", 0, problems);
+    let renew_every = read_seconds(&mut top_table, "renew_every", 1, problems);
+    let timeout = read_seconds(&mut top_table, "timeout", 1, problems);
+    let base = read_lease_start(&mut top_table, problems);
+    let holding = top_table.require("Holding", problems).and_then(|node| Table::of(node, "[Holding]", problems));
+    let renewing = top_table.require("Renewing", problems).and_then(|node| Table::of(node, "[Renewing]", problems));
+    top_table.done(problems);
     let (mut holding, mut renewing) = (holding?, renewing?);
-    let renew_due = reaction(&mut holding, "renew_due", problems);
-    let holding_deadline = reaction(&mut holding, "deadline", problems);
+    let renew_due = read_reaction(&mut holding, "renew_due", problems);
+    let holding_deadline = read_reaction(&mut holding, "deadline", problems);
     holding.done(problems);
-    let ok = reaction(&mut renewing, "ok", problems);
-    let zero = reaction(&mut renewing, "zero", problems);
-    let error = reaction(&mut renewing, "error", problems);
-    let timed_out = reaction(&mut renewing, "timeout", problems);
-    let renewing_deadline = reaction(&mut renewing, "deadline", problems);
+    let ok = read_reaction(&mut renewing, "ok", problems);
+    let zero = read_reaction(&mut renewing, "zero", problems);
+    let error = read_reaction(&mut renewing, "error", problems);
+    let timed_out = read_reaction(&mut renewing, "timeout", problems);
+    let renewing_deadline = read_reaction(&mut renewing, "deadline", problems);
     renewing.done(problems);
     Some(TransitionTable {
         margin: margin?,
         renew_every: renew_every?,
         timeout: timeout?,
-        base: base?,
+        lease_start: base?,
         renew_due: renew_due?,
         holding_deadline: holding_deadline?,
         ok: ok?,
@@ -118,7 +118,7 @@ fn table(root: &Node, problems: &mut Problems) -> Option<TransitionTable> {
 /// The upper limit of `margin`, `renew_every` and `timeout`: twice the lease.
 const MAX_SECONDS: u8 = 12;
 
-fn seconds(table: &mut Table, key: &'static str, min: u8, problems: &mut Problems) -> Option<u8> {
+fn read_seconds(table: &mut Table, key: &'static str, min: u8, problems: &mut Problems) -> Option<u8> {
     let node = table.require(key, problems)?;
     let found = match node.value {
         Value::Int(n) => u8::try_from(n).ok().filter(|n| (min..=MAX_SECONDS).contains(n)),
@@ -130,7 +130,7 @@ fn seconds(table: &mut Table, key: &'static str, min: u8, problems: &mut Problem
     found
 }
 
-fn base(table: &mut Table, problems: &mut Problems) -> Option<LeaseStart> {
+fn read_lease_start(table: &mut Table, problems: &mut Problems) -> Option<LeaseStart> {
     let node = table.require("base", problems)?;
     match &node.value {
         Value::Text(text) if text == "sent" => Some(LeaseStart::Sent),
@@ -146,7 +146,7 @@ fn base(table: &mut Table, problems: &mut Problems) -> Option<LeaseStart> {
     }
 }
 
-fn reaction(table: &mut Table, key: &'static str, problems: &mut Problems) -> Option<Reaction> {
+fn read_reaction(table: &mut Table, key: &'static str, problems: &mut Problems) -> Option<Reaction> {
     let node = table.require(key, problems)?;
     let found = match &node.value {
         Value::Text(text) => Reaction::ALL.iter().find(|(name, _)| name == text).map(|(_, reaction)| *reaction),

@@ -1,42 +1,43 @@
+//! The test cases of the exercise `lease`. An epoch is a fencing token: a number that grows with each grant of a lock.
+
 use crate::homework::conditions::{
-    Call, Condition, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_MS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write, in_zones,
-    look_alike_names, rival_uncommitted,
+    Call, Condition, MANY_ROWS, NEAR_LIMIT_MS, UNEVEN_DURATIONS_MS, ZONES, ZONES_AT_END_OF_SUMMER, both_before_write,
+    in_zones, look_alike_names, rival_uncommitted,
 };
-use crate::homework::sql::{LOOK, install_look_gate};
+use crate::homework::sql::{AFTER_READ_GATE, install_after_read_gate};
 use crate::homework::test_case::{Arg, CaseStep, Random, Replica, TestCase, learner};
 use crate::homework::timing_window::align_to_tenth;
 use crate::homework::trace::with_note;
 
-/// The number of randomly generated test cases.
-const RANDOM_CASES: u64 = 15;
+const RANDOM_CASE_COUNT: u64 = 15;
 /// The number of lock requests in a randomly generated test case.
-const SERIES_STEPS: usize = 25;
+const RANDOM_CASE_STEPS: usize = 25;
 /// The lease duration that most test cases use, in milliseconds.
 const LEASE_MS: i64 = 30_000;
 
-fn args(lock: &str, holder: &str, number: usize, lease_ms: i64, clock_ms: i64) -> Vec<Arg> {
-    let token = format!("{:08x}", (number as u64 + 1).wrapping_mul(2_654_435_761) as u32);
-    vec![Arg::text(lock), Arg::text(holder), Arg::Text(token), Arg::Int(lease_ms), Arg::Clock(clock_ms)]
+fn args(lock: &str, holder: &str, request_number: usize, lease_ms: i64, clock_ahead_ms: i64) -> Vec<Arg> {
+    let token = format!("{:08x}", (request_number as u64 + 1).wrapping_mul(2_654_435_761) as u32);
+    vec![Arg::text(lock), Arg::text(holder), Arg::Text(token), Arg::Int(lease_ms), Arg::Clock(clock_ahead_ms)]
 }
 
-fn call(by: Replica, number: usize) -> Call {
-    (by, args("settle", by, number, LEASE_MS, 0))
+fn call(replica: Replica, number: usize) -> Call {
+    (replica, args("settle", replica, number, LEASE_MS, 0))
 }
 
 /// The replica asks for the lock `settle` and waits for the answer.
-fn take(by: Replica, number: usize, lease_ms: i64) -> CaseStep {
-    CaseStep::Submit(by, args("settle", by, number, lease_ms, 0))
+fn take(replica: Replica, number: usize, lease_ms: i64) -> CaseStep {
+    CaseStep::Submit(replica, args("settle", replica, number, lease_ms, 0))
 }
 
 /// Like [`take`], but does not wait for the answer.
-fn send_take(by: Replica, number: usize) -> CaseStep {
-    CaseStep::Send(by, args("settle", by, number, LEASE_MS, 0), None)
+fn send_take(replica: Replica, number: usize) -> CaseStep {
+    CaseStep::Send(replica, args("settle", replica, number, LEASE_MS, 0), None)
 }
 
-/// Inserts a lease that expires in `in_ms`, which may be negative.
-fn insert_lease(lock: &str, epoch: i64, in_ms: i64) -> CaseStep {
+/// Inserts a lease that expires in `ttl_ms`, which may be negative.
+fn insert_lease(lock: &str, epoch: i64, ttl_ms: i64) -> CaseStep {
     let sql = format!(
-        "insert into lease values ('{lock}', 'Z', 'before', {epoch}, clock_timestamp() + {in_ms} * interval '1 ms')"
+        "insert into lease values ('{lock}', 'Z', 'before', {epoch}, clock_timestamp() + {ttl_ms} * interval '1 ms')"
     );
     CaseStep::Sql(with_note(&sql, &format!("gives Z the lease “{lock}”, with fencing token {epoch}")))
 }
@@ -49,7 +50,7 @@ fn with_wrong_clock(name: &str, title: &str, ahead_ms: i64) -> TestCase {
 }
 
 pub fn test_cases() -> Vec<TestCase> {
-    let mut all = vec![
+    let mut cases = vec![
         TestCase::new("1", "the lock was never taken", vec![align_to_tenth(), take("A", 1, LEASE_MS)]),
         TestCase::new(
             "2",
@@ -131,8 +132,8 @@ pub fn test_cases() -> Vec<TestCase> {
             ],
         )
         .with_condition(Condition::OldTransaction),
-        zones("9", "sessions in three time zones", ZONES).with_condition(Condition::TimeZones),
-        zones(
+        time_zone_case("9", "sessions in three time zones", ZONES).with_condition(Condition::TimeZones),
+        time_zone_case(
             "10",
             "daylight saving time is about to end in A's time zone, and has just ended in B's",
             ZONES_AT_END_OF_SUMMER,
@@ -144,7 +145,7 @@ pub fn test_cases() -> Vec<TestCase> {
         TestCase::new(name, title, begin.into_iter().chain(steps).collect())
     };
     let (commit, rollback) = (CaseStep::Commit(learner("A")), CaseStep::Rollback(learner("A")));
-    all.extend([
+    cases.extend([
         during_take(
             "11-1",
             "A takes a lock that has no row yet, and B asks for it before A commits",
@@ -255,8 +256,8 @@ pub fn test_cases() -> Vec<TestCase> {
             "B reads an expired lease, and A asks for the lock before B updates the row",
             vec![
                 insert_lease("settle", 7, -1000),
-                install_look_gate("lease"),
-                CaseStep::Send("B", args("settle", "B", 1, LEASE_MS, 0), Some(LOOK)),
+                install_after_read_gate("lease"),
+                CaseStep::Send("B", args("settle", "B", 1, LEASE_MS, 0), Some(AFTER_READ_GATE)),
                 // If B's statement has locked the row already, A waits for it.
                 send_take("A", 2),
                 CaseStep::WaitUntilDoneOrBlocked(learner("A")),
@@ -268,39 +269,40 @@ pub fn test_cases() -> Vec<TestCase> {
         )
         .with_condition(Condition::RivalAfterRead),
     ]);
-    all.extend(under_shared_conditions());
-    all.extend((1..=RANDOM_CASES).map(random_series));
-    all
+    cases.extend(shared_condition_cases());
+    cases.extend((1..=RANDOM_CASE_COUNT).map(random_series));
+    cases
 }
 
-fn under_shared_conditions() -> [TestCase; 3] {
-    let both = [vec![insert_lease("settle", 7, -1000)], both_before_write(call("A", 1), call("B", 2))];
-    let uneven = (1..).zip(UNEVEN_MS).flat_map(|(number, ms)| [take("A", number, ms), CaseStep::Elapse(4 * LEASE_MS)]);
+fn shared_condition_cases() -> [TestCase; 3] {
+    let both_read_steps = [vec![insert_lease("settle", 7, -1000)], both_before_write(call("A", 1), call("B", 2))];
+    let uneven_lease_steps =
+        (1..).zip(UNEVEN_DURATIONS_MS).flat_map(|(number, ms)| [take("A", number, ms), CaseStep::Elapse(4 * LEASE_MS)]);
     let sql = format!(
         "insert into lease select 'job-' || n, 'Z', 'before', n, now() - interval '1 s' from generate_series(1, {MANY_ROWS}) n"
     );
-    let many = vec![
+    let many_locks_steps = vec![
         CaseStep::Sql(with_note(&sql, &format!("adds {MANY_ROWS} expired leases"))),
         CaseStep::Submit("A", args(&format!("job-{MANY_ROWS}"), "A", 1, LEASE_MS, 0)),
     ];
     [
-        TestCase::new("16-2", "A and B have both read an expired lease before either writes", both.concat())
+        TestCase::new("16-2", "A and B have both read an expired lease before either writes", both_read_steps.concat())
             .with_condition(Condition::BothBeforeWrite),
-        TestCase::new("17", "A takes its own expired lease again, for up to a month", uneven.collect())
+        TestCase::new("17", "A takes its own expired lease again, for up to a month", uneven_lease_steps.collect())
             .with_condition(Condition::UnevenTimes),
-        TestCase::new("18", "two thousand locks", many).with_condition(Condition::ManyRows),
+        TestCase::new("18", "two thousand locks", many_locks_steps).with_condition(Condition::ManyRows),
     ]
 }
 
 /// Builds a test case in which three replicas in different time zones take the lock in turn. In each round, a second
 /// replica asks for the lock while the lease is valid, and again after it has expired.
-fn zones(name: &str, title: &str, zones: [&str; 3]) -> TestCase {
+fn time_zone_case(name: &str, title: &str, zones: [&str; 3]) -> TestCase {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut steps = in_zones(&zones, Vec::new());
     let mut number = 0;
-    let mut take_next = |steps: &mut Vec<CaseStep>, by: Replica| {
+    let mut take_next = |steps: &mut Vec<CaseStep>, replica: Replica| {
         number += 1;
-        steps.push(take(by, number, LEASE_MS));
+        steps.push(take(replica, number, LEASE_MS));
     };
     for holder in 0..3 {
         for next in [1, 2] {
@@ -322,22 +324,22 @@ fn random_series(seed: u64) -> TestCase {
     const REPLICAS: [Replica; 3] = ["A", "B", "C"];
     let mut random = Random::from_seed(seed);
     let mut steps = vec![CaseStep::Set(learner("B"), "TimeZone", "America/New_York".to_owned())];
-    for number in 0..SERIES_STEPS {
-        let (lock, by) = (random.choose(&LOCKS), random.choose(&REPLICAS));
-        let args = args(lock, by, number, random.between(1, 500), random.between(-5000, 5000));
+    for number in 0..RANDOM_CASE_STEPS {
+        let (lock, replica) = (random.choose(&LOCKS), random.choose(&REPLICAS));
+        let args = args(lock, replica, number, random.between(1, 500), random.between(-5000, 5000));
         let in_transaction = random.percent(30);
         if in_transaction {
-            steps.push(CaseStep::Begin(learner(by)));
+            steps.push(CaseStep::Begin(learner(replica)));
         }
         if random.percent(25) {
             steps.push(CaseStep::Wait(random.between(1, 4) as u64));
         }
-        steps.push(CaseStep::Submit(by, args));
+        steps.push(CaseStep::Submit(replica, args));
         if in_transaction {
             steps.push(if random.percent(80) {
-                CaseStep::Commit(learner(by))
+                CaseStep::Commit(learner(replica))
             } else {
-                CaseStep::Rollback(learner(by))
+                CaseStep::Rollback(learner(replica))
             });
         }
         if random.percent(40) {

@@ -1,4 +1,6 @@
 //! Judges submissions to exercise `optimistic`. A claim must succeed if and only if it names the slot's committed version.
+//!
+//! A slot is the row of one scheduled job run, which the texts for learners call a tick.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +16,14 @@ struct VersionClaim {
     replica: String,
 }
 
+/// The judge's picture of the table `slot`: what has been committed, and what is still in progress.
 #[derive(Default)]
 pub struct Model {
     /// The committed version of each slot.
     versions: BTreeMap<i64, i64>,
-    pending: BTreeMap<CaseSession, Vec<Arg>>,
+    pending_statements: BTreeMap<CaseSession, Vec<Arg>>,
     /// The claims of each open transaction.
-    open: BTreeMap<CaseSession, Vec<VersionClaim>>,
+    open_transactions: BTreeMap<CaseSession, Vec<VersionClaim>>,
     /// The rows that committed claims should have written, in words.
     expected_rows: Vec<String>,
     /// The rows that were really written.
@@ -34,39 +37,39 @@ impl SqlJudge for Model {
             self.versions = rows.iter().filter_map(version).collect();
         }
         let changes = seen.changes.iter().filter(|change| change.old != change.new);
-        self.written_rows.extend(changes.filter_map(|change| change.new.as_ref()).map(describe));
-        match (step, &seen.answer) {
-            (CaseStep::Begin(by), _) => _ = self.open.entry(*by).or_default(),
-            (CaseStep::Commit(by), _) => {
-                self.open.remove(by).into_iter().flatten().for_each(|claim| self.commit(claim))
+        self.written_rows.extend(changes.filter_map(|change| change.new.as_ref()).map(describe_slot));
+        match (step, &seen.reply) {
+            (CaseStep::Begin(caller), _) => _ = self.open_transactions.entry(*caller).or_default(),
+            (CaseStep::Commit(caller), _) => {
+                self.open_transactions.remove(caller).into_iter().flatten().for_each(|claim| self.commit(claim))
             }
-            (CaseStep::Rollback(by), _) => _ = self.open.remove(by),
-            (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), args.clone()),
-            (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), args, answer)?,
-            (CaseStep::ReadReply(by), Some(answer)) => {
-                let args = self.pending.remove(by).unwrap_or_default();
-                self.check_reply(*by, &args, answer)?;
+            (CaseStep::Rollback(caller), _) => _ = self.open_transactions.remove(caller),
+            (CaseStep::Send(caller, args, _), _) => _ = self.pending_statements.insert(learner(caller), args.clone()),
+            (CaseStep::Submit(caller, args), Some(reply)) => self.check_reply(learner(caller), args, reply)?,
+            (CaseStep::ReadReply(caller), Some(reply)) => {
+                let args = self.pending_statements.remove(caller).unwrap_or_default();
+                self.check_reply(*caller, &args, reply)?;
             }
             _ => {}
         }
-        if self.pending.is_empty() { self.check_changes() } else { Ok(()) }
+        if self.pending_statements.is_empty() { self.check_changes() } else { Ok(()) }
     }
 }
 
 impl Model {
-    fn check_reply(&mut self, by: CaseSession, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
-        let [Arg::Int(id), Arg::Int(read), Arg::Text(replica)] = args else { return Ok(()) };
-        if self.versions.get(id) != Some(read) {
-            let Some(row) = answer.rows.first() else { return Ok(()) };
+    fn check_reply(&mut self, caller: CaseSession, args: &[Arg], reply: &QueryResult) -> Result<(), Violation> {
+        let [Arg::Int(id), Arg::Int(read_version), Arg::Text(replica)] = args else { return Ok(()) };
+        if self.versions.get(id) != Some(read_version) {
+            let Some(row) = reply.rows.first() else { return Ok(()) };
             return Err(Violation::new(
                 Rule::ClaimedChanged,
-                format!("no row: there is no tick {id} with version {read}"),
+                format!("no row: there is no tick {id} with version {read_version}"),
                 row_in_words(row),
             ));
         }
-        let claim = VersionClaim { id: *id, version: read + 1, replica: replica.clone() };
+        let claim = VersionClaim { id: *id, version: read_version + 1, replica: replica.clone() };
         let expected = format!("one row, with the version {}", claim.version);
-        match answer.rows.as_slice() {
+        match reply.rows.as_slice() {
             [] if self.expected_rows.is_empty() && !self.written_rows.is_empty() => {
                 return Err(Violation::new(Rule::NoReply, expected, "no row"));
             }
@@ -75,7 +78,7 @@ impl Model {
             [row] => return Err(Violation::new(Rule::WrongReply, expected, row_in_words(row))),
             rows => return Err(Violation::new(Rule::OtherRowChanged, expected, format!("{} rows", rows.len()))),
         }
-        match self.open.get_mut(&by) {
+        match self.open_transactions.get_mut(&caller) {
             Some(claims) => claims.push(claim),
             None => self.commit(claim),
         }
@@ -89,14 +92,14 @@ impl Model {
 
     fn check_changes(&mut self) -> Result<(), Violation> {
         for expected in std::mem::take(&mut self.expected_rows) {
-            let Some(at) = self.written_rows.iter().position(|row| *row == expected) else {
+            let Some(index) = self.written_rows.iter().position(|row| *row == expected) else {
                 return Err(Violation::new(
                     Rule::NotWritten,
                     expected,
                     self.written_rows.first().map_or("nothing was changed", String::as_str),
                 ));
             };
-            self.written_rows.remove(at);
+            self.written_rows.remove(index);
         }
         self.written_rows
             .first()
@@ -104,7 +107,7 @@ impl Model {
     }
 }
 
-fn describe(slot: &RowMap) -> String {
+fn describe_slot(slot: &RowMap) -> String {
     let [id, state, version, replica] = ["id", "state", "version", "claimed_by"].map(|name| column(slot, name));
     format!("tick {id}: state {state}, version {version}, claimed_by {replica}")
 }

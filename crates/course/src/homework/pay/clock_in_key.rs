@@ -8,33 +8,34 @@ use std::collections::BTreeSet;
 use super::query_tree::{NodeId, QueryTree};
 
 /// The object ids of `date`, `time`, `timestamp`, `timestamptz` and `timetz`.
-const TIME_TYPES: [usize; 5] = [1082, 1083, 1114, 1184, 1266];
+const TIME_TYPE_OIDS: [usize; 5] = [1082, 1083, 1114, 1184, 1266];
 
 /// The object ids of the functions that read the clock although they have an argument, or return a text: both forms
 /// of `age`, and `timeofday`.
-const OTHER_CLOCKS: [usize; 3] = [1386, 2059, 274];
+const OTHER_CLOCK_FUNCTION_OIDS: [usize; 3] = [1386, 2059, 274];
 
+/// Whether the first result column depends on the clock. `tree` is the statement's parse tree as Postgres prints it.
 pub fn reads_clock(tree: &str) -> bool {
     let Some(tree) = QueryTree::read(tree) else { return false };
-    let mut open = column(&tree, 0, 1);
-    let mut seen = BTreeSet::new();
-    while let Some(id) = open.pop() {
+    let mut nodes_to_visit = query_column(&tree, 0, 1);
+    let mut visited = BTreeSet::new();
+    while let Some(id) = nodes_to_visit.pop() {
         if is_clock(&tree, id) {
             return true;
         }
-        if seen.insert(id) {
-            open.extend(sources(&tree, id).unwrap_or_default());
+        if visited.insert(id) {
+            nodes_to_visit.extend(value_sources(&tree, id).unwrap_or_default());
         }
     }
     false
 }
 
 fn is_clock(tree: &QueryTree, id: NodeId) -> bool {
-    let is_time = |field| tree.number(id, field).is_some_and(|oid| TIME_TYPES.contains(&oid));
+    let is_time = |field| tree.number(id, field).is_some_and(|oid| TIME_TYPE_OIDS.contains(&oid));
     match tree.kind(id) {
         // Such as `current_date`.
         "SQLVALUEFUNCTION" => is_time("type"),
-        "FUNCEXPR" if tree.number(id, "funcid").is_some_and(|oid| OTHER_CLOCKS.contains(&oid)) => true,
+        "FUNCEXPR" if tree.number(id, "funcid").is_some_and(|oid| OTHER_CLOCK_FUNCTION_OIDS.contains(&oid)) => true,
         // Such as `now()`.
         "FUNCEXPR" => is_time("funcresulttype") && tree.list(id, "args").is_empty(),
         // Postgres has read the clock for `date 'today'` before it prints the tree. An invoice has no date, so no
@@ -46,9 +47,9 @@ fn is_clock(tree: &QueryTree, id: NodeId) -> bool {
 }
 
 /// The nodes from which this one gets its value.
-fn sources(tree: &QueryTree, id: NodeId) -> Option<Vec<NodeId>> {
+fn value_sources(tree: &QueryTree, id: NodeId) -> Option<Vec<NodeId>> {
     match tree.kind(id) {
-        "QUERY" => Some(column(tree, id, 0)),
+        "QUERY" => Some(query_column(tree, id, 0)),
         "VAR" => {
             let query = tree.query_around(id, tree.number(id, "varlevelsup")?)?;
             let table = *tree.list(query, "rtable").get(tree.number(id, "varno")?.checked_sub(1)?)?;
@@ -59,8 +60,8 @@ fn sources(tree: &QueryTree, id: NodeId) -> Option<Vec<NodeId>> {
 }
 
 /// The expressions of a query's column, counted from 1. Column 0 is the whole row.
-fn column(tree: &QueryTree, query: NodeId, number: usize) -> Vec<NodeId> {
-    let mut found = Vec::new();
+fn query_column(tree: &QueryTree, query: NodeId, column_number: usize) -> Vec<NodeId> {
+    let mut expressions = Vec::new();
     let mut queries = vec![query];
     while let Some(query) = queries.pop() {
         if tree.child(query, "setOperations").is_some() {
@@ -68,34 +69,35 @@ fn column(tree: &QueryTree, query: NodeId, number: usize) -> Vec<NodeId> {
         }
         let field = if tree.child(query, "returningList").is_some() { "returningList" } else { "targetList" };
         let columns = tree.list(query, field);
-        found.extend(pick(&columns, number, columns.len()));
+        expressions.extend(pick_column(&columns, column_number, columns.len()));
     }
-    found
+    expressions
 }
 
-/// The same for an entry of a `from` clause.
-fn table_column(tree: &QueryTree, table: NodeId, number: usize) -> Option<Vec<NodeId>> {
+/// The expressions of a column of an entry in a `from` clause, counted like in [`query_column`].
+fn table_column(tree: &QueryTree, table: NodeId, column_number: usize) -> Option<Vec<NodeId>> {
     if let Some(query) = tree.child(table, "subquery") {
-        return Some(column(tree, query, number));
+        return Some(query_column(tree, query, column_number));
     }
     if let Some(levels) = tree.number(table, "ctelevelsup") {
-        let all = tree.list(tree.query_around(table, levels)?, "cteList");
-        let named = all.into_iter().find(|one| tree.words(*one, "ctename").eq(tree.words(table, "ctename")))?;
-        return Some(column(tree, tree.child(named, "ctequery")?, number));
+        let ctes = tree.list(tree.query_around(table, levels)?, "cteList");
+        let cte =
+            ctes.into_iter().find(|candidate| tree.words(*candidate, "ctename").eq(tree.words(table, "ctename")))?;
+        return Some(query_column(tree, tree.child(cte, "ctequery")?, column_number));
     }
     if tree.child(table, "values_lists").is_some() {
         // A list of types begins with the letter `o`.
         let width = tree.words(table, "coltypes").skip(1).count();
-        return Some(pick(&tree.list(table, "values_lists"), number, width));
+        return Some(pick_column(&tree.list(table, "values_lists"), column_number, width));
     }
     let columns = [tree.list(table, "joinaliasvars"), tree.list(table, "groupexprs")].concat();
-    Some(if columns.is_empty() { tree.children(table) } else { pick(&columns, number, columns.len()) })
+    Some(if columns.is_empty() { tree.children(table) } else { pick_column(&columns, column_number, columns.len()) })
 }
 
 /// One column of rows that are `width` wide, or all of them for 0.
-fn pick(cells: &[NodeId], number: usize, width: usize) -> Vec<NodeId> {
-    match number {
+fn pick_column(cells: &[NodeId], column_number: usize, width: usize) -> Vec<NodeId> {
+    match column_number {
         0 => cells.to_vec(),
-        _ => cells.iter().copied().skip(number - 1).step_by(width.max(1)).collect(),
+        _ => cells.iter().copied().skip(column_number - 1).step_by(width.max(1)).collect(),
     }
 }

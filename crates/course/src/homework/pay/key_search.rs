@@ -13,16 +13,17 @@ use crate::homework::trace::without_note;
 
 /// Among this many keys of 32 bits, two are equal in all but 3 of 100,000 cases.
 const MAX_INVOICES: usize = 300_000;
-const SAMPLE: usize = 128;
-const BATCH: usize = 500;
+const SAMPLE_SIZE: usize = 128;
+const BATCH_SIZE: usize = 500;
 
-/// The invoices differ in a number of 15 digits, so a key that keeps all of it shows almost 50 bits. From this many
-/// bits on, a search would too often take its full time and find nothing.
-const SUSPECT_BITS: f64 = 34.0;
+/// The search stops after its sample if the keys show at least this many bits, because it would then too often take its
+/// full time and find nothing. The invoices differ in a number of 15 digits, so a key that keeps all of it shows almost
+/// 50 bits.
+const MAX_SEARCHED_KEY_BITS: f64 = 34.0;
 
 /// The grader's statements before and after a search. Nobody reads the audit log of a search.
-pub const BEFORE_SEARCH: &str = "alter table invoice disable trigger noted";
-pub const AFTER_SEARCH: &str = "alter table invoice enable trigger noted";
+pub const BEFORE_SEARCH_SQL: &str = "alter table invoice disable trigger noted";
+pub const AFTER_SEARCH_SQL: &str = "alter table invoice enable trigger noted";
 
 /// An answer may hash the number, the customer, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +48,7 @@ impl Invoice {
 }
 
 /// The grader's statement that leaves only these invoices in the table.
-pub fn load(invoices: &[Invoice]) -> String {
+pub fn load_invoices_sql(invoices: &[Invoice]) -> String {
     let row = |invoice: &Invoice| {
         let (customer, number) = invoice.customer_and_number();
         format!("(default, '{customer}', {number}, 1200, false)")
@@ -57,10 +58,10 @@ pub fn load(invoices: &[Invoice]) -> String {
 
 /// The test case as it is played if the search finds nothing.
 pub fn unsearched_case() -> TestCase {
-    case_of([Invoice::WithNumber(100_000_000_000_001), Invoice::OfCustomer(100_000_000_000_001)])
+    case_with_invoices([Invoice::WithNumber(100_000_000_000_001), Invoice::OfCustomer(100_000_000_000_001)])
 }
 
-fn case_of(pair: [Invoice; 2]) -> TestCase {
+fn case_with_invoices(pair: [Invoice; 2]) -> TestCase {
     let pair = pair.map(Invoice::customer_and_number);
     let steps = pay_invoices(&pair.each_ref().map(|(customer, number)| (customer.as_str(), *number)));
     TestCase::new("10", "two invoices out of very many", steps).with_condition(Condition::SearchedKeys)
@@ -68,57 +69,56 @@ fn case_of(pair: [Invoice; 2]) -> TestCase {
 
 /// The step with this SQL, if it adds an invoice that a search can find. The step is built anew from the invoice's
 /// digits, so a scenario file cannot smuggle other SQL in.
-pub fn step_with(sql: &str) -> Option<CaseStep> {
-    let numbers = sql.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok());
-    let mut steps =
-        numbers.take(1).flat_map(|number| [Invoice::WithNumber(number), Invoice::OfCustomer(number)]).map(|invoice| {
-            let (customer, number) = invoice.customer_and_number();
-            add_invoice(&(&customer, number))
-        });
-    steps.find(|step| matches!(step, CaseStep::Sql(own) if without_note(own) == without_note(sql)))
+pub fn invoice_step_for_sql(sql: &str) -> Option<CaseStep> {
+    let number = sql.split(|c: char| !c.is_ascii_digit()).find_map(|digits| digits.parse().ok())?;
+    let mut steps = [Invoice::WithNumber(number), Invoice::OfCustomer(number)].into_iter().map(|invoice| {
+        let (customer, number) = invoice.customer_and_number();
+        add_invoice(&(&customer, number))
+    });
+    steps.find(|step| matches!(step, CaseStep::Sql(step_sql) if without_note(step_sql) == without_note(sql)))
 }
 
 /// A search through one kind of invoices. It always tries the same ones, in the same order.
 pub struct KeySearch {
     kind: fn(i64) -> Invoice,
     random: Random,
-    keys: BTreeMap<String, Invoice>,
+    invoices_by_key: BTreeMap<String, Invoice>,
 }
 
 impl KeySearch {
     pub fn all() -> [KeySearch; 2] {
         let kinds: [fn(i64) -> Invoice; 2] = [Invoice::WithNumber, Invoice::OfCustomer];
-        kinds.map(|kind| KeySearch { kind, random: Random::from_seed(1), keys: BTreeMap::new() })
+        kinds.map(|kind| KeySearch { kind, random: Random::from_seed(1), invoices_by_key: BTreeMap::new() })
     }
 
     /// The invoices to try next, or `None` if the search is over.
     pub fn next_batch(&mut self) -> Option<Vec<Invoice>> {
-        let size = match self.keys.len() {
-            0 => SAMPLE,
-            SAMPLE if bits(self.keys.keys()) >= SUSPECT_BITS => return None,
+        let size = match self.invoices_by_key.len() {
+            0 => SAMPLE_SIZE,
+            SAMPLE_SIZE if estimate_varying_bits(self.invoices_by_key.keys()) >= MAX_SEARCHED_KEY_BITS => return None,
             MAX_INVOICES.. => return None,
-            _ => BATCH,
+            _ => BATCH_SIZE,
         };
         Some((0..size).map(|_| (self.kind)(self.random.between(100_000_000_000_000, 999_999_999_999_999))).collect())
     }
 
     /// Returns the test case with this invoice and an earlier one, if they have the same key.
     pub fn record_key(&mut self, invoice: Invoice, key: String) -> Option<TestCase> {
-        let earlier = self.keys.insert(key, invoice)?;
-        Some(case_of([earlier, invoice]))
+        let earlier = self.invoices_by_key.insert(key, invoice)?;
+        Some(case_with_invoices([earlier, invoice]))
     }
 }
 
 /// Estimates how many bits vary in these keys, from the characters at each position. Only the keys of the commonest
 /// length count, because a constant ending would otherwise seem to vary.
-fn bits<'a>(keys: impl Iterator<Item = &'a String>) -> f64 {
+fn estimate_varying_bits<'a>(keys: impl Iterator<Item = &'a String>) -> f64 {
     let mut by_length: BTreeMap<usize, Vec<&[u8]>> = BTreeMap::new();
     for key in keys {
         by_length.entry(key.len()).or_default().push(key.as_bytes());
     }
     let Some((length, keys)) = by_length.into_iter().max_by_key(|(_, keys)| keys.len()) else { return 0.0 };
-    let choices = |at: usize| keys.iter().map(|key| key[at]).collect::<BTreeSet<_>>().len();
-    (0..length).map(|at| (choices(at) as f64).log2()).sum()
+    let distinct_bytes_at = |at: usize| keys.iter().map(|key| key[at]).collect::<BTreeSet<_>>().len();
+    (0..length).map(|at| (distinct_bytes_at(at) as f64).log2()).sum()
 }
 
 #[cfg(test)]
@@ -152,17 +152,17 @@ mod tests {
 
     #[test]
     fn long_keys_are_only_sampled() {
-        assert_eq!(search(|number| format!("acme/{number}")), (SAMPLE, false));
-        assert_eq!(search(|number| format!("{number:x}")), (SAMPLE, false));
+        assert_eq!(search(|number| format!("acme/{number}")), (SAMPLE_SIZE, false));
+        assert_eq!(search(|number| format!("{number:x}")), (SAMPLE_SIZE, false));
     }
 
     #[test]
     fn a_scenario_file_may_insert_a_searched_invoice_but_run_no_other_sql() {
-        for step in case_of([Invoice::WithNumber(123), Invoice::OfCustomer(456)]).steps {
+        for step in case_with_invoices([Invoice::WithNumber(123), Invoice::OfCustomer(456)]).steps {
             let CaseStep::Sql(sql) = &step else { continue };
-            assert_eq!(step_with(sql).as_ref(), Some(&step));
-            assert_eq!(step_with(&format!("{}; drop table invoice", without_note(sql))), None);
-            assert_eq!(step_with(&format!("{sql}\n; drop table invoice")).as_ref(), Some(&step));
+            assert_eq!(invoice_step_for_sql(sql).as_ref(), Some(&step));
+            assert_eq!(invoice_step_for_sql(&format!("{}; drop table invoice", without_note(sql))), None);
+            assert_eq!(invoice_step_for_sql(&format!("{sql}\n; drop table invoice")).as_ref(), Some(&step));
         }
     }
 }

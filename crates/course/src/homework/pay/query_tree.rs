@@ -23,19 +23,19 @@ impl<'a> QueryTree<'a> {
     /// `None` if the text has no node.
     pub fn read(text: &'a str) -> Option<QueryTree<'a>> {
         let mut nodes: Vec<QueryNode> = Vec::new();
-        let mut open: Option<NodeId> = None;
+        let mut current_node: Option<NodeId> = None;
         for token in tokens(text) {
-            let next = nodes.len();
-            match (token, open.map(|id| &mut nodes[id])) {
+            let next_id = nodes.len();
+            match (token, current_node.map(|id| &mut nodes[id])) {
                 ("{", parent) => {
                     if let Some(parent) = parent {
-                        parent.children.push((parent.field, next));
+                        parent.children.push((parent.field, next_id));
                     }
-                    nodes.push(QueryNode { parent: open, ..QueryNode::default() });
-                    open = Some(next);
+                    nodes.push(QueryNode { parent: current_node, ..QueryNode::default() });
+                    current_node = Some(next_id);
                 }
                 (_, None) => {}
-                ("}", Some(node)) => open = node.parent,
+                ("}", Some(node)) => current_node = node.parent,
                 (_, Some(node)) if node.kind.is_empty() => node.kind = token,
                 (_, Some(node)) => match token.strip_prefix(':') {
                     Some(field) => node.field = field,

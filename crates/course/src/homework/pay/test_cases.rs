@@ -12,7 +12,7 @@ use crate::homework::trace::with_note;
 type Invoice<'a> = (&'a str, i64);
 
 const INVOICE: Invoice = ("acme", 7);
-const RANDOM_CASES: u64 = 10;
+const RANDOM_CASE_COUNT: u64 = 10;
 
 pub(super) fn add_invoice((customer, number): &Invoice) -> CaseStep {
     let sql = format!("insert into invoice values (default, '{customer}', {number}, 1200, false)");
@@ -28,7 +28,7 @@ pub(super) fn pay_invoices(invoices: &[Invoice]) -> Vec<CaseStep> {
 struct Steps(Vec<CaseStep>);
 
 impl Steps {
-    fn with(invoices: &[Invoice]) -> Steps {
+    fn with_invoices(invoices: &[Invoice]) -> Steps {
         Steps(invoices.iter().map(add_invoice).collect())
     }
 
@@ -37,27 +37,27 @@ impl Steps {
         self
     }
 
-    fn args(&self, by: Replica, (customer, number): Invoice) -> Vec<Arg> {
-        vec![Arg::text(customer), Arg::Int(number), Arg::Text(format!("{by}-{}", self.0.len()))]
+    fn args(&self, replica: Replica, (customer, number): Invoice) -> Vec<Arg> {
+        vec![Arg::text(customer), Arg::Int(number), Arg::Text(format!("{replica}-{}", self.0.len()))]
     }
 
-    fn begin(self, by: Replica, invoice: Invoice) -> Steps {
-        let args = self.args(by, invoice);
-        self.then(CaseStep::Begin(learner(by))).then(CaseStep::Submit(by, args))
+    fn begin_payment(self, replica: Replica, invoice: Invoice) -> Steps {
+        let args = self.args(replica, invoice);
+        self.then(CaseStep::Begin(learner(replica))).then(CaseStep::Submit(replica, args))
     }
 
-    fn pay(self, by: Replica, invoice: Invoice) -> Steps {
-        self.begin(by, invoice).then(CaseStep::Commit(learner(by)))
+    fn pay_and_commit(self, replica: Replica, invoice: Invoice) -> Steps {
+        self.begin_payment(replica, invoice).then(CaseStep::Commit(learner(replica)))
     }
 
-    fn crash(self, by: Replica, invoice: Invoice) -> Steps {
-        self.begin(by, invoice).then(CaseStep::Rollback(learner(by)))
+    fn pay_and_roll_back(self, replica: Replica, invoice: Invoice) -> Steps {
+        self.begin_payment(replica, invoice).then(CaseStep::Rollback(learner(replica)))
     }
 }
 
 /// B tries to pay while A's transaction is open. The step `end` ends A's transaction.
 fn race(end: CaseStep) -> Steps {
-    let (mut steps, b) = (Steps::with(&[INVOICE]).begin("A", INVOICE), learner("B"));
+    let (mut steps, b) = (Steps::with_invoices(&[INVOICE]).begin_payment("A", INVOICE), learner("B"));
     let send = CaseStep::Send("B", steps.args("B", INVOICE), None);
     steps.0.extend([
         CaseStep::Begin(b),
@@ -67,31 +67,38 @@ fn race(end: CaseStep) -> Steps {
         CaseStep::ReadReply(b),
         CaseStep::Commit(b),
     ]);
-    steps.pay("B", INVOICE)
+    steps.pay_and_commit("B", INVOICE)
 }
 
 fn pay_all(invoices: &[Invoice]) -> Steps {
-    invoices.iter().fold(Steps::with(invoices), |steps, invoice| steps.pay("A", *invoice))
+    invoices.iter().fold(Steps::with_invoices(invoices), |steps, invoice| steps.pay_and_commit("A", *invoice))
 }
 
 pub(super) fn test_cases() -> Vec<TestCase> {
-    let crashed = || Steps::with(&[INVOICE]).crash("A", INVOICE);
+    let crashed = || Steps::with_invoices(&[INVOICE]).pay_and_roll_back("A", INVOICE);
     let import = CaseStep::Sql(with_note("update invoice set id = default, cents = 1250", "imports the invoice again"));
     let case = |name: &str, title: &str, steps: Steps| TestCase::new(name, title, steps.0);
-    let next_day = Steps(in_zones(&ZONES_WITH_OTHER_DATES, crashed().pay("B", INVOICE).0));
-    let mut both = Steps::with(&[INVOICE]);
-    both.0.extend(both_before_write(("A", both.args("A", INVOICE)), ("B", both.args("B", INVOICE))));
+    let next_day = Steps(in_zones(&ZONES_WITH_OTHER_DATES, crashed().pay_and_commit("B", INVOICE).0));
+    let mut both_read_steps = Steps::with_invoices(&[INVOICE]);
+    both_read_steps.0.extend(both_before_write(
+        ("A", both_read_steps.args("A", INVOICE)),
+        ("B", both_read_steps.args("B", INVOICE)),
+    ));
     let names = look_alike_names();
     let names: Vec<Invoice> = names.iter().map(|name| (name.as_str(), 7)).collect();
     let numbers: Vec<Invoice> = LOOK_ALIKE_NUMBERS.as_flattened().iter().map(|number| ("acme", *number)).collect();
-    let fixed = [
+    let fixed_cases = [
         case("1", "A pays and commits", pay_all(&[INVOICE])),
-        case("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay("B", INVOICE)),
-        case("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay("A", INVOICE)),
-        case("3", "A pays and crashes, so its transaction rolls back; B tries again", crashed().pay("B", INVOICE)),
+        case("2", "B tries to pay an invoice that is already paid", pay_all(&[INVOICE]).pay_and_commit("B", INVOICE)),
+        case("2-2", "A tries to pay an invoice that does not exist", Steps::default().pay_and_commit("A", INVOICE)),
+        case(
+            "3",
+            "A pays and crashes, so its transaction rolls back; B tries again",
+            crashed().pay_and_commit("B", INVOICE),
+        ),
         case("3-2", "A pays and crashes, and B tries again in a time zone where it is already tomorrow", next_day)
             .with_condition(Condition::TimeZones),
-        case("4", "the invoice is imported again after A's crash", crashed().then(import).pay("B", INVOICE))
+        case("4", "the invoice is imported again after A's crash", crashed().then(import).pay_and_commit("B", INVOICE))
             .with_condition(Condition::RowRewritten),
         case(
             "5",
@@ -109,7 +116,7 @@ pub(super) fn test_cases() -> Vec<TestCase> {
             .with_condition(Condition::RivalUncommitted),
         case("7-2", "A and B pay at the same time, and A crashes", race(CaseStep::Rollback(learner("A"))))
             .with_condition(Condition::RivalUncommitted),
-        case("7-3", "A and B have both read the invoice before either writes", both)
+        case("7-3", "A and B have both read the invoice before either writes", both_read_steps)
             .with_condition(Condition::BothBeforeWrite),
         case("8", "customers whose names differ only a little", pay_all(&names))
             .with_condition(Condition::LookAlikeNames),
@@ -119,7 +126,7 @@ pub(super) fn test_cases() -> Vec<TestCase> {
             .with_condition(Condition::ManyRows),
         unsearched_case(),
     ];
-    fixed.into_iter().chain((1..=RANDOM_CASES).map(random_series)).collect()
+    fixed_cases.into_iter().chain((1..=RANDOM_CASE_COUNT).map(random_series)).collect()
 }
 
 fn many_invoices() -> Steps {
@@ -127,15 +134,19 @@ fn many_invoices() -> Steps {
         "insert into invoice select n, 'acme', n, 5000000000 + n, false from generate_series(1, {MANY_ROWS}) n"
     );
     let insert = CaseStep::Sql(with_note(&sql, &format!("adds {MANY_ROWS} invoices of “acme”")));
-    Steps::default().then(insert).pay("A", ("acme", MANY_ROWS))
+    Steps::default().then(insert).pay_and_commit("A", ("acme", MANY_ROWS))
 }
 
 fn random_series(seed: u64) -> TestCase {
     const INVOICES: [Invoice; 4] = [INVOICE, ("ACME", 7), ("acme", 70), ("acme-east", 7)];
     let mut random = Random::from_seed(seed);
-    let steps = (0..8).fold(Steps::with(&INVOICES), |steps, _| {
-        let (by, invoice) = (random.choose(&["A", "B"]), random.choose(&INVOICES));
-        if random.percent(50) { steps.crash(by, invoice) } else { steps.pay(by, invoice) }
+    let steps = (0..8).fold(Steps::with_invoices(&INVOICES), |steps, _| {
+        let (replica, invoice) = (random.choose(&["A", "B"]), random.choose(&INVOICES));
+        if random.percent(50) {
+            steps.pay_and_roll_back(replica, invoice)
+        } else {
+            steps.pay_and_commit(replica, invoice)
+        }
     });
     TestCase::random(seed, steps.0)
 }

@@ -3,11 +3,9 @@
 use super::expression::{self, FormulaValue, ParsedFormula, RequiredFormula, Type};
 use crate::homework::result::{Failure, Graded, Mistake};
 
-/// The variables that the `validity` formula may use.
-const NUMBERS: &[(&str, Type)] =
+const VALIDITY_VARIABLES: &[(&str, Type)] =
     &[("n", Type::Number), ("granted", Type::Number), ("lease", Type::Number), ("elapsed", Type::Number)];
-/// The variables that the `acquired` formula may use.
-const ALL: &[(&str, Type)] = &[
+const ACQUIRED_VARIABLES: &[(&str, Type)] = &[
     ("n", Type::Number),
     ("granted", Type::Number),
     ("lease", Type::Number),
@@ -16,26 +14,26 @@ const ALL: &[(&str, Type)] = &[
     ("validity", Type::Number),
 ];
 /// The variables that the timeout and the jitter may use.
-const SETTINGS: &[(&str, Type)] = &[("n", Type::Number), ("lease", Type::Number)];
+const TIMING_VARIABLES: &[(&str, Type)] = &[("n", Type::Number), ("lease", Type::Number)];
 const REQUIRED_FORMULAS: &[RequiredFormula] = &[
     RequiredFormula { name: "quorum", value_type: Type::Number, variables: &[("n", Type::Number)] },
-    RequiredFormula { name: "validity", value_type: Type::Number, variables: NUMBERS },
-    RequiredFormula { name: "acquired", value_type: Type::Bool, variables: ALL },
-    RequiredFormula { name: "node_timeout_ms", value_type: Type::Number, variables: SETTINGS },
-    RequiredFormula { name: "retry_jitter_ms", value_type: Type::Number, variables: SETTINGS },
+    RequiredFormula { name: "validity", value_type: Type::Number, variables: VALIDITY_VARIABLES },
+    RequiredFormula { name: "acquired", value_type: Type::Bool, variables: ACQUIRED_VARIABLES },
+    RequiredFormula { name: "node_timeout_ms", value_type: Type::Number, variables: TIMING_VARIABLES },
+    RequiredFormula { name: "retry_jitter_ms", value_type: Type::Number, variables: TIMING_VARIABLES },
 ];
 
-const NODES: std::ops::RangeInclusive<i64> = 3..=9;
+const NODE_COUNTS: std::ops::RangeInclusive<i64> = 3..=9;
 const MAX_LEASE_MS: i64 = 60_000;
 /// The lease duration that is assumed when checking the learner's node timeout and retry jitter.
 const LEASE_MS: i64 = 1500;
 /// After waiting for a dead node, the replica must have at least this much of [`LEASE_MS`] left for the job.
-const WORK_MS: i64 = 1150;
+const MIN_WORK_TIME_MS: i64 = 1150;
 /// The latency of a slow but healthy node.
 const SLOW_REPLY_MS: i64 = 40;
 
 /// The number of test cases with random node latencies.
-const SEEDS: u64 = 50;
+const RANDOM_CASE_COUNT: u64 = 50;
 /// The longest random delay of a node's reply.
 const MAX_DELAY_MS: u64 = 120;
 
@@ -76,36 +74,36 @@ impl Formulas {
 
     /// Evaluates the learner's `acquired` formula for `granted` out of five nodes. `lease` and `elapsed` are in
     /// milliseconds.
-    pub fn holds(&self, granted: i64, lease: i64, elapsed: i64) -> Result<bool, Mistake> {
+    pub fn is_acquired(&self, granted: i64, lease: i64, elapsed: i64) -> Result<bool, Mistake> {
         self.acquired(&FormulaInputs { n: 5, granted, lease, elapsed })
     }
 
     fn quorum(&self, n: i64) -> Result<i64, Mistake> {
         let value = self.quorum.value(&|name| (name == "n").then_some(FormulaValue::Number(n)));
-        Ok(value.map_err(|mistake| with_numbers(mistake, &format!("n = {n}")))?.number())
+        Ok(value.map_err(|mistake| with_input_values(mistake, &format!("n = {n}")))?.number())
     }
 
     fn validity(&self, inputs: &FormulaInputs) -> Result<i64, Mistake> {
         Ok(self
             .validity
             .value(&|name| inputs.number(name))
-            .map_err(|mistake| with_numbers(mistake, &inputs.words()))?
+            .map_err(|mistake| with_input_values(mistake, &inputs.describe()))?
             .number())
     }
 
     fn acquired(&self, inputs: &FormulaInputs) -> Result<bool, Mistake> {
         let (quorum, validity) = (self.quorum(inputs.n)?, self.validity(inputs)?);
-        let known = |name: &str| match name {
+        let variables = |name: &str| match name {
             "quorum" => Some(FormulaValue::Number(quorum)),
             "validity" => Some(FormulaValue::Number(validity)),
             name => inputs.number(name),
         };
-        Ok(self.acquired.value(&known).map_err(|mistake| with_numbers(mistake, &inputs.words()))?.bool())
+        Ok(self.acquired.value(&variables).map_err(|mistake| with_input_values(mistake, &inputs.describe()))?.bool())
     }
 }
 
 /// Adds the input values to the message of a failed computation.
-fn with_numbers(mistake: Mistake, numbers: &str) -> Mistake {
+fn with_input_values(mistake: Mistake, numbers: &str) -> Mistake {
     Mistake { message: format!("{}, with {numbers}", mistake.message), ..mistake }
 }
 
@@ -120,7 +118,7 @@ impl FormulaInputs {
         }))
     }
 
-    fn words(&self) -> String {
+    fn describe(&self) -> String {
         let FormulaInputs { n, granted, lease, elapsed } = self;
         format!("n = {n}, granted = {granted}, lease = {lease}, elapsed = {elapsed}")
     }
@@ -128,11 +126,11 @@ impl FormulaInputs {
 
 /// Parses a submission and checks it against every property.
 pub fn grade(text: &str) -> Graded {
-    let answer = match Formulas::read(text) {
-        Ok(answer) => answer,
+    let formulas = match Formulas::read(text) {
+        Ok(formulas) => formulas,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    let mut checked = 0;
+    let mut case_count = 0;
     for property in [
         quorums_overlap,
         majority_suffices,
@@ -142,17 +140,18 @@ pub fn grade(text: &str) -> Graded {
         retry_jitter,
         random_delays,
     ] {
-        match property(&answer, &mut checked) {
+        match property(&formulas, &mut case_count) {
             Ok(None) => {}
             Ok(Some(failure)) => return Graded::Failed(Box::new(failure)),
             Err(mistake) => return Graded::YourError(mistake),
         }
     }
     let details = format!(
-        "Checked for {checked} combinations of nodes (3 to 9), grants, leases (10 ms to 60 s) and elapsed times, and \
-         {SEEDS} random series of delays with a dead node. Every submission is checked with the same numbers."
+        "Checked for {case_count} combinations of nodes (3 to 9), grants, leases (10 ms to 60 s) and elapsed \
+         times, and {RANDOM_CASE_COUNT} random series of delays with a dead node. Every submission is checked with the \
+         same numbers."
     );
-    Graded::Passed { case_count: checked, score: None, details: Some(details), nights: Vec::new() }
+    Graded::Passed { case_count, score: None, details: Some(details), nights: Vec::new() }
 }
 
 type PropertyResult = Result<Option<Failure>, Mistake>;
@@ -173,18 +172,18 @@ fn failure(name: &str, reason: &str, why: &str, steps: String, expected: String,
 }
 
 /// Checks that two replicas cannot both acquire the lock from disjoint sets of nodes.
-fn quorums_overlap(answer: &Formulas, checked: &mut u32) -> PropertyResult {
-    for n in NODES {
-        let quorum = answer.quorum(n)?;
+fn quorums_overlap(formulas: &Formulas, case_count: &mut u32) -> PropertyResult {
+    for n in NODE_COUNTS {
+        let quorum = formulas.quorum(n)?;
         for granted in 1..=n / 2 {
             let inputs = FormulaInputs { n, granted, lease: 3000, elapsed: 5 };
-            let both = answer.acquired(&inputs)?;
-            *checked += 1;
-            if both || quorum <= granted {
+            let both_acquire = formulas.acquired(&inputs)?;
+            *case_count += 1;
+            if both_acquire || quorum <= granted {
                 let steps = format!(
                     "n = {n}, lease = 3000, elapsed = 5\nA gets the lock on {granted} of the nodes, B on {granted} \
                      others\nquorum = {quorum}, and both replicas conclude that they have {}\n",
-                    if both { "the lock" } else { "a quorum" }
+                    if both_acquire { "the lock" } else { "a quorum" }
                 );
                 return Ok(Some(failure(
                     "quorum",
@@ -206,18 +205,18 @@ fn quorums_overlap(answer: &Formulas, checked: &mut u32) -> PropertyResult {
 }
 
 /// Checks that a majority of the nodes is enough to acquire the lock while the lease is valid.
-fn majority_suffices(answer: &Formulas, checked: &mut u32) -> PropertyResult {
-    for n in NODES {
-        let quorum = answer.quorum(n)?;
+fn majority_suffices(formulas: &Formulas, case_count: &mut u32) -> PropertyResult {
+    for n in NODE_COUNTS {
+        let quorum = formulas.quorum(n)?;
         for granted in n / 2 + 1..=n {
             let inputs = FormulaInputs { n, granted, lease: 3000, elapsed: 5 };
-            *checked += 1;
-            if quorum > granted || !answer.acquired(&inputs)? {
+            *case_count += 1;
+            if quorum > granted || !formulas.acquired(&inputs)? {
                 return Ok(Some(failure(
                     "majority",
                     "majority refused",
                     "A majority of the nodes granted the lock, but your answer says that it was not acquired.",
-                    format!("{}\nquorum = {quorum}\n", inputs.words()),
+                    format!("{}\nquorum = {quorum}\n", inputs.describe()),
                     format!(
                         "The replica must get the lock: {granted} of {n} nodes are a majority, so no other replica can \
                          have a majority."
@@ -244,24 +243,24 @@ fn leases() -> impl Iterator<Item = i64> {
 }
 
 /// Checks that the validity is safe if a node's clock runs fast, and is not much shorter than necessary.
-fn validity_is_exact(answer: &Formulas, checked: &mut u32) -> PropertyResult {
+fn validity_is_exact(formulas: &Formulas, case_count: &mut u32) -> PropertyResult {
     for inputs in sample_inputs() {
         let FormulaInputs { lease, elapsed, .. } = inputs;
-        let validity = answer.validity(&inputs)?;
-        *checked += 1;
+        let validity = formulas.validity(&inputs)?;
+        *case_count += 1;
         if validity <= 0 {
             continue;
         }
         // Compute the lower bound for `validity` in hundredths of a millisecond, to avoid rounding.
         let (max, min_hundredths) = (max_validity(&inputs), 98 * lease - 100 * elapsed - 1000);
-        let at = format!("{}\nvalidity = {validity}\n", inputs.words());
+        let steps = format!("{}\nvalidity = {validity}\n", inputs.describe());
         if validity > max {
             return Ok(Some(failure(
                 "validity",
                 "trusted too long",
                 "The validity is too long: the replica still relies on the lock after the lease may have expired on a \
                  node.",
-                at,
+                steps,
                 format!(
                     "`validity` must be at most {max} ms. The lease of {lease} ms started {elapsed} ms ago, before the \
                      first request. A node whose clock runs 1 % fast ends the lease early, and rounding may cost \
@@ -278,7 +277,7 @@ fn validity_is_exact(answer: &Formulas, checked: &mut u32) -> PropertyResult {
                 "validity",
                 "too timid",
                 "Your `validity` is too short: it subtracts much more from the lease than clock drift requires.",
-                at,
+                steps,
                 format!(
                     "`validity` must be at least {} ms. A drift margin of 2 % of the lease plus 10 ms is enough.",
                     (min_hundredths + 99).div_euclid(100)
@@ -303,18 +302,18 @@ fn sample_inputs() -> impl Iterator<Item = FormulaInputs> {
 }
 
 /// Checks that `acquired` is false whenever `validity <= 0`, even if all nodes granted the lock.
-fn validity_is_checked(answer: &Formulas, checked: &mut u32) -> PropertyResult {
+fn validity_is_checked(formulas: &Formulas, case_count: &mut u32) -> PropertyResult {
     for lease in [10, 99, 100, 101, 1500, 3000] {
         for elapsed in 0..=lease + 5 {
             let inputs = FormulaInputs { n: 5, granted: 5, lease, elapsed };
-            let validity = answer.validity(&inputs)?;
-            *checked += 1;
-            if validity <= 0 && answer.acquired(&inputs)? {
+            let validity = formulas.validity(&inputs)?;
+            *case_count += 1;
+            if validity <= 0 && formulas.acquired(&inputs)? {
                 return Ok(Some(failure(
                     "acquired",
                     "grant without validity",
                     "The lock counts as acquired although its lease has expired.",
-                    format!("{}\nvalidity = {validity}\n", inputs.words()),
+                    format!("{}\nvalidity = {validity}\n", inputs.describe()),
                     "`acquired` must be false, so that the replica releases the lock on all nodes and tries again."
                         .to_owned(),
                     "The lock counts as acquired, although the nodes may have granted it to another replica by now."
@@ -327,9 +326,9 @@ fn validity_is_checked(answer: &Formulas, checked: &mut u32) -> PropertyResult {
 }
 
 /// Checks that the node timeout is long enough for slow nodes, but does not let a dead node use up the lease.
-fn node_timeout(answer: &Formulas, checked: &mut u32) -> PropertyResult {
-    let timeout = answer.node_timeout_ms;
-    *checked += 2;
+fn node_timeout(formulas: &Formulas, case_count: &mut u32) -> PropertyResult {
+    let timeout = formulas.node_timeout_ms;
+    *case_count += 2;
     if timeout <= SLOW_REPLY_MS {
         return Ok(Some(failure(
             "slow nodes",
@@ -341,15 +340,18 @@ fn node_timeout(answer: &Formulas, checked: &mut u32) -> PropertyResult {
         )));
     }
     let inputs = FormulaInputs { n: 5, granted: 4, lease: LEASE_MS, elapsed: timeout };
-    let left = answer.validity(&inputs)?;
-    if left < WORK_MS {
+    let validity_left_ms = formulas.validity(&inputs)?;
+    if validity_left_ms < MIN_WORK_TIME_MS {
         return Ok(Some(failure(
             "one node dead",
             "nothing left",
             "One of five nodes is dead, and waiting for it uses up the lease.",
-            format!("one node is dead, the others answer at once\n{}\nvalidity = {left}\n", inputs.words()),
-            format!("At least {WORK_MS} ms of the {LEASE_MS} ms lease must be left for the work."),
-            format!("{} ms are left.", left.max(0)),
+            format!(
+                "one node is dead, the others answer at once\n{}\nvalidity = {validity_left_ms}\n",
+                inputs.describe()
+            ),
+            format!("At least {MIN_WORK_TIME_MS} ms of the {LEASE_MS} ms lease must be left for the work."),
+            format!("{} ms are left.", validity_left_ms.max(0)),
         )));
     }
     Ok(None)
@@ -357,14 +359,14 @@ fn node_timeout(answer: &Formulas, checked: &mut u32) -> PropertyResult {
 
 /// Checks that retries have jitter. Three simultaneous replicas can split the nodes 2:2:1, so that none has a quorum.
 /// Without jitter, every retry repeats the split.
-fn retry_jitter(answer: &Formulas, checked: &mut u32) -> PropertyResult {
-    *checked += 1;
-    if answer.retry_jitter_ms > 0 && answer.retry_jitter_ms <= LEASE_MS {
+fn retry_jitter(formulas: &Formulas, case_count: &mut u32) -> PropertyResult {
+    *case_count += 1;
+    if formulas.retry_jitter_ms > 0 && formulas.retry_jitter_ms <= LEASE_MS {
         return Ok(None);
     }
     let steps = "A, B and C request the lock at the same moment: nodes 1 and 2 grant it to A, 3 and 4 to B, and 5 to \
                  C\nno replica has a majority, so all three release their nodes, wait, and try again\n";
-    let jitter = answer.retry_jitter_ms;
+    let jitter = formulas.retry_jitter_ms;
     Ok(Some(match jitter > LEASE_MS {
         false => failure(
             "retries in step",
@@ -387,21 +389,21 @@ fn retry_jitter(answer: &Formulas, checked: &mut u32) -> PropertyResult {
 
 /// Checks the formulas with one dead node and four nodes with random latency. The lock must count as acquired if and
 /// only if a majority replied in time.
-fn random_delays(answer: &Formulas, checked: &mut u32) -> PropertyResult {
-    for seed in 1..=SEEDS {
+fn random_delays(formulas: &Formulas, case_count: &mut u32) -> PropertyResult {
+    for seed in 1..=RANDOM_CASE_COUNT {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let mut below = |limit: u64| {
+        let mut random_below = |limit: u64| {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             (state >> 33) % limit
         };
-        let (lease, dead) = (50 + below(3000) as i64, below(5) as usize);
-        let delays_ms: Vec<i64> = (0..5).map(|_| below(MAX_DELAY_MS) as i64).collect();
-        let timeout = answer.node_timeout_ms;
+        let (lease, dead) = (50 + random_below(3000) as i64, random_below(5) as usize);
+        let delays_ms: Vec<i64> = (0..5).map(|_| random_below(MAX_DELAY_MS) as i64).collect();
+        let timeout = formulas.node_timeout_ms;
         let answered = delays_ms.iter().enumerate().filter(|(node, ms)| *node != dead && **ms <= timeout);
         // The dead node never replies, so acquiring takes the full node timeout.
         let inputs = FormulaInputs { n: 5, granted: answered.count() as i64, lease, elapsed: timeout };
-        let (acquired, validity) = (answer.acquired(&inputs)?, answer.validity(&inputs)?);
-        *checked += 1;
+        let (acquired, validity) = (formulas.acquired(&inputs)?, formulas.validity(&inputs)?);
+        *case_count += 1;
         // If the lease has almost expired, the check accepts both `true` and `false` from the `acquired` formula.
         let (is_valid, is_expired) = (98 * lease - 100 * timeout - 1000 > 0, max_validity(&inputs) <= 0);
         let expected = match inputs.granted >= 3 {
@@ -411,7 +413,7 @@ fn random_delays(answer: &Formulas, checked: &mut u32) -> PropertyResult {
         };
         if acquired != expected {
             let delays_ms: Vec<String> = delays_ms.iter().map(i64::to_string).collect();
-            let says =
+            let describe_result =
                 |acquired| if acquired { "The replica holds the lock." } else { "The replica does not hold the lock." };
             return Ok(Some(failure(
                 &format!("seed-{seed}"),
@@ -421,10 +423,10 @@ fn random_delays(answer: &Formulas, checked: &mut u32) -> PropertyResult {
                     "the nodes answer after {} ms; node {} is dead\n{}\nvalidity = {validity}\n",
                     delays_ms.join(", "),
                     dead + 1,
-                    inputs.words()
+                    inputs.describe()
                 ),
-                says(expected).to_owned(),
-                says(acquired).to_owned(),
+                describe_result(expected).to_owned(),
+                describe_result(acquired).to_owned(),
             )));
         }
     }

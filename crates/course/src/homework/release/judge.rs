@@ -9,22 +9,27 @@ use crate::homework::test_case::{Arg, CaseStep, escape};
 #[derive(Default)]
 pub struct Model {
     keys: Keys,
-    /// The key and token of the pending release, and whether it has already deleted the key that held this token.
-    pending: Option<(Vec<u8>, Vec<u8>, bool)>,
+    pending_release: Option<PendingRelease>,
+}
+
+/// The latest call of the learner's release, which may be paused between two of its scripts.
+struct PendingRelease {
+    key: Vec<u8>,
+    token: Vec<u8>,
+    /// Whether the call has already deleted the key that held its token.
+    has_freed_lock: bool,
 }
 
 impl LuaJudge for Model {
     fn check(&mut self, step: &CaseStep, seen: &Observation) -> Result<(), Violation> {
+        // `Send` may pause between two scripts. The other two steps run the release to its end.
+        let is_finished = !matches!(step, CaseStep::Send(..));
         match step {
-            CaseStep::Submit(_, args) => {
-                self.begin(args);
-                self.check_release(seen, true)
+            CaseStep::Submit(_, args) | CaseStep::Send(_, args, _) => {
+                self.begin_release(args);
+                self.check_release(seen, is_finished)
             }
-            CaseStep::Send(_, args, _) => {
-                self.begin(args);
-                self.check_release(seen, false)
-            }
-            CaseStep::ReadReply(_) => self.check_release(seen, true),
+            CaseStep::ReadReply(_) => self.check_release(seen, is_finished),
             _ => {
                 // The grader made this change itself, so accept it without checking.
                 self.keys.clone_from(&seen.keys);
@@ -35,14 +40,16 @@ impl LuaJudge for Model {
 }
 
 impl Model {
-    fn begin(&mut self, args: &[Arg]) {
+    fn begin_release(&mut self, args: &[Arg]) {
         let mut args = args.iter().map(Arg::bytes);
-        self.pending = Some((args.next().unwrap_or_default(), args.next().unwrap_or_default(), false));
+        let key = args.next().unwrap_or_default();
+        let token = args.next().unwrap_or_default();
+        self.pending_release = Some(PendingRelease { key, token, has_freed_lock: false });
     }
 
     /// Checks the keys after the learner's release code has finished or paused between two scripts.
     fn check_release(&mut self, seen: &Observation, is_finished: bool) -> Result<(), Violation> {
-        let Some((key, token, freed)) = &mut self.pending else { return Ok(()) };
+        let Some(PendingRelease { key, token, has_freed_lock }) = &mut self.pending_release else { return Ok(()) };
         let is_own = self.keys.get(key).is_some_and(|(value, _)| value == token);
         if is_own && !seen.keys.contains_key(key) {
             if seen.has_expired {
@@ -54,9 +61,9 @@ impl Model {
                 ));
             }
             self.keys.remove(key);
-            *freed = true;
+            *has_freed_lock = true;
         }
-        let freed = *freed;
+        let has_freed_lock = *has_freed_lock;
         let (key, token) = (key.clone(), token.clone());
         self.check_other_changes(seen, &key, &token)?;
         if !is_finished {
@@ -69,15 +76,13 @@ impl Model {
                 self.describe(seen, &key),
             ));
         }
-        let expected = i64::from(freed);
-        match &seen.answer {
-            Some(RedisResponse::Int(answer)) if *answer == expected => Ok(()),
+        let expected = i64::from(has_freed_lock);
+        match &seen.reply {
+            Some(RedisResponse::Int(reply)) if *reply == expected => Ok(()),
             Some(RedisResponse::Int(1)) => Err(Violation::new(Rule::FalseSuccess, "the integer 0", "the integer 1")),
-            answer => Err(Violation::new(
-                Rule::WrongReply,
-                format!("the integer {expected}"),
-                reply_in_words(answer.as_ref()),
-            )),
+            reply => {
+                Err(Violation::new(Rule::WrongReply, format!("the integer {expected}"), reply_in_words(reply.as_ref())))
+            }
         }
     }
 
@@ -95,28 +100,34 @@ impl Model {
                     return Err(Violation::new(Rule::ChangedOtherLease, unchanged, "the key expired"));
                 }
                 None => return Err(Violation::new(Rule::FreedOther, unchanged, observed())),
-                Some((now, _)) if now != value && is_own => {
+                Some((new_value, _)) if new_value != value && is_own => {
                     return Err(Violation::new(
                         Rule::NotFreed,
                         "the script deletes the lock's key and returns 1",
                         observed(),
                     ));
                 }
-                Some((now, _)) if now != value => return Err(Violation::new(Rule::FreedOther, unchanged, observed())),
+                Some((new_value, _)) if new_value != value => {
+                    return Err(Violation::new(Rule::FreedOther, unchanged, observed()));
+                }
                 // A release may shorten its own lease, but not extend it. If the replica crashed after extending the
                 // lease, the other replicas would wait longer for the lock.
-                Some((_, now)) if is_own && lasts_longer(*now, *expires) => {
+                Some((_, new_expiry)) if is_own && lasts_longer(*new_expiry, *expires) => {
                     let observed =
-                        now.map_or("the key never expires".to_owned(), |_| "the key expires later".to_owned());
+                        new_expiry.map_or("the key never expires".to_owned(), |_| "the key expires later".to_owned());
                     return Err(Violation::new(Rule::Extended, "A's lease does not become longer", observed));
                 }
-                Some((_, now)) if now != expires && !is_own => {
+                Some((_, new_expiry)) if new_expiry != expires && !is_own => {
                     let expiry = |at: &Option<i64>| match at {
                         Some(at) => format!("expires in {} ms", at - seen.ended_ms),
                         None => "has no expiry".to_owned(),
                     };
                     let expected = format!("{} still {}", escape(name), expiry(expires));
-                    return Err(Violation::new(Rule::ChangedOtherLease, expected, format!("it {}", expiry(now))));
+                    return Err(Violation::new(
+                        Rule::ChangedOtherLease,
+                        expected,
+                        format!("it {}", expiry(new_expiry)),
+                    ));
                 }
                 Some(_) => {}
             }
@@ -131,15 +142,15 @@ impl Model {
     }
 
     fn describe(&self, seen: &Observation, key: &[u8]) -> String {
-        let key_is = match seen.keys.get(key) {
+        let key_state = match seen.keys.get(key) {
             Some((value, _)) => format!("{} holds {}", escape(key), escape(value)),
             None => format!("{} is gone", escape(key)),
         };
-        format!("{key_is}; the answer was {}", reply_in_words(seen.answer.as_ref()))
+        format!("{key_state}; the answer was {}", reply_in_words(seen.reply.as_ref()))
     }
 }
 
-/// Whether the expiry `now` is later than the expiry `before`. `None` means that the key never expires.
-fn lasts_longer(now: Option<i64>, before: Option<i64>) -> bool {
-    before.is_some_and(|before| now.is_none_or(|now| now > before))
+/// Whether `new_expiry` is later than `old_expiry`. `None` means that the key never expires.
+fn lasts_longer(new_expiry: Option<i64>, old_expiry: Option<i64>) -> bool {
+    old_expiry.is_some_and(|old_expiry| new_expiry.is_none_or(|new_expiry| new_expiry > old_expiry))
 }

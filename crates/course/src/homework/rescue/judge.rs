@@ -15,13 +15,13 @@ pub struct Model {
     /// The committed rows of the table `slot`, by id.
     slots: BTreeMap<String, RowMap>,
     /// The parameters of each session's pending statement.
-    pending: BTreeMap<CaseSession, Vec<Arg>>,
+    pending_statements: BTreeMap<CaseSession, Vec<Arg>>,
     /// The slots that each open transaction has updated.
-    locked: BTreeMap<CaseSession, BTreeSet<String>>,
+    locked_by_transaction: BTreeMap<CaseSession, BTreeSet<String>>,
     /// Slots that a committed statement reported as freed. `check_changes` has yet to verify their rows.
-    rescued: BTreeSet<String>,
+    rescued_ids: BTreeSet<String>,
     /// The new versions of the rows that the learner's statement changed, by id.
-    changed: BTreeMap<String, RowMap>,
+    changed_rows: BTreeMap<String, RowMap>,
 }
 
 impl SqlJudge for Model {
@@ -31,40 +31,44 @@ impl SqlJudge for Model {
             self.slots = rows.iter().map(by_id).collect();
         }
         let changes = seen.changes.iter().filter(|change| change.old != change.new);
-        self.changed.extend(changes.filter_map(|change| change.new.as_ref()).map(by_id));
-        match (step, &seen.answer) {
-            (CaseStep::Begin(by), _) => _ = self.locked.entry(*by).or_default(),
-            (CaseStep::Commit(by), _) if !by.is_grader => {
-                self.rescued.extend(self.locked.remove(by).unwrap_or_default())
+        self.changed_rows.extend(changes.filter_map(|change| change.new.as_ref()).map(by_id));
+        match (step, &seen.reply) {
+            (CaseStep::Begin(caller), _) => _ = self.locked_by_transaction.entry(*caller).or_default(),
+            (CaseStep::Commit(caller), _) if !caller.is_grader => {
+                self.rescued_ids.extend(self.locked_by_transaction.remove(caller).unwrap_or_default())
             }
-            (CaseStep::Commit(by) | CaseStep::Rollback(by), _) => _ = self.locked.remove(by),
-            (CaseStep::Send(by, args, _), _) => _ = self.pending.insert(learner(by), args.clone()),
-            (CaseStep::Submit(by, args), Some(answer)) => self.check_reply(learner(by), args, answer)?,
-            (CaseStep::ReadReply(by), Some(answer)) if by.is_grader => {
-                self.locked.entry(*by).and_modify(|ids| ids.extend(answer.rows.iter().flatten().flatten().cloned()));
+            (CaseStep::Commit(caller) | CaseStep::Rollback(caller), _) => _ = self.locked_by_transaction.remove(caller),
+            (CaseStep::Send(caller, args, _), _) => _ = self.pending_statements.insert(learner(caller), args.clone()),
+            (CaseStep::Submit(caller, args), Some(reply)) => self.check_reply(learner(caller), args, reply)?,
+            (CaseStep::ReadReply(caller), Some(reply)) if caller.is_grader => {
+                self.locked_by_transaction
+                    .entry(*caller)
+                    .and_modify(|ids| ids.extend(reply.rows.iter().flatten().flatten().cloned()));
             }
-            (CaseStep::ReadReply(by), Some(answer)) => {
-                let args = self.pending.remove(by).unwrap_or_default();
-                self.check_reply(*by, &args, answer)?;
+            (CaseStep::ReadReply(caller), Some(reply)) => {
+                let args = self.pending_statements.remove(caller).unwrap_or_default();
+                self.check_reply(*caller, &args, reply)?;
             }
-            (CaseStep::WaitUntilDoneOrBlocked(by), _) if seen.is_blocked => {
-                let observed = format!("{} waits for a row that another transaction has locked", by.replica);
+            (CaseStep::WaitUntilDoneOrBlocked(caller), _) if seen.is_blocked => {
+                let observed = format!("{} waits for a row that another transaction has locked", caller.replica);
                 return Err(Violation::new(Rule::Waited, "a reply without waiting", observed));
             }
             _ => {}
         }
-        if self.pending.is_empty() { self.check_changes() } else { Ok(()) }
+        if self.pending_statements.is_empty() { self.check_changes() } else { Ok(()) }
     }
 }
 
 impl Model {
-    fn check_reply(&mut self, by: CaseSession, args: &[Arg], answer: &QueryResult) -> Result<(), Violation> {
+    fn check_reply(&mut self, caller: CaseSession, args: &[Arg], reply: &QueryResult) -> Result<(), Violation> {
         let [Arg::Int(limit_ms), _] = args else { return Ok(()) };
-        let is_locked = |id: &String| self.rescued.contains(id) || self.locked.values().any(|ids| ids.contains(id));
-        let mut returned = BTreeSet::new();
-        for row in &answer.rows {
+        let is_locked = |id: &String| {
+            self.rescued_ids.contains(id) || self.locked_by_transaction.values().any(|ids| ids.contains(id))
+        };
+        let mut returned_ids = BTreeSet::new();
+        for row in &reply.rows {
             let id = row.first().cloned().flatten().filter(|id| self.slots.contains_key(id) && !is_locked(id));
-            if !id.is_some_and(|id| returned.insert(id)) {
+            if !id.is_some_and(|id| returned_ids.insert(id)) {
                 return Err(Violation::new(
                     Rule::WrongReply,
                     "the statement returns the id of each tick that it freed, one row per tick",
@@ -74,48 +78,51 @@ impl Model {
         }
         for (id, slot) in self.slots.iter().filter(|(id, _)| !is_locked(id)) {
             let heartbeat = DateTime::parse_from_rfc3339(&column(slot, "heartbeat_at"));
-            let silent_at = |now_us: i64| heartbeat.map_or(0, |at| now_us / 1000 - at.timestamp_millis());
-            let silent_ms = silent_at(answer.answered_us);
+            let heartbeat_age_ms_at = |now_us: i64| heartbeat.map_or(0, |at| now_us / 1000 - at.timestamp_millis());
+            let heartbeat_age_ms = heartbeat_age_ms_at(reply.answered_us);
             // A claim that died while the statement ran may be rescued or left.
-            let is_dead = if returned.contains(id) {
-                silent_ms + 1 >= *limit_ms
+            let is_dead = if returned_ids.contains(id) {
+                heartbeat_age_ms + 1 >= *limit_ms
             } else {
-                silent_at(answer.sent_us) - 1 > *limit_ms
+                heartbeat_age_ms_at(reply.sent_us) - 1 > *limit_ms
             };
-            let silence = format!("the tick's last heartbeat is {silent_ms} ms old, and the limit is {limit_ms} ms");
+            let age_description =
+                format!("the tick's last heartbeat is {heartbeat_age_ms} ms old, and the limit is {limit_ms} ms");
             let state = column(slot, "state");
-            let (rule, expected, observed) = match (returned.contains(id), state == "claimed", is_dead) {
+            let (rule, expected, observed) = match (returned_ids.contains(id), state == "claimed", is_dead) {
                 (true, false, _) => (Rule::RescuedUnclaimed, format!("is left alone: it is {state}"), "was rescued"),
-                (true, true, false) => (Rule::RescuedLive, format!("stays claimed: {silence}"), "was rescued"),
-                (false, true, true) => (Rule::DeadClaimLeft, format!("is rescued: {silence}"), "was not returned"),
+                (true, true, false) => (Rule::RescuedLive, format!("stays claimed: {age_description}"), "was rescued"),
+                (false, true, true) => {
+                    (Rule::DeadClaimLeft, format!("is rescued: {age_description}"), "was not returned")
+                }
                 _ => continue,
             };
             return Err(Violation::new(rule, format!("tick {id} {expected}"), format!("tick {id} {observed}")));
         }
-        self.locked.get_mut(&by).unwrap_or(&mut self.rescued).extend(returned);
+        self.locked_by_transaction.get_mut(&caller).unwrap_or(&mut self.rescued_ids).extend(returned_ids);
         Ok(())
     }
 
     /// Checks that the statement freed the slots that it returned, and no others.
     fn check_changes(&mut self) -> Result<(), Violation> {
-        for id in std::mem::take(&mut self.rescued) {
-            self.slots.extend(self.changed.remove_entry(&id));
+        for id in std::mem::take(&mut self.rescued_ids) {
+            self.slots.extend(self.changed_rows.remove_entry(&id));
             let expected = format!("tick {id}: state due, claimed_by null, token null");
-            let observed = self.slots.get(&id).map(describe).unwrap_or_default();
+            let observed = self.slots.get(&id).map(describe_slot).unwrap_or_default();
             if observed != expected {
                 return Err(Violation::new(Rule::NotWritten, expected, observed));
             }
         }
-        match self.changed.first_key_value() {
+        match self.changed_rows.first_key_value() {
             Some((id, row)) => {
-                Err(Violation::new(Rule::NotWritten, format!("tick {id} is not changed"), describe(row)))
+                Err(Violation::new(Rule::NotWritten, format!("tick {id} is not changed"), describe_slot(row)))
             }
             None => Ok(()),
         }
     }
 }
 
-fn describe(slot: &RowMap) -> String {
+fn describe_slot(slot: &RowMap) -> String {
     let [id, state, worker, token] = ["id", "state", "claimed_by", "token"].map(|name| column(slot, name));
     format!("tick {id}: state {state}, claimed_by {worker}, token {token}")
 }

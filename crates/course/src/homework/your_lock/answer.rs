@@ -13,11 +13,13 @@ pub const LEASES_MS: [u64; 3] = [60_000, 300_000, 3_600_000];
 /// The page does not offer the last of these.
 pub const WAITS_MS: [u64; 3] = [0, 30_000, 600_000];
 
+/// The learner's submission to the exercise `your-lock`: three Redis scripts and the lock's settings.
 #[derive(Clone, Debug)]
 pub struct LockAnswer {
     pub lease_ms: u64,
     /// How long a replica may wait for the lock.
     pub wait_ms: u64,
+    /// Whether the job records each paid tick, and skips a tick that has such a record.
     pub done_mark: bool,
     pub scripts: Scripts,
 }
@@ -26,7 +28,7 @@ impl LockAnswer {
     pub fn read(text: &str) -> Result<LockAnswer, Mistake> {
         let mut problems = Problems::default();
         let root = Node::of_toml(text, &mut problems);
-        let lock = if problems.is_empty() { tables(&root, &mut problems) } else { None };
+        let lock = if problems.is_empty() { read_tables(&root, &mut problems) } else { None };
         if let Some(problem) = problems.in_text(text).into_iter().next() {
             let line = text.lines().nth(problem.line.saturating_sub(1)).unwrap_or_default();
             let mut mistake = Mistake::of(problem);
@@ -39,17 +41,16 @@ impl LockAnswer {
             }
             return Err(mistake);
         }
-        let refusal = |message: &str, line| Mistake { message: message.to_owned(), line, ..Mistake::default() };
-        let lock = lock.ok_or_else(|| refusal("the answer contains no lock", None))?;
-        let max = Language::Lua.max_bytes();
-        if let Some(script) = Script::ALL.into_iter().find(|script| lock.scripts.text(*script).len() > max) {
-            return Err(
-                refusal(&format!("The script is too long; at most {max} bytes are allowed"), None).in_script(script)
-            );
+        let new_mistake = |message: &str, line| Mistake { message: message.to_owned(), line, ..Mistake::default() };
+        let lock = lock.ok_or_else(|| new_mistake("the answer contains no lock", None))?;
+        let max_bytes = Language::Lua.max_bytes();
+        if let Some(script) = Script::ALL.into_iter().find(|script| lock.scripts.text(*script).len() > max_bytes) {
+            return Err(new_mistake(&format!("The script is too long; at most {max_bytes} bytes are allowed"), None)
+                .in_script(script));
         }
         if let Some((_, next_line)) = split(&lock.scripts.release).get(1) {
             let message = "A replica releases its lock with one script, so remove the three dashes that split yours";
-            return Err(refusal(message, Some(next_line - 1)).in_script(Script::Release));
+            return Err(new_mistake(message, Some(next_line - 1)).in_script(Script::Release));
         }
         Ok(lock)
     }
@@ -69,19 +70,19 @@ pub fn exercise_of(script: Script) -> &'static LuaExercise {
     }
 }
 
-fn tables(root: &Node, problems: &mut Problems) -> Option<LockAnswer> {
-    let mut all = Table::of(root, "the answer", problems)?;
-    let mut settings = Table::of(all.require("settings", problems)?, "[settings]", problems)?;
-    let mut scripts = Table::of(all.require("scripts", problems)?, "[scripts]", problems)?;
-    let lease_ms = one_of(&mut settings, "lease_ms", LEASES_MS, problems);
-    let wait_ms = one_of(&mut settings, "wait_ms", WAITS_MS, problems);
+fn read_tables(root: &Node, problems: &mut Problems) -> Option<LockAnswer> {
+    let mut top_table = Table::of(root, "the answer", problems)?;
+    let mut settings = Table::of(top_table.require("settings", problems)?, "[settings]", problems)?;
+    let mut scripts = Table::of(top_table.require("scripts", problems)?, "[scripts]", problems)?;
+    let lease_ms = read_allowed_ms(&mut settings, "lease_ms", LEASES_MS, problems);
+    let wait_ms = read_allowed_ms(&mut settings, "wait_ms", WAITS_MS, problems);
     let done_mark = settings.flag("done_mark", problems).unwrap_or(false);
     let [acquire, release, renew] = Script::ALL.map(Script::name).map(|name| {
         let text = values::text(scripts.require(name, problems)?, name, problems)?;
         // A script that was a file of its own may begin with a byte order mark, which its own exercise accepts.
         Some(text.trim_start_matches('\u{feff}').to_owned())
     });
-    for table in [all, settings, scripts] {
+    for table in [top_table, settings, scripts] {
         table.done(problems);
     }
     Some(LockAnswer {
@@ -92,7 +93,7 @@ fn tables(root: &Node, problems: &mut Problems) -> Option<LockAnswer> {
     })
 }
 
-fn one_of(table: &mut Table, key: &'static str, allowed: [u64; 3], problems: &mut Problems) -> Option<u64> {
+fn read_allowed_ms(table: &mut Table, key: &'static str, allowed: [u64; 3], problems: &mut Problems) -> Option<u64> {
     let node = table.require(key, problems)?;
     let ms = node.to_json().and_then(|value| value.as_u64()).filter(|ms| allowed.contains(ms));
     if ms.is_none() {

@@ -10,12 +10,13 @@ use domain::strategy::your_lock::Script;
 use film::span;
 
 /// Two readings of the same expiry differ by less than this. A script that starts a lease again moves it much further.
-const SAME_EXPIRY_MS: u64 = 3000;
+const EXPIRY_TOLERANCE_MS: u64 = 3000;
 
 /// How long it may take to read the key.
-const READING_LAG_MS: u64 = 500;
+const MAX_READING_LAG_MS: u64 = 500;
 
-/// Times are milliseconds on the log's clock, plus the time that the night has skipped.
+/// One call of a learner's script, with the lock's key before and after it. Times are milliseconds on the log's clock,
+/// plus the time that the night (the scripted run) has skipped.
 pub(super) struct ObservedCall<'a> {
     pub script: Script,
     pub replica: &'a str,
@@ -24,7 +25,7 @@ pub(super) struct ObservedCall<'a> {
     token: &'a str,
     reports_success: bool,
     /// When the script may have run.
-    during_ms: RangeInclusive<u64>,
+    run_range_ms: RangeInclusive<u64>,
     before: Option<KeyState<'a>>,
     after: Option<KeyState<'a>>,
     /// Whose token the key held before.
@@ -38,11 +39,11 @@ struct KeyState<'a> {
 }
 
 /// The calls that have a step to themselves, as nearly all have. The key is read after each step.
-pub(super) fn calls(log: &[Event]) -> Vec<ObservedCall<'_>> {
-    let mut all = Vec::new();
-    let mut tokens = BTreeMap::new();
+pub(super) fn observed_calls(log: &[Event]) -> Vec<ObservedCall<'_>> {
+    let mut calls = Vec::new();
+    let mut tokens_by_attempt = BTreeMap::new();
     let mut skipped_ms = 0_u64;
-    let mut key = None;
+    let mut latest_key = None;
     for step in log.chunk_by(|_, next| !matches!(next.kind, Kind::StepBegan { step: 1.., .. })) {
         let mut replies = Vec::new();
         for event in step {
@@ -50,12 +51,13 @@ pub(super) fn calls(log: &[Event]) -> Vec<ObservedCall<'_>> {
                 Kind::StepBegan { action: Action::Elapse { ms }, .. } => skipped_ms = skipped_ms.saturating_add(*ms),
                 Kind::Sent { attempt: Some(attempt), command, .. } if command.name == CommandName::Acquire => {
                     if let [_, Param::Text(token), ..] = command.params.as_slice() {
-                        tokens.insert(attempt, token.as_str());
+                        tokens_by_attempt.insert(attempt, token.as_str());
                     }
                 }
                 Kind::Answered { attempt: Some(attempt), name, reply: Reply::Redis(Param::Int(reply)), .. } => {
-                    replies
-                        .extend(name.known().and_then(Script::of).map(|script| (event, attempt, script, *reply > 0)));
+                    let script = name.known().and_then(Script::of);
+                    let reports_success = *reply > 0;
+                    replies.extend(script.map(|script| (event, attempt, script, reports_success)));
                 }
                 _ => {}
             }
@@ -63,29 +65,29 @@ pub(super) fn calls(log: &[Event]) -> Vec<ObservedCall<'_>> {
         let time_ms = |event: &Event| (event.at_us / 1000).saturating_add(skipped_ms);
         let readings = step.iter().filter(|event| matches!(event.kind, Kind::Key { .. }));
         let Some(reading) = readings.max_by_key(|event| event.at_us) else { continue };
-        let before = std::mem::replace(&mut key, KeyState::of(reading, time_ms(reading)));
+        let before = std::mem::replace(&mut latest_key, KeyState::of(reading, time_ms(reading)));
         // If the key was about to expire, the log cannot tell what the script has found or removed.
-        let around_ms =
-            time_ms(&step[0]).saturating_sub(READING_LAG_MS)..=time_ms(reading).saturating_add(READING_LAG_MS);
-        if before.and_then(|key| key.expiry_ms).is_some_and(|ms| around_ms.contains(&ms)) {
+        let uncertain_range_ms =
+            time_ms(&step[0]).saturating_sub(MAX_READING_LAG_MS)..=time_ms(reading).saturating_add(MAX_READING_LAG_MS);
+        if before.and_then(|key| key.expiry_ms).is_some_and(|ms| uncertain_range_ms.contains(&ms)) {
             continue;
         }
         if let [(event, attempt, script, reports_success)] = replies[..] {
-            let holder = tokens.iter().find(|(_, token)| before.is_some_and(|key| key.token == **token));
-            all.push(ObservedCall {
+            let holder = tokens_by_attempt.iter().find(|(_, token)| before.is_some_and(|key| key.token == **token));
+            calls.push(ObservedCall {
                 script,
                 replica: &attempt.replica,
                 seq: event.seq,
-                token: tokens.get(attempt).copied().unwrap_or_default(),
+                token: tokens_by_attempt.get(attempt).copied().unwrap_or_default(),
                 reports_success,
-                during_ms: time_ms(&step[0])..=time_ms(event),
+                run_range_ms: time_ms(&step[0])..=time_ms(event),
                 before: before.filter(|key| key.expiry_ms.is_none_or(|ms| ms > time_ms(event))),
-                after: key,
+                after: latest_key,
                 holder: holder.map(|(attempt, _)| attempt.replica.as_str()),
             });
         }
     }
-    all
+    calls
 }
 
 impl KeyState<'_> {
@@ -95,40 +97,44 @@ impl KeyState<'_> {
         Some(KeyState { token: value.as_deref()?, expiry_ms })
     }
 
-    fn expires_with(self, other: KeyState) -> bool {
-        self.expiry_ms.unwrap_or(u64::MAX).abs_diff(other.expiry_ms.unwrap_or(u64::MAX)) <= SAME_EXPIRY_MS
+    fn has_same_expiry(self, other: KeyState) -> bool {
+        self.expiry_ms.unwrap_or(u64::MAX).abs_diff(other.expiry_ms.unwrap_or(u64::MAX)) <= EXPIRY_TOLERANCE_MS
     }
 }
 
 impl ObservedCall<'_> {
     /// What the script has done wrong, as a sentence for the learner.
     pub fn mistake(&self, lease_ms: u64) -> Option<String> {
-        let name = self.replica;
-        let what = match (self.script, self.before) {
+        let replica = self.replica;
+        let wrongdoing = match (self.script, self.before) {
             (_, Some(key)) if key.token != self.token => self.mistake_on_foreign_key(key)?,
-            (Script::Acquire, None) if !self.reports_success => format!("told {name} no, although the lock was free"),
+            (Script::Acquire, None) if !self.reports_success => {
+                format!("told {replica} no, although the lock was free")
+            }
             (Script::Acquire, None) => self.mistake_in_own_key(lease_ms)?,
             (Script::Renew, Some(_)) if !self.reports_success => {
-                format!("told {name} no, although the lock was its own")
+                format!("told {replica} no, although the lock was its own")
             }
             // A renewal need not shorten a key that lasts too long.
             (Script::Renew, Some(key)) if self.is_too_long(key, lease_ms) => return None,
             (Script::Renew, Some(_)) => self.mistake_in_own_key(lease_ms)?,
-            (Script::Renew, None) if self.reports_success => format!("told {name} yes, although its key had expired"),
-            (Script::Release, Some(_)) if self.after.is_some() => format!("left {name}’s key in Redis"),
+            (Script::Renew, None) if self.reports_success => {
+                format!("told {replica} yes, although its key had expired")
+            }
+            (Script::Release, Some(_)) if self.after.is_some() => format!("left {replica}’s key in Redis"),
             _ => return None,
         };
-        Some(format!("Your `{}` {what}.", self.script.name()))
+        Some(format!("Your `{}` {wrongdoing}.", self.script.name()))
     }
 
     fn mistake_on_foreign_key(&self, before: KeyState) -> Option<String> {
-        let name = self.replica;
+        let replica = self.replica;
         let key = self.holder.map_or_else(|| "a key with another token".to_owned(), |holder| format!("{holder}’s key"));
         Some(match self.after {
-            None => format!("let {name} delete {key}"),
-            Some(after) if after.token != before.token => format!("let {name} overwrite {key}"),
-            Some(after) if !after.expires_with(before) => format!("let {name} change the expiry of {key}"),
-            Some(_) if self.reports_success => format!("told {name} yes, although it found {key}"),
+            None => format!("let {replica} delete {key}"),
+            Some(after) if after.token != before.token => format!("let {replica} overwrite {key}"),
+            Some(after) if !after.has_same_expiry(before) => format!("let {replica} change the expiry of {key}"),
+            Some(_) if self.reports_success => format!("told {replica} yes, although it found {key}"),
             Some(_) => return None,
         })
     }
@@ -142,8 +148,8 @@ impl ObservedCall<'_> {
             return Some("did not store the caller’s token, so nobody can renew or release the lock".to_owned());
         }
         let Some(expiry_ms) = key.expiry_ms else { return Some("left a key that never expires".to_owned()) };
-        let left_ms = expiry_ms.saturating_sub(*self.during_ms.start());
-        let is_wrong = left_ms.saturating_add(SAME_EXPIRY_MS) < lease_ms || self.is_too_long(key, lease_ms);
+        let left_ms = expiry_ms.saturating_sub(*self.run_range_ms.start());
+        let is_wrong = left_ms.saturating_add(EXPIRY_TOLERANCE_MS) < lease_ms || self.is_too_long(key, lease_ms);
         let left =
             if left_ms < 1000 { "less than 1 s".to_owned() } else { span(left_ms.saturating_add(500) / 1000 * 1000) };
         is_wrong.then(|| format!("left the key with an expiry of {left}, but the lease is {}", span(lease_ms)))
@@ -151,6 +157,6 @@ impl ObservedCall<'_> {
 
     fn is_too_long(&self, key: KeyState, lease_ms: u64) -> bool {
         key.expiry_ms
-            .is_none_or(|ms| ms.saturating_sub(*self.during_ms.end()).saturating_sub(SAME_EXPIRY_MS) > lease_ms)
+            .is_none_or(|ms| ms.saturating_sub(*self.run_range_ms.end()).saturating_sub(EXPIRY_TOLERANCE_MS) > lease_ms)
     }
 }

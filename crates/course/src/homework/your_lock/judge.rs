@@ -1,4 +1,7 @@
 //! Judges a night by its log. It passes if its rule holds, no two jobs overlap, and each tick is paid exactly once.
+//!
+//! A night is one scripted run in which real replicas use the learner's lock and meet one kind of trouble, such as a
+//! crash.
 
 use domain::action::Action;
 use domain::event::{Blame, Event, Kind};
@@ -8,7 +11,7 @@ use domain::setup::Setup;
 use domain::strategy::your_lock::Script;
 use film::span;
 
-use super::calls::{ObservedCall, calls};
+use super::calls::{ObservedCall, observed_calls};
 use super::nights::{MAX_WAIT_MS, TAKEOVER_MS};
 
 /// In its texts, backticks mark code.
@@ -41,7 +44,7 @@ impl NightJudgement {
         [std::slice::from_ref(&self.what), &self.causes].concat().join(" ")
     }
 
-    fn blaming(self, setting: WrongSetting, sentence: Option<String>) -> NightJudgement {
+    fn with_blamed_setting(self, setting: WrongSetting, sentence: Option<String>) -> NightJudgement {
         NightJudgement { setting: sentence.map(|sentence| (setting, sentence)), ..self }
     }
 
@@ -49,7 +52,7 @@ impl NightJudgement {
         NightJudgement { what: what.into(), at, ..NightJudgement::default() }
     }
 
-    fn because(mut self, cause: Option<impl Into<String>>) -> NightJudgement {
+    fn with_cause(mut self, cause: Option<impl Into<String>>) -> NightJudgement {
         self.causes.extend(cause.map(Into::into));
         self
     }
@@ -61,17 +64,17 @@ pub fn judge(night: Night, setup: &Setup, log: &[Event], verdict: &Verdict) -> N
             && problem.whose == Blame::Answer
         {
             return NightJudgement::failed("One of your scripts ended this night early.", None)
-                .because(Some(&problem.text));
+                .with_cause(Some(&problem.text));
         }
     }
-    let run = NightRun { night, setup, log, verdict, calls: calls(log) };
-    let Some(mut finding) = run.broken_rule().or_else(|| run.overlap()).or_else(|| run.wrong_payments()) else {
+    let run = NightRun { night, setup, log, verdict, calls: observed_calls(log) };
+    let Some(mut judgement) = run.broken_rule().or_else(|| run.overlap()).or_else(|| run.wrong_payments()) else {
         return NightJudgement { is_passed: true, what: run.success_text(), ..NightJudgement::default() };
     };
     let mistakes = run.mistakes();
-    finding.at = mistakes.first().map(|(seq, _)| *seq).or(finding.at);
-    finding.causes.splice(..0, mistakes.into_iter().map(|(_, text)| text));
-    finding
+    judgement.at = mistakes.first().map(|(seq, _)| *seq).or(judgement.at);
+    judgement.causes.splice(..0, mistakes.into_iter().map(|(_, text)| text));
+    judgement
 }
 
 struct NightRun<'a> {
@@ -89,8 +92,8 @@ impl NightRun<'_> {
         }
         match self.night {
             Night::WakeTogether | Night::BusyLock | Night::LostReplyWithKey => None,
-            Night::Crash => self.crash(),
-            Night::LongJob => self.long_job(),
+            Night::Crash => self.judge_crash(),
+            Night::LongJob => self.judge_long_job(),
             _ if self.grant_of("B").is_none() => Some(NightJudgement::failed(
                 "B could not take over, although A’s lease should have been over.",
                 self.last_call_of("B"),
@@ -109,24 +112,24 @@ impl NightRun<'_> {
                 let what = "A never heard that the bank had paid, so it wrote no done mark and released the lock. B \
                             was waiting, got the lock, and paid again.";
                 let cause = "Nobody crashed, and the lock did its job. But every replica that waits is also a retry.";
-                Some(NightJudgement::failed(what, Some(repeat.event)).because(Some(cause)))
+                Some(NightJudgement::failed(what, Some(repeat.event)).with_cause(Some(cause)))
             }
             Night::LongPause => {
                 let repeat = self.verdict.ticks.iter().find_map(|tick| tick.payments.get(1))?;
                 let cause =
                     "The done mark did not help: A had checked it before the pause, and B wrote it during the pause.";
-                let finding = NightJudgement::failed(
+                let judgement = NightJudgement::failed(
                     "A’s key expired, so B paid. Then A woke up, and paid too.",
                     Some(repeat.event),
                 );
-                Some(finding.because(self.setup.done_mark.then_some(cause)))
+                Some(judgement.with_cause(self.setup.done_mark.then_some(cause)))
             }
         }
     }
 
-    fn crash(&self) -> Option<NightJudgement> {
+    fn judge_crash(&self) -> Option<NightJudgement> {
         if self.grant_of("B").is_none() {
-            let finding = NightJudgement::failed(
+            let judgement = NightJudgement::failed(
                 "B could not take over in time, and the tick was never paid.",
                 self.last_call_of("B"),
             );
@@ -135,29 +138,31 @@ impl NightRun<'_> {
                 span(self.setup.lease_ms)
             );
             return Some(
-                finding.blaming(WrongSetting::LongLease, (self.setup.lease_ms > TAKEOVER_MS).then_some(cause)),
+                judgement
+                    .with_blamed_setting(WrongSetting::LongLease, (self.setup.lease_ms > TAKEOVER_MS).then_some(cause)),
             );
         }
-        let due = self.first("B", |kind| matches!(kind, Kind::SlotDue { .. }))?;
-        let end = self.first("B", |kind| matches!(kind, Kind::Granted { .. } | Kind::Finished { .. }))?;
-        let skips = self.log.iter().filter(|event| (due..end).contains(&event.seq)).map(|event| match event.kind {
-            Kind::StepBegan { action: Action::Elapse { ms }, .. } => ms,
-            _ => 0,
-        });
-        if skips.fold(0, u64::saturating_add) <= MAX_WAIT_MS {
+        let due = self.first_event_seq("B", |kind| matches!(kind, Kind::SlotDue { .. }))?;
+        let end = self.first_event_seq("B", |kind| matches!(kind, Kind::Granted { .. } | Kind::Finished { .. }))?;
+        let skipped_ms =
+            self.log.iter().filter(|event| (due..end).contains(&event.seq)).map(|event| match event.kind {
+                Kind::StepBegan { action: Action::Elapse { ms }, .. } => ms,
+                _ => 0,
+            });
+        if skipped_ms.fold(0, u64::saturating_add) <= MAX_WAIT_MS {
             return None;
         }
         let wait = span(self.setup.acquire_timeout_ms);
         let cause = format!("A replica waits for up to {wait}, so ticks and their threads pile up behind a busy lock.");
         Some(
             NightJudgement::failed("B was still waiting after a minute.", Some(end))
-                .blaming(WrongSetting::LongWait, Some(cause)),
+                .with_blamed_setting(WrongSetting::LongWait, Some(cause)),
         )
     }
 
-    fn long_job(&self) -> Option<NightJudgement> {
-        let job = self.first("A", |kind| matches!(kind, Kind::Entered { .. }))?
-            ..self.first("A", |kind| matches!(kind, Kind::WorkEnded { .. }))?;
+    fn judge_long_job(&self) -> Option<NightJudgement> {
+        let job = self.first_event_seq("A", |kind| matches!(kind, Kind::Entered { .. }))?
+            ..self.first_event_seq("A", |kind| matches!(kind, Kind::WorkEnded { .. }))?;
         let is_loss = |event: &&Event| matches!(event.kind, Kind::Key { value: None, .. } | Kind::StopAsked { .. });
         let loss = self.log.iter().filter(|event| job.contains(&event.seq)).find(is_loss)?;
         Some(NightJudgement::failed("A lost the lock in the middle of its job.", Some(loss.seq)))
@@ -166,9 +171,9 @@ impl NightRun<'_> {
     fn overlap(&self) -> Option<NightJudgement> {
         let overlap = self.verdict.overlaps.iter().find(|overlap| overlap.certain)?;
         let [first, second] = overlap.events[..] else { return None };
-        let name = |seq| self.log.iter().find(|event| event.seq == seq)?.replica();
+        let replica_of = |seq| self.log.iter().find(|event| event.seq == seq)?.replica();
         Some(NightJudgement::failed(
-            format!("{} got in while {} was still working.", name(second)?, name(first)?),
+            format!("{} got in while {} was still working.", replica_of(second)?, replica_of(first)?),
             Some(second),
         ))
     }
@@ -176,26 +181,29 @@ impl NightRun<'_> {
     fn wrong_payments(&self) -> Option<NightJudgement> {
         let tick = self.verdict.ticks.iter().find(|tick| tick.payments.len() != 1)?;
         if let [first, second, ..] = tick.payments.as_slice() {
-            let name = &second.attempt.replica;
+            let replica = &second.attempt.replica;
             let holder = &first.attempt.replica;
-            let what = format!("{name} waited while {holder} paid, got the lock next, and paid the same tick again.");
-            let cause = format!("The done mark is off, so nothing told {name} that the tick was already paid.");
-            let finding = NightJudgement::failed(what, self.grant_of(name));
-            return Some(finding.blaming(WrongSetting::NoDoneMark, (!self.setup.done_mark).then_some(cause)));
+            let what =
+                format!("{replica} waited while {holder} paid, got the lock next, and paid the same tick again.");
+            let cause = format!("The done mark is off, so nothing told {replica} that the tick was already paid.");
+            let judgement = NightJudgement::failed(what, self.grant_of(replica));
+            return Some(
+                judgement.with_blamed_setting(WrongSetting::NoDoneMark, (!self.setup.done_mark).then_some(cause)),
+            );
         }
         if self.night != Night::BusyLock || self.grant_of("B").is_some() {
             return Some(NightJudgement::failed("A tick was never paid.", None));
         }
         let cause = "The wait for the lock is off, so B gave up, although A needed only 10 s more.".to_owned();
-        let finding =
+        let judgement =
             NightJudgement::failed("B did not get the lock, so the next tick was never paid.", self.last_call_of("B"));
-        Some(finding.blaming(WrongSetting::NoWait, (self.setup.acquire_timeout_ms == 0).then_some(cause)))
+        Some(judgement.with_blamed_setting(WrongSetting::NoWait, (self.setup.acquire_timeout_ms == 0).then_some(cause)))
     }
 
     fn success_text(&self) -> String {
-        let stayed_out = |name| match self.first(name, |kind| matches!(kind, Kind::FoundDone { .. })) {
-            Some(_) => format!("{name} waited, found the done mark, and did not pay again"),
-            None => format!("{name} skipped the tick"),
+        let stayed_out = |replica| match self.first_event_seq(replica, |kind| matches!(kind, Kind::FoundDone { .. })) {
+            Some(_) => format!("{replica} waited, found the done mark, and did not pay again"),
+            None => format!("{replica} skipped the tick"),
         };
         match self.night {
             Night::WakeTogether => format!("A paid. {}.", stayed_out("B")),
@@ -217,23 +225,23 @@ impl NightRun<'_> {
     /// The first mistake of each script with its event, the earliest first.
     fn mistakes(&self) -> Vec<(u64, String)> {
         let first_of = |script| {
-            let mut own = self.calls.iter().filter(|call| call.script == script);
-            own.find_map(|call| Some((call.seq, call.mistake(self.setup.lease_ms)?)))
+            let mut script_calls = self.calls.iter().filter(|call| call.script == script);
+            script_calls.find_map(|call| Some((call.seq, call.mistake(self.setup.lease_ms)?)))
         };
-        let mut all: Vec<_> = Script::ALL.into_iter().filter_map(first_of).collect();
-        all.sort();
-        all
+        let mut mistakes: Vec<_> = Script::ALL.into_iter().filter_map(first_of).collect();
+        mistakes.sort();
+        mistakes
     }
 
-    fn first(&self, name: &str, is_meant: fn(&Kind) -> bool) -> Option<u64> {
-        self.log.iter().find(|event| event.replica() == Some(name) && is_meant(&event.kind)).map(|event| event.seq)
+    fn first_event_seq(&self, replica: &str, predicate: fn(&Kind) -> bool) -> Option<u64> {
+        self.log.iter().find(|event| event.replica() == Some(replica) && predicate(&event.kind)).map(|event| event.seq)
     }
 
-    fn grant_of(&self, name: &str) -> Option<u64> {
-        self.first(name, |kind| matches!(kind, Kind::Granted { .. }))
+    fn grant_of(&self, replica: &str) -> Option<u64> {
+        self.first_event_seq(replica, |kind| matches!(kind, Kind::Granted { .. }))
     }
 
-    fn last_call_of(&self, name: &str) -> Option<u64> {
-        self.calls.iter().rfind(|call| call.replica == name).map(|call| call.seq)
+    fn last_call_of(&self, replica: &str) -> Option<u64> {
+        self.calls.iter().rfind(|call| call.replica == replica).map(|call| call.seq)
     }
 }

@@ -2,6 +2,9 @@
 //!
 //! Each try of a waiting replica stops at a gate, so the steps decide when it asks. They never skip past the end of a
 //! wait without such a try, because the replica could then get a lock that it would have given up on.
+//!
+//! A night is one scripted run in which real replicas use the learner's lock and meet one kind of trouble, such as a
+//! crash. A gate is a point at which a replica waits until a step lets it go on.
 
 use domain::action::{Action, Direction, Fire, LinkSet, Milestone};
 use domain::event::{CommandName, Event, Kind, RunKind};
@@ -36,7 +39,8 @@ pub fn tag(night: Night) -> String {
 
 /// Whether a stored night was played as the judge expects. Earlier releases let only one replica of one night wait.
 pub fn is_current(setup: &Setup) -> bool {
-    setup.gated != Gated::Yes(Vec::new()) && setup.replica.values().all(|own| own.acquire_timeout_ms.is_none())
+    setup.gated != Gated::Yes(Vec::new())
+        && setup.replica.values().all(|replica_setup| replica_setup.acquire_timeout_ms.is_none())
 }
 
 /// What must be true for a step to be played.
@@ -53,17 +57,18 @@ pub enum StepCondition {
 
 impl StepCondition {
     pub fn holds<'a>(self, mut log: impl DoubleEndedIterator<Item = &'a Event> + Clone) -> bool {
-        let latest = |name: &str| {
-            let own = log.clone().filter(|event| event.replica() == Some(name));
-            own.map(|event| &event.kind)
+        let latest_progress = |name: &str| {
+            let replica_events = log.clone().filter(|event| event.replica() == Some(name));
+            replica_events
+                .map(|event| &event.kind)
                 .rfind(|kind| matches!(kind, Kind::SlotDue { .. } | Kind::Granted { .. } | Kind::Finished { .. }))
         };
         match self {
             StepCondition::Always => true,
-            StepCondition::Asking(name) => matches!(latest(name), Some(Kind::SlotDue { .. })),
-            StepCondition::Holding(name) => matches!(latest(name), Some(Kind::Granted { .. })),
+            StepCondition::Asking(name) => matches!(latest_progress(name), Some(Kind::SlotDue { .. })),
+            StepCondition::Holding(name) => matches!(latest_progress(name), Some(Kind::Granted { .. })),
             StepCondition::Unpaid => {
-                matches!(latest("B"), None | Some(Kind::Finished { .. }))
+                matches!(latest_progress("B"), None | Some(Kind::Finished { .. }))
                     && !log.any(|event| matches!(event.kind, Kind::EffectSent { .. }))
             }
         }
@@ -132,21 +137,21 @@ impl NightScript {
     /// B begins to wait shortly before the crash. So it also asks after the crash, and even the shortest lease outlasts
     /// the minute that B may wait.
     fn crash(&mut self) {
-        const LEAD_MS: u64 = 20_000;
+        const WAIT_BEFORE_CRASH_MS: u64 = 20_000;
         let lease_ms = self.setup.lease_ms;
         self.begin_job(lease_ms);
-        self.skip_time(lease_ms / 3 - LEAD_MS);
-        self.same_tick_on_b(StepCondition::Always);
+        self.skip_time(lease_ms / 3 - WAIT_BEFORE_CRASH_MS);
+        self.fire_same_tick_on_b(StepCondition::Always);
         self.try_acquire("B", Milestone::Done);
-        self.skip_time(LEAD_MS);
-        self.always(Action::Kill(vec!["A".to_owned()]));
+        self.skip_time(WAIT_BEFORE_CRASH_MS);
+        self.push_unconditional(Action::Kill(vec!["A".to_owned()]));
 
-        let rest_of_wait_ms = self.setup.acquire_timeout_ms.min(MAX_WAIT_MS).saturating_sub(LEAD_MS);
+        let rest_of_wait_ms = self.setup.acquire_timeout_ms.min(MAX_WAIT_MS).saturating_sub(WAIT_BEFORE_CRASH_MS);
         self.skip_time(rest_of_wait_ms);
         self.try_acquire("B", Milestone::Done);
         self.skip_time((lease_ms + SLACK_MS).min(TAKEOVER_MS) - rest_of_wait_ms);
         self.try_acquire("B", Milestone::Done);
-        self.same_tick_on_b(StepCondition::Unpaid);
+        self.fire_same_tick_on_b(StepCondition::Unpaid);
         self.try_acquire_until_timeout("B", 0, Milestone::Done);
     }
 
@@ -157,21 +162,21 @@ impl NightScript {
             self.skip_time(lease_ms / 3);
         }
         self.skip_time(lease_ms / 6 - SHORT_GAP_MS);
-        self.same_tick_on_b(StepCondition::Always);
+        self.fire_same_tick_on_b(StepCondition::Always);
         self.end_job_before_b();
     }
 
     fn late_renewal(&mut self) {
         let lease_ms = self.setup.lease_ms;
         self.begin_job(lease_ms / 2 * 3);
-        self.hold_a();
+        self.hold_requests_of_a();
         self.skip_time(lease_ms / 3);
         self.skip_time(lease_ms / 3 * 2 + SLACK_MS);
-        self.same_tick_on_b(StepCondition::Unpaid);
+        self.fire_same_tick_on_b(StepCondition::Unpaid);
         self.try_acquire_until_timeout("B", 0, Milestone::Effect);
         // B uses some of its lease, so that it shows if A's script starts that lease again.
         self.skip_time(SHORT_GAP_MS);
-        self.always(let_go());
+        self.push_unconditional(release_requests_of_a());
         self.run_holder("B", Milestone::Done);
         self.run_holder("A", Milestone::Done);
     }
@@ -181,12 +186,12 @@ impl NightScript {
         self.fire_tick(&["A"]);
         self.try_acquire_until_timeout("A", 0, Milestone::Leave);
         self.run_holder("A", Milestone::Send);
-        self.hold_a();
+        self.hold_requests_of_a();
         self.steps.push((StepCondition::Holding("A"), step("A", None)));
         self.skip_time(self.setup.lease_ms + SLACK_MS);
         self.fire_tick(&["B", "C"]);
         self.try_acquire_until_timeout("B", 0, Milestone::Effect);
-        self.steps.push((StepCondition::Holding("B"), let_go()));
+        self.steps.push((StepCondition::Holding("B"), release_requests_of_a()));
         self.try_acquire("C", Milestone::Effect);
         self.run_holder("B", Milestone::Done);
         self.try_acquire_until_timeout("C", 0, Milestone::Done);
@@ -205,11 +210,11 @@ impl NightScript {
         self.setup.gated = Gated::Yes(vec![CommandName::Acquire, CommandName::Renew]);
         self.fire_tick(&["A"]);
         self.try_acquire("A", Milestone::Effect);
-        self.always(Action::Pause(vec!["A".to_owned()]));
+        self.push_unconditional(Action::Pause(vec!["A".to_owned()]));
         self.skip_time(self.setup.lease_ms + SLACK_MS);
-        self.same_tick_on_b(StepCondition::Unpaid);
+        self.fire_same_tick_on_b(StepCondition::Unpaid);
         self.try_acquire("B", Milestone::Done);
-        self.always(Action::Resume(vec!["A".to_owned()]));
+        self.push_unconditional(Action::Resume(vec!["A".to_owned()]));
         self.run_holder("A", Milestone::Done);
     }
 
@@ -218,7 +223,10 @@ impl NightScript {
         self.fire_tick(&["A", "B"]);
         self.try_acquire("A", Milestone::Effect);
         self.try_acquire("B", Milestone::Effect);
-        self.always(Action::LoseReply(LinkSet { replica: vec!["A".to_owned()], endpoint: vec![Endpoint::Bank] }));
+        self.push_unconditional(Action::LoseReply(LinkSet {
+            replica: vec!["A".to_owned()],
+            endpoint: vec![Endpoint::Bank],
+        }));
         self.run_holder("A", Milestone::Done);
         self.try_acquire("B", Milestone::Done);
     }
@@ -257,11 +265,11 @@ impl NightScript {
     }
 
     fn fire_tick(&mut self, replicas: &[&str]) {
-        self.always(Action::Fire(self.fire(replicas)));
+        self.push_unconditional(Action::Fire(self.fire(replicas)));
     }
 
-    fn same_tick_on_b(&mut self, when: StepCondition) {
-        self.steps.push((when, Action::Fire(Fire { again: true, ..self.fire(&["B"]) })));
+    fn fire_same_tick_on_b(&mut self, condition: StepCondition) {
+        self.steps.push((condition, Action::Fire(Fire { again: true, ..self.fire(&["B"]) })));
     }
 
     fn fire(&self, replicas: &[&str]) -> Fire {
@@ -271,15 +279,15 @@ impl NightScript {
 
     fn skip_time(&mut self, ms: u64) {
         if ms > 0 {
-            self.always(Action::Elapse { ms });
+            self.push_unconditional(Action::Elapse { ms });
         }
     }
 
-    fn hold_a(&mut self) {
-        self.always(Action::Hold { links: link_of_a(), what: Direction::Request, nth: None });
+    fn hold_requests_of_a(&mut self) {
+        self.push_unconditional(Action::Hold { links: link_of_a(), what: Direction::Request, nth: None });
     }
 
-    fn always(&mut self, action: Action) {
+    fn push_unconditional(&mut self, action: Action) {
         self.steps.push((StepCondition::Always, action));
     }
 }
@@ -288,7 +296,7 @@ fn step(name: &str, until: Option<Milestone>) -> Action {
     Action::Step { replica: name.to_owned(), until }
 }
 
-fn let_go() -> Action {
+fn release_requests_of_a() -> Action {
     Action::LetGo { links: link_of_a(), what: Some(Direction::Request) }
 }
 

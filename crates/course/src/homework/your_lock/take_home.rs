@@ -65,12 +65,13 @@ pub const WARNING: &str = "This lock waits, but has no done mark. A replica that
 const NOTES_BEGIN: &str = "# ---- How to use this lock ----\n";
 const NOTES_END: &str = "# ---- Your answer ----\n";
 
-const TERMS: &str = "KEYS[1] is the lock's key. ARGV holds a random token, the lease in ms, and the replica's clock, \
-    if the script needs them. lock.valid() compares that clock with the end of the lease. tick is the planned time of \
-    the tick, and not the time at which the timer fired. The download of all your answers includes this job as a \
-    runnable program. For a tested job in Spring, see “Your own job” at the end of the lesson.\n";
+const JOB_EXPLANATION: &str = "KEYS[1] is the lock's key. ARGV holds a random token, the lease in ms, and the \
+    replica's clock, if the script needs them. lock.valid() compares that clock with the end of the lease. tick is \
+    the planned time of the tick, and not the time at which the timer fired. The download of all your answers \
+    includes this job as a runnable program. For a tested job in Spring, see \
+    “Your own job” at the end of the lesson.\n";
 
-const JOB: &str = r#"
+const JOB_SKETCH: &str = r#"
   var lock = waitFor(JOB, lease_ms, wait_ms);  // repeats your acquire until the wait is over
   if (lock == null) return;
   try {
@@ -90,14 +91,16 @@ pub fn file(answer: &str) -> String {
     // Each script may have a byte order mark of its own, and Redis refuses it.
     let answer: &str = &answer.replace('\u{feff}', "");
     // The notes of an earlier download may no longer be true.
-    let answer =
-        answer.split_once(NOTES_END).filter(|_| answer.starts_with(NOTES_BEGIN)).map_or(answer, |(_, own)| own);
+    let answer = answer
+        .split_once(NOTES_END)
+        .filter(|_| answer.starts_with(NOTES_BEGIN))
+        .map_or(answer, |(_, submitted_answer)| submitted_answer);
     let Ok(lock) = LockAnswer::read(answer) else { return answer.to_owned() };
     let mut notes = Vec::new();
     if lock.waits_without_mark() {
         notes.extend(["WARNING", WARNING, ADD_MARK, ""]);
     }
-    notes.extend(["With the done mark, the job around these scripts looks like this:", JOB, TERMS]);
+    notes.extend(["With the done mark, the job around these scripts looks like this:", JOB_SKETCH, JOB_EXPLANATION]);
     notes.extend(REQUIREMENTS);
     notes.extend(["", "The lock does not cover:"]);
     notes.extend(

@@ -12,7 +12,7 @@ use super::recipe::RecipeLanguage;
 use super::schedule::CronSchedule;
 
 /// The last second of 1999. Each field goes through all of its values from here on.
-const BEFORE_JANUARY_MS: i64 = 946_684_799_000;
+const END_OF_1999_MS: i64 = 946_684_799_000;
 const WEEKDAYS: [&str; 7] = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
 
 /// What a library has no way to say.
@@ -48,11 +48,13 @@ pub fn write(schedule: &CronSchedule, language: RecipeLanguage) -> Result<String
     if (dialect, language) == (Dialect::Spring, RecipeLanguage::Java) {
         return Ok(schedule.fields.join(" "));
     }
-    let written = |field: CronField| FieldWriter { field, dialect, language }.list(&schedule.fields[field as usize]);
-    let day = written(CronField::Day)?;
-    let mut weekday = written(CronField::Weekday)?;
+    let write_field =
+        |field: CronField| FieldWriter { field, dialect, language }.write_list(&schedule.fields[field as usize]);
+    let day = write_field(CronField::Day)?;
+    let mut weekday = write_field(CronField::Weekday)?;
     if day != "*" && weekday != "*" {
         let [.., typed_day, _, typed_weekday] = &schedule.fields;
+        // With both day fields set, some dialects fire only if both match, and others if either matches.
         let needs_both =
             dialect == Dialect::Spring || typed_day.starts_with('*') || typed_weekday.starts_with(['*', '+']);
         match (needs_both, language) {
@@ -63,8 +65,9 @@ pub fn write(schedule: &CronSchedule, language: RecipeLanguage) -> Result<String
             (true, RecipeLanguage::Python | RecipeLanguage::Go) => return Err(Inexpressible::DayAndWeekday),
         }
     }
-    let time = [written(CronField::Second)?, written(CronField::Minute)?, written(CronField::Hour)?].join(" ");
-    Ok([time, day, written(CronField::Month)?, weekday].join(" "))
+    let time =
+        [write_field(CronField::Second)?, write_field(CronField::Minute)?, write_field(CronField::Hour)?].join(" ");
+    Ok([time, day, write_field(CronField::Month)?, weekday].join(" "))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,7 +82,7 @@ enum CronField {
 
 impl CronField {
     /// An expression that fires once for each value of `item`.
-    fn alone(self, item: &str) -> String {
+    fn expression_with_only(self, item: &str) -> String {
         match self {
             CronField::Second => format!("{item} * * * * *"),
             CronField::Minute => format!("0 {item} * * * *"),
@@ -90,7 +93,7 @@ impl CronField {
         }
     }
 
-    fn of(self, time: DateTime<Utc>) -> u32 {
+    fn value_at(self, time: DateTime<Utc>) -> u32 {
         match self {
             CronField::Second => time.second(),
             CronField::Minute => time.minute(),
@@ -109,33 +112,34 @@ struct FieldWriter {
 }
 
 impl FieldWriter {
-    fn list(&self, text: &str) -> Result<String, Inexpressible> {
+    fn write_list(&self, text: &str) -> Result<String, Inexpressible> {
         let text = text.trim_start_matches('+');
         if matches!(text, "*" | "?") {
             return Ok("*".to_owned());
         }
         // Within a list, some libraries take a star for the whole field.
         let write = |item: &str| match item != text && item.starts_with('*') {
-            true => self.values(item).map(|values| self.spelled_out(&values)),
-            false => self.item(item),
+            true => self.expand_values(item).map(|values| self.as_value_list(&values)),
+            false => self.write_item(item),
         };
         let items = text.split(',').map(|item| write(item).ok_or_else(|| Inexpressible::Part(item.to_owned())));
         Ok(items.collect::<Result<Vec<_>, _>>()?.join(","))
     }
 
-    fn item(&self, item: &str) -> Option<String> {
+    fn write_item(&self, item: &str) -> Option<String> {
         match self.field {
-            CronField::Day if item.contains(['L', 'W']) => self.special_day(item),
-            CronField::Weekday if item.contains(['L', '#']) => self.special_weekday(item),
+            CronField::Day if item.contains(['L', 'W']) => self.write_special_day(item),
+            CronField::Weekday if item.contains(['L', '#']) => self.write_special_weekday(item),
             _ => {
-                let values = self.values(item)?;
-                Some(if self.is_read_alike(item, &values) { item.to_owned() } else { self.spelled_out(&values) })
+                let values = self.expand_values(item)?;
+                Some(if self.is_portable(item, &values) { item.to_owned() } else { self.as_value_list(&values) })
             }
         }
     }
 
-    /// Libraries differ on `5/10`, on a step that leaves its range, on long names, and on where a week begins.
-    fn is_read_alike(&self, item: &str, values: &BTreeSet<u32>) -> bool {
+    /// Whether all libraries read `item` the same way. They differ on `5/10`, on a step that leaves its range, on long
+    /// names, and on where a week begins.
+    fn is_portable(&self, item: &str, values: &BTreeSet<u32>) -> bool {
         let is_number = |word: &str| (1..=2).contains(&word.len()) && word.chars().all(|c| c.is_ascii_digit());
         let is_name = |word: &str| word.len() == 3 && word.chars().all(|c| c.is_ascii_uppercase());
         match item.split_once('/') {
@@ -148,19 +152,20 @@ impl FieldWriter {
         }
     }
 
-    /// Asks the parser of the learner's dialect. No field has more than 60 values.
-    fn values(&self, item: &str) -> Option<BTreeSet<u32>> {
-        let timetable = Timetable::in_dialect(&self.field.alone(item), "UTC", self.dialect).ok()?;
+    /// Returns the values that `item` matches, according to the parser of the learner's dialect. No field has more than
+    /// 60 values.
+    fn expand_values(&self, item: &str) -> Option<BTreeSet<u32>> {
+        let timetable = Timetable::in_dialect(&self.field.expression_with_only(item), "UTC", self.dialect).ok()?;
         let mut values = BTreeSet::new();
-        for ms in timetable.times_after(BEFORE_JANUARY_MS).take(60) {
-            if !values.insert(self.field.of(DateTime::from_timestamp_millis(ms)?)) {
+        for ms in timetable.times_after(END_OF_1999_MS).take(60) {
+            if !values.insert(self.field.value_at(DateTime::from_timestamp_millis(ms)?)) {
                 break;
             }
         }
         Some(values)
     }
 
-    fn spelled_out(&self, values: &BTreeSet<u32>) -> String {
+    fn as_value_list(&self, values: &BTreeSet<u32>) -> String {
         let word = |value: &u32| match self.field {
             CronField::Weekday => WEEKDAYS[*value as usize].to_owned(),
             _ => value.to_string(),
@@ -169,30 +174,30 @@ impl FieldWriter {
     }
 
     /// `L`, `LW`, `L-3` or `15W`.
-    fn special_day(&self, item: &str) -> Option<String> {
+    fn write_special_day(&self, item: &str) -> Option<String> {
         let is_at_most =
-            |word: Option<&str>, most: u8| word.and_then(|word| word.parse::<u8>().ok()).is_some_and(|n| n <= most);
+            |word: Option<&str>, max: u8| word.and_then(|word| word.parse::<u8>().ok()).is_some_and(|n| n <= max);
         // Only Spring drops `30W` in a month that ends on Sunday the 30th.
         let involves_spring = self.dialect == Dialect::Spring || self.language == RecipeLanguage::Java;
         let is_workday = is_at_most(item.strip_suffix('W'), if involves_spring { 27 } else { 31 });
-        let is_read = match self.language {
+        let is_supported = match self.language {
             _ if matches!(item, "L" | "LW") => true,
             RecipeLanguage::Java | RecipeLanguage::Go => is_workday || is_at_most(item.strip_prefix("L-"), 30),
             RecipeLanguage::Node => is_workday,
             RecipeLanguage::Python => false,
         };
-        is_read.then(|| item.to_owned())
+        is_supported.then(|| item.to_owned())
     }
 
     /// `FRI#2`, or the last Friday as `FRIL` or `FRI#L`.
-    fn special_weekday(&self, item: &str) -> Option<String> {
+    fn write_special_weekday(&self, item: &str) -> Option<String> {
         let (days, nth) = item.split_once('#').or_else(|| Some((item.strip_suffix('L')?, "L")))?;
         let suffix = match (nth, self.language) {
             ("L", RecipeLanguage::Java | RecipeLanguage::Python) => "L".to_owned(),
             ("L" | "1" | "2" | "3" | "4" | "5", _) => format!("#{nth}"),
             _ => return None,
         };
-        let days = self.values(Some(days).filter(|days| !days.is_empty())?)?;
+        let days = self.expand_values(Some(days).filter(|days| !days.is_empty())?)?;
         Some(days.iter().map(|day| format!("{day}{suffix}")).collect::<Vec<_>>().join(","))
     }
 }

@@ -12,28 +12,29 @@ pub struct Precaution {
 
 impl Precaution {
     /// Keeps the paragraphs whose condition holds.
-    fn of(title: &'static str, all: &[(bool, &str)]) -> Precaution {
-        let paragraphs = all.iter().filter(|(holds, _)| *holds).map(|(_, text)| (*text).to_owned()).collect();
+    fn from_conditional(title: &'static str, candidates: &[(bool, &str)]) -> Precaution {
+        let paragraphs =
+            candidates.iter().filter(|(applies, _)| *applies).map(|(_, text)| (*text).to_owned()).collect();
         Precaution { title, paragraphs }
     }
 }
 
 impl JobProfile {
     pub fn precautions(&self) -> Vec<Precaution> {
-        let all = [
-            self.about_runs(),
-            self.about_retries(),
-            self.about_deployment(),
-            self.about_spring(),
-            self.about_redis(),
-            self.about_the_helper(),
+        let precautions = [
+            self.slow_run_precaution(),
+            self.retry_precaution(),
+            self.deployment_precaution(),
+            self.spring_precaution(),
+            self.redis_precaution(),
+            self.helper_precaution(),
         ];
-        all.into_iter().filter(|precaution| !precaution.paragraphs.is_empty()).collect()
+        precautions.into_iter().filter(|precaution| !precaution.paragraphs.is_empty()).collect()
     }
 
     /// What happens to a run that is slow or breaks off.
     pub fn timing(&self) -> String {
-        let (_, limit) = self.length.limit();
+        let (_, limit) = self.length.run_time_limit();
         match self.recommendation().recipe() {
             None => format!(
                 "Keep `lockAtMostFor` well above your slowest run. A tick that comes during a run is skipped, and \
@@ -58,15 +59,17 @@ impl JobProfile {
         }
     }
 
+    /// Whether the recommended code is the job that the learner fixed in the lesson's last part, the finale.
     fn is_finale(&self) -> bool {
         self.recommendation() == Recommendation::Recipe(RecipeVariant::FINALE)
     }
 
+    /// Whether the recommended code includes the helper from `examples/`, which fires the ticks and takes the lock.
     fn has_helper(&self) -> bool {
         matches!(self.recommendation().recipe(), Some(Recipe::Lease(..) | Recipe::Claim(_)))
     }
 
-    fn about_runs(&self) -> Precaution {
+    fn slow_run_precaution(&self) -> Precaution {
         let title = match self.recommendation().recipe() {
             None => "Check the lock’s times against your runs",
             Some(Recipe::Finale) => "Give each call a timeout, and watch the renewals",
@@ -86,32 +89,32 @@ impl JobProfile {
                 "Outside UTC, a time zone update can move a tick, so the job can run twice that day.",
             ),
         ];
-        Precaution::of(title, &paragraphs)
+        Precaution::from_conditional(title, &paragraphs)
     }
 
-    fn about_retries(&self) -> Precaution {
-        let retries = matches!(self.recommendation().recipe(), Some(Recipe::Lease(..) | Recipe::Finale));
+    fn retry_precaution(&self) -> Precaution {
+        let has_retries = matches!(self.recommendation().recipe(), Some(Recipe::Lease(..) | Recipe::Finale));
         let paragraphs = [
             (
-                retries,
+                has_retries,
                 "Ticks that come during a run or an outage wait, and then all run in order. A failing tick is retried \
                  forever and holds up the later ones, so raise an alarm when it fails.",
             ),
             (
-                retries && self.key == KeySupport::Yes,
+                has_retries && self.key == KeySupport::Yes,
                 "Give each payment of a tick its own key, and fix a failing tick before your bank forgets its keys. \
                  Outside UTC, a time zone update can move a tick, so build a daily job’s key from the local date.",
             ),
             (
-                retries && self.key == KeySupport::No,
+                has_retries && self.key == KeySupport::No,
                 "Each retry repeats whatever the job did before it failed, up to hundreds of times a day. A long pause \
                  or a failover can also get a tick paid twice, even if our recorded run got away with it.",
             ),
         ];
-        Precaution::of("Raise an alarm when a tick keeps failing", &paragraphs)
+        Precaution::from_conditional("Raise an alarm when a tick keeps failing", &paragraphs)
     }
 
-    fn about_deployment(&self) -> Precaution {
+    fn deployment_precaution(&self) -> Precaution {
         let on_postgres = !self.has_helper() && self.store == JobStore::Postgres;
         let on_redis = self.recommendation() == Recommendation::ShedLock(JobStore::Redis);
         let paragraphs = [
@@ -159,10 +162,10 @@ impl JobProfile {
                  for the next tick.",
             ),
         ];
-        Precaution::of("Let a deployment wait for the job", &paragraphs)
+        Precaution::from_conditional("Let a deployment wait for the job", &paragraphs)
     }
 
-    fn about_spring(&self) -> Precaution {
+    fn spring_precaution(&self) -> Precaution {
         let is_java = self.language == RecipeLanguage::Java;
         let paragraphs = [
             (
@@ -179,10 +182,10 @@ impl JobProfile {
                 "Set `spring.data.redis.timeout` to a few seconds, or the helper waits too long on a connection that has gone silent.",
             ),
         ];
-        Precaution::of("Check your transactions and connections", &paragraphs)
+        Precaution::from_conditional("Check your transactions and connections", &paragraphs)
     }
 
-    fn about_redis(&self) -> Precaution {
+    fn redis_precaution(&self) -> Precaution {
         let is_redis = self.store == JobStore::Redis;
         let is_java = self.language == RecipeLanguage::Java;
         let paragraphs = [
@@ -207,14 +210,14 @@ impl JobProfile {
                  accept that a failover can lose the latest writes, or keep the job’s ticks in Postgres.",
             ),
         ];
-        Precaution::of("Make Redis keep its data", &paragraphs)
+        Precaution::from_conditional("Make Redis keep its data", &paragraphs)
     }
 
-    fn about_the_helper(&self) -> Precaution {
+    fn helper_precaution(&self) -> Precaution {
         let text = "This job has no timeout for a run that hangs and no back-off for its retries, and a daylight \
             saving change can skip or repeat a tick. If that matters, or you have many such jobs, the 300-line helper \
             in `examples/database-lease` is worth the extra code.";
-        Precaution::of("Decide whether you need our helper instead", &[(self.is_finale(), text)])
+        Precaution::from_conditional("Decide whether you need our helper instead", &[(self.is_finale(), text)])
     }
 }
 

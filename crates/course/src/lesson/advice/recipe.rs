@@ -1,5 +1,7 @@
 //! The recipes in `examples/`. The page and `aegis app` both take their text from here, so the code that a learner
 //! copies is the code that was measured, apart from its settings and the place of the lines for the lab's bank.
+//!
+//! A recipe is a small, tested application that runs a scheduled job safely on several replicas.
 
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +18,7 @@ const TESTED_LONGEST_RUN_S: u32 = 300;
 /// The lease in the code to copy. The helper renews it, so it does not depend on the job's length.
 pub const LEASE_S: u32 = 60;
 /// The comment above the code that only the lab's bank needs, without its comment sign.
-const FOR_THE_LAB: &str = "Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.";
+const LAB_ONLY_COMMENT: &str = "Only the lab's bank needs redirects. Elsewhere, a login page would count as paid.";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipe {
@@ -88,7 +90,7 @@ impl RecipeLanguage {
     /// Moves the lines for the lab's bank out of the job, into a function at the end of its file. In Java and Python
     /// they are there already.
     fn with_lab_code_last(self, job: &str) -> String {
-        let comment = format!("// {FOR_THE_LAB}\n");
+        let comment = format!("// {LAB_ONLY_COMMENT}\n");
         let Some((before, rest)) = job.split_once(&comment) else { return job.to_owned() };
         let moved = match self {
             RecipeLanguage::Java | RecipeLanguage::Python => None,
@@ -180,9 +182,9 @@ impl RecipeVariant {
     pub const FINALE: RecipeVariant = RecipeVariant { recipe: Recipe::Finale, language: RecipeLanguage::Java };
 
     pub fn all() -> impl Iterator<Item = RecipeVariant> {
-        let on =
+        let recipes_for_store =
             |store| [Recipe::Lease(store, KeySupport::Yes), Recipe::Lease(store, KeySupport::No), Recipe::Claim(store)];
-        let recipes = [JobStore::Postgres, JobStore::Redis].into_iter().flat_map(on);
+        let recipes = [JobStore::Postgres, JobStore::Redis].into_iter().flat_map(recipes_for_store);
         recipes
             .flat_map(|recipe| RecipeLanguage::ALL.map(|language| RecipeVariant { recipe, language }))
             .chain([RecipeVariant::FINALE])
@@ -243,21 +245,21 @@ impl RecipeVariant {
     }
 
     /// What a learner copies into a project of their own.
-    pub(super) fn to_copy(self, settings: &JobSettings) -> Vec<RecipeFile> {
-        let cut = |file: RecipeFile| {
+    pub(super) fn files_to_copy(self, settings: &JobSettings) -> Vec<RecipeFile> {
+        let adapt_file = |file: RecipeFile| {
             let text = match (file.role, self.language) {
                 (FileRole::Scaffolding, _) => return None,
-                (FileRole::Job, _) => self.language.with_lab_code_last(&self.filled(&file.text, settings)),
+                (FileRole::Job, _) => self.language.with_lab_code_last(&self.with_settings(&file.text, settings)),
                 (FileRole::Properties, _) => shedlock::filled_properties(&file.text, settings),
                 (FileRole::Libraries, RecipeLanguage::Java) => dependencies(&file.text),
                 _ => return Some(file),
             };
             Some(RecipeFile { text, ..file })
         };
-        self.files().into_iter().filter_map(cut).collect()
+        self.files().into_iter().filter_map(adapt_file).collect()
     }
 
-    fn filled(self, job: &str, settings: &JobSettings) -> String {
+    fn with_settings(self, job: &str, settings: &JobSettings) -> String {
         let seconds = |count| self.language.seconds(count);
         job.replace(&seconds(TESTED_LEASE_S), &seconds(LEASE_S))
             .replace(&seconds(TESTED_LONGEST_RUN_S), &seconds(settings.longest_run_s))
@@ -289,7 +291,7 @@ mod tests {
     fn each_setting_has_one_place_in_the_job_and_the_helper_is_copied_as_measured() {
         for variant in RecipeVariant::all().filter(|variant| *variant != RecipeVariant::FINALE) {
             let measured = variant.files();
-            let shown = variant.to_copy(&settings());
+            let shown = variant.files_to_copy(&settings());
             let added = |text: &str| shown[0].text.matches(text).count() - measured[0].text.matches(text).count();
             let times = usize::from(matches!(variant.recipe, Recipe::Lease(..)));
             let counts = ["\"0 0 2 * * *\"", "\"Asia/Tokyo\"", "1800", &variant.language.seconds(LEASE_S)].map(added);
@@ -300,7 +302,7 @@ mod tests {
 
     #[test]
     fn the_finales_job_is_copied_as_measured_and_only_its_properties_are_filled_in() {
-        let shown = RecipeVariant::FINALE.to_copy(&settings());
+        let shown = RecipeVariant::FINALE.files_to_copy(&settings());
         for file in shown.iter().filter(|file| !matches!(file.role, FileRole::Properties | FileRole::Libraries)) {
             assert!(RecipeVariant::FINALE.files().contains(file), "{}", file.path);
         }
@@ -322,9 +324,9 @@ mod tests {
     #[test]
     fn the_code_for_the_labs_bank_is_marked_and_comes_after_the_job() {
         for variant in RecipeVariant::all() {
-            let files = variant.to_copy(&settings());
+            let files = variant.files_to_copy(&settings());
             let file = files.iter().find(|file| file.text.contains("FOLLOW_REDIRECTS")).unwrap();
-            let (job, lab) = file.text.split_once(FOR_THE_LAB).unwrap();
+            let (job, lab) = file.text.split_once(LAB_ONLY_COMMENT).unwrap();
             assert!(job.contains("2xx") || job.contains("the bank answered"), "{}", variant.name());
             assert!(!job.contains("FOLLOW_REDIRECTS") && lab.lines().count() < 15, "{}", variant.name());
         }
@@ -333,7 +335,7 @@ mod tests {
     #[test]
     fn in_node_and_go_the_moved_lines_become_a_function_that_the_job_calls() {
         let job = |language| {
-            RecipeVariant { recipe: Recipe::Claim(JobStore::Redis), language }.to_copy(&settings()).remove(0).text
+            RecipeVariant { recipe: Recipe::Claim(JobStore::Redis), language }.files_to_copy(&settings()).remove(0).text
         };
         let node = job(RecipeLanguage::Node);
         assert!(node.contains("\"POST\",\n      redirect: redirects(),\n      signal"), "{node}");
@@ -376,7 +378,7 @@ function redirects() {
     #[test]
     fn only_the_dependencies_are_cut_from_a_pom() {
         let files = RecipeVariant { recipe: Recipe::Claim(JobStore::Postgres), language: RecipeLanguage::Java }
-            .to_copy(&settings());
+            .files_to_copy(&settings());
         let pom = &files.iter().find(|file| file.role == FileRole::Libraries).unwrap().text;
         assert!(pom.starts_with("<dependency>\n  <groupId>") && pom.ends_with("\n</dependency>\n"), "{pom}");
     }

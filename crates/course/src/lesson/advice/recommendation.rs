@@ -7,10 +7,10 @@ use super::schedule::{CronSchedule, TickSource};
 use super::{JobProfile, JobStore, RunLength, WorstFailure, shedlock};
 use crate::lesson::times::Times;
 
-/// These stand in the code while there is nothing right to fill in. No library accepts them, so the job cannot run at
-/// a wrong time.
-const NO_CRON: &str = "YOUR SCHEDULE";
-const NO_ZONE: &str = "YOUR ZONE";
+/// Stands in the code while the learner has given no valid schedule, as `ZONE_PLACEHOLDER` does for the zone. No
+/// library accepts these, so the job cannot run at a wrong time.
+const CRON_PLACEHOLDER: &str = "YOUR SCHEDULE";
+const ZONE_PLACEHOLDER: &str = "YOUR ZONE";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recommendation {
@@ -95,7 +95,7 @@ impl Recommendation {
 
 impl RunLength {
     /// About three times the slowest run, in seconds and in words.
-    pub(super) fn limit(self) -> (u32, &'static str) {
+    pub(super) fn run_time_limit(self) -> (u32, &'static str) {
         match self {
             RunLength::Seconds => (180, "three minutes"),
             RunLength::Minutes => (1800, "30 minutes"),
@@ -156,20 +156,21 @@ impl JobProfile {
     fn settings(&self, schedule: Option<&CronSchedule>) -> JobSettings {
         let cron = schedule.and_then(|schedule| cron_library::write(schedule, self.language).ok());
         JobSettings {
-            cron: cron.unwrap_or_else(|| NO_CRON.to_owned()),
-            zone: schedule.map_or_else(|| NO_ZONE.to_owned(), |schedule| schedule.zone.to_string()),
-            longest_run_s: self.length.limit().0,
+            cron: cron.unwrap_or_else(|| CRON_PLACEHOLDER.to_owned()),
+            zone: schedule.map_or_else(|| ZONE_PLACEHOLDER.to_owned(), |schedule| schedule.zone.to_string()),
+            longest_run_s: self.length.run_time_limit().0,
             gap_ms: schedule.and_then(CronSchedule::shortest_gap_ms),
         }
     }
 
     /// The job and the lock times of the recommended code, if that uses ShedLock and they can be played.
     pub fn lock_times(&self, schedule: Option<&CronSchedule>) -> Option<Times> {
-        match self.recommendation() {
-            Recommendation::ShedLock(_) => shedlock::times(&self.settings(schedule), false),
-            Recommendation::Recipe(RecipeVariant::FINALE) => shedlock::times(&self.settings(schedule), true),
-            Recommendation::Recipe(_) => None,
-        }
+        let is_renewed = match self.recommendation() {
+            Recommendation::ShedLock(_) => false,
+            Recommendation::Recipe(RecipeVariant::FINALE) => true,
+            Recommendation::Recipe(_) => return None,
+        };
+        shedlock::times(&self.settings(schedule), is_renewed)
     }
 
     /// The files to copy, the job first. `schedule` is `None` while the learner's cannot be read.
@@ -177,7 +178,7 @@ impl JobProfile {
         let settings = self.settings(schedule);
         match self.recommendation() {
             Recommendation::ShedLock(store) => shedlock::files(store, &settings),
-            Recommendation::Recipe(variant) => variant.to_copy(&settings),
+            Recommendation::Recipe(variant) => variant.files_to_copy(&settings),
         }
     }
 }
@@ -262,7 +263,7 @@ mod tests {
     fn an_unusable_schedule_leaves_a_placeholder_in_the_code() {
         let job = JobProfile { language: RecipeLanguage::Python, ..JobProfile::default() };
         for schedule in [None, Some(&CronSchedule::read("0 0 2 15W * *", "UTC").unwrap())] {
-            assert!(job.files(schedule)[0].text.contains(NO_CRON));
+            assert!(job.files(schedule)[0].text.contains(CRON_PLACEHOLDER));
         }
     }
 }

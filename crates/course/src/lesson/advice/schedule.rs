@@ -127,20 +127,20 @@ fn unquoted(text: &str) -> &str {
 
 fn read_cron(text: &str) -> Result<([String; 6], Dialect), ScheduleError> {
     let text = nickname(text).unwrap_or(text);
-    let capitals = text.to_ascii_uppercase();
-    if capitals.starts_with("@EVERY") {
+    let uppercase = text.to_ascii_uppercase();
+    if uppercase.starts_with("@EVERY") {
         return Err(ScheduleError::Interval);
     }
-    if capitals.starts_with("@SCHEDULED") {
+    if uppercase.starts_with("@SCHEDULED") {
         return Err(ScheduleError::Annotation);
     }
-    if capitals.contains("TZ=") {
+    if uppercase.contains("TZ=") {
         return Err(ScheduleError::ZoneInCron);
     }
-    let mut words: Vec<String> = capitals.split_whitespace().map(str::to_owned).collect();
-    let found = words.len();
+    let mut field_texts: Vec<String> = uppercase.split_whitespace().map(str::to_owned).collect();
+    let found = field_texts.len();
     let dialect = if found == 6 { Dialect::Spring } else { Dialect::Cron };
-    if let Err(error) = Timetable::in_dialect(&capitals, "UTC", dialect) {
+    if let Err(error) = Timetable::in_dialect(&uppercase, "UTC", dialect) {
         // The reader of crontabs recognises what else people paste along with five fields.
         return Err(match Timetable::in_dialect(text, "UTC", Dialect::Cron) {
             Err(InvalidSchedule::HasZone(_)) => ScheduleError::ZoneInCron,
@@ -149,9 +149,10 @@ fn read_cron(text: &str) -> Result<([String; 6], Dialect), ScheduleError> {
         });
     }
     if dialect == Dialect::Cron {
-        words.insert(0, "0".to_owned());
+        field_texts.insert(0, "0".to_owned());
     }
-    let fields = words.try_into().map_err(|_| ScheduleError::Cron(InvalidSchedule::FieldCount { dialect, found }))?;
+    let fields =
+        field_texts.try_into().map_err(|_| ScheduleError::Cron(InvalidSchedule::FieldCount { dialect, found }))?;
     Ok((fields, dialect))
 }
 

@@ -1,5 +1,8 @@
 //! The finale's goals. Each enables only the switches that it needs, so that the learner sees a retry pay twice before
 //! they get the idempotency key.
+//!
+//! The finale is the lesson's last part. The learner turns on switches, such as a lock or a retry, that change a job,
+//! and six runs with faults, called nights, show how often the job then pays.
 
 use domain::incident::Incident;
 use domain::outcome::TickOutcome;
@@ -55,11 +58,13 @@ impl Goal {
     }
 
     pub fn is_reached(self, review: &Review) -> bool {
-        let has_none = |outcome| review.is_complete() && review.nights.values().all(|night| night.outcome != outcome);
+        let no_night_ends_as =
+            |outcome| review.is_complete() && review.nights.values().all(|night| night.outcome != outcome);
         match self {
-            Goal::NeverTwice => has_none(TickOutcome::Twice),
+            Goal::NeverTwice => no_night_ends_as(TickOutcome::Twice),
             Goal::NeverUnpaid => {
-                has_none(TickOutcome::Never) && review.outcome(Incident::LongJob).is_some_and(TickOutcome::is_good)
+                no_night_ends_as(TickOutcome::Never)
+                    && review.outcome(Incident::LongJob).is_some_and(TickOutcome::is_good)
             }
             Goal::ExactlyOnce | Goal::Free => review.is_won() && review.switches.has(Switch::Lock),
         }

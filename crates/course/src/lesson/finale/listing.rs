@@ -1,12 +1,15 @@
 //! The job's code under a setting of the switches. It is cut from `examples/shedlock`, which has all of them on.
+//!
+//! A switch is a change that the learner can turn on in the lesson's finale, such as a lock or a retry.
 
 use domain::strategy::Anchor;
 
 use super::{AT_LEAST_MS, AT_MOST_MS, RETRY_DELAY_MS, Switch, Switches};
 use crate::lesson::scripts::CRON;
 
-const JOB: &str = include_str!("../../../../../examples/shedlock/src/main/java/com/example/demo/SettleInvoices.java");
-const LOCKS: &str = include_str!("../../../../../examples/shedlock/src/main/java/com/example/demo/Locks.java");
+const JOB_SOURCE: &str =
+    include_str!("../../../../../examples/shedlock/src/main/java/com/example/demo/SettleInvoices.java");
+const LOCKS_SOURCE: &str = include_str!("../../../../../examples/shedlock/src/main/java/com/example/demo/Locks.java");
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobCodeLine {
@@ -17,21 +20,21 @@ pub struct JobCodeLine {
 
 /// The whole listing. An empty line stands between two methods.
 pub fn of(switches: Switches) -> Vec<JobCodeLine> {
-    let mut methods = vec![job(switches)];
+    let mut methods = vec![job_method_lines(switches)];
     if switches.has(Switch::Retry) {
-        methods.push(retry());
+        methods.push(retry_method_lines());
     }
     if switches.has(Switch::Lock) {
-        methods.push(provider(switches));
+        methods.push(lock_provider_lines(switches));
     }
     methods.join(&JobCodeLine { text: String::new(), switch: None })
 }
 
 /// In the nights' runs only a retry reads the done mark. So the shipped job's loop gives way to a check in `retry()`.
-fn job(switches: Switches) -> Vec<JobCodeLine> {
+fn job_method_lines(switches: Switches) -> Vec<JobCodeLine> {
     let mut lines = Vec::new();
-    for mut text in method(JOB, "@Scheduled(cron").filter(|text| !text.contains("LockAssert")) {
-        let mut switch = added_by(&text);
+    for mut text in extract_method(JOB_SOURCE, "@Scheduled(cron").filter(|text| !text.contains("LockAssert")) {
+        let mut switch = switch_for_line(&text);
         if text.contains("bank.pay") && !switches.has(Switch::Key) {
             text = text.replace(", key);", "); // no key");
             switch = None;
@@ -52,38 +55,42 @@ fn job(switches: Switches) -> Vec<JobCodeLine> {
 }
 
 /// The switch to which a line of the job's method belongs.
-fn added_by(code: &str) -> Option<Switch> {
-    let signs = [
+fn switch_for_line(code: &str) -> Option<Switch> {
+    let markers = [
         ("@SchedulerLock", Switch::Lock),
         ("lockAtMostFor", Switch::Lock),
         ("lockAtLeastFor", Switch::AtLeast),
         ("ticks.", Switch::Retry),
         (" key", Switch::Key),
     ];
-    signs.into_iter().find(|(sign, _)| code.contains(sign)).map(|(_, switch)| switch)
+    markers.into_iter().find(|(marker, _)| code.contains(marker)).map(|(_, switch)| switch)
 }
 
-fn retry() -> Vec<JobCodeLine> {
+fn retry_method_lines() -> Vec<JobCodeLine> {
     let line = |text: String| JobCodeLine {
         text: text.replace("settleInvoices()", "if (!ticks.isDone(plannedTick())) settleInvoices()"),
         switch: Some(Switch::Retry),
     };
-    method(JOB, "@Scheduled(fixedDelay").map(line).collect()
+    extract_method(JOB_SOURCE, "@Scheduled(fixedDelay").map(line).collect()
 }
 
-fn provider(switches: Switches) -> Vec<JobCodeLine> {
+fn lock_provider_lines(switches: Switches) -> Vec<JobCodeLine> {
     let line = |text: String| match (text.contains("KeepAlive"), switches.has(Switch::Renew)) {
         (true, true) => JobCodeLine { text, switch: Some(Switch::Renew) },
         (true, false) => JobCodeLine { text: "  return table;".to_owned(), switch: Some(Switch::Lock) },
         (false, _) => JobCodeLine { text, switch: Some(Switch::Lock) },
     };
-    let class = method(LOCKS, "@Configuration").take(1).chain(method(LOCKS, "@EnableSchedulerLock").take(2));
-    let bean = method(LOCKS, "@Bean").map(line).map(|line| JobCodeLine { text: format!("  {}", line.text), ..line });
+    let class = extract_method(LOCKS_SOURCE, "@Configuration")
+        .take(1)
+        .chain(extract_method(LOCKS_SOURCE, "@EnableSchedulerLock").take(2));
+    let bean = extract_method(LOCKS_SOURCE, "@Bean")
+        .map(line)
+        .map(|line| JobCodeLine { text: format!("  {}", line.text), ..line });
     class.map(line).chain(bean).chain([line("}".to_owned())]).collect()
 }
 
 /// The method with this first annotation, with half its indentation, and the finale's values for its properties.
-fn method(source: &'static str, annotation: &'static str) -> impl Iterator<Item = String> {
+fn extract_method(source: &'static str, annotation: &'static str) -> impl Iterator<Item = String> {
     let minutes = |ms: u64| format!("{}m", ms / 60_000);
     let lines = source.lines().skip_while(move |line| !line.contains(annotation)).take_while(|line| !line.is_empty());
     lines.map(move |line| {
@@ -114,6 +121,7 @@ pub fn on_stage(switches: Switches) -> Vec<film::ListingLine> {
         (Some(Switch::Retry), Some(Anchor::Mark), "  ticks.markDone(tick);"),
         (Some(Switch::Lock), Some(Anchor::Release), "  // ShedLock unlocks"),
     ];
-    let shown = lines.into_iter().filter(|(needed, ..)| needed.is_none_or(|switch| switches.has(switch)));
+    let shown =
+        lines.into_iter().filter(|(required_switch, ..)| required_switch.is_none_or(|switch| switches.has(switch)));
     shown.map(|(_, anchor, text)| film::ListingLine { anchor, text: text.to_owned() }).collect()
 }

@@ -1,4 +1,7 @@
 //! Scores and explains the nights. Every sentence is chosen by what the runs have measured.
+//!
+//! A night is one run of the job with one kind of trouble, such as a crash. A switch is a change to the job that the
+//! learner can turn on, such as a lock or a retry.
 
 use std::collections::BTreeMap;
 
@@ -46,14 +49,16 @@ impl Review {
         match (self.is_won(), self.switches.has(Switch::Lock), flipped) {
             (true, true, _) => "You fixed the job.".to_owned(),
             (true, false, _) => "The key alone pays every night once.".to_owned(),
-            (false, _, None) => format!("The job fails on {}.", nights(NIGHTS.len() - self.score())),
+            (false, _, None) => format!("The job fails on {}.", nights_in_words(NIGHTS.len() - self.score())),
             (false, _, Some(switch)) => {
-                let subject = if self.switches.has(switch) { subject(switch) } else { "Turning that off" };
-                match (self.better_than(before), before.better_than(self)) {
+                let subject = if self.switches.has(switch) { switch_as_subject(switch) } else { "Turning that off" };
+                match (self.count_nights_better_than(before), before.count_nights_better_than(self)) {
                     (0, 0) => format!("{subject} changed no result."),
-                    (saved, 0) => format!("{subject} saved {}.", nights(saved)),
-                    (0, broken) => format!("{subject} broke {}.", nights(broken)),
-                    (saved, broken) => format!("{subject} saved {}, and broke {}.", nights(saved), NUMBERS[broken]),
+                    (saved, 0) => format!("{subject} saved {}.", nights_in_words(saved)),
+                    (0, broken) => format!("{subject} broke {}.", nights_in_words(broken)),
+                    (saved, broken) => {
+                        format!("{subject} saved {}, and broke {}.", nights_in_words(saved), NUMBER_WORDS[broken])
+                    }
                 }
             }
         }
@@ -164,19 +169,19 @@ impl Review {
     }
 
     /// How many nights are paid exactly once here, but not in `other`.
-    fn better_than(&self, other: &Review) -> usize {
+    fn count_nights_better_than(&self, other: &Review) -> usize {
         let is_good = |review: &Review, night| review.outcome(night).is_some_and(TickOutcome::is_good);
         NIGHTS.into_iter().filter(|night| is_good(self, *night) && !is_good(other, *night)).count()
     }
 }
 
-const NUMBERS: [&str; NIGHTS.len() + 1] = ["no", "one", "two", "three", "four", "five", "six"];
+const NUMBER_WORDS: [&str; NIGHTS.len() + 1] = ["no", "one", "two", "three", "four", "five", "six"];
 
-fn nights(count: usize) -> String {
-    format!("{} {}", NUMBERS[count], if count == 1 { "night" } else { "nights" })
+fn nights_in_words(count: usize) -> String {
+    format!("{} {}", NUMBER_WORDS[count], if count == 1 { "night" } else { "nights" })
 }
 
-fn subject(switch: Switch) -> &'static str {
+fn switch_as_subject(switch: Switch) -> &'static str {
     match switch {
         Switch::Lock => "The lock",
         Switch::AtLeast => "Keeping the lock",

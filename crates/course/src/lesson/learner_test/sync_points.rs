@@ -1,4 +1,7 @@
 //! The learner's test as code, with the caption that each part of it gets on the stage.
+//!
+//! A sync point is a moment at which the two runs, with and without the bug, are shown side by side. A film is the
+//! series of frames that the stage shows for a run.
 
 use domain::machine::TaskState;
 use domain::strategy::Anchor;
@@ -20,26 +23,31 @@ enum WakeUpAction {
 impl LearnerTest {
     /// `films` are the runs with the bug and without it, as far as they have come.
     pub fn sync_points(&self, films: &[Film]) -> Vec<SyncPoint> {
-        let approach = match self.point.value.before {
+        let approach_code = match self.point.value.next_line {
             Some(Anchor::Acquire) => "runUntilLock(A);",
             Some(Anchor::Work) => "runUntilJob(A);",
             Some(Anchor::Pay) => "runUntilPayment(A);",
             Some(_) => "runUntilRelease(A);",
             None => "runToEnd(A);",
         };
-        let (fault_moment, verb, fault) = match self.fault.value {
+        let (fault_moment, verb, fault_code) = match self.fault.value {
             TestFault::Pause => (SyncMoment::Paused, "pauses", "pause(A);"),
             TestFault::Crash => (SyncMoment::Crashed, "crashes", "kill(A);"),
         };
-        let (waited, wait) = if self.point.value.is_lock_held {
+        let (wait_moment, wait_caption) = if self.point.value.is_lock_held {
             (SyncMoment::Expired, "A’s lease runs out.")
         } else {
             (SyncMoment::TimeSkips, "Ten minutes go by, while nobody holds the lock.")
         };
         let mut sync_points = vec![
             sync_point("", SyncMoment::Start, "Your test runs once against each lock.", &[]),
-            sync_point("A", fault_moment, &format!("A {verb} {}.", self.point.text), &["tick(A);", approach, fault]),
-            sync_point("", waited, wait, &["advanceClock(LEASE);"]),
+            sync_point(
+                "A",
+                fault_moment,
+                &format!("A {verb} {}.", self.point.text),
+                &["tick(A);", approach_code, fault_code],
+            ),
+            sync_point("", wait_moment, wait_caption, &["advanceClock(LEASE);"]),
             sync_point(
                 "B",
                 SyncMoment::Runs,
@@ -49,8 +57,8 @@ impl LearnerTest {
         ];
         if self.fault.value == TestFault::Pause {
             sync_points.push(sync_point("A", SyncMoment::Resumed, "A wakes up.", &["resume(A);"]));
-            if self.point.value.before.is_some() {
-                sync_points.push(sync_point("A", SyncMoment::Ends, &compare(films), &["runToEnd(A);"]));
+            if self.point.value.next_line.is_some() {
+                sync_points.push(sync_point("A", SyncMoment::Ends, &compare_wake_up_actions(films), &["runToEnd(A);"]));
             }
         }
         let end = ["runToEnd(B);", self.assertion.value.statement];
@@ -64,18 +72,18 @@ fn sync_point(replica: &str, moment: SyncMoment, caption: &str, code: &[&str]) -
     SyncPoint { moment, replica: replica.to_owned(), caption: caption.to_owned(), code, run: None }
 }
 
-fn compare(films: &[Film]) -> String {
+fn compare_wake_up_actions(films: &[Film]) -> String {
     let [broken, mut correct] = films.iter().filter_map(WakeUpAction::of).collect::<Vec<_>>()[..] else {
         return "A finishes its job.".to_owned();
     };
     if broken == correct {
-        return format!("In both runs, A {}.", broken.words());
+        return format!("In both runs, A {}.", broken.description());
     }
     // Both locks have the check then, and only their releases differ.
     if broken == WakeUpAction::Deletes {
         correct = WakeUpAction::LeavesKeyAlone;
     }
-    format!("With the bug A {}, and without it A {}.", broken.words(), correct.words())
+    format!("With the bug A {}, and without it A {}.", broken.description(), correct.description())
 }
 
 impl WakeUpAction {
@@ -98,7 +106,7 @@ impl WakeUpAction {
         })
     }
 
-    fn words(self) -> &'static str {
+    fn description(self) -> &'static str {
         match self {
             WakeUpAction::IsTurnedAway => "is turned away, because B has the lock",
             WakeUpAction::StopsAtCheck => "stops at its check",

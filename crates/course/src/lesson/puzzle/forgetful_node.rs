@@ -18,13 +18,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || with_check_move(without_retry("redlock")),
     opening,
     tools: &[PuzzleTool::RestartNode],
-    approaches: &[RESTART],
+    approaches: &[RESTART_APPROACH],
     second_goal: None,
     remedy: None,
     judge,
 };
 
-const RESTART: Approach = Approach {
+const RESTART_APPROACH: Approach = Approach {
     id: "restart",
     title: "A node forgets",
     hints: &[
@@ -36,18 +36,22 @@ const RESTART: Approach = Approach {
 };
 
 fn opening() -> Vec<Action> {
-    let spare = |action: fn(Endpoint) -> NodeAction| [4, 5].map(|node| Action::Node(action(Endpoint::Redis(node))));
-    [spare(NodeAction::Kill), [fire(), step(A, Some(Milestone::Effect))], spare(NodeAction::Start)].concat()
+    let on_spare_nodes =
+        |action: fn(Endpoint) -> NodeAction| [4, 5].map(|node| Action::Node(action(Endpoint::Redis(node))));
+    [on_spare_nodes(NodeAction::Kill), [fire(), step(A, Some(Milestone::Effect))], on_spare_nodes(NodeAction::Start)]
+        .concat()
 }
 
 fn judge(played: &PlayedTick) -> PuzzleStatus {
     let double_payment =
         played.double_payment().filter(|double_payment| double_payment.cause != DoublePaymentCause::LateTimer);
-    let votes = double_payment
+    let first_holder_nodes = double_payment
         .and_then(|double_payment| double_payment.first.granted.as_ref())
         .map_or(&[][..], |grant| &grant.nodes);
-    let forgetful = played.faults().into_iter().find_map(|fault| match fault {
-        Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(node)) } if votes.contains(store) => {
+    let restarted_voter = played.faults().into_iter().find_map(|fault| match fault {
+        Fault::Kill { process: ProcessName::Store(store @ Endpoint::Redis(node)) }
+            if first_holder_nodes.contains(store) =>
+        {
             Some(node)
         }
         _ => None,
@@ -55,8 +59,8 @@ fn judge(played: &PlayedTick) -> PuzzleStatus {
     let is_outvoted = |attempt: &&AttemptRecord| {
         attempt.granted.is_none() && attempt.commands(CommandName::Acquire).any(|command| command.answered.is_some())
     };
-    match forgetful {
-        Some(node) => RESTART.solved(format!(
+    match restarted_voter {
+        Some(node) => RESTART_APPROACH.solved(format!(
             "Node {node} forgot its vote for A and voted again, so each replica counted a majority. A node that has \
              lost its keys must stay down for a whole lease."
         )),

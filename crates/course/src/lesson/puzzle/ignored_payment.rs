@@ -15,13 +15,13 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     setup: || Setup { guard: vec![Guard::UniqueSlot], ..without_retry("none") },
     opening: || vec![fire()],
     tools: &[],
-    approaches: &[B_FIRST],
+    approaches: &[B_FIRST_APPROACH],
     second_goal: None,
     remedy: None,
     judge,
 };
 
-const B_FIRST: Approach = Approach {
+const B_FIRST_APPROACH: Approach = Approach {
     id: "b-first",
     title: "B pays first",
     hints: &[
@@ -38,7 +38,7 @@ fn judge(played: &PlayedTick) -> PuzzleStatus {
     }
     if played.tick.notes.contains(&TickNote::RepeatIgnored) {
         let text = "The key saved the money, but both replicas still did the work. If the job also sends emails or uses up a rate limit, that happens twice. So a key doesn’t replace a lock.";
-        return B_FIRST.solved(text.to_owned());
+        return B_FIRST_APPROACH.solved(text.to_owned());
     }
     played.unsolved_status()
 }

@@ -8,17 +8,17 @@ use domain::setup::Setup;
 use domain::tool::PuzzleTool;
 
 use super::moves::{fault, step, steps};
-use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, Remedy, nightly, with_check_move};
+use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, Remedy, nightly_setup, with_check_move};
 use crate::lesson::record::SCHEDULE;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "late-payment",
     goal: "Get A’s late payment past the bank’s check, and pay twice",
     situation: "A was paused just before paying, with fencing token 1. Its lease ran out, and B’s retry has found no done mark, and taken over with fencing token 2.",
-    setup: || Setup { guard: vec![Guard::MaxSeen], ..with_check_move(nightly()) },
+    setup: || Setup { guard: vec![Guard::MaxSeen], ..with_check_move(nightly_setup()) },
     opening,
     tools: &[PuzzleTool::Pause],
-    approaches: &[FIRST],
+    approaches: &[LATE_PAYMENT_FIRST_APPROACH],
     second_goal: None,
     remedy: Some(Remedy {
         guard: Guard::UniqueSlot,
@@ -28,7 +28,7 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     judge,
 };
 
-const FIRST: Approach = Approach {
+const LATE_PAYMENT_FIRST_APPROACH: Approach = Approach {
     id: "late-first",
     title: "The late payment comes first",
     hints: &[
@@ -50,14 +50,14 @@ fn opening() -> Vec<Action> {
 fn judge(played: &PlayedTick) -> PuzzleStatus {
     if played.double_payment().is_some() {
         let text = "The bank saw fencing token 1 and then 2, so it had no reason to refuse either. A fencing token keeps payments in order, but it doesn’t count them.";
-        FIRST.solved(text.to_owned())
+        LATE_PAYMENT_FIRST_APPROACH.solved(text.to_owned())
     } else if played.tick.notes.contains(&TickNote::RepeatIgnored) {
         let is_late = played.tick.notes.contains(&TickNote::ByFormerHolder);
-        let first = if is_late { "A paid after losing the lock" } else { "B paid first" };
+        let who_paid = if is_late { "A paid after losing the lock" } else { "B paid first" };
         PuzzleStatus::Prevented(format!(
-            "{first}. But both payments had the same idempotency key, so the bank ignored the second. That works in either order, though not forever: receivers forget their keys, often within days."
+            "{who_paid}. But both payments had the same idempotency key, so the bank ignored the second. That works in either order, though not forever: receivers forget their keys, often within days."
         ))
-    } else if played.record.rejected(&played.tick.slot, Guard::MaxSeen).next().is_some() {
+    } else if played.record.rejected_payments(&played.tick.slot, Guard::MaxSeen).next().is_some() {
         PuzzleStatus::DeadEnd(
             "B’s payment had shown the bank fencing token 2, so it refused A’s 1. In this order, the check works."
                 .to_owned(),

@@ -5,24 +5,24 @@ use domain::machine::Outcome;
 use domain::setup::Setup;
 
 use super::moves::{ACQUIRE, LOOK, alternating, fire, steps};
-use super::{A, Approach, PlayedTick, Puzzle, PuzzleStatus, with_look, without_check, without_retry};
+use super::{A, Approach, PlayedTick, Puzzle, PuzzleStatus, with_separate_read, without_lease_check, without_retry};
 
-const TWO_COMMANDS: &str = "redis-set-nx/look-then-take";
+const TWO_COMMAND_STRATEGY: &str = "redis-set-nx/look-then-take";
 
 pub(super) const BOTH_INSIDE: Puzzle = Puzzle {
     id: "both-inside",
     goal: "Get both replicas into the critical section",
     situation: "Both replicas are about to look at the lock’s Redis key.",
-    setup: || without_check(with_look(TWO_COMMANDS)),
+    setup: || without_lease_check(with_separate_read(TWO_COMMAND_STRATEGY)),
     opening: || vec![fire()],
     tools: &[],
-    approaches: &[GAP],
+    approaches: &[GAP_APPROACH],
     second_goal: None,
     remedy: None,
     judge: judge_both_inside,
 };
 
-const GAP: Approach = Approach {
+const GAP_APPROACH: Approach = Approach {
     id: "gap",
     title: "Both look first",
     hints: &[
@@ -36,12 +36,12 @@ const GAP: Approach = Approach {
 fn judge_both_inside(played: &PlayedTick) -> PuzzleStatus {
     let last_entry_us = played.attempts.iter().try_fold(0, |last, attempt| Some(attempt.held_us()?.max(last)));
     let first_exit_us = played.attempts.iter().filter_map(|attempt| attempt.left_us()).min();
-    if played.attempts.len() == 2 && last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX))
-    {
+    let entered_before_any_exit = last_entry_us.is_some_and(|entry_us| entry_us < first_exit_us.unwrap_or(u64::MAX));
+    if played.attempts.len() == 2 && entered_before_any_exit {
         let text = "Both got in through the gap between `GET` and `SET`, so this lock keeps nobody out. The gap is tiny, but both timers fire at 02:00, so they can easily hit it.";
-        return GAP.solved(text.to_owned());
+        return GAP_APPROACH.solved(text.to_owned());
     }
-    if let Some(name) = played.ended_as(Outcome::Skipped) {
+    if let Some(name) = played.replica_ended_as(Outcome::Skipped) {
         return PuzzleStatus::DeadEnd(format!(
             "{name} looked when the other’s owner token was already there, so it skips the tick."
         ));
@@ -53,16 +53,16 @@ pub(super) const ONE_COMMAND: Puzzle = Puzzle {
     id: "one-command",
     goal: "Let both ask, and take the winner through run and release",
     situation: "Both replicas are about to ask for the lock.",
-    setup: || without_check(without_retry("redis-set-nx")),
+    setup: || without_lease_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
     tools: &[],
-    approaches: &[REFUSAL],
+    approaches: &[REFUSAL_APPROACH],
     second_goal: None,
     remedy: None,
     judge: judge_one_command,
 };
 
-const REFUSAL: Approach = Approach {
+const REFUSAL_APPROACH: Approach = Approach {
     id: "refusal",
     title: "The second is refused",
     hints: &[
@@ -74,14 +74,14 @@ const REFUSAL: Approach = Approach {
 };
 
 fn judge_one_command(played: &PlayedTick) -> PuzzleStatus {
-    let (Some(loser), Some(winner)) = (played.ended_as(Outcome::Skipped), played.holder()) else {
+    let (Some(loser), Some(winner)) = (played.replica_ended_as(Outcome::Skipped), played.holder()) else {
         return released_too_soon(played);
     };
     let name = &winner.replica;
     PuzzleStatus::Halfway(match winner.outcome() {
         Some(Outcome::Executed) => {
             let text = "That was a whole tick: acquire, run and release. One command leaves no gap, because Redis runs one at a time, and the second gets nil. Every lock needs a single step like this at its heart.";
-            return REFUSAL.solved(text.to_owned());
+            return REFUSAL_APPROACH.solved(text.to_owned());
         }
         Some(_) => return played.unsolved_status(),
         None if winner.effect_sent_us.is_some() => {
@@ -93,7 +93,7 @@ fn judge_one_command(played: &PlayedTick) -> PuzzleStatus {
 }
 
 fn released_too_soon(played: &PlayedTick) -> PuzzleStatus {
-    match played.ended_as(Outcome::Executed) {
+    match played.replica_ended_as(Outcome::Executed) {
         Some(name) if played.double_payment().is_none() => {
             PuzzleStatus::DeadEnd(format!("{name} has released the lock and is done, so the two can’t meet any more."))
         }
@@ -105,16 +105,16 @@ pub(super) const WHOLE_TICK: Puzzle = Puzzle {
     id: "whole-tick",
     goal: "Take A through one tick",
     situation: "A has the tick, and nobody to compete with.",
-    setup: || Setup { replicas: vec![A.to_owned()], ..without_check(with_look(TWO_COMMANDS)) },
+    setup: || Setup { replicas: vec![A.to_owned()], ..without_lease_check(with_separate_read(TWO_COMMAND_STRATEGY)) },
     opening: || vec![fire()],
     tools: &[],
-    approaches: &[ALONE],
+    approaches: &[ALONE_APPROACH],
     second_goal: None,
     remedy: None,
     judge: judge_whole_tick,
 };
 
-const ALONE: Approach = Approach {
+const ALONE_APPROACH: Approach = Approach {
     id: "alone",
     title: "From tick to release",
     hints: &[
@@ -126,9 +126,9 @@ const ALONE: Approach = Approach {
 };
 
 fn judge_whole_tick(played: &PlayedTick) -> PuzzleStatus {
-    if played.ended_as(Outcome::Executed).is_none() {
+    if played.replica_ended_as(Outcome::Executed).is_none() {
         return played.unsolved_status();
     }
     let text = "It took four trips over the network, and between any two, another replica can get its turn. The release is a script (`EVAL`), so that it deletes only A’s own token.";
-    ALONE.solved(text.to_owned())
+    ALONE_APPROACH.solved(text.to_owned())
 }

@@ -7,7 +7,7 @@ use domain::ids::Endpoint;
 use domain::tool::PuzzleTool;
 
 use super::moves::{ACQUIRE, fire};
-use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, without_check, without_retry};
+use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, without_lease_check, without_retry};
 
 const REDIS: &[Endpoint] = &[Endpoint::Redis(1)];
 
@@ -15,16 +15,16 @@ pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "lost-message",
     goal: "Lose one message, so that nobody pays",
     situation: "Step lets a message through, and the other two buttons lose it on its way there or back.",
-    setup: || without_check(without_retry("redis-set-nx")),
+    setup: || without_lease_check(without_retry("redis-set-nx")),
     opening: || vec![fire()],
     tools: &[PuzzleTool::LoseMessage],
-    approaches: &[REPLY, PAYMENT],
+    approaches: &[LOST_REPLY_APPROACH, LOST_PAYMENT_APPROACH],
     second_goal: Some("Now do it on the wire to Redis"),
     remedy: None,
     judge,
 };
 
-const REPLY: Approach = Approach {
+const LOST_REPLY_APPROACH: Approach = Approach {
     id: "lost-reply",
     title: "Lost reply",
     hints: &[
@@ -37,7 +37,7 @@ const REPLY: Approach = Approach {
     }),
 };
 
-const PAYMENT: Approach = Approach {
+const LOST_PAYMENT_APPROACH: Approach = Approach {
     id: "lost-payment",
     title: "Lost payment",
     hints: &[
@@ -52,21 +52,21 @@ const PAYMENT: Approach = Approach {
 };
 
 fn judge(played: &PlayedTick) -> PuzzleStatus {
-    let lost = played.faults();
+    let faults = played.faults();
     if played.is_never_paid() {
-        return match lost[..] {
-            [Fault::LoseReply { replica, .. }] => REPLY.solved(format!(
+        return match faults[..] {
+            [Fault::LoseReply { replica, .. }] => LOST_REPLY_APPROACH.solved(format!(
                 "Redis said yes, but {replica} never heard it, so its key kept everybody out. No answer doesn’t mean no, so the lab’s `setNx` cleans up after a timeout. Other locks, ShedLock included, wait out the lease."
             )),
-            [Fault::Cut { replica, .. }] => PAYMENT.solved(format!(
+            [Fault::Cut { replica, .. }] => LOST_PAYMENT_APPROACH.solved(format!(
                 "The lock worked, but the payment never arrived. {replica} can’t simply send it again, because a lost reply would look just the same."
             )),
-            _ => PuzzleStatus::OtherHarm(format!("Nobody paid, but it took you {} lost messages. A single one can do the same.", lost.len())),
+            _ => PuzzleStatus::OtherHarm(format!("Nobody paid, but it took you {} lost messages. A single one can do the same.", faults.len())),
         };
     }
     let [payment] = &played.tick.payments[..] else { return played.unsolved_status() };
     let payer = &payment.attempt.replica;
-    PuzzleStatus::DeadEnd(match lost[..] {
+    PuzzleStatus::DeadEnd(match faults[..] {
         [Fault::LoseReply { endpoint: Endpoint::Bank, .. }] => {
             format!(
                 "The bank has the money, although {payer} never heard back. If {payer} tried again, it would pay \

@@ -43,8 +43,9 @@ pub const ALL: &[Puzzle] = &[
     break_it::REDLOCK,
 ];
 
-/// It lies in the past, because the judge never gives up on a lost payment before its tick is due.
-const NIGHT: &str = "2025-01-15T02:00:00Z";
+/// The time at which a puzzle's tick fires. It lies in the past, because the judge never gives up on a lost payment
+/// before its tick is due.
+const TICK_TIME: &str = "2025-01-15T02:00:00Z";
 const A: &str = "A";
 const B: &str = "B";
 
@@ -134,8 +135,8 @@ impl Puzzle {
 
     /// The task that the puzzle completes. `None` for the homework's puzzles.
     pub fn task(&self) -> Option<(&'static LessonStep, &'static Task)> {
-        let is_own = |task: &&Task| matches!(task.check, Check::Puzzle(id) if id == self.id);
-        STEPS.iter().find_map(|step| Some((step, step.tasks.iter().find(is_own)?)))
+        let uses_this_puzzle = |task: &&Task| matches!(task.check, Check::Puzzle(id) if id == self.id);
+        STEPS.iter().find_map(|step| Some((step, step.tasks.iter().find(uses_this_puzzle)?)))
     }
 
     pub fn tag(&self) -> String {
@@ -153,18 +154,18 @@ impl Approach {
 }
 
 /// The lab's set-up by hand, with the lesson's nightly job.
-fn nightly() -> Setup {
-    let mut setup = Setup { start_time: Some(NIGHT.to_owned()), ..Setup::by_hand() };
+fn nightly_setup() -> Setup {
+    let mut setup = Setup { start_time: Some(TICK_TIME.to_owned()), ..Setup::by_hand() };
     setup.schedules.iter_mut().for_each(|schedule| CRON.clone_into(&mut schedule.cron));
     setup
 }
 
 fn without_retry(strategy: &str) -> Setup {
-    Setup { strategy: strategy.into(), retry: false, ..nightly() }
+    Setup { strategy: strategy.into(), retry: false, ..nightly_setup() }
 }
 
-/// The job checks its lease only from step 5's puzzle on.
-fn without_check(setup: Setup) -> Setup {
+/// Makes the job pay without checking its lease. The job has that check only from step 5's puzzle on.
+fn without_lease_check(setup: Setup) -> Setup {
     Setup { handler: Handler::Stubborn, ..setup }
 }
 
@@ -174,6 +175,6 @@ fn with_check_move(setup: Setup) -> Setup {
 }
 
 /// For a lock that reads before it writes. The read is a move of its own.
-fn with_look(strategy: &str) -> Setup {
+fn with_separate_read(strategy: &str) -> Setup {
     Setup { gated: Gated::Yes(vec![CommandName::Look]), ..without_retry(strategy) }
 }

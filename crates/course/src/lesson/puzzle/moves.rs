@@ -24,18 +24,18 @@ impl Move {
         Move { label: next.label().to_owned(), ..Move::of(step(replica, None)) }
     }
 
-    /// Makes a replica's next move, and loses one of its messages. `stores` have the lock.
-    pub fn lose(replica: &str, next: NextMove, what: Direction, stores: &[Endpoint]) -> Move {
-        let endpoint = if next == NextMove::Pay { vec![Endpoint::Bank] } else { stores.to_vec() };
+    /// Makes a replica's next move, and loses one of its messages. `lock_stores` have the lock.
+    pub fn lose(replica: &str, next: NextMove, direction: Direction, lock_stores: &[Endpoint]) -> Move {
+        let endpoint = if next == NextMove::Pay { vec![Endpoint::Bank] } else { lock_stores.to_vec() };
         let links = LinkSet { replica: vec![replica.to_owned()], endpoint };
         let send = step(replica, None);
-        let (lost, actions) = match what {
+        let (lost_message, actions) = match direction {
             Direction::Request => {
                 ("request", vec![Action::Cut(links.clone()), send, Action::Heal { links, drop: true }])
             }
             Direction::Reply => ("reply", vec![Action::LoseReply(links), send]),
         };
-        Move { replica: Some(replica.to_owned()), label: format!("{}, {lost} lost", next.label()), actions }
+        Move { replica: Some(replica.to_owned()), label: format!("{}, {lost_message} lost", next.label()), actions }
     }
 
     pub fn restart(node: u8) -> Move {

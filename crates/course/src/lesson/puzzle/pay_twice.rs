@@ -6,22 +6,22 @@ use domain::tool::PuzzleTool;
 
 use super::moves::{ACQUIRE, fault, fire, steps};
 use super::played_tick::DoublePaymentCause;
-use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, nightly, with_check_move};
+use super::{A, Approach, B, Move, PlayedTick, Puzzle, PuzzleStatus, nightly_setup, with_check_move};
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "pay-twice",
     goal: "Make this lease pay twice",
     situation: "You decide who moves next, who stops, and when the lease runs out.",
-    setup: || with_check_move(nightly()),
+    setup: || with_check_move(nightly_setup()),
     opening: || vec![fire()],
     tools: &[PuzzleTool::Pause, PuzzleTool::Crash, PuzzleTool::Lease],
-    approaches: &[PAUSE, CRASH, TIMER],
+    approaches: &[PAUSE_APPROACH, CRASH_APPROACH, LATE_TIMER_APPROACH],
     second_goal: Some("Now pay twice with B taking over before A has paid"),
     remedy: None,
     judge,
 };
 
-const PAUSE: Approach = Approach {
+const PAUSE_APPROACH: Approach = Approach {
     id: "long-pause",
     title: "Long pause",
     hints: &[
@@ -37,7 +37,7 @@ const PAUSE: Approach = Approach {
     }),
 };
 
-const CRASH: Approach = Approach {
+const CRASH_APPROACH: Approach = Approach {
     id: "crash-after-paying",
     title: "Stopped after paying",
     hints: &[
@@ -58,7 +58,7 @@ const CRASH: Approach = Approach {
     }),
 };
 
-const TIMER: Approach = Approach {
+const LATE_TIMER_APPROACH: Approach = Approach {
     id: "late-timer",
     title: "Late timer",
     hints: &[
@@ -72,11 +72,11 @@ const TIMER: Approach = Approach {
 fn judge(played: &PlayedTick) -> PuzzleStatus {
     let Some(double_payment) = played.double_payment() else { return played.unsolved_status() };
     let approach = match double_payment.cause {
-        DoublePaymentCause::FormerHolder => PAUSE,
-        DoublePaymentCause::Unfinished => CRASH,
-        DoublePaymentCause::LateTimer => TIMER,
+        DoublePaymentCause::FormerHolder => PAUSE_APPROACH,
+        DoublePaymentCause::Unfinished => CRASH_APPROACH,
+        DoublePaymentCause::LateTimer => LATE_TIMER_APPROACH,
     };
-    let about_the_mark =
+    let done_mark_note =
         if double_payment.cause == DoublePaymentCause::LateTimer { " Only a retry reads the done mark." } else { "" };
-    approach.solved(double_payment.explanation() + about_the_mark)
+    approach.solved(double_payment.explanation() + done_mark_note)
 }

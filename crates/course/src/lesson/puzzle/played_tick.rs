@@ -35,7 +35,7 @@ pub(super) struct DoublePayment<'a> {
 impl<'a> PlayedTick<'a> {
     pub fn of(record: &'a RunRecord) -> Option<PlayedTick<'a>> {
         let tick = record.verdict().ticks.pop()?;
-        Some(PlayedTick { record, attempts: record.of_slot(&tick.slot), tick })
+        Some(PlayedTick { record, attempts: record.attempts_at_slot(&tick.slot), tick })
     }
 
     pub fn is_never_paid(&self) -> bool {
@@ -49,7 +49,7 @@ impl<'a> PlayedTick<'a> {
     }
 
     /// The first replica whose attempt has ended in this way.
-    pub fn ended_as(&self, outcome: Outcome) -> Option<&'a str> {
+    pub fn replica_ended_as(&self, outcome: Outcome) -> Option<&'a str> {
         self.attempts
             .iter()
             .copied()
@@ -63,14 +63,14 @@ impl<'a> PlayedTick<'a> {
     }
 
     /// The first replica whose lease was over before it had started the job.
-    fn too_late_to_start(&self) -> Option<&'a str> {
+    fn replica_too_late_to_start(&self) -> Option<&'a str> {
         let mut holders = self.attempts.iter().copied().filter(|attempt| attempt.granted.is_some());
         holders.find(|attempt| attempt.outcome() == Some(Outcome::Skipped)).map(|attempt| attempt.replica.as_str())
     }
 
     /// How many replicas have had an answer to this command.
-    pub fn answers(&self, command: CommandName) -> usize {
-        self.attempts.iter().filter(|attempt| attempt.commands(command).any(|one| one.answered.is_some())).count()
+    pub fn count_replicas_answered(&self, command: CommandName) -> usize {
+        self.attempts.iter().filter(|attempt| attempt.commands(command).any(|sent| sent.answered.is_some())).count()
     }
 
     pub fn double_payment(&self) -> Option<DoublePayment<'a>> {
@@ -99,7 +99,7 @@ impl<'a> PlayedTick<'a> {
             return PuzzleStatus::OtherHarm(text.to_owned());
         };
         let payer = &payment.attempt.replica;
-        PuzzleStatus::DeadEnd(match self.ended_as(Outcome::Lost).or_else(|| self.too_late_to_start()) {
+        PuzzleStatus::DeadEnd(match self.replica_ended_as(Outcome::Lost).or_else(|| self.replica_too_late_to_start()) {
             Some(loser) => format!("{loser} noticed in time that its lease was over, and stopped. Only {payer} paid."),
             None => format!("{payer} paid, and no replica will run this tick again."),
         })

@@ -5,23 +5,23 @@ use domain::event::CommandName;
 use domain::machine::Outcome;
 
 use super::moves::{ACQUIRE, LOOK, alternating, fire, steps};
-use super::{A, Approach, PlayedTick, Puzzle, PuzzleStatus, with_look};
+use super::{A, Approach, PlayedTick, Puzzle, PuzzleStatus, with_separate_read};
 use crate::lesson::record::AttemptRecord;
 
 pub(super) const PUZZLE: Puzzle = Puzzle {
     id: "same-version",
     goal: "Get both to send their claim, and take the tick to “done”",
     situation: "Both replicas are about to read the tick’s row.",
-    setup: || with_look("pg-claim"),
+    setup: || with_separate_read("pg-claim"),
     opening: || vec![fire()],
     tools: &[],
-    approaches: &[RACE],
+    approaches: &[RACE_APPROACH],
     second_goal: None,
     remedy: None,
     judge,
 };
 
-const RACE: Approach = Approach {
+const RACE_APPROACH: Approach = Approach {
     id: "race",
     title: "Both read first",
     hints: &[
@@ -36,10 +36,10 @@ const RACE: Approach = Approach {
 };
 
 fn judge(played: &PlayedTick) -> PuzzleStatus {
-    if let Some(winner) = played.holder().filter(|_| played.answers(CommandName::Acquire) == 2) {
-        return after_the_race(played, winner);
+    if let Some(winner) = played.holder().filter(|_| played.count_replicas_answered(CommandName::Acquire) == 2) {
+        return status_after_race(played, winner);
     }
-    match played.ended_as(Outcome::Skipped) {
+    match played.replica_ended_as(Outcome::Skipped) {
         Some(name) => {
             PuzzleStatus::DeadEnd(format!("The tick was taken when {name} read the row, so it won’t even try."))
         }
@@ -47,13 +47,13 @@ fn judge(played: &PlayedTick) -> PuzzleStatus {
     }
 }
 
-fn after_the_race(played: &PlayedTick, winner: &AttemptRecord) -> PuzzleStatus {
+fn status_after_race(played: &PlayedTick, winner: &AttemptRecord) -> PuzzleStatus {
     let name = &winner.replica;
     let is_sending = winner.commands(CommandName::Key).any(|command| command.answered.is_some());
     PuzzleStatus::Halfway(match winner.outcome() {
         Some(Outcome::Executed) => {
             let text = "Only one claim matched, because the check is part of the `UPDATE`. The row then recorded how far the tick got: “sending” just before the payment, and “done” after it. It stays, so a late timer finds it too.";
-            return RACE.solved(text.to_owned());
+            return RACE_APPROACH.solved(text.to_owned());
         }
         Some(_) => return played.unsolved_status(),
         None if winner.effect_sent_us.is_some() => format!("{name} has paid, but the row still says “sending”."),

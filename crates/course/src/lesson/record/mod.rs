@@ -2,6 +2,9 @@
 //!
 //! This module only collects facts. It keeps the reports of replicas, stores and the sink separate, as the log does.
 //! Task checks read the facts through the methods in `queries`.
+//!
+//! An attempt is one replica's try to run one slot. A slot is one firing of a schedule (a tick), and the sink is the
+//! bank.
 
 mod queries;
 
@@ -116,18 +119,18 @@ impl RunRecord {
             }
             Kind::StoreSays { .. } => self.lock_readings.extend(LockReading::of(event)),
             Kind::EffectSettled { .. } => self.settled.extend(SettledEffect::of(event)),
-            _ => self.push_of_attempt(event, at),
+            _ => self.push_attempt_event(event, at),
         }
     }
 
-    fn push_of_attempt(&mut self, event: &Event, at: Moment) {
+    fn push_attempt_event(&mut self, event: &Event, at: Moment) {
         let Some(id) = event.kind.attempt() else { return };
         let record = self.attempt_mut(id, at);
         match &event.kind {
             Kind::Sent { command, .. } => {
-                let known = record.command_mut(command.command, &command.name);
-                known.sent = Some(at);
-                known.to = Some(command.to);
+                let attempt_command = record.command_mut(command.command, &command.name);
+                attempt_command.sent = Some(at);
+                attempt_command.to = Some(command.to);
             }
             Kind::Answered { command, name, reply, .. } => {
                 record.command_mut(*command, name).answered = Some((reply.clone(), at))

@@ -31,8 +31,8 @@ impl RunRecord {
         slots.into_iter().collect()
     }
 
-    /// The attempts at a slot, in the order in which they began.
-    pub fn of_slot(&self, slot: &Slot) -> Vec<&AttemptRecord> {
+    /// Returns the attempts at a slot, in the order in which they began.
+    pub fn attempts_at_slot(&self, slot: &Slot) -> Vec<&AttemptRecord> {
         let mut attempts: Vec<&AttemptRecord> =
             self.attempts.values().filter(|attempt| attempt.slot.as_ref() == Some(slot)).collect();
         attempts.sort_by_key(|attempt| attempt.due.at_us);
@@ -40,7 +40,7 @@ impl RunRecord {
     }
 
     /// Returns the payments for `slot` that the bank rejected because of the check `guard`.
-    pub fn rejected<'a>(&'a self, slot: &'a Slot, guard: Guard) -> impl Iterator<Item = &'a SettledEffect> {
+    pub fn rejected_payments<'a>(&'a self, slot: &'a Slot, guard: Guard) -> impl Iterator<Item = &'a SettledEffect> {
         let effects = self.settled.iter().filter(move |effect| effect.slot == *slot);
         effects.filter(move |effect| effect.answer == EffectAnswer::Rejected(guard))
     }
@@ -62,12 +62,12 @@ impl RunRecord {
 
     /// Returns the replica that held the lock at `at`, according to the store.
     fn holder_at(&self, at: Moment) -> Option<&str> {
-        let before = self.lock_readings.iter().filter(|reading| reading.at.at_us <= at.at_us);
-        let last = before.max_by_key(|reading| (reading.at.at_us, reading.at.seq))?;
-        if last.state != LockState::Held {
+        let earlier_readings = self.lock_readings.iter().filter(|reading| reading.at.at_us <= at.at_us);
+        let latest_reading = earlier_readings.max_by_key(|reading| (reading.at.at_us, reading.at.seq))?;
+        if latest_reading.state != LockState::Held {
             return None;
         }
-        let owner = last.owner.as_ref()?;
+        let owner = latest_reading.owner.as_ref()?;
         // The reading that shows a release may come only after the holder has finished.
         let finished_us = self.attempts.get(owner).and_then(|attempt| attempt.finished_us());
         if finished_us.is_some_and(|finished_us| finished_us <= at.at_us) {

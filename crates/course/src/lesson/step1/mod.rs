@@ -13,6 +13,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     stage: &[],
 };
 
+// In `Scene::new`, "a/done" says that the scene proves the subgoal (mark) `done` of task `a`.
 const SCENES: &[Scene] =
     &[Scene::new("one", &["a/done"]), Scene::new("two", &["b/done"]), Scene::new("checked", &["c/done"])];
 

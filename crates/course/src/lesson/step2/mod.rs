@@ -7,7 +7,8 @@ use film::{Film, Frame, PictureKind, SceneResult, StageElement};
 use super::scene::{self, ExpectedEnding, QuestionStop};
 use super::{DONE_ONLY, LessonStep, RunRecord, Scene, StageOption, Task};
 
-const CELLS: &[&str] =
+/// The subgoals of task `a`: one for each way to protect the job, under each interleaving.
+const COMPARISON_MARKS: &[&str] =
     &["tick-m1", "tick-m2", "tick-m3", "handler-m1", "handler-m2", "handler-m3", "effect-m1", "effect-m2", "effect-m3"];
 
 pub(super) const STEP: LessonStep = LessonStep {
@@ -28,14 +29,18 @@ pub(super) const STEP: LessonStep = LessonStep {
     stage: &[StageOption::HideLockDetails],
 };
 
+// In `Scene::new`, "a/done" says that the scene proves the subgoal (mark) `done` of task `a`.
 const SCENES: &[Scene] = &[
     Scene { picture: PictureKind::SchedulerMap, ..Scene::new("way", &["g/done"]) },
-    places("both", &["a/tick-m1", "a/handler-m1", "a/effect-m1"]),
+    lock_placement_scene("both", &["a/tick-m1", "a/handler-m1", "a/effect-m1"]),
     Scene {
         stop: Some(QuestionStop { run: 1, at: second_run_has_begun, look: StageElement::Bank }),
-        ..places("again", &["a/tick-m2", "a/handler-m2", "a/effect-m2", "b/done"])
+        ..lock_placement_scene("again", &["a/tick-m2", "a/handler-m2", "a/effect-m2", "b/done"])
     },
-    Scene { result: side_by_side, ..places("next", &["a/tick-m3", "a/handler-m3", "a/effect-m3", "d/next"]) },
+    Scene {
+        result: summarize_overlap,
+        ..lock_placement_scene("next", &["a/tick-m3", "a/handler-m3", "a/effect-m3", "d/next"])
+    },
     Scene {
         picture: PictureKind::Fleet,
         result: scene::costs,
@@ -50,7 +55,7 @@ const SCENES: &[Scene] = &[
     Scene::new("combined", &["c/m1", "c/m2", "c/m3"]),
 ];
 
-const fn places(id: &'static str, proves: &'static [&'static str]) -> Scene {
+const fn lock_placement_scene(id: &'static str, proves: &'static [&'static str]) -> Scene {
     Scene { picture: PictureKind::LockPlacements, ..Scene::new(id, proves) }
 }
 
@@ -60,7 +65,7 @@ fn second_run_has_begun(frame: &Frame) -> bool {
 }
 
 /// Sums up a run by whether it had an overlap, which is the scene's question. The payments become the note.
-fn side_by_side(film: &Film, record: &RunRecord) -> SceneResult {
+fn summarize_overlap(film: &Film, record: &RunRecord) -> SceneResult {
     let is_harm = film.has_overlap();
     let words = if is_harm { "ran side by side" } else { "kept apart" };
     SceneResult {
@@ -72,7 +77,7 @@ fn side_by_side(film: &Film, record: &RunRecord) -> SceneResult {
 }
 
 const TASKS: &[Task] = &[
-    Task::of_scenes("a", CELLS),
+    Task::of_scenes("a", COMPARISON_MARKS),
     Task::of_scenes("b", DONE_ONLY),
     Task::of_scenes("c", &["m1", "m2", "m3"]),
     Task::of_scenes("d", &["next"]),

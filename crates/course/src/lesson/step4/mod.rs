@@ -22,22 +22,23 @@ pub(super) const STEP: LessonStep = LessonStep {
     stage: &[],
 };
 
+// In `Scene::new`, "a/done" says that the scene proves the subgoal (mark) `done` of task `a`.
 const SCENES: &[Scene] = &[
     Scene { picture: PictureKind::Flow, ..Scene::new("flow", &["g/done"]) },
     Scene { picture: PictureKind::TimelinesWithStores, ..Scene::new("stores", &["f/stores"]) }
-        .stops(has_the_lock, StageElement::Store),
+        .stops(a_has_lock, StageElement::Store),
     Scene::new("clean", &["a/done"]),
     Scene::new("rows", &["e/rows"]),
-    Scene::new("reply", &["b/done"]).stops(has_timed_out, StageElement::Wire),
+    Scene::new("reply", &["b/done"]).stops(acquire_of_a_timed_out, StageElement::Wire),
     Scene::new("request", &["c/done"]),
     Scene::new("payment", &["d/done"]),
 ];
 
-fn has_the_lock(frame: &Frame) -> bool {
+fn a_has_lock(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.has_grant)
 }
 
-fn has_timed_out(frame: &Frame) -> bool {
+fn acquire_of_a_timed_out(frame: &Frame) -> bool {
     frame.shows(FrameChange::TimedOut(MessageVerb::Acquire), "A")
 }
 

@@ -30,6 +30,7 @@ pub(super) const STEP: LessonStep = LessonStep {
     stage: &[],
 };
 
+// In `Scene::new`, "f/never" says that the scene proves the subgoal (mark) `never` of task `f`.
 const SCENES: &[Scene] = &[
     Scene {
         picture: PictureKind::Crash,
@@ -43,20 +44,20 @@ const SCENES: &[Scene] = &[
         ..Scene::new("lease", &["g/short", "g/long", "g/renewed"])
     },
     Scene::new("dies", &["a/free", "a/held", "a/expired", "a/executed"]),
-    Scene::new("renew", &["e/renew"]).stops(has_expired, StageElement::Store),
+    Scene::new("renew", &["e/renew"]).stops(lease_has_expired, StageElement::Store),
     Scene::new("deploy", &[]),
-    Scene::new("pause", &["b/effect"]).stops(wake_up_is_next, StageElement::Replica(0)),
+    Scene::new("pause", &["b/effect"]).stops(b_paid_while_a_is_paused, StageElement::Replica(0)),
     Scene::new("early", &["b/enter", "h/done"]),
     Scene { result: scene::entries, ..Scene::new("release", &["c/broken", "d/release"]) },
     Scene { result: scene::entries, ..Scene::new("owner", &["c/mended"]) },
     Scene::new("ends", &["a/skipped", "a/lost"]),
 ];
 
-fn has_expired(frame: &Frame) -> bool {
+fn lease_has_expired(frame: &Frame) -> bool {
     frame.change == FrameChange::Expired
 }
 
-fn wake_up_is_next(frame: &Frame) -> bool {
+fn b_paid_while_a_is_paused(frame: &Frame) -> bool {
     frame.replica("A").is_some_and(|a| a.is_paused()) && frame.bank.has_paid("B")
 }
 

@@ -4,8 +4,7 @@ mod scenes;
 
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Proof, Task};
 
-/// The learner must measure each fault under at least this many strategies.
-const MIN_RESULTS: usize = 5;
+const MIN_STRATEGIES_PER_FAULT: usize = 5;
 
 pub(super) const STEP: LessonStep = LessonStep {
     number: 6,
@@ -33,7 +32,12 @@ pub(super) const STEP: LessonStep = LessonStep {
 };
 
 const TASKS: &[Task] = &[
-    Task { id: "a", marks: &["one", "two", "three"], hints: &["no-race", "too-few"], check: Check::Matrix(races) },
+    Task {
+        id: "a",
+        marks: &["one", "two", "three"],
+        hints: &["no-race", "too-few"],
+        check: Check::Matrix(three_faults_measured),
+    },
     Task::of_scenes("b", &["three", "four"]),
     Task::of_scenes("c", &["acquiring", "holding"]),
     Task::of_scenes("d", &["unbounded", "bounded"]),
@@ -46,18 +50,20 @@ const TASKS: &[Task] = &[
     Task::of_puzzle("p", "forgetful-node"),
 ];
 
-/// Checks that the learner ran three faults of the matrix, each against at least [`MIN_RESULTS`] strategies.
-fn races(cells: &[MatrixAnswer]) -> Evaluation {
+/// Checks that the learner ran three faults of the matrix, each against at least [`MIN_STRATEGIES_PER_FAULT`]
+/// strategies.
+fn three_faults_measured(cells: &[MatrixAnswer]) -> Evaluation {
     let mut scripts: Vec<&str> = cells.iter().map(|cell| cell.script.as_str()).collect();
     scripts.sort_unstable();
     scripts.dedup();
     let is_measured = |script: &&&str| {
-        let lines =
+        let measured_cells =
             cells.iter().filter(|cell| cell.script == **script && cell.guard == "none" && cell.covered.is_some());
-        lines.map(|cell| &cell.strategy).collect::<std::collections::BTreeSet<_>>().len() >= MIN_RESULTS
+        measured_cells.map(|cell| &cell.strategy).collect::<std::collections::BTreeSet<_>>().len()
+            >= MIN_STRATEGIES_PER_FAULT
     };
-    let raced = scripts.iter().filter(is_measured).count();
-    let marks = ["one", "two", "three"].into_iter().take(raced);
-    let hint = (raced < 3).then_some(if raced == 0 { "no-race" } else { "too-few" });
+    let measured_fault_count = scripts.iter().filter(is_measured).count();
+    let marks = ["one", "two", "three"].into_iter().take(measured_fault_count);
+    let hint = (measured_fault_count < 3).then_some(if measured_fault_count == 0 { "no-race" } else { "too-few" });
     Evaluation { proved: marks.map(|mark| Proof::new(mark, 0)).collect(), hint }
 }

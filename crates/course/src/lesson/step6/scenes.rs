@@ -24,7 +24,7 @@ pub(super) const SCENES: &[Scene] = &[
     Scene::new("pause", &["c/holding", "c/acquiring"]),
     Scene { picture: PictureKind::Votes, ..Scene::new("split", &[]) },
     Scene::new("locks", &[]),
-    Scene { result: takeover, ..Scene::new("cut", &["d/unbounded", "d/bounded"]) }
+    Scene { result: summarize_takeover, ..Scene::new("cut", &["d/unbounded", "d/bounded"]) }
         .stops(second_replica_waits, StageElement::Store),
 ];
 
@@ -37,7 +37,7 @@ fn second_replica_waits(frame: &Frame) -> bool {
 }
 
 /// Summarizes the run by whether replica B took over the lock.
-fn takeover(film: &Film, record: &RunRecord) -> SceneResult {
+fn summarize_takeover(film: &Film, record: &RunRecord) -> SceneResult {
     let has_taken_over = film.first(|frame| frame.replica("B").is_some_and(|b| b.is_running)).is_some();
     let words = if has_taken_over { "B took over" } else { "B waited in vain" };
     SceneResult { words: words.to_owned(), outcome: None, ..scene::payments(film, record) }

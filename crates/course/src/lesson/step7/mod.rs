@@ -85,16 +85,17 @@ fn catches_the_bug(broken: &RunRecord, correct: &RunRecord) -> Evaluation {
 /// Checks that the same script passed under one strategy and failed under another. In both runs, a fault must have hit
 /// the lock holder.
 fn holds_and_fails(runs: &[ScenarioRun]) -> Evaluation {
-    let own: Vec<&ScenarioRun> = runs.iter().filter(|run| !run.is_imported).collect();
-    let counts = |one: &&&ScenarioRun| one.is_holder_hit && one.replicas >= 2 && one.exit <= 1;
-    for held in own.iter().filter(counts).filter(|one| one.exit == 0) {
-        let fails =
+    let browser_runs: Vec<&ScenarioRun> = runs.iter().filter(|run| !run.is_imported).collect();
+    // The exit status is 0 if all expectations held, 1 if one failed, and higher if the run has no verdict.
+    let is_eligible = |run: &&&ScenarioRun| run.is_holder_hit && run.replicas >= 2 && run.exit <= 1;
+    for held in browser_runs.iter().filter(is_eligible).filter(|run| run.exit == 0) {
+        let fails_under_other_strategy =
             |other: &&&ScenarioRun| other.script == held.script && other.strategy != held.strategy && other.exit == 1;
-        if let Some(failed) = own.iter().filter(counts).find(fails) {
+        if let Some(failed) = browser_runs.iter().filter(is_eligible).find(fails_under_other_strategy) {
             return Evaluation { proved: vec![held.proves("held"), failed.proves("failed")], hint: None };
         }
     }
-    let Some(last) = own.last() else { return Evaluation::hint("nothing-run") };
+    let Some(last) = browser_runs.last() else { return Evaluation::hint("nothing-run") };
     Evaluation::hint(match last {
         ScenarioRun { exit: 2.., .. } => "no-verdict",
         ScenarioRun { replicas: ..2, .. } => "one-alone",
@@ -107,11 +108,16 @@ fn holds_and_fails(runs: &[ScenarioRun]) -> Evaluation {
 /// Checks that an imported command-line run has the same results as a browser run of the same script and strategy.
 fn same_on_command_line(runs: &[ScenarioRun]) -> Evaluation {
     let mut hint = "nothing-imported";
-    for file in runs.iter().filter(|run| run.is_imported) {
-        let mut same = runs.iter().filter(|own| !own.is_imported && own.exit <= 1 && own.repeats(file)).peekable();
-        hint = if same.peek().is_some() { "other-figures" } else { "other-script" };
-        if same.any(|own| own.figures == file.figures) {
-            return Evaluation { proved: vec![file.proves(super::DONE)], hint: None };
+    for imported_run in runs.iter().filter(|run| run.is_imported) {
+        let mut matching_runs = runs
+            .iter()
+            .filter(|browser_run| {
+                !browser_run.is_imported && browser_run.exit <= 1 && browser_run.repeats(imported_run)
+            })
+            .peekable();
+        hint = if matching_runs.peek().is_some() { "other-figures" } else { "other-script" };
+        if matching_runs.any(|browser_run| browser_run.figures == imported_run.figures) {
+            return Evaluation { proved: vec![imported_run.proves(super::DONE)], hint: None };
         }
     }
     Evaluation::hint(hint)
@@ -119,17 +125,17 @@ fn same_on_command_line(runs: &[ScenarioRun]) -> Evaluation {
 
 /// Checks that two runs of the same seeded scenario gave the same results.
 fn same_seed_twice(runs: &[ScenarioRun]) -> Evaluation {
-    let with_chaos = || runs.iter().filter(|one| one.has_chaos && one.exit <= 1);
-    let chaos: Vec<&ScenarioRun> = with_chaos().filter(|one| !one.is_chaos_idle).collect();
+    let with_chaos = || runs.iter().filter(|run| run.has_chaos && run.exit <= 1);
+    let chaos_runs: Vec<&ScenarioRun> = with_chaos().filter(|run| !run.is_chaos_idle).collect();
     let mut hint = match with_chaos().next_back() {
         None => "no-chaos",
         Some(last) if last.is_chaos_idle => "idle-chaos",
         Some(_) => "once",
     };
-    for (n, one) in chaos.iter().enumerate() {
-        for earlier in chaos[..n].iter().filter(|earlier| earlier.repeats(one)) {
-            if earlier.figures == one.figures {
-                return Evaluation { proved: vec![one.proves(super::DONE)], hint: None };
+    for (index, run) in chaos_runs.iter().enumerate() {
+        for earlier in chaos_runs[..index].iter().filter(|earlier| earlier.repeats(run)) {
+            if earlier.figures == run.figures {
+                return Evaluation { proved: vec![run.proves(super::DONE)], hint: None };
             }
             hint = "differs";
         }

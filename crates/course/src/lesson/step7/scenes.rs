@@ -7,13 +7,13 @@ use crate::lesson::learner_test::LearnerTest;
 use crate::lesson::scene::Scene;
 
 pub(super) const SCENES: &[Scene] = &[
-    Scene { result: test_result, ..Scene::new("green", &["e/green"]) },
-    Scene { result: test_result, picture: PictureKind::Test, ..Scene::new("test", &["f/failed", "f/held"]) },
-    Scene { result: takeovers, measurement: Some(takeover_times), ..Scene::new("kills", &["d/done"]) },
+    Scene { result: summarize_test, ..Scene::new("green", &["e/green"]) },
+    Scene { result: summarize_test, picture: PictureKind::Test, ..Scene::new("test", &["f/failed", "f/held"]) },
+    Scene { result: summarize_takeovers, measurement: Some(takeover_times), ..Scene::new("kills", &["d/done"]) },
 ];
 
 /// Summarizes the run as a test. Unless the learner has built it, the test fails on any overlap.
-fn test_result(_: &Film, record: &RunRecord) -> SceneResult {
+fn summarize_test(_: &Film, record: &RunRecord) -> SceneResult {
     let holds = match LearnerTest::of_script(record.script()) {
         Some(learner_test) => learner_test.holds(&record.verdict()),
         None => record.overlaps().is_empty(),
@@ -23,7 +23,7 @@ fn test_result(_: &Film, record: &RunRecord) -> SceneResult {
     SceneResult { words: words.to_owned(), note: note.to_owned(), is_harm: !holds, ..SceneResult::default() }
 }
 
-fn takeovers(_: &Film, record: &RunRecord) -> SceneResult {
+fn summarize_takeovers(_: &Film, record: &RunRecord) -> SceneResult {
     let times: Vec<u64> = record.verdict().takeover_ms.into_iter().flatten().collect();
     let note = times.iter().max().map(|ms| format!("the slowest took {ms} ms")).unwrap_or_default();
     SceneResult { words: format!("{} takeovers", times.len()), note, is_harm: false, ..SceneResult::default() }

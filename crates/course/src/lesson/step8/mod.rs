@@ -7,11 +7,11 @@ mod tests;
 use super::{Check, DONE_ONLY, Evaluation, LessonStep, MatrixAnswer, Task};
 
 /// The number of matrix cells that must be predicted before they are measured.
-const MIN_PREDICTED: usize = 12;
+const MIN_PREDICTED_CELLS: usize = 12;
 /// The number of correct answers needed to pass the quiz, which allows one miss.
-const MIN_CORRECT: usize = 3;
+const MIN_CORRECT_ANSWERS: usize = 3;
 /// The number of questions under More, which all have to be solved.
-const MORE_QUESTIONS: usize = 2;
+const EXTRA_QUESTION_COUNT: usize = 2;
 /// The faults that the learner's production set-up must withstand.
 const REQUIRED_FAULTS: [&str; 4] = ["crash-while-holding", "pause-past-lease", "work-longer-than-lease", "cut-off"];
 
@@ -41,7 +41,7 @@ const TASKS: &[Task] = &[
         id: "a",
         marks: DONE_ONLY,
         hints: &["nothing-said", "nothing-run", "too-few"],
-        check: Check::Matrix(predicted),
+        check: Check::Matrix(enough_cells_predicted),
     },
     Task::of_scenes("b", &["none", "max-seen", "current-epoch", "unique-slot"]),
     Task {
@@ -54,7 +54,7 @@ const TASKS: &[Task] = &[
         id: "d",
         marks: DONE_ONLY,
         hints: &["unanswered", "too-few"],
-        check: Check::Quiz(|right| quiz(right, MIN_CORRECT)),
+        check: Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, MIN_CORRECT_ANSWERS)),
     },
     Task::of_scenes("e", &["token", "crash"]),
     Task::of_scenes("f", &["token"]),
@@ -66,15 +66,15 @@ const TASKS: &[Task] = &[
         id: "q",
         marks: DONE_ONLY,
         hints: &["unanswered", "too-few"],
-        check: Check::Quiz(|right| quiz(right, MORE_QUESTIONS)),
+        check: Check::Quiz(|correct_answers| evaluate_quiz(correct_answers, EXTRA_QUESTION_COUNT)),
     },
 ];
 
 /// Checks that the learner predicted enough matrix cells before measuring them. Wrong predictions count too.
-fn predicted(cells: &[MatrixAnswer]) -> Evaluation {
-    let predicted = cells.iter().filter(|cell| cell.predicted_first && cell.covered.is_some()).count();
-    match predicted {
-        MIN_PREDICTED.. => Evaluation::proves(super::DONE, 0),
+fn enough_cells_predicted(cells: &[MatrixAnswer]) -> Evaluation {
+    let predicted_count = cells.iter().filter(|cell| cell.predicted_first && cell.covered.is_some()).count();
+    match predicted_count {
+        MIN_PREDICTED_CELLS.. => Evaluation::proves(super::DONE, 0),
         0 if cells.iter().all(|cell| !cell.predicted_first) => Evaluation::hint("nothing-said"),
         0 => Evaluation::hint("nothing-run"),
         _ => Evaluation::hint("too-few"),
@@ -100,9 +100,9 @@ fn covers_required_faults(cells: &[MatrixAnswer]) -> Evaluation {
     Evaluation::hint(hint)
 }
 
-fn quiz(right_answers: usize, needed: usize) -> Evaluation {
-    match right_answers {
-        _ if right_answers >= needed => Evaluation::proves(super::DONE, 0),
+fn evaluate_quiz(correct_answers: usize, needed: usize) -> Evaluation {
+    match correct_answers {
+        _ if correct_answers >= needed => Evaluation::proves(super::DONE, 0),
         0 => Evaluation::hint("unanswered"),
         _ => Evaluation::hint("too-few"),
     }

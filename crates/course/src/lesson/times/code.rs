@@ -3,11 +3,11 @@
 use super::Times;
 use super::duration::{for_shedlock, words};
 
-const RENEWAL: &str =
+const RENEWAL_COMMENT: &str =
     "// Wrap your LockProvider in a KeepAliveLockProvider. After one failed renewal, it silently stops renewing.\n";
 
 pub fn annotation(times: &Times) -> String {
-    let renewal = if times.is_renewed { RENEWAL } else { "" };
+    let renewal = if times.is_renewed { RENEWAL_COMMENT } else { "" };
     format!(
         "{renewal}@SchedulerLock(name = \"my-job\",\n    lockAtLeastFor = \"{}\", lockAtMostFor = \"{}\")\n",
         for_shedlock(times.at_least_ms),

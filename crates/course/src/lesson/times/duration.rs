@@ -2,6 +2,7 @@
 
 use super::{DAY, HOUR, MINUTE, SECOND};
 
+/// Each unit's length in milliseconds, and its spellings.
 const UNITS: [(u64, &[&str]); 6] = [
     (7 * DAY, &["w", "week", "weeks"]),
     (DAY, &["d", "day", "days"]),
@@ -35,30 +36,33 @@ pub fn read(text: &str) -> Result<u64, DurationError> {
     if text.starts_with(['-', '−']) || text.starts_with("pt-") {
         return Err(DurationError::Negative);
     }
-    if text.chars().all(is_in_number) {
-        return if scaled(&text, SECOND) == Some(0) { Ok(0) } else { Err(DurationError::NoUnit) };
+    if text.chars().all(is_number_char) {
+        return if number_to_ms(&text, SECOND) == Some(0) { Ok(0) } else { Err(DurationError::NoUnit) };
     }
-    let Some(iso) = text.strip_prefix('p') else { return sum(&text) };
+    let Some(iso) = text.strip_prefix('p') else { return sum_units(&text) };
     let (date, time) = iso.split_once('t').unwrap_or((iso, ""));
     if date.contains('m') {
         return Err(DurationError::Months);
     }
-    sum(&format!("{date}{time}"))
+    sum_units(&format!("{date}{time}"))
 }
 
-fn is_in_number(c: char) -> bool {
+fn is_number_char(c: char) -> bool {
     c.is_ascii_digit() || c == '.'
 }
 
 /// Adds up pairs of a number and a unit. Each unit must be smaller than the one before it.
-fn sum(mut rest: &str) -> Result<u64, DurationError> {
+fn sum_units(mut rest: &str) -> Result<u64, DurationError> {
     let (mut total_ms, mut last_unit_ms) = (0_u64, u64::MAX);
     loop {
-        let (number, tail) = rest.split_at(rest.find(|c| !is_in_number(c)).ok_or(DurationError::Other)?);
-        let (unit, tail) = tail.split_at(tail.find(is_in_number).unwrap_or(tail.len()));
-        let unit = UNITS.iter().find(|(unit_ms, names)| *unit_ms < last_unit_ms && names.contains(&unit.trim()));
+        let number_end = rest.find(|c| !is_number_char(c)).ok_or(DurationError::Other)?;
+        let (number, after_number) = rest.split_at(number_end);
+        let unit_end = after_number.find(is_number_char).unwrap_or(after_number.len());
+        let (unit_name, tail) = after_number.split_at(unit_end);
+        let unit = UNITS.iter().find(|(unit_ms, names)| *unit_ms < last_unit_ms && names.contains(&unit_name.trim()));
         let (unit_ms, _) = unit.ok_or(DurationError::Other)?;
-        total_ms = total_ms.saturating_add(scaled(number, *unit_ms).ok_or(DurationError::Other)?);
+        let part_ms = number_to_ms(number, *unit_ms).ok_or(DurationError::Other)?;
+        total_ms = total_ms.saturating_add(part_ms);
         (rest, last_unit_ms) = (tail, *unit_ms);
         if rest.is_empty() {
             return Ok(total_ms);
@@ -66,7 +70,7 @@ fn sum(mut rest: &str) -> Result<u64, DurationError> {
     }
 }
 
-fn scaled(number: &str, unit_ms: u64) -> Option<u64> {
+fn number_to_ms(number: &str, unit_ms: u64) -> Option<u64> {
     // The cast saturates, and a float is exact far beyond any limit of the form.
     Some((number.parse::<f64>().ok()? * unit_ms as f64).round() as u64)
 }

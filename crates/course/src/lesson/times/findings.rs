@@ -1,4 +1,7 @@
 //! What a run has shown, read from its verdict, and the sentence that names the number behind it.
+//!
+//! The runs try out the user's ShedLock times, `lockAtLeastFor` and `lockAtMostFor`, on two replicas A and B. A tick is
+//! one firing of the job's schedule.
 
 use domain::judge::Verdict;
 use domain::outcome::TickNote;
@@ -27,7 +30,7 @@ impl RunPlan {
             paid_twice: verdict.ticks.iter().filter(|tick| tick.payments.len() > 1).count() as u64,
             overlaps: verdict.ticks.iter().any(|tick| tick.notes.contains(&TickNote::TicksOverlap)),
             is_first_lost: first.payments.is_empty(),
-            skipped: later.iter().filter(|tick| tick.payments.is_empty()).count() as u64 + self.ticks_left_out,
+            skipped: later.iter().filter(|tick| tick.payments.is_empty()).count() as u64 + self.unplayed_tick_count,
         };
         (findings == self.expected_findings).then_some(findings)
     }
@@ -35,24 +38,24 @@ impl RunPlan {
     /// Says which number caused the findings. Code stands between backticks.
     pub fn cause(&self, findings: Findings) -> String {
         match self.case {
-            TimesCase::LateTimer => late_timer(&self.times, findings),
-            TimesCase::Crash => crash(&self.times, findings),
-            TimesCase::Ordinary | TimesCase::Slowest => self.cause_in_whole_run(findings),
+            TimesCase::LateTimer => explain_late_timer(&self.times, findings),
+            TimesCase::Crash => explain_crash(&self.times, findings),
+            TimesCase::Ordinary | TimesCase::Slowest => self.explain_whole_run(findings),
         }
     }
 
-    fn cause_in_whole_run(&self, findings: Findings) -> String {
+    fn explain_whole_run(&self, findings: Findings) -> String {
         let Times { period_ms, at_least_ms, at_most_ms, is_renewed, .. } = self.times;
         let work_ms = self.work_ms[0];
         let [period, at_least, at_most, work, late] =
             [period_ms, at_least_ms, at_most_ms, work_ms, self.start_ms()].map(words);
         let loses_lock = !is_renewed && work_ms > at_most_ms;
-        let is_only_late = self.free_ms - self.start_ms() <= period_ms;
+        let is_skip_due_to_late_start = self.first_lock_end_ms - self.start_ms() <= period_ms;
         if findings.overlaps && work_ms > at_most_ms {
-            let next = if findings.skipped > 0 { "keeps ticks out for only" } else { "ends the lock after" };
+            let lease_effect = if findings.skipped > 0 { "keeps ticks out for only" } else { "ends the lock after" };
             return format!(
-                "The run takes {work}, but `lockAtMostFor` {next} {at_most}, so B starts a later tick while it is \
-                 still running."
+                "The run takes {work}, but `lockAtMostFor` {lease_effect} {at_most}, so B starts a later tick while \
+                 it is still running."
             );
         }
         if findings.skipped == 0 {
@@ -89,7 +92,7 @@ impl RunPlan {
         } else {
             format!("The run keeps the lock for the {work} that it takes")
         };
-        if is_only_late {
+        if is_skip_due_to_late_start {
             format!("{reason}, so after a start that is {late} late, the lock is still taken at the next tick.")
         } else {
             format!("{reason}, which is longer than the period of {period}, and nobody makes up for a skipped tick.")
@@ -97,7 +100,7 @@ impl RunPlan {
     }
 }
 
-fn late_timer(times: &Times, findings: Findings) -> String {
+fn explain_late_timer(times: &Times, findings: Findings) -> String {
     let at_least = words(times.at_least_ms);
     if findings.paid_twice == 0 {
         format!(
@@ -114,7 +117,7 @@ fn late_timer(times: &Times, findings: Findings) -> String {
     }
 }
 
-fn crash(times: &Times, findings: Findings) -> String {
+fn explain_crash(times: &Times, findings: Findings) -> String {
     let at_most = words(times.at_most_ms);
     let since = if times.is_renewed { "A last took or renewed it" } else { "A took it" };
     let cost = match findings.skipped {

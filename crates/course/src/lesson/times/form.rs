@@ -89,18 +89,18 @@ impl TimesField {
         let seconds = [0, 1, 2, 3, 5, 10, 15, 20, 30, 45, 55].map(|count| count * SECOND);
         let minutes = [1, 2, 3, 4, 5, 10, 14, 15, 20, 30, 45, 55].map(|count| count * MINUTE);
         let hours = [1, 2, 3, 6, 12, 23, 24, 48, 168].map(|count| count * HOUR);
-        let (least_ms, most_ms) = self.limits_ms();
-        seconds.into_iter().chain(minutes).chain(hours).filter(|ms| (least_ms..=most_ms).contains(ms)).collect()
+        let (min_ms, max_ms) = self.limits_ms();
+        seconds.into_iter().chain(minutes).chain(hours).filter(|ms| (min_ms..=max_ms).contains(ms)).collect()
     }
 
     pub fn read(self, text: &str) -> Result<u64, String> {
-        let (least_ms, most_ms) = self.limits_ms();
-        let ms = duration::read(text).map_err(|why| self.explain(why))?;
-        if !(least_ms..=most_ms).contains(&ms) {
-            let most = if self == TimesField::Late { "just below the period".to_owned() } else { words(most_ms) };
+        let (min_ms, max_ms) = self.limits_ms();
+        let ms = duration::read(text).map_err(|error| self.explain(error))?;
+        if !(min_ms..=max_ms).contains(&ms) {
+            let max_text = if self == TimesField::Late { "just below the period".to_owned() } else { words(max_ms) };
             return Err(format!(
-                "The lab supports values from {} to {most}. Choose one in that range.",
-                words(least_ms)
+                "The lab supports values from {} to {max_text}. Choose one in that range.",
+                words(min_ms)
             ));
         }
         if !ms.is_multiple_of(SECOND) {
@@ -109,8 +109,8 @@ impl TimesField {
         Ok(ms)
     }
 
-    fn explain(self, why: DurationError) -> String {
-        let text = match why {
+    fn explain(self, error: DurationError) -> String {
+        let text = match error {
             DurationError::Empty if self == TimesField::AtLeast => {
                 "Write a length of time such as `90s`, or 0 for no minimum."
             }
@@ -152,7 +152,7 @@ impl TimesForm {
         let times =
             Times { period_ms, usual_ms, slowest_ms, late_ms, at_least_ms, at_most_ms, is_renewed: self.is_renewed };
         if problems.is_empty() {
-            problems = conflicts(&times);
+            problems = conflicts_between_fields(&times);
         }
         if problems.is_empty() { Ok(times) } else { Err(problems) }
     }
@@ -167,7 +167,7 @@ impl TimesForm {
     }
 }
 
-fn conflicts(times: &Times) -> Vec<FieldProblem> {
+fn conflicts_between_fields(times: &Times) -> Vec<FieldProblem> {
     let mut problems = Vec::new();
     let mut add = |field, text| problems.push(FieldProblem { field, text });
     if times.slowest_ms < times.usual_ms {

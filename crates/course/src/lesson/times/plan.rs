@@ -17,15 +17,15 @@ use crate::lesson::scripts::CRON;
 pub(super) const MAX_TICKS: u64 = 30;
 pub(super) const MAX_RENEWALS: u64 = 50;
 /// A run has this many ticks if nothing keeps one out.
-const USUAL_TICKS: u64 = 3;
-/// The length of a run that has nothing to do.
-const NO_WORK_MS: u64 = 50;
+const DEFAULT_TICK_COUNT: u64 = 3;
+/// The length of a job that has nothing to do.
+const INSTANT_JOB_MS: u64 = 50;
 /// The user's times are whole seconds, so whatever is off by this much never ties with one of them.
 const TIE_BREAK_MS: u64 = 500;
-/// A crash keeps this distance from a renewal.
-const CRASH_GAP_MS: u64 = 2 * SECOND;
-/// `pass_time` stops exactly at only its first timers, so one step may not span many renewals.
-const LEASES_PER_STEP: u64 = 4;
+const MIN_CRASH_TO_RENEWAL_MS: u64 = 2 * SECOND;
+/// How many leases one `pass_time` step may span. Such a step is exact only for its first timers, so it must not span
+/// many renewals.
+const MAX_LEASES_PER_STEP: u64 = 4;
 
 /// One run. All its times count from the moment at which the first tick is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,13 +36,12 @@ pub struct RunPlan {
     pub events: Vec<(u64, PlannedEvent)>,
     /// How long A's job takes, and how long B's does.
     pub work_ms: [u64; 2],
-    /// When the first lock ends.
-    pub(super) free_ms: u64,
+    pub(super) first_lock_end_ms: u64,
     end_ms: u64,
     /// The lease of the runs that finish. It is longer than the user's where that would need too many renewals.
     lease_ms: u64,
     /// The ticks that are not played, because they lie between two that the same lock keeps out.
-    pub(super) ticks_left_out: u64,
+    pub(super) unplayed_tick_count: u64,
     /// What the run shows if each move comes at its time. A busy machine can move one past the end of a lock.
     pub(super) expected_findings: Findings,
 }
@@ -63,17 +62,17 @@ impl RunPlan {
             times,
             events: Vec::new(),
             work_ms: [times.usual_ms; 2],
-            free_ms: 0,
+            first_lock_end_ms: 0,
             end_ms: 0,
             lease_ms: times.at_most_ms,
-            ticks_left_out: 0,
+            unplayed_tick_count: 0,
             expected_findings: Findings::default(),
         };
         match case {
-            TimesCase::LateTimer => plan.late_timer(),
-            TimesCase::Ordinary => plan.whole_run(times.usual_ms),
-            TimesCase::Slowest => plan.whole_run(times.slowest_ms),
-            TimesCase::Crash => plan.crash(),
+            TimesCase::LateTimer => plan.plan_late_timer(),
+            TimesCase::Ordinary => plan.plan_whole_run(times.usual_ms),
+            TimesCase::Slowest => plan.plan_whole_run(times.slowest_ms),
+            TimesCase::Crash => plan.plan_crash(),
         }
         plan
     }
@@ -91,87 +90,90 @@ impl RunPlan {
     }
 
     /// How long a run keeps the lock.
-    fn held_ms(&self, work_ms: u64) -> u64 {
+    fn lock_held_ms(&self, work_ms: u64) -> u64 {
         let wanted_ms = work_ms.max(self.times.at_least_ms);
         if self.times.is_renewed { wanted_ms } else { wanted_ms.min(self.times.at_most_ms) }
     }
 
-    fn late_timer(&mut self) {
+    fn plan_late_timer(&mut self) {
         let Times { period_ms, late_ms, at_least_ms, .. } = self.times;
         // In production a tie goes either way, so B comes just after the lock has ended.
         let late_ms = if late_ms == at_least_ms { late_ms + TIE_BREAK_MS } else { late_ms };
-        self.work_ms = [NO_WORK_MS; 2];
-        self.free_ms = self.held_ms(NO_WORK_MS);
-        let is_repeated = late_ms > self.free_ms;
-        let last_free_ms = if is_repeated { late_ms + self.free_ms } else { self.free_ms };
+        self.work_ms = [INSTANT_JOB_MS; 2];
+        self.first_lock_end_ms = self.lock_held_ms(INSTANT_JOB_MS);
+        let is_repeated = late_ms > self.first_lock_end_ms;
+        let last_free_ms = if is_repeated { late_ms + self.first_lock_end_ms } else { self.first_lock_end_ms };
         // A minimum that keeps the next tick out is the ordinary run's subject.
-        let count = if last_free_ms + SECOND <= period_ms { USUAL_TICKS } else { 1 };
-        for due_ms in (0..count).map(|tick| tick * period_ms) {
+        let tick_count = if last_free_ms + SECOND <= period_ms { DEFAULT_TICK_COUNT } else { 1 };
+        for due_ms in (0..tick_count).map(|tick| tick * period_ms) {
             self.events.extend([(due_ms, PlannedEvent::Tick("A")), (due_ms + late_ms, PlannedEvent::LateTick)]);
         }
-        self.expected_findings.paid_twice = if is_repeated { count } else { 0 };
-        self.end_ms = (count - 1) * period_ms + late_ms.max(last_free_ms);
+        self.expected_findings.paid_twice = if is_repeated { tick_count } else { 0 };
+        self.end_ms = (tick_count - 1) * period_ms + late_ms.max(last_free_ms);
     }
 
-    fn whole_run(&mut self, work_ms: u64) {
-        let start_ms = self.first_tick_delay_ms(&[work_ms, self.held_ms(work_ms)]);
+    fn plan_whole_run(&mut self, work_ms: u64) {
+        let start_ms = self.first_tick_delay_ms(&[work_ms, self.lock_held_ms(work_ms)]);
         self.events.push((start_ms, PlannedEvent::Tick("A")));
         self.work_ms[0] = work_ms;
-        self.free_ms = start_ms + self.held_ms(work_ms);
-        let next_run_ms = self.later_ticks();
+        self.first_lock_end_ms = start_ms + self.lock_held_ms(work_ms);
+        let next_run_ms = self.plan_later_ticks();
         self.expected_findings.overlaps = next_run_ms < start_ms + work_ms;
         self.end_ms = self.end_ms.max(start_ms + work_ms);
         self.limit_renewals(vec![work_ms], MAX_RENEWALS);
     }
 
     /// A crashes halfway through its run, and before the next tick.
-    fn crash(&mut self) {
+    fn plan_crash(&mut self) {
         let Times { period_ms, usual_ms, at_most_ms, is_renewed, .. } = self.times;
-        let half_ms = at_most_ms / 2;
-        let mut crash_ms = usual_ms.min(period_ms).min(at_most_ms * if is_renewed { MAX_RENEWALS / 2 } else { 1 }) / 2;
-        let renewals = if is_renewed { crash_ms / half_ms } else { 0 };
+        let renewal_interval_ms = at_most_ms / 2;
+        let max_leases = if is_renewed { MAX_RENEWALS / 2 } else { 1 };
+        let mut crash_ms = usual_ms.min(period_ms).min(at_most_ms * max_leases) / 2;
+        let renewals = if is_renewed { crash_ms / renewal_interval_ms } else { 0 };
         if renewals > 0 {
-            crash_ms = crash_ms.max(renewals * half_ms + CRASH_GAP_MS);
+            crash_ms = crash_ms.max(renewals * renewal_interval_ms + MIN_CRASH_TO_RENEWAL_MS);
         }
         if is_renewed {
-            crash_ms = crash_ms.min((renewals + 1) * half_ms - CRASH_GAP_MS);
+            crash_ms = crash_ms.min((renewals + 1) * renewal_interval_ms - MIN_CRASH_TO_RENEWAL_MS);
         }
-        let held_ms = renewals * half_ms + at_most_ms;
+        let held_ms = renewals * renewal_interval_ms + at_most_ms;
         // Half of an odd lease would cancel the half second that prevents a tie.
         let start_ms = self.first_tick_delay_ms(&[held_ms]) + held_ms % SECOND;
         self.events.extend([(start_ms, PlannedEvent::Tick("A")), (start_ms + crash_ms, PlannedEvent::Crash)]);
-        self.free_ms = start_ms + held_ms;
-        self.later_ticks();
+        self.first_lock_end_ms = start_ms + held_ms;
+        self.plan_later_ticks();
         self.expected_findings.is_first_lost = true;
         self.limit_renewals(Vec::new(), MAX_RENEWALS - renewals);
     }
 
     /// Gives B the ticks that A's lock keeps out, and then those that run. Returns the time of the first that runs.
-    fn later_ticks(&mut self) -> u64 {
+    fn plan_later_ticks(&mut self) -> u64 {
         let Times { period_ms, usual_ms, .. } = self.times;
-        let skipped = self.free_ms / period_ms;
-        let mut numbers: Vec<u64> = if skipped + 2 <= MAX_TICKS { (1..=skipped).collect() } else { vec![1, skipped] };
-        self.ticks_left_out = skipped - numbers.len() as u64;
+        let skipped = self.first_lock_end_ms / period_ms;
+        let mut tick_numbers: Vec<u64> =
+            if skipped + 2 <= MAX_TICKS { (1..=skipped).collect() } else { vec![1, skipped] };
+        self.unplayed_tick_count = skipped - tick_numbers.len() as u64;
         self.expected_findings.skipped = skipped;
-        numbers.push(skipped + 1);
+        tick_numbers.push(skipped + 1);
         if skipped == 0 && usual_ms < period_ms {
-            numbers.extend(2..USUAL_TICKS);
+            tick_numbers.extend(2..DEFAULT_TICK_COUNT);
         }
-        for due_ms in numbers.into_iter().map(|number| number * period_ms) {
+        for due_ms in tick_numbers.into_iter().map(|number| number * period_ms) {
             self.events.push((due_ms, PlannedEvent::Tick("B")));
             // The run goes on to the end of the last lock, unless a further tick would come before that.
-            self.end_ms = due_ms + usual_ms.max(self.held_ms(usual_ms).min(period_ms));
+            self.end_ms = due_ms + usual_ms.max(self.lock_held_ms(usual_ms).min(period_ms));
         }
         (skipped + 1) * period_ms
     }
 
     /// While every renewal arrives, the lease's length changes nothing. So a longer one can stand in for it.
-    fn limit_renewals(&mut self, mut runs_ms: Vec<u64>, most: u64) {
-        let runs_of_b = self.events.iter().filter(|(ms, what)| *what == PlannedEvent::Tick("B") && *ms > self.free_ms);
+    fn limit_renewals(&mut self, mut runs_ms: Vec<u64>, max_renewals: u64) {
+        let runs_of_b =
+            self.events.iter().filter(|(ms, event)| *event == PlannedEvent::Tick("B") && *ms > self.first_lock_end_ms);
         runs_ms.extend(runs_of_b.map(|_| self.times.usual_ms));
         let renewals: u64 = runs_ms.iter().map(|ms| ms / (self.lease_ms / 2)).sum();
-        if self.times.is_renewed && renewals > most {
-            self.lease_ms = (2 * runs_ms.iter().sum::<u64>()).div_ceil(most).next_multiple_of(MINUTE);
+        if self.times.is_renewed && renewals > max_renewals {
+            self.lease_ms = (2 * runs_ms.iter().sum::<u64>()).div_ceil(max_renewals).next_multiple_of(MINUTE);
         }
     }
 
@@ -191,17 +193,17 @@ impl RunPlan {
                 "This run has only one tick, because the lock is still taken when the next one is due.".to_owned(),
             );
         }
-        if self.ticks_left_out > 0 {
+        if self.unplayed_tick_count > 0 {
             notes.push(format!(
                 "The run plays the first and the last skipped tick, and only counts the {} between them.",
-                ticks(self.ticks_left_out, "")
+                ticks(self.unplayed_tick_count, "")
             ));
         }
         if self.lease_ms != self.times.at_most_ms {
-            let who = if self.case == TimesCase::Crash { "B has" } else { "it has" };
+            let lease_owner = if self.case == TimesCase::Crash { "B has" } else { "it has" };
             notes.push(format!(
-                "A run plays at most {MAX_RENEWALS} renewals, so {who} a lease of {} here. That changes nothing as long \
-                 as every renewal arrives.",
+                "A run plays at most {MAX_RENEWALS} renewals, so {lease_owner} a lease of {} here. That changes \
+                 nothing as long as every renewal arrives.",
                 words(self.lease_ms)
             ));
         }
@@ -215,7 +217,7 @@ impl RunPlan {
 
     /// Two plans with the same scenario can share a run.
     pub fn scenario(&self) -> Scenario {
-        let of_a = ReplicaSetup {
+        let setup_of_a = ReplicaSetup {
             work_ms: Some(self.work_ms[0]),
             lease_ms: (self.case == TimesCase::Crash).then_some(self.times.at_most_ms),
             ..ReplicaSetup::default()
@@ -231,7 +233,7 @@ impl RunPlan {
             renews_at_half: self.times.is_renewed,
             gated: Gated::No,
             store_timeout_ms: Setup::by_hand().store_timeout_ms,
-            replica: [("A".to_owned(), of_a)].into(),
+            replica: [("A".to_owned(), setup_of_a)].into(),
             start_time: Some(format!("2027-01-15T02:00:{:02}.{:03}Z", start_ms / SECOND, start_ms % SECOND)),
             schedules: vec![Schedule::new(SCHEDULE, CRON)],
             ..Setup::default()
@@ -253,10 +255,10 @@ impl RunPlan {
         };
         let mut actions = Vec::new();
         let mut now_ms = self.start_ms();
-        for &(at_ms, what) in &self.events {
+        for &(at_ms, event) in &self.events {
             self.pass_time(now_ms, at_ms, &mut actions);
             now_ms = at_ms;
-            actions.push(match what {
+            actions.push(match event {
                 PlannedEvent::Tick(replica) => fire(replica, false),
                 PlannedEvent::LateTick => fire("B", true),
                 PlannedEvent::Crash => Action::Kill(vec!["A".to_owned()]),
@@ -268,8 +270,9 @@ impl RunPlan {
 
     fn pass_time(&self, mut now_ms: u64, until_ms: u64, actions: &mut Vec<Action>) {
         while now_ms < until_ms {
-            let most_ms = self.renewed_lease_ms(now_ms).map_or(DAY, |lease_ms| DAY.min(LEASES_PER_STEP * lease_ms));
-            let ms = most_ms.min(until_ms - now_ms);
+            let max_step_ms =
+                self.renewed_lease_ms(now_ms).map_or(DAY, |lease_ms| DAY.min(MAX_LEASES_PER_STEP * lease_ms));
+            let ms = max_step_ms.min(until_ms - now_ms);
             actions.push(Action::PassTime { ms });
             now_ms += ms;
         }
@@ -281,7 +284,7 @@ impl RunPlan {
         match last {
             PlannedEvent::Tick("A") if self.case == TimesCase::Crash => Some(self.times.at_most_ms),
             _ if self.case != TimesCase::Crash && now_ms < self.start_ms() + self.work_ms[0] => Some(self.lease_ms),
-            PlannedEvent::Tick("B") if *since_ms > self.free_ms && now_ms < since_ms + self.work_ms[1] => {
+            PlannedEvent::Tick("B") if *since_ms > self.first_lock_end_ms && now_ms < since_ms + self.work_ms[1] => {
                 Some(self.lease_ms)
             }
             _ => None,

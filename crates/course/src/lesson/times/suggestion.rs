@@ -5,7 +5,7 @@ use super::duration::words;
 use super::{DAY, HOUR, MINUTE, SECOND, SHORTEST_RENEWED_MS, Times, slightly_less_than, ticks};
 
 /// A lock that ends this long before the next tick leaves room for a first tick that is a moment late.
-const LEAST_GAP_MS: u64 = 2 * SECOND;
+const MIN_GAP_BEFORE_TICK_MS: u64 = 2 * SECOND;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suggestion {
@@ -19,25 +19,30 @@ pub struct Suggestion {
 impl Suggestion {
     /// Reads only the job's four times.
     pub fn for_job(job: Times) -> Suggestion {
-        let (at_least_ms, of_minimum) = minimum(&job);
-        let room_ms = slightly_less_than(job.period_ms).max(at_least_ms);
-        let at_most_ms = rounded_up(3 * job.slowest_ms).max(at_least_ms).min(room_ms).min(DAY);
+        let (at_least_ms, at_least_reason) = suggest_at_least(&job);
+        let max_fixed_lease_ms = slightly_less_than(job.period_ms).max(at_least_ms);
+        let at_most_ms = rounded_up(3 * job.slowest_ms).max(at_least_ms).min(max_fixed_lease_ms).min(DAY);
         let fixed = Times { at_least_ms, at_most_ms, is_renewed: false, ..job };
-        if job.slowest_ms < room_ms {
-            return Suggestion { times: fixed, reasons: vec![of_minimum, about_fixed(&fixed)], fixed: None };
+        if job.slowest_ms < max_fixed_lease_ms {
+            return Suggestion {
+                times: fixed,
+                reasons: vec![at_least_reason, explain_fixed_lease(&fixed)],
+                fixed: None,
+            };
         }
         // With twice the minimum, no renewed run ends before the minimum does.
-        let at_most_ms = (2 * at_least_ms).max(MINUTE.min(room_ms)).clamp(SHORTEST_RENEWED_MS, DAY);
+        let at_most_ms = (2 * at_least_ms).max(MINUTE.min(max_fixed_lease_ms)).clamp(SHORTEST_RENEWED_MS, DAY);
         let times = Times { at_most_ms, is_renewed: true, ..fixed };
         let fixed = Times { at_most_ms: rounded_up(job.slowest_ms * 3 / 2).max(at_least_ms).min(DAY), ..fixed };
-        Suggestion { times, reasons: vec![of_minimum, about_renewed(&times, &fixed)], fixed: Some(fixed) }
+        Suggestion { times, reasons: vec![at_least_reason, explain_renewed_lease(&times, &fixed)], fixed: Some(fixed) }
     }
 }
 
-fn minimum(job: &Times) -> (u64, String) {
+/// Returns a value for `lockAtLeastFor` in milliseconds, and the reason for it.
+fn suggest_at_least(job: &Times) -> (u64, String) {
     let late = words(job.late_ms);
     let halfway_ms = job.late_ms.midpoint(job.period_ms) / SECOND * SECOND;
-    let ms = rounded_up(2 * job.late_ms).min(halfway_ms).min(job.period_ms - LEAST_GAP_MS).min(DAY);
+    let ms = rounded_up(2 * job.late_ms).min(halfway_ms).min(job.period_ms - MIN_GAP_BEFORE_TICK_MS).min(DAY);
     let reason = if ms > job.late_ms {
         format!(
             "`lockAtLeastFor` is {}, which outlasts a timer that is {late} late and still ends before the next tick.",
@@ -56,7 +61,7 @@ fn minimum(job: &Times) -> (u64, String) {
     (ms, reason)
 }
 
-fn about_fixed(times: &Times) -> String {
+fn explain_fixed_lease(times: &Times) -> String {
     let [at_most, slowest] = [times.at_most_ms, times.slowest_ms].map(words);
     if times.at_most_ms <= times.slowest_ms {
         return format!(
@@ -77,28 +82,29 @@ fn about_fixed(times: &Times) -> String {
     reason
 }
 
-fn about_renewed(times: &Times, fixed: &Times) -> String {
-    let [at_most, slowest, period, long] =
+fn explain_renewed_lease(times: &Times, fixed: &Times) -> String {
+    let [at_most, slowest, period, fixed_lease] =
         [times.at_most_ms, times.slowest_ms, times.period_ms, fixed.at_most_ms].map(words);
     let mut reason = format!(
         "No fixed lease suits both your slowest run and a crash: it would have to be well above {slowest}, and below the \
          period of {period}."
     );
-    let cost = fixed.at_most_ms / times.period_ms;
-    if cost > 0 {
-        reason += &format!(" With a fixed lease of {long}, a crash costs {}.", ticks(cost, "more "));
+    let ticks_lost_in_crash = fixed.at_most_ms / times.period_ms;
+    if ticks_lost_in_crash > 0 {
+        reason +=
+            &format!(" With a fixed lease of {fixed_lease}, a crash costs {}.", ticks(ticks_lost_in_crash, "more "));
     }
     reason += &format!(
         " A renewed lease of {at_most} lasts as long as the run does, and ends at most {at_most} after a crash."
     );
-    if times.at_most_ms + LEAST_GAP_MS > times.period_ms {
+    if times.at_most_ms + MIN_GAP_BEFORE_TICK_MS > times.period_ms {
         reason += match times.at_most_ms {
             SHORTEST_RENEWED_MS => " ShedLock can’t renew a shorter lease",
             _ => " With less than twice the minimum, ShedLock could free the lock early",
         };
         reason += ", so a crash still costs more than its own tick.";
     }
-    if times.slowest_ms + LEAST_GAP_MS > times.period_ms {
+    if times.slowest_ms + MIN_GAP_BEFORE_TICK_MS > times.period_ms {
         reason += " A tick that comes during a run is skipped, because the runs would overlap otherwise.";
     }
     reason

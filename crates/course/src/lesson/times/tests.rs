@@ -188,8 +188,8 @@ proptest! {
         for plan in TimesCase::ALL.map(|case| RunPlan::new(case, times)) {
             let ticks: Vec<u64> = plan.events.iter().filter(|(_, what)| matches!(what, PlannedEvent::Tick(_))).map(|(ms, _)| *ms).collect();
             prop_assert!(ticks.len() as u64 <= MAX_TICKS && plan.events.is_sorted_by_key(|(ms, _)| *ms), "{plan:?}");
-            prop_assert!(ticks[1..].iter().all(|ms| ms.abs_diff(plan.free_ms) >= 500), "{plan:?}");
-            prop_assert!(plan.case == TimesCase::LateTimer || ticks.last() > Some(&plan.free_ms), "{plan:?}");
+            prop_assert!(ticks[1..].iter().all(|ms| ms.abs_diff(plan.first_lock_end_ms) >= 500), "{plan:?}");
+            prop_assert!(plan.case == TimesCase::LateTimer || ticks.last() > Some(&plan.first_lock_end_ms), "{plan:?}");
             let scenario = plan.scenario();
             prop_assert!(scenario.steps.len() < 150 && scenario.setup.check_minimum().is_ok(), "{plan:?}");
             let passes = scenario.steps.iter().filter_map(|step| if let Action::PassTime { ms } = step.action { Some(ms) } else { None });
@@ -197,7 +197,7 @@ proptest! {
             if times.is_renewed && plan.case != TimesCase::LateTimer {
                 let renewals = |replica, work_ms: u64| work_ms / (scenario.setup.of_replica(replica).lease_ms / 2);
                 let of_a = if plan.case == TimesCase::Crash { plan.events[1].0 - ticks[0] } else { plan.work_ms[0] };
-                let runs_of_b = ticks.iter().filter(|ms| **ms > plan.free_ms).count() as u64;
+                let runs_of_b = ticks.iter().filter(|ms| **ms > plan.first_lock_end_ms).count() as u64;
                 prop_assert!(renewals("A", of_a) + runs_of_b * renewals("B", plan.work_ms[1]) <= MAX_RENEWALS, "{plan:?}");
             }
         }

@@ -35,13 +35,13 @@ impl CustomNames {
     }
 
     /// Takes the line if it defines a name that the exercise does not have, and returns whether it did.
-    pub fn define(&mut self, line: &[FormulaToken], wanted: &[RequiredFormula]) -> Result<bool, Mistake> {
+    pub fn define(&mut self, line: &[FormulaToken], required: &[RequiredFormula]) -> Result<bool, Mistake> {
         let [FormulaToken { kind: TokenKind::Name(name), position }, _, expression @ ..] = line else {
             return Ok(false);
         };
-        let variables: BTreeMap<_, _> = wanted.iter().flat_map(|formula| formula.variables).copied().collect();
-        let is_wanted = wanted.iter().any(|formula| formula.name == name);
-        if is_wanted || variables.contains_key(name.as_str()) || KEYWORDS.contains(&name.as_str()) {
+        let variables: BTreeMap<_, _> = required.iter().flat_map(|formula| formula.variables).copied().collect();
+        let is_required = required.iter().any(|formula| formula.name == name);
+        if is_required || variables.contains_key(name.as_str()) || KEYWORDS.contains(&name.as_str()) {
             return Ok(false);
         }
         parse::right_side(line, position.line, &Vec::from_iter(variables))?;

@@ -29,7 +29,10 @@ pub(super) fn value(
 ) -> Result<FormulaValue, Mistake> {
     // A chain such as `1 + 1 + …` is as deep as it is long, so recursion on first operands could overflow the stack.
     let chain: Vec<&SyntaxTree> = std::iter::successors(Some(tree), |tree| first_operand(tree)).collect();
-    chain.iter().rev().try_fold(FormulaValue::Number(0), |first, tree| apply(tree, first, variables))
+    chain
+        .iter()
+        .rev()
+        .try_fold(FormulaValue::Number(0), |first_operand_value, tree| apply(tree, first_operand_value, variables))
 }
 
 fn first_operand(tree: &SyntaxTree) -> Option<&SyntaxTree> {
@@ -43,7 +46,7 @@ fn first_operand(tree: &SyntaxTree) -> Option<&SyntaxTree> {
 /// The value of `tree`, given the value of its first operand if it has one.
 fn apply(
     tree: &SyntaxTree,
-    first: FormulaValue,
+    first_operand_value: FormulaValue,
     variables: &dyn Fn(&str) -> Option<FormulaValue>,
 ) -> Result<FormulaValue, Mistake> {
     let too_large = || tree.position.mistake("the result of this operation is too large");
@@ -53,26 +56,28 @@ fn apply(
         SyntaxNode::Variable(name) => {
             variables(name).ok_or_else(|| tree.position.mistake(format!("`{name}` has no value here")))?
         }
-        SyntaxNode::Negative(_) => FormulaValue::Number(first.number().checked_neg().ok_or_else(too_large)?),
-        SyntaxNode::Not(_) => FormulaValue::Bool(!first.bool()),
+        SyntaxNode::Negative(_) => {
+            FormulaValue::Number(first_operand_value.number().checked_neg().ok_or_else(too_large)?)
+        }
+        SyntaxNode::Not(_) => FormulaValue::Bool(!first_operand_value.bool()),
         SyntaxNode::Fraction(..) => {
             return Err(tree.position.mistake("a decimal fraction can only be used to multiply or divide"));
         }
         SyntaxNode::Scaled(_, _, 0) => return Err(tree.position.mistake("a division by zero")),
         SyntaxNode::Scaled(_, numerator, denominator) => {
-            let scaled = i128::from(first.number()) * i128::from(*numerator);
+            let scaled = i128::from(first_operand_value.number()) * i128::from(*numerator);
             FormulaValue::Number(scaled.div_euclid(i128::from(*denominator)).try_into().map_err(|_| too_large())?)
         }
         SyntaxNode::Binary(operator, operand) => {
             // `and` and `or` short-circuit.
-            match (operator, first) {
+            match (operator, first_operand_value) {
                 (Operator::And, FormulaValue::Bool(false)) | (Operator::Or, FormulaValue::Bool(true)) => {
-                    return Ok(first);
+                    return Ok(first_operand_value);
                 }
                 _ => {}
             }
             let right = value(&operand[1], variables)?;
-            let (a, b) = (first.number(), right.number());
+            let (a, b) = (first_operand_value.number(), right.number());
             let number = |n: Option<i64>| n.map(FormulaValue::Number).ok_or_else(too_large);
             match operator {
                 Operator::Add => number(a.checked_add(b))?,

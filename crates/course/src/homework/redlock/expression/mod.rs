@@ -33,7 +33,7 @@ pub enum Type {
 }
 
 impl Type {
-    fn words(self) -> &'static str {
+    fn description(self) -> &'static str {
         match self {
             Type::Number => "a number",
             Type::Bool => "true or false",
@@ -75,23 +75,23 @@ impl ParsedFormula {
     }
 }
 
-/// Parses a submission, and returns its expressions in the order of `wanted`. Each name must be defined exactly once.
-pub fn read(text: &str, wanted: &[RequiredFormula]) -> Result<Vec<ParsedFormula>, Mistake> {
-    let mut found: Vec<Option<ParsedFormula>> = vec![None; wanted.len()];
+/// Parses a submission, and returns its expressions in the order of `required`. Each name must be defined exactly once.
+pub fn read(text: &str, required: &[RequiredFormula]) -> Result<Vec<ParsedFormula>, Mistake> {
+    let mut formulas: Vec<Option<ParsedFormula>> = vec![None; required.len()];
     let mut custom_names = custom_names::CustomNames::default();
     for (line, number) in text.lines().zip(1..) {
         let tokens = custom_names.expand(token::tokens(line, number)?)?;
-        if custom_names.define(&tokens, wanted)? {
+        if custom_names.define(&tokens, required)? {
             continue;
         }
-        let Some(definition) = parse::definition(&tokens, number, wanted)? else { continue };
-        let at = &mut found[definition.index];
-        if at.is_some() {
-            return Err(definition.position.mistake(format!("`{}` is defined twice", wanted[definition.index].name)));
+        let Some(definition) = parse::definition(&tokens, number, required)? else { continue };
+        let formula_slot = &mut formulas[definition.index];
+        if formula_slot.is_some() {
+            return Err(definition.position.mistake(format!("`{}` is defined twice", required[definition.index].name)));
         }
-        *at = Some(ParsedFormula(definition.tree));
+        *formula_slot = Some(ParsedFormula(definition.tree));
     }
     let end = SourcePosition { line: text.lines().count().max(1).try_into().unwrap_or(u32::MAX), column: 1 };
-    let missing = |wanted: &RequiredFormula| end.mistake(format!("`{}` is not defined", wanted.name));
-    found.into_iter().zip(wanted).map(|(found, wanted)| found.ok_or_else(|| missing(wanted))).collect()
+    let missing = |required: &RequiredFormula| end.mistake(format!("`{}` is not defined", required.name));
+    formulas.into_iter().zip(required).map(|(formula, required)| formula.ok_or_else(|| missing(required))).collect()
 }

@@ -46,7 +46,7 @@ pub(super) enum Operator {
 }
 
 pub(super) struct Definition {
-    /// Which of the required formulas this line defines, as an index into the `wanted` slice.
+    /// Which of the required formulas this line defines, as an index into the `required` slice.
     pub index: usize,
     pub position: SourcePosition,
     pub tree: SyntaxTree,
@@ -56,21 +56,26 @@ pub(super) struct Definition {
 pub(super) fn definition(
     tokens: &[FormulaToken],
     line: u32,
-    wanted: &[RequiredFormula],
+    required: &[RequiredFormula],
 ) -> Result<Option<Definition>, Mistake> {
     let Some(first) = tokens.first() else { return Ok(None) };
-    let names = || wanted.iter().map(|wanted| format!("`{}`", wanted.name)).collect::<Vec<_>>().join(", ");
+    let names = || required.iter().map(|required| format!("`{}`", required.name)).collect::<Vec<_>>().join(", ");
     let index = match &first.kind {
-        TokenKind::Name(name) => wanted.iter().position(|wanted| wanted.name == name),
+        TokenKind::Name(name) => required.iter().position(|required| required.name == name),
         _ => None,
     };
     let index = index.ok_or_else(|| {
         first.position.mistake(format!("`{}` cannot be defined (allowed: {})", first.kind.text(), names()))
     })?;
-    let (tree, value_type) = right_side(tokens, line, wanted[index].variables)?;
-    let expected = wanted[index].value_type;
+    let (tree, value_type) = right_side(tokens, line, required[index].variables)?;
+    let expected = required[index].value_type;
     if value_type != expected {
-        let what = format!("`{}` must be {}, but this is {}", wanted[index].name, expected.words(), value_type.words());
+        let what = format!(
+            "`{}` must be {}, but this is {}",
+            required[index].name,
+            expected.description(),
+            value_type.description()
+        );
         return Err(tree.position.mistake(what));
     }
     Ok(Some(Definition { index, position: first.position, tree }))
@@ -78,10 +83,10 @@ pub(super) fn definition(
 
 /// Parses what follows the name at the start of a line.
 pub(super) fn right_side(tokens: &[FormulaToken], line: u32, variables: &[(&'static str, Type)]) -> Parsed {
-    let mut parser = Parser { tokens, at: 1, line, variables, depth: 0 };
+    let mut parser = Parser { tokens, next_index: 1, line, variables, depth: 0 };
     parser.expect("=")?;
     let (tree, value_type) = parser.expression()?;
-    if let Some(token) = parser.tokens.get(parser.at) {
+    if let Some(token) = parser.tokens.get(parser.next_index) {
         return Err(token
             .position
             .mistake(format!("unexpected `{}` after the end of the expression", token.kind.text())));
@@ -91,7 +96,7 @@ pub(super) fn right_side(tokens: &[FormulaToken], line: u32, variables: &[(&'sta
 
 struct Parser<'a> {
     tokens: &'a [FormulaToken],
-    at: usize,
+    next_index: usize,
     line: u32,
     variables: &'a [(&'static str, Type)],
     depth: u8,
@@ -100,13 +105,13 @@ struct Parser<'a> {
 type Parsed = Result<(SyntaxTree, Type), Mistake>;
 
 impl Parser<'_> {
-    fn next(&self) -> Option<&TokenKind> {
-        self.tokens.get(self.at).map(|token| &token.kind)
+    fn peek(&self) -> Option<&TokenKind> {
+        self.tokens.get(self.next_index).map(|token| &token.kind)
     }
 
     /// The position of the next token, or the end of the line.
     fn position(&self) -> SourcePosition {
-        match (self.tokens.get(self.at), self.tokens.last()) {
+        match (self.tokens.get(self.next_index), self.tokens.last()) {
             (Some(token), _) => token.position,
             (None, Some(last)) => {
                 let length = u32::try_from(last.kind.text().chars().count()).unwrap_or_default();
@@ -117,9 +122,9 @@ impl Parser<'_> {
     }
 
     fn expect(&mut self, sign: &'static str) -> Result<(), Mistake> {
-        match self.next() {
+        match self.peek() {
             Some(TokenKind::Symbol(found)) if *found == sign => {
-                self.at += 1;
+                self.next_index += 1;
                 Ok(())
             }
             Some(other) => Err(self.position().mistake(format!("`{sign}` expected, not `{}`", other.text()))),
@@ -128,14 +133,14 @@ impl Parser<'_> {
     }
 
     /// Takes the next token if it is one of these operators.
-    fn operator(&mut self, operators: &[(&str, Operator)]) -> Option<Operator> {
-        let text = match self.next()? {
+    fn take_operator(&mut self, operators: &[(&str, Operator)]) -> Option<Operator> {
+        let text = match self.peek()? {
             TokenKind::Symbol(sign) => (*sign).to_owned(),
             TokenKind::Name(name) => name.clone(),
             TokenKind::Number(_) | TokenKind::Fraction(..) => return None,
         };
         let (_, operator) = operators.iter().find(|(name, _)| *name == text)?;
-        self.at += 1;
+        self.next_index += 1;
         Some(*operator)
     }
 
@@ -144,11 +149,11 @@ impl Parser<'_> {
         if self.depth > MAX_DEPTH {
             return Err(self.position().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
-        let read = self.left_associative(&[("or", Operator::Or)], |parser| {
+        let parsed = self.left_associative(&[("or", Operator::Or)], |parser| {
             parser.left_associative(&[("and", Operator::And)], Parser::comparison)
         });
         self.depth -= 1;
-        read
+        parsed
     }
 
     /// Parses a left-associative chain of operators of equal precedence.
@@ -156,27 +161,27 @@ impl Parser<'_> {
         let (mut tree, mut value_type) = operand(self)?;
         loop {
             let position = self.position();
-            let Some(operator) = self.operator(operators) else { return Ok((tree, value_type)) };
+            let Some(operator) = self.take_operator(operators) else { return Ok((tree, value_type)) };
             let right = operand(self)?;
             (tree, value_type) = binary(operator, position, (tree, value_type), right)?;
         }
     }
 
     fn comparison(&mut self) -> Parsed {
-        if self.next() == Some(&TokenKind::Name("not".to_owned())) {
+        if self.peek() == Some(&TokenKind::Name("not".to_owned())) {
             let position = self.position();
-            self.at += 1;
+            self.next_index += 1;
             let (tree, value_type) = self.nested(Parser::comparison)?;
             check_type(&tree, value_type, Type::Bool, "`not`")?;
             return Ok((SyntaxTree { position, node: SyntaxNode::Not(Box::new(tree)) }, Type::Bool));
         }
         let left = self.sum()?;
         let position = self.position();
-        match self.operator(COMPARISONS) {
+        match self.take_operator(COMPARISONS) {
             Some(operator) => {
                 let right = self.sum()?;
                 let both = binary(operator, position, left, right)?;
-                match self.operator(COMPARISONS) {
+                match self.take_operator(COMPARISONS) {
                     Some(_) => Err(position.mistake("two comparisons cannot be chained; join them with `and`")),
                     None => Ok(both),
                 }
@@ -191,22 +196,22 @@ impl Parser<'_> {
         })
     }
 
-    fn nested(&mut self, read: fn(&mut Self) -> Parsed) -> Parsed {
+    fn nested(&mut self, parse: fn(&mut Self) -> Parsed) -> Parsed {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
             return Err(self.position().mistake(format!("the expression is nested more than {MAX_DEPTH} levels deep")));
         }
-        let parsed = read(self);
+        let parsed = parse(self);
         self.depth -= 1;
         parsed
     }
 
     fn operand(&mut self) -> Parsed {
         let position = self.position();
-        let Some(kind) = self.next().cloned() else {
+        let Some(kind) = self.peek().cloned() else {
             return Err(position.mistake("a value is missing at the end of the expression"));
         };
-        self.at += 1;
+        self.next_index += 1;
         match kind {
             TokenKind::Number(n) => Ok((SyntaxTree { position, node: SyntaxNode::Number(n) }, Type::Number)),
             TokenKind::Fraction(_, numerator, denominator) => {
@@ -222,13 +227,13 @@ impl Parser<'_> {
                 self.expect(")")?;
                 Ok(inner)
             }
-            TokenKind::Name(name) => self.name(name, position),
+            TokenKind::Name(name) => self.parse_name(name, position),
             TokenKind::Symbol("=") => Err(position.mistake("`=` defines a name; use `==` to compare")),
             TokenKind::Symbol(sign) => Err(position.mistake(format!("a value is missing before `{sign}`"))),
         }
     }
 
-    fn name(&mut self, name: String, position: SourcePosition) -> Parsed {
+    fn parse_name(&mut self, name: String, position: SourcePosition) -> Parsed {
         match name.as_str() {
             "true" | "false" => Ok((SyntaxTree { position, node: SyntaxNode::Bool(name == "true") }, Type::Bool)),
             "min" | "max" => {
@@ -260,28 +265,30 @@ const COMPARISONS: &[(&str, Operator)] = &[
     ("!=", Operator::Unequal),
 ];
 
-fn check_type(tree: &SyntaxTree, value_type: Type, expected: Type, by: &str) -> Result<(), Mistake> {
+fn check_type(tree: &SyntaxTree, value_type: Type, expected: Type, operator_name: &str) -> Result<(), Mistake> {
     match value_type == expected {
         true => Ok(()),
         false if value_type == Type::Fraction => Err(tree.position.mistake(
             "a decimal fraction can only be used to multiply or divide a whole number, \
              as in `lease * 0.99` or `lease / 1.01`",
         )),
-        false => {
-            Err(tree.position.mistake(format!("{by} takes {}, but this is {}", expected.words(), value_type.words())))
-        }
+        false => Err(tree.position.mistake(format!(
+            "{operator_name} takes {}, but this is {}",
+            expected.description(),
+            value_type.description()
+        ))),
     }
 }
 
 fn binary(operator: Operator, position: SourcePosition, left: (SyntaxTree, Type), right: (SyntaxTree, Type)) -> Parsed {
     use Operator::*;
-    let (takes, gives) = match operator {
+    let (operand_type, result_type) = match operator {
         Add | Subtract | Multiply | Divide | Min | Max => (Type::Number, Type::Number),
         Less | LessOrEqual | Greater | GreaterOrEqual | Equal | Unequal => (Type::Number, Type::Bool),
         And | Or => (Type::Bool, Type::Bool),
     };
     let scaled = |operand: SyntaxTree, numerator, denominator| {
-        Ok((SyntaxTree { position, node: SyntaxNode::Scaled(Box::new(operand), numerator, denominator) }, gives))
+        Ok((SyntaxTree { position, node: SyntaxNode::Scaled(Box::new(operand), numerator, denominator) }, result_type))
     };
     match (operator, (&left.0.node, left.1), (&right.0.node, right.1)) {
         (Multiply, (_, Type::Number), (&SyntaxNode::Fraction(numerator, denominator), _)) => {
@@ -296,9 +303,9 @@ fn binary(operator: Operator, position: SourcePosition, left: (SyntaxTree, Type)
         _ => {}
     }
     for (tree, value_type) in [&left, &right] {
-        check_type(tree, *value_type, takes, &format!("`{}`", operator.text()))?;
+        check_type(tree, *value_type, operand_type, &format!("`{}`", operator.text()))?;
     }
-    Ok((SyntaxTree { position, node: SyntaxNode::Binary(operator, Box::new([left.0, right.0])) }, gives))
+    Ok((SyntaxTree { position, node: SyntaxNode::Binary(operator, Box::new([left.0, right.0])) }, result_type))
 }
 
 impl Operator {

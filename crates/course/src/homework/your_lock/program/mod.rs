@@ -7,7 +7,7 @@ use film::span;
 
 use super::answer::LockAnswer;
 
-const ADDED_MARK: &str = "\nYour lock passed without the done mark, in an earlier release. This job uses the mark \
+const ADDED_MARK_NOTE: &str = "\nYour lock passed without the done mark, in an earlier release. This job uses the mark \
     anyway, because without it a replica that gets the lock after the payment would pay again.\n";
 
 /// How the wait compares with the lease. The test's short times keep this, so that it has the same outcomes.
@@ -30,7 +30,7 @@ impl WaitLength {
     }
 
     /// The wait beside the test's lease of 6 s.
-    fn in_test_s(self) -> u64 {
+    fn test_wait_seconds(self) -> u64 {
         match self {
             WaitLength::Zero => 0,
             WaitLength::ShorterThanLease => 3,
@@ -38,7 +38,7 @@ impl WaitLength {
         }
     }
 
-    fn without_key(self) -> &'static str {
+    fn outcome_without_key(self) -> &'static str {
         match self {
             WaitLength::Zero => {
                 "Your lock does not wait, so only a replica whose timer is late would pay again. To see the tick paid \
@@ -50,7 +50,7 @@ impl WaitLength {
         }
     }
 
-    fn after_crash(self) -> &'static str {
+    fn outcome_after_crash(self) -> &'static str {
         match self {
             WaitLength::Zero | WaitLength::ShorterThanLease => {
                 "The other replica gives up before the crashed holder's lease ends, so the report says \"never paid\"."
@@ -68,7 +68,8 @@ pub fn files(lock: &LockAnswer) -> Vec<(String, String)> {
     let job = include_str!("job.py")
         .replace("\"LEASE_S\", 300,", &format!("\"LEASE_S\", {},", lock.lease_ms / 1000))
         .replace("\"WAIT_S\", 30,", &format!("\"WAIT_S\", {},", lock.wait_ms / 1000));
-    let test = include_str!("aegis.toml").replace("WAIT_S=3", &format!("WAIT_S={}", WaitLength::of(lock).in_test_s()));
+    let test =
+        include_str!("aegis.toml").replace("WAIT_S=3", &format!("WAIT_S={}", WaitLength::of(lock).test_wait_seconds()));
     let mut files = vec![
         ("README.md".to_owned(), readme(lock)),
         ("job.py".to_owned(), job),
@@ -89,10 +90,10 @@ fn readme(lock: &LockAnswer) -> String {
         .replace("{wait}", &span(lock.wait_ms))
         .replace("{lease_s}", &(lock.lease_ms / 1000).to_string())
         .replace("{wait_s}", &(lock.wait_ms / 1000).to_string())
-        .replace("{test_wait_s}", &wait.in_test_s().to_string())
-        .replace("{added_mark}", if lock.done_mark { "" } else { ADDED_MARK })
-        .replace("{without_key}", wait.without_key())
-        .replace("{after_crash}", wait.after_crash())
+        .replace("{test_wait_s}", &wait.test_wait_seconds().to_string())
+        .replace("{added_mark}", if lock.done_mark { "" } else { ADDED_MARK_NOTE })
+        .replace("{without_key}", wait.outcome_without_key())
+        .replace("{after_crash}", wait.outcome_after_crash())
 }
 
 #[cfg(test)]
@@ -128,7 +129,7 @@ mod tests {
         let model = files_of(EXERCISE.model);
         let old = files_of(&EXERCISE.model.replace("done_mark = true\n", ""));
         assert_eq!(old["job.py"], model["job.py"]);
-        assert_eq!([&old, &model].map(|files| files["README.md"].contains(ADDED_MARK)), [true, false]);
+        assert_eq!([&old, &model].map(|files| files["README.md"].contains(ADDED_MARK_NOTE)), [true, false]);
     }
 
     #[test]

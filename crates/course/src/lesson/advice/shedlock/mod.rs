@@ -7,13 +7,13 @@ use crate::lesson::finale::{AT_LEAST_MS, AT_MOST_MS, RETRY_DELAY_MS};
 use crate::lesson::times::duration::for_shedlock;
 use crate::lesson::times::{Times, TimesForm};
 
-const VERSION: &str = "7.10.1";
-const TABLE: &str = include_str!("../../../../../../gallery/schedulers/spring-shedlock/schema.sql");
-const THREADS: &str = "# At least one thread for each @Scheduled method. A job that waits for one can run again.\n\
-                       spring.task.scheduling.pool.size=8\n";
-const WAIT_ON_POSTGRES: &str = include_str!("wait-on-postgres.properties");
+const SHEDLOCK_VERSION: &str = "7.10.1";
+const LOCK_TABLE_SQL: &str = include_str!("../../../../../../gallery/schedulers/spring-shedlock/schema.sql");
+const THREAD_POOL: &str = "# At least one thread for each @Scheduled method. A job that waits for one can run again.\n\
+                           spring.task.scheduling.pool.size=8\n";
+const POSTGRES_SHUTDOWN_PROPERTIES: &str = include_str!("wait-on-postgres.properties");
 /// `await-termination` would leave the lock held here, so `RedisLocks` has a scheduler that waits without it.
-const WAIT_ON_REDIS: &str = "# A stop waits this long for a running job. Set it above your slowest run.\n\
+const REDIS_SHUTDOWN_PROPERTIES: &str = "# A stop waits this long for a running job. Set it above your slowest run.\n\
                              spring.lifecycle.timeout-per-shutdown-phase=30s\n";
 
 /// `lockAtLeastFor`, as in the finale, unless that would block the next tick.
@@ -42,8 +42,8 @@ pub(super) fn times(settings: &JobSettings, is_renewed: bool) -> Option<Times> {
 }
 
 /// The properties of the finale's job with the learner's schedule, and without the address of the lab's database.
-pub(super) fn filled_properties(tested: &str, settings: &JobSettings) -> String {
-    let fill = |line: &str| {
+pub(super) fn filled_properties(tested_properties: &str, settings: &JobSettings) -> String {
+    let fill_line = |line: &str| {
         let (name, _) = line.split_once('=').unwrap_or_default();
         let value = match name {
             "settle.cron" => settings.cron.clone(),
@@ -56,7 +56,7 @@ pub(super) fn filled_properties(tested: &str, settings: &JobSettings) -> String 
         };
         format!("{name}={value}\n")
     };
-    tested.lines().skip_while(|line| !line.starts_with("settle.")).map(fill).collect()
+    tested_properties.lines().skip_while(|line| !line.starts_with("settle.")).map(fill_line).collect()
 }
 
 pub(super) fn files(store: JobStore, settings: &JobSettings) -> Vec<RecipeFile> {
@@ -66,28 +66,41 @@ pub(super) fn files(store: JobStore, settings: &JobSettings) -> Vec<RecipeFile> 
         .replace("AT_LEAST", &for_shedlock(at_least_ms(settings)))
         .replace("\"ZONE\"", &format!("{:?}", settings.zone))
         .replace("\"CRON\"", &format!("{:?}", settings.cron));
-    let (path, locks, provider, wait) = match store {
-        JobStore::Postgres => {
-            ("PostgresLocks.java", include_str!("PostgresLocks.java"), "provider-jdbc-template", WAIT_ON_POSTGRES)
+    let (path, locks_class, provider, shutdown_properties) = match store {
+        JobStore::Postgres => (
+            "PostgresLocks.java",
+            include_str!("PostgresLocks.java"),
+            "provider-jdbc-template",
+            POSTGRES_SHUTDOWN_PROPERTIES,
+        ),
+        JobStore::Redis => {
+            ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring", REDIS_SHUTDOWN_PROPERTIES)
         }
-        JobStore::Redis => ("RedisLocks.java", include_str!("RedisLocks.java"), "provider-redis-spring", WAIT_ON_REDIS),
     };
-    let wait = wait.replace("=30s", &format!("={longest_run}"));
+    let shutdown_properties = shutdown_properties.replace("=30s", &format!("={longest_run}"));
     let mut files = vec![
         RecipeFile { role: FileRole::Job, path: "SettleInvoices.java", text: job },
-        RecipeFile { role: FileRole::Properties, path: "application.properties", text: format!("{THREADS}\n{wait}") },
-        RecipeFile { role: FileRole::Helper, path, text: locks.to_owned() },
-        RecipeFile { role: FileRole::Tables, path: "schema.sql", text: TABLE.to_owned() },
-        RecipeFile { role: FileRole::Libraries, path: "pom.xml", text: ["spring", provider].map(dependency).concat() },
+        RecipeFile {
+            role: FileRole::Properties,
+            path: "application.properties",
+            text: format!("{THREAD_POOL}\n{shutdown_properties}"),
+        },
+        RecipeFile { role: FileRole::Helper, path, text: locks_class.to_owned() },
+        RecipeFile { role: FileRole::Tables, path: "schema.sql", text: LOCK_TABLE_SQL.to_owned() },
+        RecipeFile {
+            role: FileRole::Libraries,
+            path: "pom.xml",
+            text: ["spring", provider].map(maven_dependency).concat(),
+        },
     ];
     files.retain(|file| store == JobStore::Postgres || file.role != FileRole::Tables);
     files
 }
 
-fn dependency(part: &str) -> String {
+fn maven_dependency(module: &str) -> String {
     format!(
-        "<dependency>\n  <groupId>net.javacrumbs.shedlock</groupId>\n  <artifactId>shedlock-{part}</artifactId>\n  \
-         <version>{VERSION}</version>\n</dependency>\n"
+        "<dependency>\n  <groupId>net.javacrumbs.shedlock</groupId>\n  <artifactId>shedlock-{module}</artifactId>\n  \
+         <version>{SHEDLOCK_VERSION}</version>\n</dependency>\n"
     )
 }
 
@@ -101,9 +114,10 @@ mod tests {
 
     #[test]
     fn a_deployment_waits_as_it_does_for_the_finales_job() {
-        let tested = include_str!("../../../../../../examples/shedlock/src/main/resources/application.properties");
+        let tested_properties =
+            include_str!("../../../../../../examples/shedlock/src/main/resources/application.properties");
         for line in super::WAIT_ON_POSTGRES.lines().filter(|line| !line.starts_with('#')) {
-            assert!(tested.lines().any(|other| other == line), "{line}");
+            assert!(tested_properties.lines().any(|other| other == line), "{line}");
         }
     }
 }
