@@ -14,7 +14,7 @@ use futures_util::future::join_all;
 use scenario::{FileProblem, Scenario};
 
 use super::GradingProgress;
-use super::graded::last_move;
+use super::graded::last_move_seq;
 
 /// Plays the learner's moves, and the run that the question is about.
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> Graded {
@@ -22,29 +22,32 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
         Ok(answer) => answer,
         Err(mistake) => return Graded::YourError(mistake),
     };
-    let guarded = match Scenario::parse(QUESTION_RUN) {
+    let question_scenario = match Scenario::parse(QUESTION_RUN) {
         Ok(scenario) => scenario,
         Err(problems) => {
             return Graded::LabFailed { why: FileProblem::render_all(&problems, "the question's scenario") };
         }
     };
-    let count = parts.len() + 1;
-    progress.set_total(count);
-    let played = join_all(parts.iter().map(|(part, scenario, _)| play(lab, scenario, part.name, progress)));
-    let (played, guarded_run) = tokio::join!(played, play(lab, &guarded, "part3", progress));
-    let missed = parts.iter().zip(played).filter_map(|((part, scenario, _), run)| missed_goal(part, scenario, run));
-    if let Some(graded) = Graded::of_unpassed(missed.chain(wrong_reason(because, &guarded, guarded_run))) {
+    let case_count = parts.len() + 1;
+    progress.set_total(case_count);
+    let part_runs = join_all(parts.iter().map(|(part, scenario, _)| run_part(lab, scenario, part.name, progress)));
+    let (part_runs, question_run) = tokio::join!(part_runs, run_part(lab, &question_scenario, "part3", progress));
+    let missed_goals =
+        parts.iter().zip(part_runs).filter_map(|((part, scenario, _), run)| check_part_goal(part, scenario, run));
+    if let Some(graded) =
+        Graded::of_unpassed(missed_goals.chain(check_chosen_reason(because, &question_scenario, question_run)))
+    {
         return graded;
     }
     let mut score = 0;
     let mut details = Vec::new();
-    for (part, _, moves) in &parts {
-        score += moves;
-        details.push(format!("{} in {moves} moves (the fewest known: {})", lock_title(part), part.fewest_moves));
+    for (part, _, move_count) in &parts {
+        score += move_count;
+        details.push(format!("{} in {move_count} moves (the fewest known: {})", lock_title(part), part.fewest_moves));
     }
     details.push(format!("under the database lease, {}", because.explanation));
     Graded::Passed {
-        case_count: count as u32,
+        case_count: case_count as u32,
         score: u32::try_from(score).ok(),
         details: Some(details.join("; ")),
         nights: Vec::new(),
@@ -52,12 +55,12 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
 }
 
 /// Returns `None` if the bank rejected the former holder for the reason that the learner chose.
-fn wrong_reason(reason: ReasonOption, guarded: &Scenario, finished: Finished) -> Option<Graded> {
+fn check_chosen_reason(reason: ReasonOption, question_scenario: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
     if !matches!(outcome, RunOutcome::Held | RunOutcome::Failed) {
-        return Some(Graded::LabFailed { why: cause(&outcome) });
+        return Some(Graded::LabFailed { why: explain_missing_verdict(&outcome) });
     }
-    if stale_effects(&verdict) > 0 {
+    if count_stale_effects(&verdict) > 0 {
         let why = "the bank's check accepted a former holder's payment. This is a bug in the lab, not in your answer";
         return Some(Graded::LabFailed { why: why.to_owned() });
     }
@@ -75,20 +78,20 @@ fn wrong_reason(reason: ReasonOption, guarded: &Scenario, finished: Finished) ->
         ),
         expected: "Your answer names the reason why the bank rejects replica A's payment.".to_owned(),
         observed: format!("You chose: “{}” Open the run to see the bank's reply to replica A.", reason.text),
-        steps: guarded.to_toml(),
+        steps: question_scenario.to_toml(),
         at: last_rejected_effect(&events),
-        evidence: cloned(&events),
+        evidence: clone_events(&events),
         ..Failure::default()
     })))
 }
 
-async fn play(lab: &Lab, scenario: &Scenario, part: &str, progress: &GradingProgress) -> Finished {
-    let played = Box::pin(run(lab, scenario, Some(RunKind::Homework.tag(format!("break/{part}")))));
-    progress.track(part.trim_start_matches("part"), &scenario.title, played).await
+async fn run_part(lab: &Lab, scenario: &Scenario, part: &str, progress: &GradingProgress) -> Finished {
+    let running = Box::pin(run(lab, scenario, Some(RunKind::Homework.tag(format!("break/{part}")))));
+    progress.track(part.trim_start_matches("part"), &scenario.title, running).await
 }
 
 /// Returns `None` if the learner's scenario reached the goal of `part`, and otherwise the grading result.
-fn missed_goal(part: &BreakPart, scenario: &Scenario, finished: Finished) -> Option<Graded> {
+fn check_part_goal(part: &BreakPart, scenario: &Scenario, finished: Finished) -> Option<Graded> {
     let Finished { outcome, verdict, events, .. } = finished;
     let failed = |(reason, why): (&str, &str), observed: String| {
         Graded::Failed(Box::new(Failure {
@@ -101,8 +104,8 @@ fn missed_goal(part: &BreakPart, scenario: &Scenario, finished: Finished) -> Opt
                 .to_owned(),
             observed,
             steps: scenario.to_toml(),
-            at: last_move(&events),
-            evidence: cloned(&events),
+            at: last_move_seq(&events),
+            evidence: clone_events(&events),
             ..Failure::default()
         }))
     };
@@ -116,35 +119,35 @@ fn missed_goal(part: &BreakPart, scenario: &Scenario, finished: Finished) -> Opt
                     "The bank accepted two payments for the tick, but neither came from a former holder.",
                 ),
             };
-            Some(failed(reason, observed(&verdict)))
+            Some(failed(reason, describe_verdict(&verdict)))
         }
         // A scenario step could not finish. For example, it waited for a replica that never got a quorum.
         RunOutcome::Inconclusive(what) | RunOutcome::NotApplicable(what) => Some(failed(
             ("a move did not end", "One of your moves could not be completed."),
-            format!("{what}. {}", observed(&verdict)),
+            format!("{what}. {}", describe_verdict(&verdict)),
         )),
         RunOutcome::BadScenario(message) => {
             Some(Graded::YourError(Mistake { message, test_case: Some(part.name.to_owned()), ..Mistake::default() }))
         }
-        other => Some(Graded::LabFailed { why: cause(&other) }),
+        other => Some(Graded::LabFailed { why: explain_missing_verdict(&other) }),
     }
 }
 
 /// Counts the job's effects (payments) that provably arrived after another replica had acquired the lock.
-fn stale_effects(verdict: &Verdict) -> usize {
+fn count_stale_effects(verdict: &Verdict) -> usize {
     verdict.stale_effects.iter().filter(|found| found.certain).count()
 }
 
-fn observed(verdict: &Verdict) -> String {
+fn describe_verdict(verdict: &Verdict) -> String {
     format!(
         "Payments that the bank accepted for the tick: {}. From a former holder: {}. Outcomes by replica: {}.",
         verdict.most_effects(),
-        stale_effects(verdict),
-        outcomes(verdict)
+        count_stale_effects(verdict),
+        describe_outcomes(verdict)
     )
 }
 
-fn outcomes(verdict: &Verdict) -> String {
+fn describe_outcomes(verdict: &Verdict) -> String {
     let by_replica = verdict.outcomes.iter().map(|(replica, outcomes)| {
         let words: Vec<String> = outcomes.iter().map(|outcome| format!("{outcome:?}").to_lowercase()).collect();
         format!("{replica} {}", words.join(", "))
@@ -163,12 +166,12 @@ fn lock_title(part: &BreakPart) -> String {
     film::lock_title(&part.strategy.into())
 }
 
-fn cloned(events: &[Arc<Event>]) -> Vec<Event> {
+fn clone_events(events: &[Arc<Event>]) -> Vec<Event> {
     events.iter().map(|event| (**event).clone()).collect()
 }
 
 /// Explains why a run ended without a pass or fail result.
-fn cause(outcome: &RunOutcome) -> String {
+fn explain_missing_verdict(outcome: &RunOutcome) -> String {
     match outcome {
         RunOutcome::LabFailed(why)
         | RunOutcome::Inconclusive(why)

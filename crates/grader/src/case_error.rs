@@ -6,13 +6,14 @@ use engine::error::LabError;
 
 #[derive(Debug)]
 pub enum CaseError {
+    /// The submitted code broke a rule of the exercise.
     Violated(Violation),
     /// The submitted code could not be run.
     Mistake(Mistake),
     /// The store crashed while the submitted code was running.
     Crashed,
     /// The steps took too long for a test case that depends on their time, so it has no verdict.
-    Late,
+    MissedTimingWindow,
     /// An internal error of the lab, with its message.
     Lab(String),
 }

@@ -7,8 +7,8 @@ use course::homework::Exercise;
 use course::homework::test_case::{ExerciseSettings, TestCase};
 use domain::action::Action;
 use domain::event::{
-    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule as OfCatalog,
-    Source, StoreCommand,
+    Blame, EndReason, Event, Kind, Param, Problem, ProcessName, ProcessState, Reply, RunKind, Schedule, Source,
+    StoreCommand,
 };
 use domain::ids::{CommandId, Endpoint};
 use domain::setup::{Gated, Setup};
@@ -29,14 +29,15 @@ pub struct CaseLog {
     events: Vec<Event>,
     endpoint: Endpoint,
     lock: String,
-    steps: u32,
-    commands: u32,
+    step_count: u32,
+    command_count: u32,
     /// The id and send time of each replica's pending command.
-    pending: BTreeMap<String, (CommandId, u64)>,
+    pending_commands: BTreeMap<String, (CommandId, u64)>,
     started_replicas: BTreeSet<String>,
+    /// The replica and the name of each session whose opening has been logged.
     sessions: BTreeSet<(String, String)>,
     scenario: Scenario,
-    watch: Stopwatch,
+    stopwatch: Stopwatch,
 }
 
 impl CaseLog {
@@ -45,7 +46,7 @@ impl CaseLog {
         test_case: &TestCase,
         settings: &ExerciseSettings,
         answer: &str,
-        watch: &Stopwatch,
+        stopwatch: &Stopwatch,
     ) -> CaseLog {
         let scenario = Scenario {
             name: format!("{}-{}", exercise.slug, test_case.name),
@@ -71,13 +72,13 @@ impl CaseLog {
             events: Vec::new(),
             endpoint: settings.endpoint,
             lock: settings.lock.to_owned(),
-            steps: 0,
-            commands: 0,
-            pending: BTreeMap::new(),
+            step_count: 0,
+            command_count: 0,
+            pending_commands: BTreeMap::new(),
             started_replicas: BTreeSet::new(),
             sessions: BTreeSet::new(),
             scenario,
-            watch: watch.clone(),
+            stopwatch: stopwatch.clone(),
         };
         let scenario = &case_log.scenario;
         let began = Kind::Began {
@@ -90,13 +91,13 @@ impl CaseLog {
             wall_ms: chrono::Utc::now().timestamp_millis(),
             setup: Box::new(scenario.setup.clone()),
             // Name the cron job after the lock, because the UI groups a lock's commands by the job's name.
-            catalog: vec![OfCatalog {
+            catalog: vec![Schedule {
                 handler: exercise.title.to_owned(),
-                ..OfCatalog::new(settings.lock, "*/5 * * * * *")
+                ..Schedule::new(settings.lock, "*/5 * * * * *")
             }],
             is_live: Some(false),
         };
-        case_log.runner(began);
+        case_log.push_runner_event(began);
         case_log
     }
 
@@ -110,63 +111,63 @@ impl CaseLog {
     }
 
     /// Returns the sequence number of the latest event.
-    pub fn newest(&self) -> u64 {
+    pub fn last_seq(&self) -> u64 {
         self.events.len() as u64
     }
 
     fn push(&mut self, at_us: u64, source: Source, kind: Kind) -> u64 {
-        let seq = self.newest() + 1;
+        let seq = self.last_seq() + 1;
         self.events.push(Event { seq, at_us, until_us: None, source, kind });
         seq
     }
 
-    fn runner(&mut self, kind: Kind) -> u64 {
+    fn push_runner_event(&mut self, kind: Kind) -> u64 {
         self.push(clock::now_us(), Source::Runner, kind)
     }
 
-    fn replica(&mut self, name: &str, kind: Kind) -> u64 {
+    fn push_replica_event(&mut self, name: &str, kind: Kind) -> u64 {
         let source = Source::Replica { name: name.to_owned(), incarnation: 1 };
         self.push(clock::now_us(), source, kind)
     }
 
     pub fn step_began(&mut self, action: Action) {
-        self.steps += 1;
-        let step = self.steps;
-        self.runner(Kind::StepBegan { step, action });
+        self.step_count += 1;
+        let step = self.step_count;
+        self.push_runner_event(Kind::StepBegan { step, action });
     }
 
     /// Whether any command was sent to the store.
     pub fn has_commands(&self) -> bool {
-        self.commands > 0
+        self.command_count > 0
     }
 
     pub fn steps_begun(&self) -> usize {
-        self.steps as usize
+        self.step_count as usize
     }
 
     pub fn step_ended(&mut self) {
-        let step = self.steps;
-        self.runner(Kind::StepEnded { step, problem: None });
+        let step = self.step_count;
+        self.push_runner_event(Kind::StepEnded { step, problem: None });
     }
 
     /// Records that a replica opened a session. `pid` is the store's process that serves it. Repeated calls do nothing.
     pub fn session_opened(&mut self, replica: &str, session: &str, pid: u32) {
         if self.started_replicas.insert(replica.to_owned()) {
             let process = ProcessName::Replica(replica.to_owned());
-            self.runner(Kind::Process { process, pid, incarnation: 1, state: ProcessState::Started });
-            self.replica(replica, Kind::Ready);
+            self.push_runner_event(Kind::Process { process, pid, incarnation: 1, state: ProcessState::Started });
+            self.push_replica_event(replica, Kind::Ready);
         }
         if !self.sessions.insert((replica.to_owned(), session.to_owned())) {
             return;
         }
         let (endpoint, settings) = (self.endpoint, BTreeMap::new());
-        self.replica(replica, Kind::SessionOpened { endpoint, session: session.to_owned(), settings });
+        self.push_replica_event(replica, Kind::SessionOpened { endpoint, session: session.to_owned(), settings });
     }
 
     pub fn command_sent(&mut self, replica: &str, name: &str, text: &str, params: Vec<Param>, timeout_ms: u64) {
-        self.commands += 1;
-        let command = CommandId(self.commands);
-        self.pending.insert(replica.to_owned(), (command, clock::now_us()));
+        self.command_count += 1;
+        let command = CommandId(self.command_count);
+        self.pending_commands.insert(replica.to_owned(), (command, clock::now_us()));
         let command = StoreCommand {
             command,
             name: name.to_owned().into(),
@@ -178,62 +179,62 @@ impl CaseLog {
             binding: None,
         };
         let lock = self.lock.clone();
-        self.replica(replica, Kind::Sent { attempt: None, lock, command });
+        self.push_replica_event(replica, Kind::Sent { attempt: None, lock, command });
     }
 
     /// Records the store's reply to the replica's latest command.
     pub fn command_answered(&mut self, replica: &str, name: &str, reply: Reply) -> u64 {
-        let (command, at) = self.pending.remove(replica).unwrap_or((CommandId(0), clock::now_us()));
-        let took_us = clock::now_us().saturating_sub(at);
+        let (command, sent_us) = self.pending_commands.remove(replica).unwrap_or((CommandId(0), clock::now_us()));
+        let took_us = clock::now_us().saturating_sub(sent_us);
         if name != GRADER {
-            self.watch.add(took_us);
+            self.stopwatch.add(took_us);
         }
         let lock = self.lock.clone();
-        self.replica(
+        self.push_replica_event(
             replica,
             Kind::Answered { attempt: None, lock, command, name: name.to_owned().into(), reply, took_us },
         )
     }
 
     /// Records a command that the grader sent on its own connection, for itself or on behalf of a replica.
-    pub fn outsider(&mut self, replica: Option<&str>, text: &str, answer: &str) {
+    pub fn grader_command(&mut self, replica: Option<&str>, text: &str, answer: &str) {
         let kind = Kind::Outsider { to: self.endpoint, text: text.to_owned(), answer: answer.to_owned() };
         match replica {
-            Some(name) => self.replica(name, kind),
-            None => self.runner(kind),
+            Some(name) => self.push_replica_event(name, kind),
+            None => self.push_runner_event(kind),
         };
     }
 
     /// Records what an exercise's model of a bank did with a payment.
     pub fn payment(&mut self, answer: String) {
-        self.runner(Kind::Outsider { to: Endpoint::Bank, text: "pay".to_owned(), answer });
+        self.push_runner_event(Kind::Outsider { to: Endpoint::Bank, text: "pay".to_owned(), answer });
     }
 
     /// Records a row change. `row` is `None` for a deletion.
-    pub fn row(&mut self, table: &str, key: &str, row: Option<&serde_json::Map<String, Value>>) -> u64 {
+    pub fn row_changed(&mut self, table: &str, key: &str, row: Option<&serde_json::Map<String, Value>>) -> u64 {
         let row = row.map(|row| row.iter().map(|(name, value)| (name.clone(), value.clone())).collect());
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Row { table: table.to_owned(), key: key.to_owned(), row })
     }
 
     /// Records a change to a Redis key. `value` is `None` if the key was deleted or has expired.
-    pub fn key(&mut self, key: &str, value: Option<String>, pttl_ms: i64) -> u64 {
+    pub fn key_changed(&mut self, key: &str, value: Option<String>, pttl_ms: i64) -> u64 {
         let source = Source::Store(self.endpoint);
         self.push(clock::now_us(), source, Kind::Key { key: key.to_owned(), value, pttl_ms })
     }
 
     /// Appends a rule violation and ends the log. Returns the violation's sequence number and all events.
-    pub fn finish_violated(mut self, why: &str) -> (u64, Vec<Event>) {
-        let text = why.to_owned();
-        let at = self.runner(Kind::Trouble { problem: Problem { whose: Blame::Answer, text } });
-        (at, self.finish())
+    pub fn finish_violated(mut self, explanation: &str) -> (u64, Vec<Event>) {
+        let text = explanation.to_owned();
+        let violation_seq = self.push_runner_event(Kind::Trouble { problem: Problem { whose: Blame::Answer, text } });
+        (violation_seq, self.finish())
     }
 
     pub fn finish(mut self) -> Vec<Event> {
         if let Some(Event { kind: Kind::Began { script, .. }, .. }) = self.events.first_mut() {
             *script = script_hash(&self.scenario);
         }
-        self.runner(Kind::Ended { why: EndReason::Done });
+        self.push_runner_event(Kind::Ended { why: EndReason::Done });
         self.events
     }
 }

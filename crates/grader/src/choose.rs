@@ -16,13 +16,14 @@ use engine::run::runner::{Finished, RunOutcome, run};
 use scenario::{FileProblem, Scenario};
 use tokio::sync::Semaphore;
 
-use super::graded::last_move;
+use super::graded::last_move_seq;
 use super::last_choices::StoryResult;
 use super::{GraderState, GradingProgress};
 
-const MISSED: &str = "missed";
-const LOST: &str = "lost the lock";
-const TAKEOVER: &str = "takeover";
+// The kinds of failure that a stalled machine can also cause. A run that fails in one of these ways is repeated.
+const REASON_MISSED_TICK: &str = "missed";
+const REASON_LOST_LOCK: &str = "lost the lock";
+const REASON_SLOW_TAKEOVER: &str = "takeover";
 
 /// The number of scenarios of one submission that run at the same time.
 const CONCURRENT_RUNS: usize = 3;
@@ -50,9 +51,10 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
     let last_choices = &lab.extension::<GraderState>().last_choices;
     let stories = STORIES.iter().zip(&choices).enumerate().map(|(index, (story, choice))| {
         let (permits, number) = (&permits, index + 1);
-        let known = progress.learner().and_then(|learner| last_choices.known(learner, &choices, index));
+        let cached_result =
+            progress.learner().and_then(|learner| last_choices.reusable_result(learner, &choices, index));
         let result = async move {
-            match known {
+            match cached_result {
                 Some(result) => result,
                 None => {
                     with_stored_run(Box::pin(play_story(lab, permits, number, story, choice)).await, progress).await
@@ -65,13 +67,13 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
     if let Some(learner) = progress.learner() {
         last_choices.remember(learner, &choices, &results);
     }
-    let played = results.iter().flatten().sum();
+    let passed_scenario_count = results.iter().flatten().sum();
     if let Some(graded) = Graded::of_unpassed(results.into_iter().filter_map(Result::err).map(|graded| *graded)) {
         return graded;
     }
-    let details = choices.iter().zip(1..).map(|(choice, n)| format!("{n}: {}", choice.words()));
+    let details = choices.iter().zip(1..).map(|(choice, number)| format!("{number}: {}", choice.summary()));
     Graded::Passed {
-        case_count: played,
+        case_count: passed_scenario_count,
         score: None,
         details: Some(details.collect::<Vec<_>>().join("; ")),
         nights: Vec::new(),
@@ -95,18 +97,18 @@ async fn with_stored_run(result: StoryResult, progress: &GradingProgress) -> Sto
 /// Runs the scenarios of one use case and returns how many ran. An `Err` says why it did not pass.
 async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story, choice: &LockChoice) -> StoryResult {
     if let Some(violation) = missing_store(story, choice) {
-        return Err(failed(number, story, choice, String::new(), violation, &[]));
+        return Err(failed_story(number, story, choice, String::new(), violation, &[]));
     }
     for file in story.scenarios {
-        let scenario = with_choice(file, choice).map_err(|why| Box::new(Graded::LabFailed { why }))?;
+        let scenario = scenario_with_choice(file, choice).map_err(|why| Box::new(Graded::LabFailed { why }))?;
         // Acquiring cannot fail, because the semaphore is never closed.
         let _permit = permits.acquire().await;
         let play = || Box::pin(run(lab, &scenario, Some(RunKind::Homework.tag(format!("choose/{number}")))));
         let mut finished = play().await;
         // A stalled machine can make a good lock look stuck or slow, so confirm the result with a second run.
-        let is_late =
-            unmet_requirement(story, &finished).is_some_and(|found| matches!(found.reason, MISSED | TAKEOVER | LOST));
-        if is_late || matches!(finished.outcome, RunOutcome::Inconclusive(_)) {
+        let may_be_due_to_stall = unmet_requirement(story, &finished)
+            .is_some_and(|unmet| matches!(unmet.reason, REASON_MISSED_TICK | REASON_SLOW_TAKEOVER | REASON_LOST_LOCK));
+        if may_be_due_to_stall || matches!(finished.outcome, RunOutcome::Inconclusive(_)) {
             finished = play().await;
         }
         match &finished.outcome {
@@ -116,10 +118,10 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
                     reason: "nobody came",
                     why: "The scenario could not continue, because a replica never reached an expected state.",
                     expected: "The scenario runs to completion.".to_owned(),
-                    observed: sentence(what),
-                    at: last_move(&finished.events),
+                    observed: as_sentence(what),
+                    at: last_move_seq(&finished.events),
                 };
-                return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
+                return Err(failed_story(number, story, choice, scenario.to_toml(), violation, &finished.events));
             }
             RunOutcome::BadScenario(message) => {
                 let message = format!("story {number}: {message}");
@@ -131,14 +133,14 @@ async fn play_story(lab: &Lab, permits: &Semaphore, number: usize, story: &Story
             }
         }
         if let Some(violation) = unmet_requirement(story, &finished) {
-            return Err(failed(number, story, choice, scenario.to_toml(), violation, &finished.events));
+            return Err(failed_story(number, story, choice, scenario.to_toml(), violation, &finished.events));
         }
     }
     Ok(u32::try_from(story.scenarios.len()).unwrap_or(u32::MAX))
 }
 
 /// Parses a scenario file and applies the learner's strategy, guard, lease and renewal setting.
-fn with_choice(file: &str, choice: &LockChoice) -> Result<Scenario, String> {
+fn scenario_with_choice(file: &str, choice: &LockChoice) -> Result<Scenario, String> {
     let mut scenario = Scenario::parse(file).map_err(|problems| FileProblem::render_all(&problems, "the scenario"))?;
     scenario.setup.strategy = choice.strategy.clone();
     scenario.setup.guard = choice.guard.into_iter().collect();
@@ -153,27 +155,30 @@ fn missing_store(story: &Story, choice: &LockChoice) -> Option<UnmetRequirement>
     let violation = |why, expected: &str, observed: String| {
         Some(UnmetRequirement { reason: "not there", why, expected: expected.to_owned(), observed, at: 0 })
     };
-    let lock = film::lock_title(&choice.strategy);
-    let nodes = info.uses.iter().filter(|endpoint| matches!(endpoint, Endpoint::Redis(_))).count();
+    let lock_title = film::lock_title(&choice.strategy);
+    let needed_redis_nodes = info.uses.iter().filter(|endpoint| matches!(endpoint, Endpoint::Redis(_))).count();
     if !story.has_postgres && info.uses.contains(&Endpoint::Postgres) {
-        let observed = format!("“{lock}” keeps its lock in Postgres.");
+        let observed = format!("“{lock_title}” keeps its lock in Postgres.");
         return violation("This story's system has no Postgres.", "A lock in Redis.", observed);
     }
     if let Some(guard) = choice.guard.filter(|guard| !story.has_postgres && guard.needs_epoch()) {
-        let check = film::guard_title(Some(guard));
-        let observed = format!("The bank's check “{check}” needs fencing tokens, which only Postgres generates.");
+        let guard_title = film::guard_title(Some(guard));
+        let observed = format!("The bank's check “{guard_title}” needs fencing tokens, which only Postgres generates.");
         return violation(
             "This story's system has no Postgres.",
             "A check that works without fencing tokens, or none.",
             observed,
         );
     }
-    if story.redis_nodes == 0 && nodes > 0 {
-        let observed = format!("“{lock}” keeps its lock in Redis.");
+    if story.redis_nodes == 0 && needed_redis_nodes > 0 {
+        let observed = format!("“{lock_title}” keeps its lock in Redis.");
         return violation("This story's system has no Redis.", "A lock in Postgres.", observed);
     }
-    if nodes > story.redis_nodes {
-        let observed = format!("{lock} needs {nodes} independent nodes, and the story has {}.", story.redis_nodes);
+    if needed_redis_nodes > story.redis_nodes {
+        let observed = format!(
+            "{lock_title} needs {needed_redis_nodes} independent nodes, and the story has {}.",
+            story.redis_nodes
+        );
         return violation(
             "This story's system has too few Redis nodes.",
             "A lock that works with the story's nodes.",
@@ -186,41 +191,41 @@ fn missing_store(story: &Story, choice: &LockChoice) -> Option<UnmetRequirement>
 /// Returns the first requirement of the use case that the run violated.
 fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirement> {
     let Finished { verdict, events, .. } = finished;
-    let end = last_move(events);
+    let end_seq = last_move_seq(events);
     let violation = |reason, why, expected: &str, observed: String, at| {
         Some(UnmetRequirement { reason, why, expected: expected.to_owned(), observed, at })
     };
     if story.forbids_overlaps
         && let Some(overlap) = verdict.overlaps.iter().find(|found| found.certain)
     {
-        let at = overlap.events.last().copied().unwrap_or(end);
+        let at = overlap.events.last().copied().unwrap_or(end_seq);
         let why = "Two replicas ran the job at the same time.";
-        return violation("overlap", why, "Only one replica runs the job at a time.", sentence(&overlap.text), at);
+        return violation("overlap", why, "Only one replica runs the job at a time.", as_sentence(&overlap.text), at);
     }
     if story.forbids_lost_locks
-        && let Some((at, after_ms)) = lost_at_work(events)
+        && let Some((at, after_ms)) = find_lock_lost_during_job(events)
     {
         let why = "The store took the lock from A while A was still working, so B can run the job at the same time.";
         let observed = format!("A lost the lock {} into its job.", film::span(after_ms));
-        return violation(LOST, why, "A holds the lock until its job ends.", observed, at);
+        return violation(REASON_LOST_LOCK, why, "A holds the lock until its job ends.", observed, at);
     }
     if story.forbids_duplicates
         && let Some(stale) = verdict.stale_effects.iter().find(|found| found.certain)
     {
-        let at = stale.events.last().copied().unwrap_or(end);
+        let at = stale.events.last().copied().unwrap_or(end_seq);
         let why = "The bank accepted a former holder's payment.";
         return violation(
             "stale effect",
             why,
             "The bank accepts no payment from a former holder.",
-            sentence(&stale.text),
+            as_sentence(&stale.text),
             at,
         );
     }
     if story.forbids_duplicates && verdict.most_effects() > 1 {
         let observed = format!("The bank accepted {} payments for one tick.", verdict.most_effects());
         let why = "A tick was paid twice.";
-        return violation("two effects", why, "Each tick is paid once.", observed, end);
+        return violation("two effects", why, "Each tick is paid once.", observed, end_seq);
     }
     if story.needs_concurrent_slots && !verdict.missed_slots.is_empty() {
         let expected = "Three replicas work in parallel and finish all 60 ticks within 2 s.";
@@ -231,12 +236,12 @@ fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirem
             "Your lock lets only one job run at a time, but the jobs must run in parallel.",
             expected,
             observed.to_owned(),
-            end,
+            end_seq,
         );
     }
     if story.needs_every_slot && !verdict.missed_slots.is_empty() {
         let observed = "The bank has no payment for one of the ticks.".to_owned();
-        return violation(MISSED, "A tick was never paid.", "Every tick is paid.", observed, end);
+        return violation(REASON_MISSED_TICK, "A tick was never paid.", "Every tick is paid.", observed, end_seq);
     }
     if let Some(max_ms) = story.max_takeover_ms {
         let limit = format!("Another replica gets the lock within {max_ms} ms.");
@@ -254,50 +259,51 @@ fn unmet_requirement(story: &Story, finished: &Finished) -> Option<UnmetRequirem
             } else {
                 "The takeover took too long."
             };
-            return violation(TAKEOVER, why, &limit, observed, end);
+            return violation(REASON_SLOW_TAKEOVER, why, &limit, observed, end_seq);
         }
     }
     if let Some(max) = story.max_redis_commands {
-        let count = redis_commands(events);
+        let count = count_redis_commands(events);
         if count > max {
             let limit = format!("At most {max} commands to Redis per tick.");
             let observed = format!("A sent {count} commands for its tick.");
-            return violation("load", "The lock needs too many commands.", &limit, observed, end);
+            return violation("load", "The lock needs too many commands.", &limit, observed, end_seq);
         }
     }
     None
 }
 
-fn sentence(finding: &str) -> String {
+fn as_sentence(finding: &str) -> String {
     let mut sentence = format!("{finding}.");
     sentence.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
     sentence
 }
 
-/// The first event that shows the store without the lock of the first holder, while that one still works, and how many
-/// milliseconds it has worked by then.
-fn lost_at_work(events: &[Arc<Event>]) -> Option<(u64, u64)> {
+/// Finds the first event that shows the store without the first holder's lock while that holder still works. Returns
+/// the event's sequence number, and how many milliseconds the holder had worked by then.
+fn find_lock_lost_during_job(events: &[Arc<Event>]) -> Option<(u64, u64)> {
     let (began_us, holder) = events.iter().find_map(|event| match &event.kind {
         Kind::Entered { attempt, .. } => Some((event.at_us, attempt)),
         _ => None,
     })?;
-    let ended =
+    let work_ended =
         events.iter().find(|event| matches!(&event.kind, Kind::WorkEnded { attempt, .. } if attempt == holder))?;
-    let mut during =
-        events.iter().filter(|event| event.at_us > began_us && event.until_us.unwrap_or(event.at_us) < ended.at_us);
-    let lost = during.find(|event| match &event.kind {
+    let mut events_during_job = events
+        .iter()
+        .filter(|event| event.at_us > began_us && event.until_us.unwrap_or(event.at_us) < work_ended.at_us);
+    let loss = events_during_job.find(|event| match &event.kind {
         Kind::StoreSays { state, owner, .. } => {
             *state != LockState::Held || owner.as_ref().is_some_and(|owner| owner != holder)
         }
         _ => false,
     })?;
-    Some((lost.seq, (lost.at_us - began_us) / 1000))
+    Some((loss.seq, (loss.at_us - began_us) / 1000))
 }
 
 /// Counts the commands that replica A sent to Redis for a complete attempt. Returns 0 if a fault kept A from releasing
 /// the lock.
-fn redis_commands(events: &[Arc<Event>]) -> usize {
-    let sent = |event: &Arc<Event>| match &event.kind {
+fn count_redis_commands(events: &[Arc<Event>]) -> usize {
+    let command_name = |event: &Arc<Event>| match &event.kind {
         Kind::Sent { attempt: Some(attempt), command, .. }
             if attempt.replica == "A" && command.to != Endpoint::Postgres =>
         {
@@ -305,11 +311,11 @@ fn redis_commands(events: &[Arc<Event>]) -> usize {
         }
         _ => None,
     };
-    let sent: Vec<_> = events.iter().filter_map(sent).collect();
+    let sent: Vec<_> = events.iter().filter_map(command_name).collect();
     if sent.iter().any(|name| *name == CommandName::Release) { sent.len() } else { 0 }
 }
 
-fn failed(
+fn failed_story(
     number: usize,
     story: &Story,
     choice: &LockChoice,
@@ -320,7 +326,7 @@ fn failed(
     let UnmetRequirement { reason, why, expected, observed, at } = violation;
     Box::new(Graded::Failed(Box::new(Failure {
         test_case: number.to_string(),
-        title: format!("{}, with {}", story.title, choice.words()),
+        title: format!("{}, with {}", story.title, choice.summary()),
         reason: reason.to_owned(),
         why: why.to_owned(),
         expected,

@@ -23,7 +23,7 @@ pub struct CpuTime {
 
 impl CpuTime {
     /// The processor time of a process. `None` if the kernel does not provide it, or the process is gone.
-    pub fn of(pid: u32) -> Option<CpuTime> {
+    pub fn of_process(pid: u32) -> Option<CpuTime> {
         CpuTime::parse(&std::fs::read_to_string(format!("/proc/{pid}/schedstat")).ok()?)
     }
 
@@ -45,19 +45,19 @@ impl CpuTime {
 /// Returns an error message if a process timed out because it was starved of CPU time. `before` is the process's CPU
 /// time when the timeout started.
 pub fn starvation(pid: u32, before: Option<CpuTime>) -> Option<String> {
-    let time = CpuTime::of(pid)?.since(before?);
+    let time = CpuTime::of_process(pid)?.since(before?);
     time.is_starved().then(|| {
         let (ran, waited) = (time.ran.as_millis(), time.waited.as_millis());
         format!("the machine is too busy: your code ran for {ran} ms and waited {waited} ms for a processor")
     })
 }
 
-/// Returns an error message if the grader itself fell behind. `passed` is the time since the last step, and `scheduled`
-/// is the part of that time spent in planned waits.
-pub fn grader_delay(passed: Duration, scheduled: Duration) -> Option<String> {
-    let late = passed.saturating_sub(scheduled);
-    (late > MAX_GRADER_DELAY)
-        .then(|| format!("the machine is too busy: the grader ran a test step {} ms late", late.as_millis()))
+/// Returns an error message if the grader itself fell behind. `elapsed` is the time since the last step, and
+/// `planned_waits` is the part of that time which the test case spent waiting on purpose.
+pub fn grader_delay(elapsed: Duration, planned_waits: Duration) -> Option<String> {
+    let delay = elapsed.saturating_sub(planned_waits);
+    (delay > MAX_GRADER_DELAY)
+        .then(|| format!("the machine is too busy: the grader ran a test step {} ms late", delay.as_millis()))
 }
 
 #[cfg(test)]
@@ -81,7 +81,7 @@ mod tests {
     fn reads_the_kernels_format() {
         assert_eq!(CpuTime::parse("5000000 7000000 12\n"), Some(ms(5, 7)));
         assert_eq!(CpuTime::parse("what"), None);
-        if let Some(before) = CpuTime::of(std::process::id()) {
+        if let Some(before) = CpuTime::of_process(std::process::id()) {
             assert_eq!(starvation(std::process::id(), Some(before)), None);
         }
         assert_eq!(starvation(u32::MAX, Some(CpuTime::default())), None, "there is no such process");

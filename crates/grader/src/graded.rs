@@ -14,10 +14,10 @@ use super::case_error::CaseError;
 use super::case_log::CaseLog;
 
 /// The time limit for grading one submission across all test cases. The reference solution needs a few seconds.
-const TOTAL_LIMIT: Duration = Duration::from_secs(90);
-/// A grading timeout is blamed on the learner's code if that code ran for at least this percentage of [`TOTAL_LIMIT`].
-/// Otherwise it is blamed on a busy machine.
-const SLOW_PERCENT: u64 = 70;
+const GRADING_TIMEOUT: Duration = Duration::from_secs(90);
+/// A grading timeout is blamed on the learner's code if that code ran for at least this percentage of
+/// [`GRADING_TIMEOUT`]. Otherwise it is blamed on a busy machine.
+const SLOW_CODE_MIN_PERCENT: u64 = 70;
 
 /// A stopwatch for the total running time of the learner's code across all test cases, in microseconds.
 #[derive(Clone, Debug, Default)]
@@ -31,21 +31,21 @@ impl Stopwatch {
 
 /// Converts the outcome of one test case to a grading result. `Ok(None)` means that it passed. If the store crashed,
 /// the test case is returned as `Err`.
-pub fn result_of(
-    played: Result<(), CaseError>,
+pub fn grade_outcome(
+    outcome: Result<(), CaseError>,
     test_case: TestCase,
     case_log: CaseLog,
 ) -> Result<Option<Graded>, TestCase> {
-    match played {
+    match outcome {
         Ok(()) => Ok(None),
         Err(CaseError::Violated(violation)) => {
             let reason = violation.rule.reason(test_case.condition, case_log.answer());
-            Ok(Some(failed(test_case, reason, violation, case_log)))
+            Ok(Some(failure_result(test_case, reason, violation, case_log)))
         }
         Err(CaseError::Mistake(mistake)) => {
             Ok(Some(Graded::YourError(Mistake { test_case: Some(test_case.name), ..mistake })))
         }
-        Err(CaseError::Late) => {
+        Err(CaseError::MissedTimingWindow) => {
             let why = format!(
                 "the machine is too busy, or your code too slow: test case {} depends on fractions of a second, and \
                  ran too late on every try",
@@ -58,7 +58,7 @@ pub fn result_of(
     }
 }
 
-fn failed(test_case: TestCase, (reason, why): Reason, violation: Violation, case_log: CaseLog) -> Graded {
+fn failure_result(test_case: TestCase, (reason, why): Reason, violation: Violation, case_log: CaseLog) -> Graded {
     let steps = case_log.steps_as_file();
     let (at, evidence) = case_log.finish_violated(why);
     Graded::Failed(Box::new(Failure {
@@ -75,16 +75,19 @@ fn failed(test_case: TestCase, (reason, why): Reason, violation: Violation, case
     }))
 }
 
-/// Runs `grading` with a timeout of [`TOTAL_LIMIT`]. A timeout caused by a busy machine is reported as an internal
+/// Runs `grading` with a timeout of [`GRADING_TIMEOUT`]. A timeout caused by a busy machine is reported as an internal
 /// error.
-pub async fn within_limit<E>(watch: &Stopwatch, grading: impl Future<Output = Result<Graded, E>>) -> Result<Graded, E> {
-    timeout(TOTAL_LIMIT, grading).await.unwrap_or_else(|_| Ok(timed_out(watch.0.load(Ordering::Relaxed))))
+pub async fn with_grading_timeout<E>(
+    stopwatch: &Stopwatch,
+    grading: impl Future<Output = Result<Graded, E>>,
+) -> Result<Graded, E> {
+    timeout(GRADING_TIMEOUT, grading).await.unwrap_or_else(|_| Ok(timeout_result(stopwatch.0.load(Ordering::Relaxed))))
 }
 
-/// Returns the result for a submission that hit [`TOTAL_LIMIT`]. `ran_us` is how long the learner's code ran.
-fn timed_out(ran_us: u64) -> Graded {
-    let limit = TOTAL_LIMIT.as_secs();
-    if ran_us < TOTAL_LIMIT.as_micros() as u64 * SLOW_PERCENT / 100 {
+/// Returns the result for a submission that hit [`GRADING_TIMEOUT`]. `ran_us` is how long the learner's code ran.
+fn timeout_result(ran_us: u64) -> Graded {
+    let limit = GRADING_TIMEOUT.as_secs();
+    if ran_us < GRADING_TIMEOUT.as_micros() as u64 * SLOW_CODE_MIN_PERCENT / 100 {
         let why = format!("the machine is too busy: grading did not finish within {limit} s");
         return Graded::LabFailed { why };
     }
@@ -96,7 +99,7 @@ fn timed_out(ran_us: u64) -> Graded {
 }
 
 /// The event that ends a run's last step. After it, the log only shows how the lab shuts its replicas down.
-pub fn last_move(events: &[Arc<Event>]) -> u64 {
+pub fn last_move_seq(events: &[Arc<Event>]) -> u64 {
     events.iter().rfind(|event| matches!(event.kind, Kind::StepEnded { .. })).map_or(0, |event| event.seq)
 }
 
@@ -111,7 +114,7 @@ mod tests {
 
     #[test]
     fn a_timeout_on_a_busy_machine_is_not_the_learners_error() {
-        assert_eq!(timed_out(1_000_000).name(), "lab_failed");
-        assert_eq!(timed_out(80_000_000).name(), "your_error");
+        assert_eq!(timeout_result(1_000_000).name(), "lab_failed");
+        assert_eq!(timeout_result(80_000_000).name(), "your_error");
     }
 }

@@ -20,7 +20,7 @@ use engine::run::log::new_run_id;
 const SCHEDULE: &str = "settle-invoices";
 const SECOND_US: u64 = 1_000_000;
 /// The gap between the log timestamps of two state transitions within the same simulated second.
-const TRANSITION_US: u64 = 40_000;
+const TRANSITION_GAP_US: u64 = 40_000;
 
 pub(super) fn grade(text: &str) -> Graded {
     let mut graded = keep::grade(text);
@@ -29,7 +29,7 @@ pub(super) fn grade(text: &str) -> Graded {
     {
         let title =
             format!("Exercise “Keep it, or let go”: {} (a counterexample from the model checker)", failure.title);
-        failure.evidence = CounterexampleLog::of(&table, &trace, title, &failure.test_case, &failure.why);
+        failure.evidence = CounterexampleLog::build(&table, &trace, title, &failure.test_case, &failure.why);
         // Point at the violation, which is the second to last event. Sequence numbers start at 1.
         failure.at = failure.evidence.len() as u64 - 1;
     }
@@ -40,24 +40,24 @@ pub(super) fn grade(text: &str) -> Graded {
 struct CounterexampleLog {
     events: Vec<Event>,
     at_us: u64,
-    commands: u64,
+    command_count: u64,
     /// The last command: its id, its name, and when it was sent.
     last_command: (CommandId, CommandName, u64),
 }
 
 impl CounterexampleLog {
-    fn of(table: &TransitionTable, trace: &ModelTrace, title: String, test_case: &str, why: &str) -> Vec<Event> {
+    fn build(table: &TransitionTable, trace: &ModelTrace, title: String, test_case: &str, why: &str) -> Vec<Event> {
         let mut log = CounterexampleLog {
             events: Vec::new(),
             at_us: SECOND_US,
-            commands: 0,
+            command_count: 0,
             last_command: (CommandId(0), CommandName::Acquire, 0),
         };
-        log.begin(table, title, test_case);
-        let (mut before, mut within) = (ModelState::start(), 0);
+        log.log_run_start(table, title, test_case);
+        let (mut before, mut index_in_second) = (ModelState::start(), 0);
         for (transition, state) in trace {
-            within = if state.now == before.now { within + 1 } else { 0 };
-            log.at_us = (u64::from(state.now) + 1) * SECOND_US + within * TRANSITION_US;
+            index_in_second = if state.now == before.now { index_in_second + 1 } else { 0 };
+            log.at_us = (u64::from(state.now) + 1) * SECOND_US + index_in_second * TRANSITION_GAP_US;
             log.log_transition(*transition, &before, state);
             before = *state;
         }
@@ -74,11 +74,11 @@ impl CounterexampleLog {
         self.at_us += 1;
     }
 
-    fn push_from(&mut self, name: &str, kind: Kind) {
+    fn push_replica_event(&mut self, name: &str, kind: Kind) {
         self.push(Source::Replica { name: name.to_owned(), incarnation: 1 }, kind);
     }
 
-    fn begin(&mut self, table: &TransitionTable, title: String, test_case: &str) {
+    fn log_run_start(&mut self, table: &TransitionTable, title: String, test_case: &str) {
         let ms = |seconds: u8| u64::from(seconds) * SECOND_US / 1000;
         let setup = Setup {
             strategy: "pg-lease".into(),
@@ -107,10 +107,10 @@ impl CounterexampleLog {
             let process = ProcessName::Replica(name.to_owned());
             let started = Kind::Process { process, pid: 0, incarnation: 1, state: ProcessState::Started };
             self.push(Source::Runner, started);
-            self.push_from(name, Kind::Ready);
+            self.push_replica_event(name, Kind::Ready);
         }
         self.begin_attempt("A");
-        self.send("A", CommandName::Acquire);
+        self.log_command("A", CommandName::Acquire);
     }
 
     fn log_transition(&mut self, transition: ModelTransition, before: &ModelState, state: &ModelState) {
@@ -118,38 +118,38 @@ impl CounterexampleLog {
             ModelTransition::SecondPasses
                 if before.row == LockRow::HeldByA && before.now < before.expires && state.now >= state.expires =>
             {
-                self.report(LockState::Expired, None, None);
+                self.log_lock_state(LockState::Expired, None, None);
             }
             ModelTransition::SecondPasses => {}
-            ModelTransition::RequestArrives(StoreReply::Ok) => self.grant("A", 1, state),
+            ModelTransition::RequestArrives(StoreReply::Ok) => self.log_grant("A", 1, state),
             ModelTransition::LateRenewalArrives if state.row == LockRow::HeldByA && state.expires != before.expires => {
-                self.grant("A", 1, state)
+                self.log_grant("A", 1, state)
             }
             ModelTransition::RequestArrives(_) | ModelTransition::LateRenewalArrives => {}
             ModelTransition::RowDeleted => {
                 let text = format!("delete from locks where name = '{SCHEDULE}'");
                 let answer = "DELETE 1".to_owned();
                 self.push(Source::Runner, Kind::Outsider { to: Endpoint::Postgres, text, answer });
-                self.report(LockState::Free, None, None);
+                self.log_lock_state(LockState::Free, None, None);
             }
             ModelTransition::BTakesOver => {
                 self.begin_attempt("B");
-                self.send("B", CommandName::Acquire);
-                self.grant("B", 2, state);
-                self.answer("B", granted(2));
+                self.log_command("B", CommandName::Acquire);
+                self.log_grant("B", 2, state);
+                self.log_reply("B", grant_reply(2));
                 let until_us = self.at_us + u64::from(LEASE) * SECOND_US;
-                self.enter("B", 2, until_us);
+                self.log_entry("B", 2, until_us);
             }
             ModelTransition::ReplyArrives(answer) => {
                 let epoch = if before.a == HolderPhase::Asking { Some(1) } else { None };
-                self.answer("A", reply(answer, epoch));
+                self.log_reply("A", logged_reply(answer, epoch));
             }
             ModelTransition::GrantArrivesTooLate => {
-                self.answer("A", granted(1));
-                self.task("A", TaskState::Acquiring, TaskState::Skipped);
-                self.finish("A", Outcome::Skipped, "its grant came too late");
+                self.log_reply("A", grant_reply(1));
+                self.log_task_state("A", TaskState::Acquiring, TaskState::Skipped);
+                self.log_finish("A", Outcome::Skipped, "its grant came too late");
             }
-            ModelTransition::TimerFires(Timer::Timeout) => self.answer("A", Reply::Unknown),
+            ModelTransition::TimerFires(Timer::Timeout) => self.log_reply("A", Reply::Unknown),
             ModelTransition::TimerFires(Timer::Deadline | Timer::RenewDue) => {}
         }
         self.log_replica_a(transition, before, state);
@@ -159,14 +159,14 @@ impl CounterexampleLog {
     fn log_replica_a(&mut self, transition: ModelTransition, before: &ModelState, state: &ModelState) {
         let trusted_until_us = (u64::from(state.deadline) + 1) * SECOND_US;
         if before.a == HolderPhase::Asking && state.is_a_inside() {
-            return self.enter("A", 1, trusted_until_us);
+            return self.log_entry("A", 1, trusted_until_us);
         }
         if before.is_a_inside() && state.is_a_inside() && state.deadline != before.deadline {
-            self.push_from("A", Kind::Extended { attempt: attempt("A"), trusted_until_us });
+            self.push_replica_event("A", Kind::Extended { attempt: attempt("A"), trusted_until_us });
         }
-        let goes_on = (before.a, before.call, before.sent) == (state.a, state.call, state.sent);
-        if state.a == HolderPhase::Renewing && state.call == CallState::RequestInFlight && !goes_on {
-            self.send("A", CommandName::Renew);
+        let is_same_call = (before.a, before.call, before.sent) == (state.a, state.call, state.sent);
+        if state.a == HolderPhase::Renewing && state.call == CallState::RequestInFlight && !is_same_call {
+            self.log_command("A", CommandName::Renew);
         }
         if before.is_a_inside() && state.a == HolderPhase::Stopped {
             let why = match transition {
@@ -175,46 +175,46 @@ impl CounterexampleLog {
                 ModelTransition::TimerFires(Timer::Timeout) => "its call timed out",
                 _ => "the answer to its renewal",
             };
-            self.push_from("A", Kind::StopAsked { attempt: attempt("A") });
-            self.push_from(
+            self.push_replica_event("A", Kind::StopAsked { attempt: attempt("A") });
+            self.push_replica_event(
                 "A",
                 Kind::Left { attempt: attempt("A"), lock: SCHEDULE.to_owned(), why: why.to_owned().into() },
             );
-            self.task("A", TaskState::Running, TaskState::Lost);
-            self.finish("A", Outcome::Lost, why);
+            self.log_task_state("A", TaskState::Running, TaskState::Lost);
+            self.log_finish("A", Outcome::Lost, why);
         }
     }
 
     fn begin_attempt(&mut self, name: &str) {
         let lock = SCHEDULE.to_owned();
-        self.push_from(name, Kind::SlotDue { attempt: attempt(name), slot: slot(), lock, by_timer: false });
-        self.task(name, TaskState::Due, TaskState::Acquiring);
+        self.push_replica_event(name, Kind::SlotDue { attempt: attempt(name), slot: slot(), lock, by_timer: false });
+        self.log_task_state(name, TaskState::Due, TaskState::Acquiring);
     }
 
-    fn send(&mut self, name: &str, what: CommandName) {
-        self.commands += 1;
-        self.last_command = (CommandId(self.commands as _), what, self.at_us);
+    fn log_command(&mut self, name: &str, command_name: CommandName) {
+        self.command_count += 1;
+        self.last_command = (CommandId(self.command_count as _), command_name, self.at_us);
         let command = StoreCommand {
             command: self.last_command.0,
-            name: what.into(),
+            name: command_name.into(),
             to: Endpoint::Postgres,
             session: format!("{SCHEDULE}/lock"),
-            text: format!("{what}, for {LEASE} seconds"),
+            text: format!("{command_name}, for {LEASE} seconds"),
             params: Vec::new(),
             timeout_ms: 0,
             binding: None,
         };
-        self.push_from(name, Kind::Sent { attempt: Some(attempt(name)), lock: SCHEDULE.to_owned(), command });
+        self.push_replica_event(name, Kind::Sent { attempt: Some(attempt(name)), lock: SCHEDULE.to_owned(), command });
     }
 
-    fn answer(&mut self, name: &str, reply: Reply) {
-        let (command, what, sent_us) = self.last_command;
+    fn log_reply(&mut self, name: &str, reply: Reply) {
+        let (command, command_name, sent_us) = self.last_command;
         let took_us = self.at_us.saturating_sub(sent_us);
-        let (attempt, lock, name_of) = (Some(attempt(name)), SCHEDULE.to_owned(), what.into());
-        self.push_from(name, Kind::Answered { attempt, lock, command, name: name_of, reply, took_us });
+        let (attempt, lock, logged_name) = (Some(attempt(name)), SCHEDULE.to_owned(), command_name.into());
+        self.push_replica_event(name, Kind::Answered { attempt, lock, command, name: logged_name, reply, took_us });
     }
 
-    fn enter(&mut self, name: &str, epoch: u64, trusted_until_us: u64) {
+    fn log_entry(&mut self, name: &str, epoch: u64, trusted_until_us: u64) {
         let lock = SCHEDULE.to_owned();
         let granted = Kind::Granted {
             attempt: attempt(name),
@@ -224,33 +224,33 @@ impl CounterexampleLog {
             trusted_until_us: Some(trusted_until_us),
             nodes: vec![Endpoint::Postgres],
         };
-        self.push_from(name, granted);
-        self.task(name, TaskState::Acquiring, TaskState::Running);
-        self.push_from(name, Kind::Entered { attempt: attempt(name), lock, epoch: Some(epoch) });
+        self.push_replica_event(name, granted);
+        self.log_task_state(name, TaskState::Acquiring, TaskState::Running);
+        self.push_replica_event(name, Kind::Entered { attempt: attempt(name), lock, epoch: Some(epoch) });
     }
 
-    fn task(&mut self, name: &str, from: TaskState, to: TaskState) {
-        self.push_from(name, Kind::Task { attempt: attempt(name), from, to });
+    fn log_task_state(&mut self, name: &str, from: TaskState, to: TaskState) {
+        self.push_replica_event(name, Kind::Task { attempt: attempt(name), from, to });
     }
 
-    fn finish(&mut self, name: &str, outcome: Outcome, why: &str) {
-        self.push_from(
+    fn log_finish(&mut self, name: &str, outcome: Outcome, why: &str) {
+        self.push_replica_event(
             name,
             Kind::Finished { attempt: attempt(name), slot: slot(), outcome, why: why.to_owned().into() },
         );
     }
 
     /// Records that the store granted or extended the lock.
-    fn grant(&mut self, name: &str, epoch: u64, state: &ModelState) {
-        let left = match name {
+    fn log_grant(&mut self, name: &str, epoch: u64, state: &ModelState) {
+        let seconds_left = match name {
             "A" => i64::from(state.expires) - i64::from(state.now),
             _ => i64::from(LEASE),
         };
-        self.report(LockState::Held, Some((name, epoch)), Some(left * (SECOND_US / 1000) as i64));
+        self.log_lock_state(LockState::Held, Some((name, epoch)), Some(seconds_left * (SECOND_US / 1000) as i64));
     }
 
     /// Records the lock's state in the store.
-    fn report(&mut self, state: LockState, holder: Option<(&str, u64)>, ttl_ms: Option<i64>) {
+    fn log_lock_state(&mut self, state: LockState, holder: Option<(&str, u64)>, ttl_ms: Option<i64>) {
         let (token, owner) = (holder.map(|(name, _)| token(name)), holder.map(|(name, _)| attempt(name)));
         let (lock, epoch) = (SCHEDULE.to_owned(), holder.map(|(_, epoch)| epoch));
         let report = Kind::StoreSays { lock, state, token, owner, epoch, ttl_ms };
@@ -270,11 +270,11 @@ fn token(name: &str) -> Token {
     Token(name.to_lowercase())
 }
 
-fn granted(epoch: i64) -> Reply {
+fn grant_reply(epoch: i64) -> Reply {
     Reply::Rows { affected: 1, row: vec![Param::Int(epoch)] }
 }
 
-fn reply(answer: StoreReply, epoch: Option<i64>) -> Reply {
+fn logged_reply(answer: StoreReply, epoch: Option<i64>) -> Reply {
     match answer {
         StoreReply::Ok => Reply::Rows { affected: 1, row: epoch.map(Param::Int).into_iter().collect() },
         StoreReply::Zero => Reply::Rows { affected: 0, row: Vec::new() },

@@ -24,13 +24,16 @@ impl LastChoices {
         self.0.lock().insert(learner.to_owned(), choices.iter().cloned().zip(results.iter().cloned()).collect());
     }
 
-    /// The result of the story with this index, unless it has to run. A stalled machine can fail a good choice, so a
-    /// learner who submits the very same answer gets new runs of the failed stories.
-    pub fn known(&self, learner: &str, choices: &[LockChoice], index: usize) -> Option<StoryResult> {
-        let mut all = self.0.lock();
-        let last = all.get(learner)?;
-        let is_same_answer = last.iter().map(|(choice, _)| choice).eq(choices);
-        let (_, result) = last.get(index).filter(|(choice, _)| Some(choice) == choices.get(index))?;
+    /// Returns the remembered result of the story with this index, or `None` if the story has to run. A stalled machine
+    /// can fail a good choice, so a learner who submits the very same answer gets new runs of the failed stories.
+    pub fn reusable_result(&self, learner: &str, choices: &[LockChoice], index: usize) -> Option<StoryResult> {
+        let mut cache = self.0.lock();
+        let last_results = cache.get(learner)?;
+        let is_same_answer = last_results.iter().map(|(choice, _)| choice).eq(choices);
+        let (last_choice, result) = last_results.get(index)?;
+        if Some(last_choice) != choices.get(index) {
+            return None;
+        }
         match result {
             Err(graded) if is_same_answer || !matches!(**graded, Graded::Failed(_)) => None,
             _ => Some(result.clone()),

@@ -109,19 +109,19 @@ async fn grade_in_turn(
     progress: GradingProgress,
 ) -> Result<Graded, LabError> {
     let state = lab.extension::<GraderState>();
-    let _turn = state.queues.of(exercise.language).turn(&progress).await?;
+    let _turn = state.queues.for_language(exercise.language).wait_for_turn(&progress).await?;
     match exercise.language {
         Language::Lua => {
-            let _work = lab.starts.short_work();
-            lua::grade(&lab, state.redis().await?, lua_task(exercise)?, &text, &progress).await
+            let _short_work_guard = lab.starts.short_work();
+            lua::grade(&lab, state.redis().await?, find_lua_exercise(exercise)?, &text, &progress).await
         }
         Language::Sql => {
-            let task = sql_task(exercise)
+            let sql_exercise = find_sql_exercise(exercise)
                 .ok_or_else(|| LabError::Lab(format!("the exercise {} has no tables", exercise.slug)))?;
-            sql::grade(&lab, state.postgres(&lab).await?, task, &text, &progress).await
+            sql::grade(&lab, state.postgres(&lab).await?, sql_exercise, &text, &progress).await
         }
         Language::Lock => Box::pin(your_lock::grade(&lab, state.redis().await?, &text, &progress)).await,
-        Language::Toml => Ok(compute(keep::grade, &text).await),
+        Language::Toml => Ok(grade_on_blocking_thread(keep::grade, &text).await),
         Language::Expression => Ok(redlock::grade(&lab, &text, &progress).await),
         Language::Moves => Ok(Box::pin(break_it::grade(&lab, &text, &progress)).await),
         Language::Choice => Ok(choose::grade(&lab, &text, &progress).await),
@@ -129,21 +129,20 @@ async fn grade_in_turn(
     }
 }
 
-/// Runs a grading that only computes on a thread of its own, where it holds up no request.
-async fn compute(grade: fn(&str) -> Graded, text: &str) -> Graded {
+async fn grade_on_blocking_thread(grade: fn(&str) -> Graded, text: &str) -> Graded {
     let text = text.to_owned();
     let graded = tokio::task::spawn_blocking(move || grade(&text)).await;
     graded.unwrap_or_else(|error| Graded::LabFailed { why: format!("grading failed: {error}") })
 }
 
-/// Returns the grading task of a SQL exercise, or `None` if the exercise does not use SQL.
-fn sql_task(exercise: &Exercise) -> Option<&'static SqlExercise> {
-    SQL_EXERCISES.into_iter().find(|task| task.exercise.slug == exercise.slug)
+/// Returns the tables, test cases and judge of an exercise, or `None` if the exercise does not use SQL.
+fn find_sql_exercise(exercise: &Exercise) -> Option<&'static SqlExercise> {
+    SQL_EXERCISES.into_iter().find(|sql| sql.exercise.slug == exercise.slug)
 }
 
-fn lua_task(exercise: &Exercise) -> Result<&'static LuaExercise, LabError> {
-    let task = LUA_EXERCISES.into_iter().find(|task| task.exercise.slug == exercise.slug);
-    task.ok_or_else(|| LabError::Lab(format!("the exercise {} is neither a SQL nor a Lua exercise", exercise.slug)))
+fn find_lua_exercise(exercise: &Exercise) -> Result<&'static LuaExercise, LabError> {
+    let lua = LUA_EXERCISES.into_iter().find(|lua| lua.exercise.slug == exercise.slug);
+    lua.ok_or_else(|| LabError::Lab(format!("the exercise {} is neither a SQL nor a Lua exercise", exercise.slug)))
 }
 
 impl GraderState {
@@ -160,18 +159,18 @@ impl GraderState {
 /// some stores stop reading there.
 fn decode<'a>(exercise: &Exercise, submission: &'a [u8]) -> Result<&'a str, Mistake> {
     let refused = |message: String| Err(Mistake { message, ..Mistake::default() });
-    let max = exercise.language.max_bytes();
+    let max_bytes = exercise.language.max_bytes();
     // Strip the byte order mark that some editors write.
     let submission = submission.strip_prefix(b"\xef\xbb\xbf").unwrap_or(submission);
-    if submission.len() > max {
-        return refused(format!("the answer is too long; at most {max} bytes are allowed"));
+    if submission.len() > max_bytes {
+        return refused(format!("the answer is too long; at most {max_bytes} bytes are allowed"));
     }
     let text = match std::str::from_utf8(submission) {
         Ok(text) => text,
         Err(error) => return refused(format!("the answer is not valid UTF-8 at byte {}", error.valid_up_to() + 1)),
     };
-    if let Some(at) = text.find('\0') {
-        return refused(format!("the answer contains a NUL character at byte {}", at + 1));
+    if let Some(index) = text.find('\0') {
+        return refused(format!("the answer contains a NUL character at byte {}", index + 1));
     }
     if text.trim().is_empty() {
         return refused("the answer is empty".to_owned());

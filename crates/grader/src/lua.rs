@@ -9,7 +9,7 @@ use engine::lab::Lab;
 
 use super::case_error::CaseError;
 use super::case_log::CaseLog;
-use super::graded::{Stopwatch, result_of, within_limit};
+use super::graded::{Stopwatch, grade_outcome, with_grading_timeout};
 use super::play_cases::{CaseOutcome, CasePlayer, play_all, play_until_on_time};
 use super::play_lua::{SubmittedScripts, play};
 use super::sandbox::redis::{RedisSandbox, SandboxFactory};
@@ -19,29 +19,29 @@ use super::{GraderState, GradingProgress};
 pub(super) async fn grade(
     lab: &Lab,
     factory: &SandboxFactory,
-    task: &LuaExercise,
-    text: &str,
+    lua_exercise: &LuaExercise,
+    submission: &str,
     progress: &GradingProgress,
 ) -> Result<Graded, LabError> {
-    let test_cases = match SubmittedScripts::of(task, text) {
-        Ok(scripts) => (task.test_cases)(scripts.len()),
+    let test_cases = match SubmittedScripts::of(lua_exercise, submission) {
+        Ok(scripts) => (lua_exercise.test_cases)(scripts.len()),
         Err(mistake) => return Ok(Graded::YourError(mistake)),
     };
-    let watch = Stopwatch::default();
+    let stopwatch = Stopwatch::default();
     let mut sandbox = RedisSandbox::open(lab, factory).await?;
-    let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &watch };
-    let graded = within_limit(&watch, play_all(&mut player, test_cases, progress)).await;
+    let mut player = LuaPlayer { sandbox: &mut sandbox, lua_exercise, submission, stopwatch: &stopwatch };
+    let graded = with_grading_timeout(&stopwatch, play_all(&mut player, test_cases, progress)).await;
     sandbox.close().await;
     if let Ok(Graded::Passed { case_count, .. }) = graded {
-        lab.extension::<GraderState>().passed_scripts.add(task.exercise, text, case_count);
+        lab.extension::<GraderState>().passed_scripts.add(lua_exercise.exercise, submission, case_count);
     }
     match graded {
         Ok(Graded::Failed(mut failure)) => {
-            failure.why.extend(lua_error::pitfall(text).map(|hint| format!(" {hint}")));
+            failure.why.extend(lua_error::pitfall(submission).map(|hint| format!(" {hint}")));
             Ok(Graded::Failed(failure))
         }
         Ok(graded) => Ok(graded),
-        Err(test_case) => blame_for_crash(lab, factory, task, text, &test_case).await,
+        Err(test_case) => blame_for_crash(lab, factory, lua_exercise, submission, &test_case).await,
     }
 }
 
@@ -49,28 +49,28 @@ pub(super) async fn grade(
 pub(super) async fn grade_test_case(
     lab: &Lab,
     factory: &SandboxFactory,
-    task: &LuaExercise,
-    text: &str,
+    lua_exercise: &LuaExercise,
+    submission: &str,
     test_case: TestCase,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let mut sandbox = RedisSandbox::open(lab, factory).await?;
-    let mut player = LuaPlayer { sandbox: &mut sandbox, task, text, watch: &Stopwatch::default() };
-    let (played, case_log) = play_until_on_time(&mut player, &test_case).await;
+    let mut player = LuaPlayer { sandbox: &mut sandbox, lua_exercise, submission, stopwatch: &Stopwatch::default() };
+    let (outcome, case_log) = play_until_on_time(&mut player, &test_case).await;
     sandbox.close().await;
-    if played.is_ok() {
+    if outcome.is_ok() {
         return Ok((Graded::passed(1), case_log.finish()));
     }
-    Ok(match result_of(played, test_case, case_log) {
+    Ok(match grade_outcome(outcome, test_case, case_log) {
         Ok(graded) => (graded.unwrap_or(Graded::passed(1)), Vec::new()),
-        Err(test_case) => (blame_for_crash(lab, factory, task, text, &test_case).await?, Vec::new()),
+        Err(test_case) => (blame_for_crash(lab, factory, lua_exercise, submission, &test_case).await?, Vec::new()),
     })
 }
 
 struct LuaPlayer<'a> {
     sandbox: &'a mut RedisSandbox,
-    task: &'a LuaExercise,
-    text: &'a str,
-    watch: &'a Stopwatch,
+    lua_exercise: &'a LuaExercise,
+    submission: &'a str,
+    stopwatch: &'a Stopwatch,
 }
 
 impl CasePlayer for LuaPlayer<'_> {
@@ -79,27 +79,30 @@ impl CasePlayer for LuaPlayer<'_> {
     }
 
     async fn play_submission(&mut self, test_case: &TestCase) -> CaseOutcome {
-        play_once(self.sandbox, self.task, self.text, test_case, self.watch).await
+        play_once(self.sandbox, self.lua_exercise, self.submission, test_case, self.stopwatch).await
     }
 
     async fn play_model_answer(&mut self, test_case: &TestCase) -> CaseOutcome {
-        play_once(self.sandbox, self.task, self.task.exercise.model, test_case, &Stopwatch::default()).await
+        play_once(self.sandbox, self.lua_exercise, self.lua_exercise.exercise.model, test_case, &Stopwatch::default())
+            .await
     }
 }
 
 async fn play_once(
     sandbox: &mut RedisSandbox,
-    task: &LuaExercise,
-    text: &str,
+    lua_exercise: &LuaExercise,
+    submission: &str,
     test_case: &TestCase,
-    watch: &Stopwatch,
+    stopwatch: &Stopwatch,
 ) -> CaseOutcome {
-    let mut case_log = CaseLog::new(task.exercise, test_case, &task.settings, text, watch);
-    let played = match SubmittedScripts::of(task, text) {
-        Ok(scripts) => play(sandbox, task, &scripts, test_case, &mut *(task.judge)(), &mut case_log).await,
+    let mut case_log = CaseLog::new(lua_exercise.exercise, test_case, &lua_exercise.settings, submission, stopwatch);
+    let outcome = match SubmittedScripts::of(lua_exercise, submission) {
+        Ok(scripts) => {
+            play(sandbox, lua_exercise, &scripts, test_case, &mut *(lua_exercise.judge)(), &mut case_log).await
+        }
         Err(mistake) => Err(CaseError::Mistake(mistake)),
     };
-    (played, case_log)
+    (outcome, case_log)
 }
 
 /// Decides whether the learner's script crashed Redis. The script is blamed if it crashes a fresh server too, and the
@@ -107,21 +110,21 @@ async fn play_once(
 async fn blame_for_crash(
     lab: &Lab,
     factory: &SandboxFactory,
-    task: &LuaExercise,
-    text: &str,
+    lua_exercise: &LuaExercise,
+    submission: &str,
     test_case: &TestCase,
 ) -> Result<Graded, LabError> {
-    let play_in_new_sandbox = async |text| {
+    let play_in_new_sandbox = async |submission| {
         let mut sandbox = RedisSandbox::open(lab, factory).await?;
-        let (played, _) = play_once(&mut sandbox, task, text, test_case, &Stopwatch::default()).await;
+        let (outcome, _) = play_once(&mut sandbox, lua_exercise, submission, test_case, &Stopwatch::default()).await;
         sandbox.close().await;
-        Ok::<_, LabError>(played)
+        Ok::<_, LabError>(outcome)
     };
-    if !matches!(play_in_new_sandbox(text).await?, Err(CaseError::Crashed)) {
+    if !matches!(play_in_new_sandbox(submission).await?, Err(CaseError::Crashed)) {
         return Ok(Graded::LabFailed { why: "the sandbox's Redis ended, but not because of your script".to_owned() });
     }
-    Ok(match play_in_new_sandbox(task.exercise.model).await? {
-        Ok(()) | Err(CaseError::Late) => Graded::YourError(Mistake {
+    Ok(match play_in_new_sandbox(lua_exercise.exercise.model).await? {
+        Ok(()) | Err(CaseError::MissedTimingWindow) => Graded::YourError(Mistake {
             message: "your script crashed the Redis server".to_owned(),
             test_case: Some(test_case.name.clone()),
             ..Mistake::default()

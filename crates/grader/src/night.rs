@@ -1,4 +1,7 @@
 //! Plays one night of `your-lock` on real replicas, and ends it early if a script fails, hangs or gives a strange reply.
+//!
+//! A night is one scripted run in which the replicas use the learner's Redis scripts and meet one kind of trouble, such
+//! as a crash.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,18 +31,19 @@ use super::{GradingProgress, play_lua};
 const PING_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A connection that fails sooner than this was refused, and has not timed out.
-const REFUSAL_TIME: Duration = Duration::from_secs(1);
+const MAX_REFUSAL_DELAY: Duration = Duration::from_secs(1);
 
-/// How long after its connections the end of a process may be reported.
-const EXIT_TIME: Duration = Duration::from_millis(100);
-/// SIGKILL, and the orderly exit that follows SIGTERM. A script can make Redis abort, but can cause neither of these.
-const ENDED_FROM_OUTSIDE: [Exit; 2] = [Exit::Signal(9), Exit::Status(0)];
+/// How long to wait for the report that Redis has exited, after its connections have closed.
+const EXIT_REPORT_TIMEOUT: Duration = Duration::from_millis(100);
+/// The ways in which Redis can only be ended from outside: SIGKILL, and the orderly exit that follows SIGTERM. A script
+/// can make Redis abort, but can cause neither of these.
+const EXTERNAL_EXITS: [Exit; 2] = [Exit::Signal(9), Exit::Status(0)];
 
 /// Why a night has ended before its last step.
 enum EarlyEnd {
     /// What the script did, for the learner.
-    Script(String),
-    Lab(String),
+    ScriptFailed(String),
+    LabFailed(String),
 }
 
 pub(super) async fn play(
@@ -57,28 +61,28 @@ pub(super) async fn play(
         Some(store) => store.process().await,
         None => None,
     };
-    let mut early = tokio::select! {
+    let mut early_end = tokio::select! {
         biased;
-        text = bad_reply(&env, lock) => Some(EarlyEnd::Script(text)),
-        early = watch_redis(&env) => Some(early),
-        early = play_steps(&env, &night_script, &scenario) => early,
+        text = wait_for_bad_reply(&env, lock) => Some(EarlyEnd::ScriptFailed(text)),
+        early_end = watch_redis(&env) => Some(early_end),
+        early_end = play_steps(&env, &night_script, &scenario) => early_end,
     };
-    if let (Some(EarlyEnd::Script(_)), Some(redis)) = (&early, redis)
-        && let Ok(exit) = timeout(EXIT_TIME, redis.exited()).await
-        && ENDED_FROM_OUTSIDE.contains(&exit)
+    if let (Some(EarlyEnd::ScriptFailed(_)), Some(redis)) = (&early_end, redis)
+        && let Ok(exit) = timeout(EXIT_REPORT_TIMEOUT, redis.exited()).await
+        && EXTERNAL_EXITS.contains(&exit)
     {
-        early = Some(EarlyEnd::Lab(format!("its Redis was ended from outside ({exit})")));
+        early_end = Some(EarlyEnd::LabFailed(format!("its Redis was ended from outside ({exit})")));
     }
-    if let Some(EarlyEnd::Script(text)) = &early {
+    if let Some(EarlyEnd::ScriptFailed(text)) = &early_end {
         env.recorder.note(Kind::Trouble { problem: Problem { whose: Blame::Answer, text: text.clone() } });
         env.recorder.note(Kind::BrokenOff { cause: None });
     }
     // This kills Redis, even in the middle of a script.
-    env.end(if early.is_some() { EndReason::Inconclusive } else { EndReason::Done }).await;
+    env.end(if early_end.is_some() { EndReason::Inconclusive } else { EndReason::Done }).await;
 
     let events = env.recorder.log().after(0);
     let verdict = judged(&events);
-    if let Some(EarlyEnd::Lab(why)) = early.or(verdict.lab_failure.clone().map(EarlyEnd::Lab)) {
+    if let Some(EarlyEnd::LabFailed(why)) = early_end.or(verdict.lab_failure.clone().map(EarlyEnd::LabFailed)) {
         return Err(LabError::Lab(format!("night {}: {why}", night.number())));
     }
     let log: Vec<Event> = events.iter().map(|event| (**event).clone()).collect();
@@ -109,37 +113,40 @@ async fn play_steps(env: &Environment, night_script: &NightScript, scenario: &Sc
     };
     let error = played.await.err()?;
     // A step also fails if a script has taken Redis away from it.
-    Some(check_redis(env).await.unwrap_or_else(|| EarlyEnd::Lab(error.to_string())))
+    Some(check_redis(env).await.unwrap_or_else(|| EarlyEnd::LabFailed(error.to_string())))
 }
 
 async fn watch_redis(env: &Environment) -> EarlyEnd {
     loop {
         sleep(PING_INTERVAL).await;
-        if let Some(early) = check_redis(env).await {
-            return early;
+        if let Some(early_end) = check_redis(env).await {
+            return early_end;
         }
     }
 }
 
+/// Returns `None` if Redis still accepts a connection. Otherwise decides whether a script or the lab is to blame.
 async fn check_redis(env: &Environment) -> Option<EarlyEnd> {
     let pid = env.arena.store(Endpoint::Redis(1))?.pid();
-    let cpu_time = CpuTime::of(pid);
+    let cpu_time = CpuTime::of_process(pid);
     let began = Instant::now();
     let error = env.arena.connect_redis(1).await.err()?;
     if let Some(why) = starvation(pid, cpu_time) {
-        return Some(EarlyEnd::Lab(why));
+        return Some(EarlyEnd::LabFailed(why));
     }
-    Some(match unanswered(&env.recorder.log().after(0)).map(Script::name) {
-        None => EarlyEnd::Lab(error.to_string()),
-        Some(name) if began.elapsed() < REFUSAL_TIME => EarlyEnd::Script(format!("Your `{name}` brought Redis down.")),
-        Some(name) => {
-            EarlyEnd::Script(format!("Your `{name}` did not end, so its Redis was killed. Look for an endless loop."))
+    Some(match last_unanswered_script(&env.recorder.log().after(0)).map(Script::name) {
+        None => EarlyEnd::LabFailed(error.to_string()),
+        Some(name) if began.elapsed() < MAX_REFUSAL_DELAY => {
+            EarlyEnd::ScriptFailed(format!("Your `{name}` brought Redis down."))
         }
+        Some(name) => EarlyEnd::ScriptFailed(format!(
+            "Your `{name}` did not end, so its Redis was killed. Look for an endless loop."
+        )),
     })
 }
 
-/// The latest script that has no reply.
-fn unanswered(log: &[Arc<Event>]) -> Option<Script> {
+/// Returns the most recently sent script to which Redis has not replied.
+fn last_unanswered_script(log: &[Arc<Event>]) -> Option<Script> {
     let mut answered = Vec::new();
     log.iter().rev().find_map(|event| match &event.kind {
         Kind::Answered { command, reply: Reply::Redis(_), .. } => {
@@ -154,19 +161,19 @@ fn unanswered(log: &[Arc<Event>]) -> Option<Script> {
 }
 
 /// Waits until a script gives a reply that its contract does not have.
-async fn bad_reply(env: &Environment, lock: &LockAnswer) -> String {
+async fn wait_for_bad_reply(env: &Environment, lock: &LockAnswer) -> String {
     let log = env.recorder.log();
-    let mut changed = log.changed();
-    let mut seen = 0;
+    let mut log_changes = log.changed();
+    let mut last_seq = 0;
     loop {
-        for event in log.after(seen) {
-            seen = event.seq;
+        for event in log.after(last_seq) {
+            last_seq = event.seq;
             if let Some(text) = describe_bad_reply(&event, lock) {
                 return text;
             }
         }
         // `log` keeps the sender alive.
-        _ = changed.changed().await;
+        _ = log_changes.changed().await;
     }
 }
 
@@ -181,7 +188,7 @@ fn describe_bad_reply(event: &Event, lock: &LockAnswer) -> Option<String> {
         Reply::Redis(_) => "nothing".to_owned(),
         Reply::Refused { code, message } => {
             let mistake = lua_error::explain_runtime_error(
-                play_lua::mistake(&format!("{code} {message}"), 1),
+                play_lua::mistake_from_redis_error(&format!("{code} {message}"), 1),
                 lock.scripts.text(script),
                 "",
             );

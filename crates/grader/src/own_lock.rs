@@ -22,9 +22,10 @@ use tokio_util::sync::CancellationToken;
 use super::GradingProgress;
 
 const CONCURRENT_RUNS: usize = 3;
-const RESTART_ROW: u32 = 8;
+/// The number of the test case that covers both faults in which a store restarts.
+const STORE_RESTART_CASE: u32 = 8;
 /// The test case that plays `aegis lock test`.
-const PROMISES_ROW: &str = "9";
+const PROMISES_CASE: &str = "9";
 const PROMISES_TITLE: &str = "The lock’s own promises";
 
 pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> Graded {
@@ -32,9 +33,9 @@ pub(super) async fn grade(lab: &Lab, text: &str, progress: &GradingProgress) -> 
         return Graded::LabFailed { why: OwnError::SharedStores.to_string() };
     }
     let name = text.trim().to_ascii_lowercase();
-    let offered = own::all(lab);
-    let Some(lock) = offered.iter().find(|lock| lock.name == name.trim_start_matches("own/")) else {
-        let names: Vec<_> = offered.iter().map(|lock| lock.name.as_str()).collect();
+    let registered_locks = own::all(lab);
+    let Some(lock) = registered_locks.iter().find(|lock| lock.name == name.trim_start_matches("own/")) else {
+        let names: Vec<_> = registered_locks.iter().map(|lock| lock.name.as_str()).collect();
         if names.is_empty() {
             let why = "The lab was started without a lock of your own. Start it again with: aegis serve --lock \
                 mine='python3 my_lock.py'";
@@ -50,21 +51,21 @@ pub async fn grade_program(lab: &Lab, name: &str, program: &AdapterProgram, prog
     progress.set_total(2 + FAULTS.len());
     let lock = match progress.track("0", "the protocol", own::load(lab, name, program)).await {
         Ok(lock) if lock.problems.is_empty() => lock,
-        Ok(lock) => return Graded::Failed(Box::new(failed_check(&lock.problems))),
+        Ok(lock) => return Graded::Failed(Box::new(protocol_failure(&lock.problems))),
         Err(OwnError::Adapter { mistake, .. }) => return Graded::mistake(mistake),
         Err(error) => return Graded::LabFailed { why: error.to_string() },
     };
     let permits = Semaphore::new(CONCURRENT_RUNS);
-    let plays = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
+    let fault_tests = FAULTS.into_iter().filter_map(faults::find).zip(1..).map(|(fault, number): (_, u32)| {
         // The exercise page lists the two store restart faults as one test, so give them the same number.
-        let (lock, permits, number) = (&lock, &permits, number.min(RESTART_ROW));
+        let (lock, permits, number) = (&lock, &permits, number.min(STORE_RESTART_CASE));
         async move {
             let _permit = permits.acquire().await;
-            progress.track(&number.to_string(), fault.title, Box::pin(play(lab, lock, fault, number))).await
+            progress.track(&number.to_string(), fault.title, Box::pin(test_under_fault(lab, lock, fault, number))).await
         }
     });
-    let survived = match join_all(plays).await.into_iter().sum::<Result<u32, _>>() {
-        Ok(survived) => survived,
+    let survived_fault_count = match join_all(fault_tests).await.into_iter().sum::<Result<u32, _>>() {
+        Ok(survived_fault_count) => survived_fault_count,
         Err(graded) => return *graded,
     };
     // This case comes last and alone, because it plays many runs at once.
@@ -72,29 +73,29 @@ pub async fn grade_program(lab: &Lab, name: &str, program: &AdapterProgram, prog
     // How many histories fit into a budget depends on the machine, and a grade must not.
     let options = Options { only: Some(RunSource::Strike), ..Options::default() };
     let test = Box::pin(lock_test::test(lab, &lock, &options, &|_| {}, &cancel));
-    match progress.track(PROMISES_ROW, PROMISES_TITLE, test).await {
-        Ok(tested) => lock_test_failure(tested).unwrap_or_else(|| Graded::passed(2 + survived)),
+    match progress.track(PROMISES_CASE, PROMISES_TITLE, test).await {
+        Ok(results) => lock_test_failure(results).unwrap_or_else(|| Graded::passed(2 + survived_fault_count)),
         Err(error @ TestError::LeaseTooLong(_)) => Graded::mistake(error.to_string()),
         Err(error) => Graded::LabFailed { why: error.to_string() },
     }
 }
 
 /// Why the test of the promises does not let the lock pass.
-fn lock_test_failure(tested: LockTestResults) -> Option<Graded> {
-    let missed =
-        tested.most_strikes_missed().then(|| "Most faults missed the request they were meant to hit.".to_owned());
-    if let Some(finding) = tested.findings.into_iter().next() {
+fn lock_test_failure(results: LockTestResults) -> Option<Graded> {
+    let missed_faults_note =
+        results.most_strikes_missed().then(|| "Most faults missed the request they were meant to hit.".to_owned());
+    if let Some(finding) = results.findings.into_iter().next() {
         return Some(Graded::Failed(Box::new(broken_promise(finding))));
     }
     let unconfirmed =
-        tested.unconfirmed.iter().map(|seen| format!("Seen, but not reproduced reliably: {}", seen.sentence));
-    let why = unconfirmed.chain(tested.inconclusive).chain(missed).next()?;
+        results.unconfirmed.iter().map(|seen| format!("Seen, but not reproduced reliably: {}", seen.sentence));
+    let why = unconfirmed.chain(results.inconclusive).chain(missed_faults_note).next()?;
     Some(Graded::LabFailed { why })
 }
 
 fn broken_promise(finding: LockFinding) -> Failure {
     Failure {
-        test_case: PROMISES_ROW.to_owned(),
+        test_case: PROMISES_CASE.to_owned(),
         title: PROMISES_TITLE.to_owned(),
         reason: finding.promise.name().to_owned(),
         why: finding.remedy.unwrap_or_else(|| format!("The lock breaks the promise “{}”.", finding.promise.title())),
@@ -107,7 +108,7 @@ fn broken_promise(finding: LockFinding) -> Failure {
     }
 }
 
-fn failed_check(problems: &[String]) -> Failure {
+fn protocol_failure(problems: &[String]) -> Failure {
     Failure {
         test_case: "0".to_owned(),
         title: "The protocol, without faults".to_owned(),
@@ -124,7 +125,7 @@ fn failed_check(problems: &[String]) -> Failure {
 
 /// Tests the learner's lock under one injected fault. Returns the number of passed scenarios: 1, or 0 if the fault does
 /// not apply to the lock's store.
-async fn play(
+async fn test_under_fault(
     lab: &Lab,
     lock: &Arc<OwnLock>,
     fault: &'static faults::MatrixFault,
@@ -138,14 +139,14 @@ async fn play(
     match result.coverage {
         Coverage::Covered => Ok(1),
         Coverage::NotApplicable => Ok(0),
-        Coverage::NotCovered => Err(Box::new(Graded::Failed(Box::new(failure(fault, number, result))))),
+        Coverage::NotCovered => Err(Box::new(Graded::Failed(Box::new(fault_failure(fault, number, result))))),
         Coverage::Inconclusive => {
             Err(lab_failed(format!("{} was inconclusive: {}", fault.name, result.why.unwrap_or_default())))
         }
     }
 }
 
-fn failure(
+fn fault_failure(
     fault: &faults::MatrixFault,
     number: u32,
     TrialResult { figures, scenario, events, .. }: TrialResult,

@@ -18,12 +18,12 @@ impl Default for PassedScripts {
 }
 
 impl PassedScripts {
-    pub fn add(&self, exercise: &Exercise, script: &str, cases: u32) {
-        self.0.lock().insert((exercise.slug, script.to_owned()), cases);
+    pub fn add(&self, exercise: &Exercise, script: &str, case_count: u32) {
+        self.0.lock().insert((exercise.slug, script.to_owned()), case_count);
     }
 
-    /// How many test cases the script has passed.
-    pub fn cases(&self, exercise: &Exercise, script: &str) -> Option<u32> {
+    /// Returns how many test cases the script has passed, or `None` if no pass is remembered.
+    pub fn passed_case_count(&self, exercise: &Exercise, script: &str) -> Option<u32> {
         self.0.lock().get(&(exercise.slug, script.to_owned())).copied()
     }
 }

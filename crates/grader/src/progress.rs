@@ -44,7 +44,7 @@ impl GradingProgress {
         self.grading.lock().total = case_count;
     }
 
-    pub(super) fn set_place(&self, place: Option<usize>) {
+    pub(super) fn set_queue_position(&self, place: Option<usize>) {
         self.grading.lock().place = place;
     }
 

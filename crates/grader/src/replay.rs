@@ -16,7 +16,7 @@ use scenario::{ExpectationResult, Scenario};
 use tokio_util::sync::CancellationToken;
 
 use super::from_file::{self, ExerciseSteps};
-use super::{GraderState, GradingProgress, decode, lua, lua_task, sql, sql_task};
+use super::{GraderState, GradingProgress, decode, find_lua_exercise, find_sql_exercise, lua, sql};
 
 /// Runs any scenario. Homework scenarios run in a grading sandbox, and all others on the lab's regular stores.
 pub fn run_scenario<'a>(
@@ -35,11 +35,11 @@ pub fn run_scenario<'a>(
 
 async fn replay(lab: &Lab, scenario: &Scenario, homework: &scenario::Homework) -> Finished {
     let (outcome, checks, events) = match read_test_case(scenario, homework) {
-        Ok((exercise, test_case)) => match grade(lab, exercise, &homework.answer, test_case).await {
-            Ok((graded, log)) => run_result(exercise, graded, log),
+        Ok((exercise, test_case)) => match grade_test_case(lab, exercise, &homework.answer, test_case).await {
+            Ok((graded, log)) => to_run_outcome(exercise, graded, log),
             Err(error) => (RunOutcome::LabFailed(error.to_string()), Vec::new(), Vec::new()),
         },
-        Err(what) => (RunOutcome::BadScenario(what), Vec::new(), Vec::new()),
+        Err(problem) => (RunOutcome::BadScenario(problem), Vec::new(), Vec::new()),
     };
     let events: Vec<_> = events.into_iter().map(Arc::new).collect();
     Finished { scenario: scenario.clone(), outcome, verdict: judged(&events), checks, events }
@@ -49,14 +49,14 @@ async fn replay(lab: &Lab, scenario: &Scenario, homework: &scenario::Homework) -
 fn read_test_case(scenario: &Scenario, homework: &scenario::Homework) -> Result<(&'static Exercise, TestCase), String> {
     let exercise = exercise(&homework.exercise).ok_or("there is no such exercise")?;
     decode(exercise, homework.answer.as_bytes()).map_err(|mistake| mistake.message)?;
-    let (settings, test_cases) = match sql_task(exercise) {
+    let (settings, test_cases) = match find_sql_exercise(exercise) {
         Some(task) => (&task.settings, (task.test_cases)()),
         None => {
-            let lua = lua_task(exercise).map_err(|error| error.to_string())?;
+            let lua = find_lua_exercise(exercise).map_err(|error| error.to_string())?;
             (&lua.settings, (lua.test_cases)(MAX_SCRIPTS))
         }
     };
-    let steps = from_file::steps(scenario, &ExerciseSteps { settings, test_cases: &test_cases })?;
+    let steps = from_file::parse_steps(scenario, &ExerciseSteps { settings, test_cases: &test_cases })?;
     let condition = test_cases.iter().find(|known| known.name == homework.schedule).map(|known| known.condition);
     Ok((
         exercise,
@@ -75,7 +75,7 @@ pub async fn play_case(
         Ok(answer) => answer,
         Err(mistake) => return Ok(Err(mistake)),
     };
-    match grade(lab, exercise, answer, case).await? {
+    match grade_test_case(lab, exercise, answer, case).await? {
         (Graded::Passed { .. }, log) => Ok(Ok(log)),
         (Graded::Failed(failure), _) => Ok(Ok(failure.evidence)),
         (Graded::YourError(mistake), _) => Ok(Err(mistake.explain_typography(answer))),
@@ -84,21 +84,21 @@ pub async fn play_case(
 }
 
 /// Grades a submission on one test case. Returns the grade and, if the submission passes, the event log.
-async fn grade(
+async fn grade_test_case(
     lab: &Lab,
     exercise: &'static Exercise,
     answer: &str,
     test_case: TestCase,
 ) -> Result<(Graded, Vec<Event>), LabError> {
     let state = lab.extension::<GraderState>();
-    let _turn = state.queues.of(exercise.language).turn(&GradingProgress::default()).await?;
-    match sql_task(exercise) {
+    let _turn = state.queues.for_language(exercise.language).wait_for_turn(&GradingProgress::default()).await?;
+    match find_sql_exercise(exercise) {
         Some(task) => sql::grade_test_case(lab, state.postgres(lab).await?, task, answer, test_case).await,
-        None => lua::grade_test_case(lab, state.redis().await?, lua_task(exercise)?, answer, test_case).await,
+        None => lua::grade_test_case(lab, state.redis().await?, find_lua_exercise(exercise)?, answer, test_case).await,
     }
 }
 
-fn run_result(
+fn to_run_outcome(
     exercise: &Exercise,
     graded: Graded,
     log: Vec<Event>,

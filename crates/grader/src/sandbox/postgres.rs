@@ -26,12 +26,12 @@ use super::wire::PostgresSession;
 /// The name of the sandbox's only database.
 const DATABASE: &str = "attempt";
 /// The Postgres role that runs the learner's statements.
-const LEARNER: &str = "hw_learner";
+const LEARNER_ROLE: &str = "hw_learner";
 /// The Postgres role that the grader uses to simulate a competing scheduler replica.
-const GRADER: &str = "hw_grader";
+const GRADER_ROLE: &str = "hw_grader";
 
 /// The sandbox's Postgres settings: resource limits, and options that make it faster.
-const SETTINGS: &str = "\
+const SERVER_SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700
 max_connections = 24
@@ -65,41 +65,45 @@ datestyle = 'iso, mdy'
 const CONNECTION_CHECK: &str = "client_connection_check_interval = 500\n";
 
 /// The timeouts with which every session starts.
-const OPTIONS: &str = "-c statement_timeout=2s -c lock_timeout=1500ms -c idle_in_transaction_session_timeout=10s";
+const SESSION_OPTIONS: &str =
+    "-c statement_timeout=2s -c lock_timeout=1500ms -c idle_in_transaction_session_timeout=10s";
 
 /// For each process of the cluster: 512 MB of memory, and files of at most 64 MB.
 const LIMITS: ResourceLimits = ResourceLimits { memory_kb: Some(512 * 1024), file_blocks: Some(128 * 1024) };
 
 /// The timeout for opening the grader's own connection, and for terminating a session's backend.
-const QUERY_LIMIT: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the cluster may take to shut down.
-const QUIT_LIMIT: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the configuration of the template cluster that sandboxes are copied from.
-fn recipe(version: (u32, u32)) -> TemplateRecipe {
-    let notices = if version >= (14, 0) { CONNECTION_CHECK } else { "" };
+fn template_recipe(version: (u32, u32)) -> TemplateRecipe {
+    let connection_check = if version >= (14, 0) { CONNECTION_CHECK } else { "" };
     TemplateRecipe {
         kind: "homework",
-        settings: format!("{SETTINGS}{notices}"),
+        settings: format!("{SERVER_SETTINGS}{connection_check}"),
         logins: "local attempt hw_learner,hw_grader trust",
         format: "2",
-        sources: vec![FILL.as_bytes().to_vec()],
-        fill: |cluster| Box::pin(fill(cluster)),
+        sources: vec![TEMPLATE_SQL.as_bytes().to_vec()],
+        fill: |cluster| Box::pin(fill_template(cluster)),
     }
 }
 
 /// SQL that creates the roles, the audit log, and the gate at which the grader can pause a statement.
-const FILL: &str = include_str!("sandbox.sql");
+const TEMPLATE_SQL: &str = include_str!("sandbox.sql");
 
 /// Prepares the template. Each database consists of some 300 files that are copied for every submission, so the
 /// template keeps only one database.
-async fn fill(cluster: &Cluster) -> Result<(), StoreStartError> {
+async fn fill_template(cluster: &Cluster) -> Result<(), StoreStartError> {
     let mut admin = cluster.superuser("template1").connect().await?;
     sqlx::raw_sql(AssertSqlSafe(format!("alter database postgres rename to {DATABASE}"))).execute(&mut admin).await?;
     admin.close().await?;
     let mut admin = cluster.superuser(DATABASE).connect().await?;
-    let only_one = "alter database template0 is_template false; alter database template1 is_template false";
-    for sql in [only_one, "drop database template0", "drop database template1", FILL, "vacuum analyze"] {
+    let allow_dropping_templates =
+        "alter database template0 is_template false; alter database template1 is_template false";
+    for sql in
+        [allow_dropping_templates, "drop database template0", "drop database template1", TEMPLATE_SQL, "vacuum analyze"]
+    {
         sqlx::raw_sql(sql).execute(&mut admin).await?;
     }
     // Checkpoint twice, so that Postgres removes its old WAL segments and the template stays small.
@@ -122,7 +126,7 @@ impl SandboxFactory {
     pub async fn open(lab: &Lab) -> Result<SandboxFactory, LabError> {
         // Submissions never run on an external database server, so grading always needs a local Postgres installation.
         let postgres = PostgresPrograms::find()?;
-        let recipe = recipe(postgres.postgres.version);
+        let recipe = template_recipe(postgres.postgres.version);
         let (warden, user) = (lab.warden().clone(), lab.store_user().cloned());
         let launcher = PostgresLauncher { warden, postgres, user, limits: ResourceLimits::default() };
         let template = lab.template(&recipe, &launcher).await?;
@@ -168,7 +172,7 @@ impl PostgresSandbox {
         match opened.await {
             Ok(admin) => Ok(PostgresSandbox { cluster, process, admin, folder: Some(folder) }),
             Err(error) => {
-                end(process, cluster, folder).await;
+                shut_down(process, cluster, folder).await;
                 Err(error)
             }
         }
@@ -181,24 +185,24 @@ impl PostgresSandbox {
 
     /// Opens a session with the learner's role.
     pub async fn learner(&self) -> Result<PostgresSession, String> {
-        PostgresSession::open(&self.cluster.socket(), LEARNER, DATABASE, OPTIONS).await
+        PostgresSession::open(&self.cluster.socket(), LEARNER_ROLE, DATABASE, SESSION_OPTIONS).await
     }
 
     /// Opens a session with the grader's database role. The grader uses it to simulate a competing scheduler replica.
     pub async fn grader(&self) -> Result<PostgresSession, String> {
-        PostgresSession::open(&self.cluster.socket(), GRADER, DATABASE, OPTIONS).await
+        PostgresSession::open(&self.cluster.socket(), GRADER_ROLE, DATABASE, SESSION_OPTIONS).await
     }
 
     /// Terminates a session's backend. Returns `false` if the backend survives, which makes the sandbox unusable.
     pub async fn terminate(&mut self, pid: u32) -> bool {
         let query = sqlx::query_scalar::<_, bool>("select pg_terminate_backend($1, 1000)").bind(pid as i32);
-        matches!(timeout(QUERY_LIMIT, query.fetch_one(&mut self.admin)).await, Ok(Ok(true)))
+        matches!(timeout(QUERY_TIMEOUT, query.fetch_one(&mut self.admin)).await, Ok(Ok(true)))
     }
 
     /// Ends the cluster and removes its folder.
     pub async fn close(mut self) {
         if let Some(folder) = self.folder.take() {
-            end(self.process.clone(), self.cluster.clone(), folder).await;
+            shut_down(self.process.clone(), self.cluster.clone(), folder).await;
         }
     }
 }
@@ -208,14 +212,14 @@ impl Drop for PostgresSandbox {
         let Some(folder) = self.folder.take() else { return };
         // No tokio runtime means that the lab is exiting. The warden then kills the cluster.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            runtime.spawn(end(self.process.clone(), self.cluster.clone(), folder));
+            runtime.spawn(shut_down(self.process.clone(), self.cluster.clone(), folder));
         }
     }
 }
 
-async fn end(process: Process, cluster: Cluster, folder: SandboxFolder) {
+async fn shut_down(process: Process, cluster: Cluster, folder: SandboxFolder) {
     // Send SIGQUIT first, so that Postgres releases its shared memory. Then kill the processes that are left.
-    let _ = process.end(Signal::SIGQUIT, QUIT_LIMIT).await;
+    let _ = process.end(Signal::SIGQUIT, SHUTDOWN_TIMEOUT).await;
     if let Err(error) = process.kill().await
         && process.exit().is_none()
     {
@@ -226,8 +230,8 @@ async fn end(process: Process, cluster: Cluster, folder: SandboxFolder) {
 }
 
 async fn connect(options: PgConnectOptions) -> Result<PgConnection, LabError> {
-    match timeout(QUERY_LIMIT, options.connect()).await {
+    match timeout(QUERY_TIMEOUT, options.connect()).await {
         Ok(connection) => Ok(connection?),
-        Err(_) => Err(LabError::Silent { what: "the sandbox's Postgres".to_owned(), limit: QUERY_LIMIT }),
+        Err(_) => Err(LabError::Silent { what: "the sandbox's Postgres".to_owned(), limit: QUERY_TIMEOUT }),
     }
 }

@@ -30,7 +30,7 @@ while true do
 end";
 
 /// How long Redis may take to become ready.
-const START_LIMIT: Duration = Duration::from_secs(5);
+const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval between readiness checks while Redis starts.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
@@ -65,12 +65,13 @@ impl RedisSandbox {
         let folder = SandboxFolder::new(lab)?;
         let (socket, log) = (folder.sockets.folder().join("redis.sock"), folder.path().join("redis.log"));
         let password = format!("{:032x}", rand::random::<u128>());
-        let place = (folder.path().display().to_string(), socket.display().to_string());
+        let folder_path = folder.path().display().to_string();
+        let socket_path = socket.display().to_string();
         let args = vec![
             ("--port", "0"),
-            ("--unixsocket", &place.1),
+            ("--unixsocket", &socket_path),
             ("--unixsocketperm", "700"),
-            ("--dir", &place.0),
+            ("--dir", &folder_path),
             ("--daemonize", "no"),
             ("--requirepass", &password),
             ("--save", ""),
@@ -99,11 +100,11 @@ impl RedisSandbox {
             .await?;
         let process = spawned.process;
         let login = RedisConnectionInfo::default().set_password(&password);
-        let until = Instant::now() + START_LIMIT;
+        let deadline = Instant::now() + START_TIMEOUT;
         let opened = loop {
             if socket.exists() {
-                let to = unix(&socket).into_connection_info()?.set_redis_settings(login.clone());
-                if let Ok(mut admin) = connect(to).await {
+                let connection_info = unix(&socket).into_connection_info()?.set_redis_settings(login.clone());
+                if let Ok(mut admin) = connect(connection_info).await {
                     let added = redis_sandbox::add_learner(&mut admin, factory.redis.version, &[]).await;
                     break added.map(|()| admin).map_err(LabError::from);
                 }
@@ -112,15 +113,15 @@ impl RedisSandbox {
             if let Some(exit) = process.exit() {
                 break Err(StoreStartError::Died { what, exit: exit.to_string(), log: log_tail(&log) }.into());
             }
-            if Instant::now() > until {
-                break Err(StoreStartError::Silent { what, limit: START_LIMIT, log: log_tail(&log) }.into());
+            if Instant::now() > deadline {
+                break Err(StoreStartError::Silent { what, limit: START_TIMEOUT, log: log_tail(&log) }.into());
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         };
         match opened {
             Ok(admin) => Ok(RedisSandbox { process, admin, password, is_redis_7, folder: Some(folder) }),
             Err(error) => {
-                end(process, folder).await;
+                shut_down(process, folder).await;
                 Err(error)
             }
         }
@@ -137,7 +138,7 @@ impl RedisSandbox {
         let mut resp = self.log_in("default", &self.password).await?;
         match resp.request(&[b"SCRIPT", b"LOAD", script.as_bytes()]).await {
             RedisResponse::Text(_) => Ok(None),
-            RedisResponse::Error(words) => Ok(Some(words)),
+            RedisResponse::Error(error_message) => Ok(Some(error_message)),
             response => Err(format!("the sandbox's Redis did not compile a script: {response:?}")),
         }
     }
@@ -186,7 +187,7 @@ impl RedisSandbox {
     /// Ends the server and removes its folder.
     pub async fn close(mut self) {
         if let Some(folder) = self.folder.take() {
-            end(self.process.clone(), folder).await;
+            shut_down(self.process.clone(), folder).await;
         }
     }
 }
@@ -196,12 +197,12 @@ impl Drop for RedisSandbox {
         let Some(folder) = self.folder.take() else { return };
         // No tokio runtime means that the lab is exiting. The warden then kills Redis.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            runtime.spawn(end(self.process.clone(), folder));
+            runtime.spawn(shut_down(self.process.clone(), folder));
         }
     }
 }
 
-async fn end(process: Process, folder: SandboxFolder) {
+async fn shut_down(process: Process, folder: SandboxFolder) {
     if let Err(error) = process.kill().await
         && process.exit().is_none()
     {

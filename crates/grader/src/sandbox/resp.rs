@@ -14,19 +14,19 @@ use tokio::net::UnixStream;
 
 /// The maximum size of a response. This limit is only a safeguard: Redis itself closes the connection when a reply
 /// exceeds 1 MB.
-const MAX_BYTES: usize = 2 << 20;
+const MAX_RESPONSE_BYTES: usize = 2 << 20;
 
 /// A command that a script has called, or `print`, and the reply or the printed text.
-pub type Call = (Vec<u8>, Vec<u8>);
+pub type TracedCall = (Vec<u8>, Vec<u8>);
 
 pub struct RespConnection {
     stream: UnixStream,
-    bytes: Vec<u8>,
+    read_buffer: Vec<u8>,
 }
 
 impl RespConnection {
     pub async fn open(socket: &Path) -> std::io::Result<RespConnection> {
-        Ok(RespConnection { stream: UnixStream::connect(socket).await?, bytes: Vec::new() })
+        Ok(RespConnection { stream: UnixStream::connect(socket).await?, read_buffer: Vec::new() })
     }
 
     /// Sends a command and reads its response.
@@ -36,7 +36,13 @@ impl RespConnection {
 
     /// Runs a script that compiles, with one key and its arguments. `calls` gets what it called and printed.
     /// `wrapper` is Lua code that may replace the function `script`.
-    pub async fn run(&mut self, script: &str, wrapper: &str, args: &[&[u8]], calls: &mut Vec<Call>) -> RedisResponse {
+    pub async fn run(
+        &mut self,
+        script: &str,
+        wrapper: &str,
+        args: &[&[u8]],
+        calls: &mut Vec<TracedCall>,
+    ) -> RedisResponse {
         let function = with_prelude("local function script(redis, print, ...)", script);
         let text = format!("{function}\nend\n{wrapper}{}", include_str!("traced.lua"));
         let command = [&[b"EVAL", text.as_bytes(), b"1"], args].concat();
@@ -52,41 +58,44 @@ impl RespConnection {
             return RedisResponse::Closed;
         }
         loop {
-            let mut input = Cursor(&self.bytes);
+            let mut input = Cursor(&self.read_buffer);
             match parse(&mut input) {
                 Ok(response) => {
-                    self.bytes = input.0.to_vec();
+                    self.read_buffer = input.0.to_vec();
                     // Only one command was sent, so any further bytes are a protocol error.
-                    return if self.bytes.is_empty() {
+                    return if self.read_buffer.is_empty() {
                         response
                     } else {
                         RedisResponse::Other("more than one answer".to_owned())
                     };
                 }
                 Err(ParseError::Invalid) => return RedisResponse::Other("invalid protocol".to_owned()),
-                Err(ParseError::Incomplete) if self.bytes.len() > MAX_BYTES => return RedisResponse::TooLong,
+                Err(ParseError::Incomplete) if self.read_buffer.len() > MAX_RESPONSE_BYTES => {
+                    return RedisResponse::TooLong;
+                }
                 Err(ParseError::Incomplete) => {}
             }
-            if !matches!(self.stream.read_buf(&mut self.bytes).await, Ok(1..)) {
+            if !matches!(self.stream.read_buf(&mut self.read_buffer).await, Ok(1..)) {
                 return RedisResponse::Closed;
             }
         }
     }
 }
 
-/// Parses the response of `traced.lua`.
-fn parse_traced(input: &mut Cursor, calls: &mut Vec<Call>) -> Result<RedisResponse, ParseError> {
-    let RespItem::List(length) = item(&mut Cursor(input.0))? else { return parse(input) };
+/// Parses the response of `traced.lua`: a list whose first item holds the script's calls and their replies in turn, and
+/// whose second item is the script's own reply.
+fn parse_traced(input: &mut Cursor, calls: &mut Vec<TracedCall>) -> Result<RedisResponse, ParseError> {
+    let RespItem::List(list_length) = item(&mut Cursor(input.0))? else { return parse(input) };
     item(input)?;
-    let mut notes = Vec::new();
+    let mut trace_texts = Vec::new();
     value(input, |item| {
         if let RespItem::Text(note) = item {
-            notes.push(note);
+            trace_texts.push(note);
         }
     })?;
-    *calls = notes.chunks_exact(2).map(|pair| (pair[0].to_vec(), pair[1].to_vec())).collect();
+    *calls = trace_texts.chunks_exact(2).map(|pair| (pair[0].to_vec(), pair[1].to_vec())).collect();
     // A list ends at Lua's first nil.
-    if length > 1 { parse(input) } else { Ok(RedisResponse::Nil) }
+    if list_length > 1 { parse(input) } else { Ok(RedisResponse::Nil) }
 }
 
 /// Parses the first response in `input`.

@@ -14,9 +14,9 @@ use tokio::net::UnixStream;
 use tokio::time::timeout;
 
 /// The maximum size of a response.
-const MAX_BYTES: usize = 1 << 20;
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// How long opening a session may take.
-const START_LIMIT: Duration = Duration::from_secs(3);
+const START_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A parameter of a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,12 +26,10 @@ pub struct TypedParam {
     pub text: String,
 }
 
-/// The object id of type `text`.
-pub const TEXT: u32 = 25;
-/// The object id of type `bigint`.
-pub const BIGINT: u32 = 20;
-/// The object id of type `timestamptz`.
-pub const TIMESTAMPTZ: u32 = 1184;
+// The object ids of the Postgres types `text`, `bigint` and `timestamptz`.
+pub const TEXT_OID: u32 = 25;
+pub const BIGINT_OID: u32 = 20;
+pub const TIMESTAMPTZ_OID: u32 = 1184;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PostgresResponse {
@@ -46,7 +44,7 @@ pub enum PostgresResponse {
     Error(ServerError),
     /// A `COPY` from or to the client, which is not supported. The session cannot be used any more.
     Copy,
-    /// The response exceeds `MAX_BYTES`. The session is now unusable.
+    /// The response exceeds `MAX_RESPONSE_BYTES`. The session is now unusable.
     TooLong,
     /// The server closed the session.
     Closed,
@@ -55,11 +53,11 @@ pub enum PostgresResponse {
 /// A session in Postgres.
 pub struct PostgresSession {
     stream: UnixStream,
-    bytes: Vec<u8>,
+    read_buffer: Vec<u8>,
     /// The backend's pid.
     pid: u32,
     /// The transaction status of the last `ReadyForQuery`: I (idle), T (in a transaction) or E (in a failed one).
-    status: u8,
+    transaction_status: u8,
     is_closed: bool,
 }
 
@@ -68,11 +66,13 @@ impl PostgresSession {
     pub async fn open(socket: &Path, user: &str, database: &str, options: &str) -> Result<PostgresSession, String> {
         let opened = async {
             let stream = UnixStream::connect(socket).await.map_err(|error| error.to_string())?;
-            let mut wire = PostgresSession { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false };
+            let mut wire =
+                PostgresSession { stream, read_buffer: Vec::new(), pid: 0, transaction_status: b'I', is_closed: false };
             let settings = [("user", user), ("database", database), ("options", options), ("application_name", "")];
             wire.write(&postgres::encode_startup(&settings)).await.ok_or("Postgres closed the connection")?;
             loop {
-                let (tag, body) = wire.message(MAX_BYTES).await.map_err(|response| format!("{response:?}"))?;
+                let (tag, body) =
+                    wire.read_message(MAX_RESPONSE_BYTES).await.map_err(|response| format!("{response:?}"))?;
                 match (tag, body.as_slice()) {
                     (b'R', [0, 0, 0, 0, ..]) | (b'S' | b'N', _) => {}
                     (b'K', body) => wire.pid = Cursor(body).int(4).map_or(0, |pid| pid as u32),
@@ -82,7 +82,7 @@ impl PostgresSession {
                 }
             }
         };
-        timeout(START_LIMIT, opened).await.unwrap_or_else(|_| Err("Postgres did not answer in time".to_owned()))
+        timeout(START_TIMEOUT, opened).await.unwrap_or_else(|_| Err("Postgres did not answer in time".to_owned()))
     }
 
     pub fn pid(&self) -> u32 {
@@ -91,7 +91,7 @@ impl PostgresSession {
 
     /// Whether a transaction is open, possibly a failed one.
     pub fn in_transaction(&self) -> bool {
-        self.status != b'I'
+        self.transaction_status != b'I'
     }
 
     pub fn is_closed(&self) -> bool {
@@ -100,29 +100,35 @@ impl PostgresSession {
 
     /// Sends a statement with parameters.
     pub async fn send(&mut self, sql: &str, params: &[TypedParam]) {
-        let all = [parse(sql, params), bind(params), encode(b'D', b"P\0"), execute(), encode(b'S', &[])];
+        let messages = [
+            parse_message(sql, params),
+            bind_message(params),
+            encode(b'D', b"P\0"),
+            execute_message(),
+            encode(b'S', &[]),
+        ];
         // Ignore write errors: `response` reports a closed connection.
-        let _ = self.write(&all.concat()).await;
+        let _ = self.write(&messages.concat()).await;
     }
 
     /// Runs a statement once for each list of parameters, in one transaction. The response has the rows of all runs.
     pub async fn run_many(&mut self, sql: &str, calls: &[Vec<TypedParam>]) -> PostgresResponse {
-        let mut all = parse(sql, calls.first().map_or(&[], Vec::as_slice));
+        let mut messages = parse_message(sql, calls.first().map_or(&[], Vec::as_slice));
         for params in calls {
-            all.extend_from_slice(&bind(params));
-            all.extend_from_slice(&execute());
+            messages.extend_from_slice(&bind_message(params));
+            messages.extend_from_slice(&execute_message());
         }
-        all.extend(encode(b'S', &[]));
+        messages.extend(encode(b'S', &[]));
         // Postgres stops reading while nobody reads its rows.
         let (mut reader, mut writer) = self.stream.split();
-        let mut unsent = all.as_slice();
-        while !unsent.is_empty() && self.bytes.len() <= MAX_BYTES {
+        let mut unsent = messages.as_slice();
+        while !unsent.is_empty() && self.read_buffer.len() <= MAX_RESPONSE_BYTES {
             tokio::select! {
                 written = writer.write(unsent) => match written {
                     Ok(count @ 1..) => unsent = &unsent[count..],
                     _ => break,
                 },
-                read = reader.read_buf(&mut self.bytes) => if !matches!(read, Ok(1..)) { break },
+                read = reader.read_buf(&mut self.read_buffer) => if !matches!(read, Ok(1..)) { break },
             }
         }
         self.response().await
@@ -136,7 +142,7 @@ impl PostgresSession {
     /// Waits until the response has arrived or the session is closed. Cancel safe: no received bytes are lost.
     pub async fn ready(&mut self) {
         while !self.is_closed && !self.has_response() {
-            if self.read().await.is_none() {
+            if self.fill_buffer().await.is_none() {
                 return;
             }
         }
@@ -144,10 +150,10 @@ impl PostgresSession {
 
     /// Reads the response to the last statement.
     pub async fn response(&mut self) -> PostgresResponse {
-        let (mut rows, mut tag, mut error, mut read) = (Vec::new(), String::new(), None, 0);
+        let (mut rows, mut tag, mut error, mut bytes_read) = (Vec::new(), String::new(), None, 0);
         let mut tree = String::new();
         loop {
-            let (kind, body) = match self.message(MAX_BYTES.saturating_sub(read)).await {
+            let (kind, body) = match self.read_message(MAX_RESPONSE_BYTES.saturating_sub(bytes_read)).await {
                 Ok(message) => message,
                 // If Postgres sent an error before closing the session, return that error as the cause.
                 Err(PostgresResponse::Closed) => {
@@ -155,7 +161,7 @@ impl PostgresSession {
                 }
                 Err(response) => return response,
             };
-            read += body.len() + 5;
+            bytes_read += body.len() + 5;
             let mut body = Cursor(&body);
             match kind {
                 b'D' => match postgres::values(&mut body) {
@@ -168,7 +174,7 @@ impl PostgresSession {
                 b'E' => error = error.or(Some(server_error(body))),
                 b'G' | b'H' | b'W' => return self.close(PostgresResponse::Copy),
                 b'Z' => {
-                    self.status = body.0.first().copied().unwrap_or(b'I');
+                    self.transaction_status = body.0.first().copied().unwrap_or(b'I');
                     return error.map_or(PostgresResponse::Rows { rows, tag, tree }, PostgresResponse::Error);
                 }
                 _ => {}
@@ -187,19 +193,19 @@ impl PostgresSession {
     }
 
     /// Appends incoming bytes to the buffer. Returns `None` at the end of the stream or on an error.
-    async fn read(&mut self) -> Option<()> {
-        let read = self.stream.read_buf(&mut self.bytes).await.unwrap_or(0);
+    async fn fill_buffer(&mut self) -> Option<()> {
+        let read = self.stream.read_buf(&mut self.read_buffer).await.unwrap_or(0);
         (read > 0).then_some(())
     }
 
-    /// Whether the buffer holds a complete response or exceeds `MAX_BYTES`.
+    /// Whether the buffer holds a complete response or exceeds `MAX_RESPONSE_BYTES`.
     fn has_response(&self) -> bool {
-        if self.bytes.len() > MAX_BYTES {
+        if self.read_buffer.len() > MAX_RESPONSE_BYTES {
             return true;
         }
-        let mut input = Cursor(&self.bytes);
+        let mut input = Cursor(&self.read_buffer);
         loop {
-            match postgres::message(&mut input, MAX_BYTES) {
+            match postgres::message(&mut input, MAX_RESPONSE_BYTES) {
                 Ok((b'Z' | b'G' | b'H' | b'W', _)) | Err(ParseError::Invalid) => return true,
                 Ok(_) => {}
                 Err(ParseError::Incomplete) => return false,
@@ -208,19 +214,19 @@ impl PostgresSession {
     }
 
     /// Reads a message from the server, and returns its tag and body.
-    async fn message(&mut self, max_bytes: usize) -> Result<(u8, Vec<u8>), PostgresResponse> {
+    async fn read_message(&mut self, max_bytes: usize) -> Result<(u8, Vec<u8>), PostgresResponse> {
         loop {
-            let mut input = Cursor(&self.bytes);
+            let mut input = Cursor(&self.read_buffer);
             match postgres::message(&mut input, max_bytes) {
                 Ok((tag, body)) => {
                     let message = (tag, body.0.to_vec());
-                    self.bytes.drain(..self.bytes.len() - input.0.len());
+                    self.read_buffer.drain(..self.read_buffer.len() - input.0.len());
                     return Ok(message);
                 }
                 Err(ParseError::Invalid) => return Err(self.close(PostgresResponse::TooLong)),
                 Err(ParseError::Incomplete) => {}
             }
-            if self.is_closed || self.read().await.is_none() {
+            if self.is_closed || self.fill_buffer().await.is_none() {
                 return Err(self.close(PostgresResponse::Closed));
             }
         }
@@ -228,24 +234,24 @@ impl PostgresSession {
 }
 
 /// The message that prepares the unnamed statement.
-fn parse(sql: &str, params: &[TypedParam]) -> Vec<u8> {
+fn parse_message(sql: &str, params: &[TypedParam]) -> Vec<u8> {
     let mut body = [&[0], sql.as_bytes(), &[0], &(params.len() as u16).to_be_bytes()].concat();
-    params.iter().for_each(|one| body.extend(one.oid.to_be_bytes()));
+    params.iter().for_each(|param| body.extend(param.oid.to_be_bytes()));
     encode(b'P', &body)
 }
 
 /// The message that binds the unnamed statement to the unnamed portal. Parameters and results use the text format.
-fn bind(params: &[TypedParam]) -> Vec<u8> {
+fn bind_message(params: &[TypedParam]) -> Vec<u8> {
     let mut body = [&[0, 0, 0, 0][..], &(params.len() as u16).to_be_bytes()].concat();
-    for one in params {
-        body.extend_from_slice(&(one.text.len() as u32).to_be_bytes());
-        body.extend_from_slice(one.text.as_bytes());
+    for param in params {
+        body.extend_from_slice(&(param.text.len() as u32).to_be_bytes());
+        body.extend_from_slice(param.text.as_bytes());
     }
     body.extend_from_slice(&[0, 0]);
     encode(b'B', &body)
 }
 
-fn execute() -> Vec<u8> {
+fn execute_message() -> Vec<u8> {
     encode(b'E', &[0, 0, 0, 0, 0])
 }
 
@@ -270,7 +276,9 @@ mod tests {
         // early.
         let writing = tokio::spawn(async move { server.write_all(&bytes).await });
         let response =
-            PostgresSession { stream, bytes: Vec::new(), pid: 0, status: b'I', is_closed: false }.response().await;
+            PostgresSession { stream, read_buffer: Vec::new(), pid: 0, transaction_status: b'I', is_closed: false }
+                .response()
+                .await;
         drop(writing.await);
         response
     }

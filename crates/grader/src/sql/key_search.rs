@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use course::homework::pay::key_search::{AFTER_SEARCH, BEFORE_SEARCH, Invoice, KeySearch, load, unsearched_case};
+use course::homework::pay::key_search::{
+    AFTER_SEARCH_SQL, BEFORE_SEARCH_SQL, Invoice, KeySearch, load_invoices_sql, unsearched_case,
+};
 use course::homework::reason::truncated;
 use course::homework::test_case::TestCase;
 use sqlx::AssertSqlSafe;
@@ -13,12 +15,12 @@ use crate::sandbox::wire::{PostgresResponse, PostgresSession, TypedParam};
 use crate::sql_values::typed_param;
 
 /// Only a search through short keys takes more than a moment.
-const LIMIT: Duration = Duration::from_secs(70);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(70);
 
 /// The SQLSTATE of a statement that has timed out.
-const TIMED_OUT: &str = "57014";
+const TIMEOUT_SQLSTATE: &str = "57014";
 
-const TOO_SLOW: &str =
+const TOO_SLOW_MESSAGE: &str =
     "the machine is too busy, or your statement too slow: the search for two invoices with the same key did not finish";
 
 /// Replaces the invoices of the test case that asks for a search by two with the same key, if there are any. Other test
@@ -31,23 +33,24 @@ pub async fn insert_colliding_invoices(
     if test_case.steps != unsearched_case().steps {
         return Ok(test_case);
     }
-    admin(sandbox, BEFORE_SEARCH).await?;
-    let found = timeout(LIMIT, find(sandbox, statement)).await.map_err(|_| TOO_SLOW)??;
-    admin(sandbox, AFTER_SEARCH).await?;
-    Ok(found.unwrap_or(test_case))
+    run_admin_sql(sandbox, BEFORE_SEARCH_SQL).await?;
+    let collision_case =
+        timeout(SEARCH_TIMEOUT, find_key_collision(sandbox, statement)).await.map_err(|_| TOO_SLOW_MESSAGE)??;
+    run_admin_sql(sandbox, AFTER_SEARCH_SQL).await?;
+    Ok(collision_case.unwrap_or(test_case))
 }
 
-async fn find(sandbox: &mut PostgresSandbox, statement: &str) -> Result<Option<TestCase>, String> {
+async fn find_key_collision(sandbox: &mut PostgresSandbox, statement: &str) -> Result<Option<TestCase>, String> {
     let mut session = sandbox.learner().await?;
     session.send_plain("set debug_print_parse = off").await;
     session.response().await;
     for mut search in KeySearch::all() {
         while let Some(invoices) = search.next_batch() {
-            admin(sandbox, &load(&invoices)).await?;
-            let Some(keys) = keys(&mut session, statement, &invoices).await? else { return Ok(None) };
+            run_admin_sql(sandbox, &load_invoices_sql(&invoices)).await?;
+            let Some(keys) = idempotency_keys(&mut session, statement, &invoices).await? else { return Ok(None) };
             for (invoice, key) in invoices.into_iter().zip(keys) {
-                if let Some(found) = search.record_key(invoice, key) {
-                    return Ok(Some(found));
+                if let Some(collision_case) = search.record_key(invoice, key) {
+                    return Ok(Some(collision_case));
                 }
             }
         }
@@ -55,8 +58,9 @@ async fn find(sandbox: &mut PostgresSandbox, statement: &str) -> Result<Option<T
     Ok(None)
 }
 
-/// `None` unless the statement returns one key for each invoice. Other mistakes are left to the test cases.
-async fn keys(
+/// Runs the learner's statement for each invoice, and returns the keys. Returns `None` unless the statement gives one
+/// key for each invoice. Other mistakes are left to the test cases.
+async fn idempotency_keys(
     session: &mut PostgresSession,
     statement: &str,
     invoices: &[Invoice],
@@ -67,12 +71,12 @@ async fn keys(
         PostgresResponse::Rows { rows, .. } if rows.len() == invoices.len() => {
             Ok(rows.iter().map(|row| row.first()?.as_deref().map(truncated)).collect())
         }
-        PostgresResponse::Error(error) if error.code == TIMED_OUT => Err(TOO_SLOW.to_owned()),
+        PostgresResponse::Error(error) if error.code == TIMEOUT_SQLSTATE => Err(TOO_SLOW_MESSAGE.to_owned()),
         _ => Ok(None),
     }
 }
 
-async fn admin(sandbox: &mut PostgresSandbox, sql: &str) -> Result<(), String> {
-    let done = sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(sandbox.admin()).await;
-    done.map(drop).map_err(|error| format!("the sandbox's Postgres: {error}"))
+async fn run_admin_sql(sandbox: &mut PostgresSandbox, sql: &str) -> Result<(), String> {
+    let result = sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(sandbox.admin()).await;
+    result.map(drop).map_err(|error| format!("the sandbox's Postgres: {error}"))
 }
