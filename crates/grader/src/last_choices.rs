@@ -54,7 +54,8 @@ mod tests {
         let not_graded = Err(Box::new(Graded::LabFailed { why: String::new() }));
         let last = LastChoices::default();
         last.remember("ann", &choices, &[Ok(2), failed.clone(), not_graded, Ok(1)]);
-        let known = |learner, choices: &[LockChoice]| [0, 1, 2, 3].map(|index| last.known(learner, choices, index));
+        let known =
+            |learner, choices: &[LockChoice]| [0, 1, 2, 3].map(|index| last.reusable_result(learner, choices, index));
 
         assert_eq!(known("ann", &choices), [Some(Ok(2)), None, None, Some(Ok(1))]);
         assert_eq!(known("bob", &choices), [None, None, None, None]);

@@ -214,10 +214,10 @@ mod tests {
                 let mut scenario = Scenario::parse(&text).unwrap_or_else(|problems| {
                     panic!("{}\n{text}", FileProblem::render_all(&problems, &test_case.name));
                 });
-                let steps = from_file::steps(&scenario, &known).unwrap_or_else(|what| panic!("{what}\n{text}"));
+                let steps = from_file::parse_steps(&scenario, &known).unwrap_or_else(|what| panic!("{what}\n{text}"));
                 assert_eq!(steps, test_case.steps, "{text}");
                 scenario.steps.iter_mut().for_each(|step| remove_note(&mut step.action));
-                assert_eq!(from_file::steps(&scenario, &known).unwrap(), steps, "without notes: {text}");
+                assert_eq!(from_file::parse_steps(&scenario, &known).unwrap(), steps, "without notes: {text}");
                 count += 1;
             }
         };

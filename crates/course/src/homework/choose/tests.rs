@@ -7,7 +7,7 @@ fn starter_and_model_are_valid() {
     for text in [EXERCISE.starter, EXERCISE.model] {
         assert_eq!(read(text).unwrap().len(), STORIES.len());
     }
-    assert_eq!(read(EXERCISE.model).unwrap()[3].words(), "pg-lease, check none, a lease of 1500 ms, renewed");
+    assert_eq!(read(EXERCISE.model).unwrap()[3].summary(), "pg-lease, check none, a lease of 1500 ms, renewed");
 }
 
 #[test]

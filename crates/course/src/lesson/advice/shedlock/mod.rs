@@ -109,14 +109,14 @@ mod tests {
     #[test]
     fn the_version_is_the_measured_one() {
         let pom = include_str!("../../../../../../gallery/schedulers/spring-shedlock/pom.xml");
-        assert!(pom.contains(&format!("<version>{}</version>", super::VERSION)));
+        assert!(pom.contains(&format!("<version>{}</version>", super::SHEDLOCK_VERSION)));
     }
 
     #[test]
     fn a_deployment_waits_as_it_does_for_the_finales_job() {
         let tested_properties =
             include_str!("../../../../../../examples/shedlock/src/main/resources/application.properties");
-        for line in super::WAIT_ON_POSTGRES.lines().filter(|line| !line.starts_with('#')) {
+        for line in super::POSTGRES_SHUTDOWN_PROPERTIES.lines().filter(|line| !line.starts_with('#')) {
             assert!(tested_properties.lines().any(|other| other == line), "{line}");
         }
     }
