@@ -101,32 +101,35 @@ impl MissingCapability {
 pub struct MissingCapabilities(pub Vec<MissingCapability>);
 
 impl MissingCapabilities {
-    pub fn of_setup(&self, setup: &Setup) -> Option<MissingCapability> {
+    /// The first missing capability that a run with this set-up needs. `None` if the server can play the run.
+    pub fn needed_by_setup(&self, setup: &Setup) -> Option<MissingCapability> {
         self.0.iter().copied().find(|missing| missing.prevents_setup(setup))
     }
 
-    pub fn of_run<'a>(
+    pub fn needed_by_run<'a>(
         &self,
         setup: &Setup,
         actions: impl IntoIterator<Item = &'a Action>,
     ) -> Option<MissingCapability> {
-        let of_action = |action: &Action| {
-            let Action::Set(change) = action else { return self.own_stores_if(needs_own_stores(action)) };
+        let needed_by_action = |action: &Action| {
+            let Action::Set(change) = action else { return self.missing_own_stores(needs_own_stores(action)) };
             let mut changed = setup.clone();
             changed.apply(change);
-            self.of_setup(&changed)
+            self.needed_by_setup(&changed)
         };
-        self.of_setup(setup).or_else(|| actions.into_iter().find_map(of_action))
+        self.needed_by_setup(setup).or_else(|| actions.into_iter().find_map(needed_by_action))
     }
 
-    /// The same as [`MissingCapabilities::of_run`] for the incident's script, which the browser does not have.
-    pub fn of_incident(&self, setup: &Setup, incident: Incident) -> Option<MissingCapability> {
+    /// The same as [`MissingCapabilities::needed_by_run`] for the incident's script, which the browser does not have.
+    pub fn needed_by_incident(&self, setup: &Setup, incident: Incident) -> Option<MissingCapability> {
         let restarts_coordinator = incident == Incident::StoreRestarts && !setup.coordinators().is_empty();
-        self.of_setup(setup).or(self.own_stores_if(restarts_coordinator || incident == Incident::StoreFailsOver))
+        self.needed_by_setup(setup)
+            .or(self.missing_own_stores(restarts_coordinator || incident == Incident::StoreFailsOver))
     }
 
-    fn own_stores_if(&self, are_needed: bool) -> Option<MissingCapability> {
-        (are_needed && self.0.contains(&MissingCapability::OwnStores)).then_some(MissingCapability::OwnStores)
+    fn missing_own_stores(&self, are_own_stores_needed: bool) -> Option<MissingCapability> {
+        (are_own_stores_needed && self.0.contains(&MissingCapability::OwnStores))
+            .then_some(MissingCapability::OwnStores)
     }
 }
 

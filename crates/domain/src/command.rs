@@ -33,16 +33,16 @@ pub enum Binding {
 }
 
 /// Reads a command from a log. Older logs have no `binding`, so it is recovered from the commands that they contain.
-pub(crate) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<StoreCommand, D::Error> {
-    let command = <StoreCommand as Deserialize>::deserialize(from)?;
-    let recovered = match (command.to, command.name.known(), command.text.as_str()) {
+pub(crate) fn deserialize_with_binding<'de, D: Deserializer<'de>>(deserializer: D) -> Result<StoreCommand, D::Error> {
+    let command = <StoreCommand as Deserialize>::deserialize(deserializer)?;
+    let inferred_binding = match (command.to, command.name.known(), command.text.as_str()) {
         (Endpoint::Postgres, Some(CommandName::Begin), _)
         | (_, Some(CommandName::Release | CommandName::Rollback), "commit" | "rollback") => Some(Binding::Transaction),
         (Endpoint::Redis(_) | Endpoint::ZooKeeper, Some(CommandName::Begin), _) => Some(Binding::Session),
         (_, Some(CommandName::Acquire), text) if text.contains("pg_try_advisory_lock") => Some(Binding::Session),
         _ => None,
     };
-    Ok(StoreCommand { binding: command.binding.or(recovered), ..command })
+    Ok(StoreCommand { binding: command.binding.or(inferred_binding), ..command })
 }
 
 /// A parameter of a command, or a value of a reply.

@@ -1,4 +1,6 @@
 //! How far the grading of a homework submission is. The grader reports it, and the browser shows it.
+//!
+//! The exercise `your-lock` is graded in *nights*. Each night is one run of a nightly job, with one fault.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};

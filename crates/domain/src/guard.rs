@@ -57,11 +57,11 @@ pub struct SinkState {
 
 /// Returns the first guard that rejects a write with this epoch. A write without an epoch passes `MaxSeen` only if no
 /// epoch was accepted yet, and never passes `CurrentEpoch`.
-pub fn rejects(guards: &[Guard], epoch: Option<u64>, seen: &SinkState) -> Option<Guard> {
+pub fn first_rejecting(guards: &[Guard], epoch: Option<u64>, sink: &SinkState) -> Option<Guard> {
     guards.iter().copied().find(|guard| match guard {
-        Guard::MaxSeen => epoch < seen.highest_epoch,
-        Guard::CurrentEpoch => epoch.is_none() || epoch != seen.current_epoch,
-        Guard::UniqueSlot => seen.effects_of_slot > 0,
+        Guard::MaxSeen => epoch < sink.highest_epoch,
+        Guard::CurrentEpoch => epoch.is_none() || epoch != sink.current_epoch,
+        Guard::UniqueSlot => sink.effects_of_slot > 0,
     })
 }
 
@@ -81,26 +81,29 @@ mod tests {
 
     #[test]
     fn each_guard_catches_what_the_others_miss() {
-        assert_eq!(rejects(&[], Some(7), &NEW_HOLDER_HAS_SENT), None);
-        assert_eq!(rejects(&[Guard::MaxSeen], Some(7), &NEW_HOLDER_HAS_SENT), Some(Guard::MaxSeen));
+        assert_eq!(first_rejecting(&[], Some(7), &NEW_HOLDER_HAS_SENT), None);
+        assert_eq!(first_rejecting(&[Guard::MaxSeen], Some(7), &NEW_HOLDER_HAS_SENT), Some(Guard::MaxSeen));
         assert_eq!(
-            rejects(&[Guard::MaxSeen], Some(7), &NEW_HOLDER_HAS_NOT_SENT),
+            first_rejecting(&[Guard::MaxSeen], Some(7), &NEW_HOLDER_HAS_NOT_SENT),
             None,
             "the stale effect arrived first"
         );
-        assert_eq!(rejects(&[Guard::CurrentEpoch], Some(7), &NEW_HOLDER_HAS_NOT_SENT), Some(Guard::CurrentEpoch));
-        assert_eq!(rejects(&[Guard::UniqueSlot], Some(8), &NEW_HOLDER_HAS_SENT), Some(Guard::UniqueSlot));
+        assert_eq!(
+            first_rejecting(&[Guard::CurrentEpoch], Some(7), &NEW_HOLDER_HAS_NOT_SENT),
+            Some(Guard::CurrentEpoch)
+        );
+        assert_eq!(first_rejecting(&[Guard::UniqueSlot], Some(8), &NEW_HOLDER_HAS_SENT), Some(Guard::UniqueSlot));
     }
 
     #[test]
     fn current_holder_may_send_a_second_effect() {
-        assert_eq!(rejects(&[Guard::MaxSeen, Guard::CurrentEpoch], Some(8), &NEW_HOLDER_HAS_SENT), None);
+        assert_eq!(first_rejecting(&[Guard::MaxSeen, Guard::CurrentEpoch], Some(8), &NEW_HOLDER_HAS_SENT), None);
     }
 
     #[test]
     fn current_epoch_rejects_everything_without_a_known_epoch() {
         let unknown = SinkState { current_epoch: None, ..NEW_HOLDER_HAS_NOT_SENT };
-        assert_eq!(rejects(&[Guard::CurrentEpoch], Some(7), &unknown), Some(Guard::CurrentEpoch));
-        assert_eq!(rejects(&[Guard::CurrentEpoch], None, &unknown), Some(Guard::CurrentEpoch));
+        assert_eq!(first_rejecting(&[Guard::CurrentEpoch], Some(7), &unknown), Some(Guard::CurrentEpoch));
+        assert_eq!(first_rejecting(&[Guard::CurrentEpoch], None, &unknown), Some(Guard::CurrentEpoch));
     }
 }

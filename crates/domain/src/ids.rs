@@ -87,12 +87,12 @@ impl fmt::Display for AttemptId {
 impl FromStr for AttemptId {
     type Err = InvalidName;
     fn from_str(text: &str) -> Result<Self, InvalidName> {
-        let bad =
+        let invalid =
             || InvalidName { text: text.to_owned(), wanted: "an attempt id of the form `replica.incarnation.number`" };
         let mut parts = text.rsplitn(3, '.');
-        let n = parts.next().and_then(|p| p.parse().ok()).ok_or_else(bad)?;
-        let incarnation = parts.next().and_then(|p| p.parse().ok()).ok_or_else(bad)?;
-        let replica = parts.next().ok_or_else(bad)?.to_owned();
+        let n = parts.next().and_then(|p| p.parse().ok()).ok_or_else(invalid)?;
+        let incarnation = parts.next().and_then(|p| p.parse().ok()).ok_or_else(invalid)?;
+        let replica = parts.next().ok_or_else(invalid)?.to_owned();
         Ok(AttemptId { replica, incarnation, n })
     }
 }
@@ -195,7 +195,7 @@ impl fmt::Display for Endpoint {
 impl FromStr for Endpoint {
     type Err = InvalidName;
     fn from_str(text: &str) -> Result<Self, InvalidName> {
-        let node = |digits: &str| digits.parse().ok().filter(|n| (1..=Endpoint::REDIS_NODES).contains(n));
+        let parse_node_number = |digits: &str| digits.parse().ok().filter(|n| (1..=Endpoint::REDIS_NODES).contains(n));
         let found = match text {
             "postgres" => Some(Endpoint::Postgres),
             "bank" => Some(Endpoint::Bank),
@@ -204,8 +204,8 @@ impl FromStr for Endpoint {
             "postgres/replica" => Some(Endpoint::PostgresReplica),
             "other-store" => Some(Endpoint::Other),
             _ => text.strip_prefix("redis-").and_then(|rest| match rest.strip_suffix("/replica") {
-                Some(digits) => node(digits).map(Endpoint::RedisReplica),
-                None => node(rest).map(Endpoint::Redis),
+                Some(digits) => parse_node_number(digits).map(Endpoint::RedisReplica),
+                None => parse_node_number(rest).map(Endpoint::Redis),
             }),
         };
         found.ok_or_else(|| InvalidName {

@@ -41,35 +41,35 @@ impl Incident {
 
     /// The identifier in addresses, flags and JSON.
     pub const fn name(self) -> &'static str {
-        self.words().0
+        self.texts().name
     }
 
     pub const fn title(self) -> &'static str {
-        self.words().1
+        self.texts().title
     }
 
     /// The title in a lab with these replicas.
     pub fn title_among(self, replicas: &[String]) -> &'static str {
         let is_fleet = replicas.len() > 2;
-        let has_own_names = own_names(replicas).is_some();
+        let has_custom_names = custom_names(replicas).is_some();
         match self {
             Incident::WakeTogether if is_fleet => "All wake together",
-            Incident::LateTimer if is_fleet && has_own_names => "All but one are late",
+            Incident::LateTimer if is_fleet && has_custom_names => "All but one are late",
             Incident::LateTimer if is_fleet => "All but A are late",
-            Incident::LateTimer if has_own_names => "One timer is late",
+            Incident::LateTimer if has_custom_names => "One timer is late",
             _ => self.title(),
         }
     }
 
     /// One line that says what happens.
     pub const fn detail(self) -> &'static str {
-        self.words().2
+        self.texts().detail
     }
 
     /// Like [`Incident::detail`], and says which of these replicas play the parts of A and B.
     pub fn detail_among(self, replicas: &[String]) -> String {
         let mut text = self.detail().to_owned();
-        if let Some((first, second)) = own_names(replicas) {
+        if let Some((first, second)) = custom_names(replicas) {
             text += &format!(". Here A is {first}, and B is {second}");
         }
         if replicas.len() > 2 {
@@ -86,8 +86,8 @@ impl Incident {
         )
     }
 
-    const fn words(self) -> (&'static str, &'static str, &'static str) {
-        match self {
+    const fn texts(self) -> IncidentTexts {
+        let (name, title, detail) = match self {
             Incident::WakeTogether => ("wake-together", "Both wake together", "A and B get the tick at once"),
             Incident::LateTimer => ("late-timer", "B’s timer is late", "B wakes just after A has finished"),
             Incident::LongJob => ("long-job", "Long job", "The job outlasts its lease"),
@@ -100,12 +100,19 @@ impl Incident {
             Incident::StoreFailsOver => {
                 ("store-fails-over", "The store fails over", "Its standby has not seen A’s lock")
             }
-        }
+        };
+        IncidentTexts { name, title, detail }
     }
 }
 
+struct IncidentTexts {
+    name: &'static str,
+    title: &'static str,
+    detail: &'static str,
+}
+
 /// The names of the first two replicas, unless they are A and B.
-fn own_names(replicas: &[String]) -> Option<(&str, &str)> {
+fn custom_names(replicas: &[String]) -> Option<(&str, &str)> {
     match replicas {
         [first, second, ..] if first != "A" || second != "B" => Some((first, second)),
         _ => None,

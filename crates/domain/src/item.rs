@@ -1,5 +1,5 @@
-//! Names the items of an application's tick: its several payments, or its several jobs. In the log each item is a
-//! schedule of its own, so the judge treats it alone.
+//! An *item* is one of several payments, or one of several jobs, that a user's application has in a single tick. The
+//! log gives each item a schedule of its own, named `job:ITEM`, so that the judge treats the items separately.
 
 use crate::application::SCHEDULE;
 use crate::ids::Slot;
@@ -20,6 +20,7 @@ pub fn of_schedule(schedule: &str) -> Option<&str> {
     schedule.strip_prefix(SCHEDULE)?.strip_prefix(':')
 }
 
-pub fn of(slot: &Slot) -> Option<&str> {
+/// The item that a slot belongs to. `None` if the slot is that of the whole job.
+pub fn of_slot(slot: &Slot) -> Option<&str> {
     of_schedule(&slot.schedule)
 }

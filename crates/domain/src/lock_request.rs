@@ -44,6 +44,7 @@ pub enum Operation {
     ReleaseAfterMinimum,
 }
 
+/// What one request to a store does to which lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockRequest {
     pub kind: LockKind,
@@ -57,17 +58,22 @@ pub struct LockRequest {
 /// The names of columns prove nothing: `set x = now()` releases one lock, and renews another. So the reader learns what
 /// the columns of a table mean from the statements that take its rows.
 #[derive(Clone, Debug, Default)]
-pub struct LockReader(BTreeMap<String, TableLayout>);
+pub struct LockReader {
+    layout_by_table: BTreeMap<String, TableLayout>,
+}
 
 impl LockReader {
     /// Returns whether it has learned something, so that earlier requests should be read again.
     pub fn learn(&mut self, store: Endpoint, text: &str) -> bool {
         let Some(sql) = NormalizedSql::read(store, text) else { return false };
         let Some(statement) = RowStatement::read(&sql) else { return false };
-        let Some(table) = statement.layout() else { return false };
-        let is_new = self.0.get(statement.table).is_none_or(|known| known.lease.is_none() && table.lease.is_some());
+        let Some(layout) = statement.layout() else { return false };
+        let is_new = self
+            .layout_by_table
+            .get(statement.table)
+            .is_none_or(|known| known.lease.is_none() && layout.lease.is_some());
         if is_new {
-            self.0.insert(statement.table.to_owned(), table);
+            self.layout_by_table.insert(statement.table.to_owned(), layout);
         }
         is_new
     }
@@ -77,8 +83,8 @@ impl LockReader {
             return redis::read(text);
         }
         let sql = NormalizedSql::read(store, text)?;
-        let Some(statement) = RowStatement::read(&sql) else { return sql.advisory() };
-        statement.on(self.0.get(statement.table)?)
+        let Some(statement) = RowStatement::read(&sql) else { return sql.advisory_lock_request() };
+        statement.lock_request(self.layout_by_table.get(statement.table)?)
     }
 }
 

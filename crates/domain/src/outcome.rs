@@ -73,8 +73,8 @@ impl TickOutcome {
         }
     }
 
-    /// The title of one tick with so many payments.
-    pub fn counted(self, payments: u32) -> String {
+    /// The title of one tick. It gives the number of payments if there were more than two.
+    pub fn title_with_payments(self, payments: u32) -> String {
         match self {
             TickOutcome::Twice if payments > 2 => format!("Paid {payments} times"),
             _ => self.title().to_owned(),
@@ -185,15 +185,15 @@ impl Summary {
         let single = |tick: &TickResult| {
             Some(Summary::single(tick.outcome?, tick.notes.clone()).with_payments(tick.payments.len() as u32))
         };
-        ticks.into_iter().filter_map(single).reduce(Summary::and)
+        ticks.into_iter().filter_map(single).reduce(Summary::merge)
     }
 
     /// The summary of the ticks of both.
-    pub fn and(self, other: Summary) -> Summary {
+    pub fn merge(self, other: Summary) -> Summary {
         let outcome = self.outcome.max(other.outcome);
         let count = [&self, &other].iter().filter(|part| part.outcome == outcome).map(|part| part.count).sum();
-        let worst = [&self, &other].into_iter().filter(|part| part.outcome == outcome).map(|part| part.times);
-        let times = worst.reduce(|one, other| if one == other { one } else { None }).flatten();
+        let worst_times = [&self, &other].into_iter().filter(|part| part.outcome == outcome).map(|part| part.times);
+        let times = worst_times.reduce(|one, other| if one == other { one } else { None }).flatten();
         let up_to = if times.is_some() { None } else { self.most_payments().max(other.most_payments()) };
         Summary { outcome, notes: &self.notes | &other.notes, count, ticks: self.ticks + other.ticks, times, up_to }
     }
@@ -202,7 +202,7 @@ impl Summary {
     pub fn title(&self) -> String {
         match self.up_to {
             Some(payments) => TickOutcome::paid_up_to(payments),
-            None => self.outcome.counted(self.times.unwrap_or_default()),
+            None => self.outcome.title_with_payments(self.times.unwrap_or_default()),
         }
     }
 

@@ -38,7 +38,7 @@ pub mod value {
     pub fn write<W: Write>(value: &Value, to: &mut W) -> Result<()> {
         match value {
             Value::Null => 0_u8.serialize(to),
-            Value::Bool(is) => (1_u8, is).serialize(to),
+            Value::Bool(flag) => (1_u8, flag).serialize(to),
             Value::Number(number) => match (number.as_i64(), number.as_u64()) {
                 (Some(n), _) => (2_u8, n).serialize(to),
                 (None, Some(n)) => (3_u8, n).serialize(to),

@@ -12,10 +12,10 @@ use crate::strategy;
 
 /// Returns the time at which the attempt's lease expires. For a lock without a lease, returns the grant time plus
 /// `setup.lease_ms`.
-pub fn lease_over_us(attempt: &Attempt, setup: &Setup) -> Option<u64> {
+pub fn lease_end_us(attempt: &Attempt, setup: &Setup) -> Option<u64> {
     let has_lease = strategy::info(&setup.strategy.strategy).is_some_and(|info| info.has_lease);
-    let usual_us = attempt.held_us()?.saturating_add(setup.lease_ms.saturating_mul(1000));
-    Some(attempt.trusted_until_us().filter(|_| has_lease).unwrap_or(usual_us))
+    let nominal_end_us = attempt.held_us()?.saturating_add(setup.lease_ms.saturating_mul(1000));
+    Some(attempt.trusted_until_us().filter(|_| has_lease).unwrap_or(nominal_end_us))
 }
 
 /// Tracks each replica's role (holder, waiter or idle) as events are added.
@@ -63,8 +63,9 @@ impl Roles {
     /// Finds the replica's attempt that holds or awaits the lock of `schedule`, or any lock if `schedule` is `None`.
     /// Prefers the attempt with the most recent grant.
     pub fn active_attempt(&self, replica: &str, schedule: Option<&str>) -> Option<(&AttemptId, &Attempt)> {
-        let mine = self.attempts(replica).filter(|(attempt, _)| !self.killed.contains(attempt));
-        mine.filter(|(_, progress)| schedule.is_none() || progress.schedule() == schedule)
+        let live_attempts = self.attempts(replica).filter(|(attempt, _)| !self.killed.contains(attempt));
+        live_attempts
+            .filter(|(_, progress)| schedule.is_none() || progress.schedule() == schedule)
             .max_by_key(|(_, progress)| progress.held_us())
     }
 
@@ -88,12 +89,12 @@ impl Roles {
     }
 
     /// If `attempt` is waiting for a lock, returns the attempt that holds this lock.
-    pub fn holder_before(&self, attempt: &AttemptId) -> Option<&AttemptId> {
+    pub fn blocking_holder(&self, attempt: &AttemptId) -> Option<&AttemptId> {
         let waiting = self.attempts.get(attempt).filter(|progress| progress.held_us().is_none())?;
-        let holds = |(other, progress): &(&AttemptId, &Attempt)| {
+        let holds_same_lock = |(other, progress): &(&AttemptId, &Attempt)| {
             *other != attempt && progress.lock == waiting.lock && progress.held_us().is_some()
         };
-        self.attempts.iter().find(holds).map(|(other, _)| other)
+        self.attempts.iter().find(holds_same_lock).map(|(other, _)| other)
     }
 }
 
@@ -140,7 +141,7 @@ mod tests {
         let is = |roles: &Roles| ["A", "B", "C"].map(|name| roles.role(name, Some("send-digests")));
         assert_eq!(is(&roles), [Role::Waiter, Role::Holder, Role::Idle]);
         assert_eq!(roles.role("B", Some("settle-invoices")), Role::Idle, "the lock of another schedule");
-        assert_eq!(roles.holder_before(&"A.1.1".parse().unwrap()).unwrap().replica, "B");
+        assert_eq!(roles.blocking_holder(&"A.1.1".parse().unwrap()).unwrap().replica, "B");
         let (attempt, outcome) = ("B.1.1".parse().unwrap(), Outcome::Executed);
         log.push(event(4, Kind::Finished { attempt, slot: slot(), outcome, why: String::new().into() }));
         assert_eq!(is(&Roles::of(&log)), [Role::Waiter, Role::Idle, Role::Idle]);
@@ -168,7 +169,7 @@ mod tests {
         let roles = Roles::of(&[due(1, "A.1.1"), due(1, "B.1.1"), entered(2, "A.1.1"), entered(3, "B.1.1")]);
         assert_eq!([roles.role("A", None), roles.role("B", None)], [Role::Holder; 2]);
         let (_, progress) = roles.active_attempt("A", None).unwrap();
-        assert_eq!(lease_over_us(progress, &under("none")), Some(5_002), "the time that a lease would have taken");
+        assert_eq!(lease_end_us(progress, &under("none")), Some(5_002), "the time that a lease would have taken");
     }
 
     #[test]
@@ -182,9 +183,9 @@ mod tests {
         let roles = Roles::of(&[due(1, "A.1.1"), granted(2, "A.1.1", Some(9)), event(3, gone)]);
         assert_eq!(roles.role("A", None), Role::Idle);
         let (_, progress) = roles.attempts("A").next().unwrap();
-        assert_eq!(lease_over_us(progress, &under("pg-lease")), Some(9));
+        assert_eq!(lease_end_us(progress, &under("pg-lease")), Some(9));
         assert_eq!(
-            lease_over_us(progress, &under("pg-row-lock")),
+            lease_end_us(progress, &under("pg-row-lock")),
             Some(5_002),
             "a row lock's time limit is not a lease"
         );

@@ -120,12 +120,14 @@ pub enum Gated {
 }
 
 impl Gated {
-    /// Whether attempts stop at the gate `gate`. `retry` is true if the command is being retried.
-    pub fn closed_at(&self, gate: &Gate, retry: bool) -> bool {
-        let Gated::Yes(further) = self else { return false };
+    /// Whether attempts stop at the gate `gate`. `is_retry` is true if the command is being retried.
+    pub fn closed_at(&self, gate: &Gate, is_retry: bool) -> bool {
+        let Gated::Yes(extra_commands) = self else { return false };
         match gate {
-            Gate::Send(Some(command)) if retry || Gate::OPEN_BY_DEFAULT.contains(command) => further.contains(command),
-            Gate::Check => further.contains(&CommandName::Effect),
+            Gate::Send(Some(command)) if is_retry || Gate::OPEN_BY_DEFAULT.contains(command) => {
+                extra_commands.contains(command)
+            }
+            Gate::Check => extra_commands.contains(&CommandName::Effect),
             _ => true,
         }
     }
@@ -355,13 +357,13 @@ impl Setup {
     /// Returns the run's settings with the named replica's overrides applied.
     pub fn of_replica(&self, name: &str) -> Setup {
         let mut setup = self.clone();
-        let Some(own) = self.replica.get(name) else { return setup };
-        setup.lease_ms = own.lease_ms.unwrap_or(setup.lease_ms);
-        setup.work_ms = own.work_ms.unwrap_or(setup.work_ms);
-        setup.handler = own.handler.unwrap_or(setup.handler);
-        setup.renew = own.renew.unwrap_or(setup.renew);
-        setup.acquire_timeout_ms = own.acquire_timeout_ms.unwrap_or(setup.acquire_timeout_ms);
-        if let Some(strategy) = &own.strategy {
+        let Some(overrides) = self.replica.get(name) else { return setup };
+        setup.lease_ms = overrides.lease_ms.unwrap_or(setup.lease_ms);
+        setup.work_ms = overrides.work_ms.unwrap_or(setup.work_ms);
+        setup.handler = overrides.handler.unwrap_or(setup.handler);
+        setup.renew = overrides.renew.unwrap_or(setup.renew);
+        setup.acquire_timeout_ms = overrides.acquire_timeout_ms.unwrap_or(setup.acquire_timeout_ms);
+        if let Some(strategy) = &overrides.strategy {
             setup.strategy = strategy.clone();
         }
         setup
@@ -369,7 +371,7 @@ impl Setup {
 
     /// The run's strategy, followed by the strategies that individual replicas use instead.
     pub fn strategy_names(&self) -> impl Iterator<Item = &StrategyName> {
-        [&self.strategy].into_iter().chain(self.replica.values().filter_map(|own| own.strategy.as_ref()))
+        [&self.strategy].into_iter().chain(self.replica.values().filter_map(|overrides| overrides.strategy.as_ref()))
     }
 
     pub fn profile(&self, name: &StrategyName) -> Option<&AdapterProfile> {
@@ -378,9 +380,9 @@ impl Setup {
 
     /// Describes the strategy `name`, which may be built in or supplied by the user.
     pub fn info(&self, name: &StrategyName) -> Option<StrategyInfo> {
-        let of_user =
+        let user_supplied =
             self.application.map(|application| application.info()).or(self.profile(name).map(AdapterProfile::info));
-        of_user.or_else(|| strategy::info(&name.strategy).copied())
+        user_supplied.or_else(|| strategy::info(&name.strategy).copied())
     }
 
     /// Returns the configured schedules, or the default ones if none are configured.
@@ -396,8 +398,8 @@ impl Setup {
 
     /// How long a replica works on a slot: the replica's `work_ms` if set, else the schedule's, else the run's.
     pub fn work_ms_of(&self, replica: &str, schedule: Option<&Schedule>) -> u64 {
-        let of_replica = self.replica.get(replica).and_then(|own| own.work_ms);
-        of_replica.or(schedule.and_then(|schedule| schedule.work_ms)).unwrap_or(self.work_ms)
+        let replica_work_ms = self.replica.get(replica).and_then(|overrides| overrides.work_ms);
+        replica_work_ms.or(schedule.and_then(|schedule| schedule.work_ms)).unwrap_or(self.work_ms)
     }
 
     /// Whether a defect from [`BROKEN_PARTS`] is switched on.
@@ -412,13 +414,13 @@ impl Setup {
 
     /// The names of the first `count` replicas. If there are fewer, the others get the first letters that are free.
     pub fn replicas_resized(&self, count: usize) -> Vec<String> {
-        let free = ('A'..='Z').map(String::from).filter(|letter| !self.replicas.contains(letter));
-        self.replicas.iter().cloned().chain(free).take(count).collect()
+        let unused_letters = ('A'..='Z').map(String::from).filter(|letter| !self.replicas.contains(letter));
+        self.replicas.iter().cloned().chain(unused_letters).take(count).collect()
     }
 
     /// Returns the replica's configured host name, which defaults to the replica's name.
     pub fn host_of(&self, name: &str) -> String {
-        self.replica.get(name).and_then(|own| own.host.clone()).unwrap_or_else(|| name.to_owned())
+        self.replica.get(name).and_then(|overrides| overrides.host.clone()).unwrap_or_else(|| name.to_owned())
     }
 }
 
@@ -429,8 +431,8 @@ pub fn restart_delay_ms(setup: &Setup) -> u64 {
         name.strategy == redlock::INFO.name && name.variant.as_deref() == Some(redlock::DELAYED_RESTART)
     };
     let delay_for = |replica: &String| {
-        let own = setup.of_replica(replica);
-        is_delayed(&own.strategy).then(|| own.lease_ms.saturating_add(own.margin_ms))
+        let overrides = setup.of_replica(replica);
+        is_delayed(&overrides.strategy).then(|| overrides.lease_ms.saturating_add(overrides.margin_ms))
     };
     setup.replicas.iter().filter_map(delay_for).max().unwrap_or(0)
 }

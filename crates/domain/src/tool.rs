@@ -22,6 +22,7 @@ impl PuzzleTool {
         action == "step" || tools.iter().any(|tool| tool.actions().contains(&action))
     }
 
+    /// The names of the actions that this tool allows.
     fn actions(self) -> &'static [&'static str] {
         match self {
             PuzzleTool::Pause => &["pause", "resume"],

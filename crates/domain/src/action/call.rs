@@ -10,6 +10,7 @@ use crate::strategy::own::protocol;
 /// How long a script waits for an answer beyond the call's `wait_ms`. It then goes on without one.
 pub const ANSWER_LIMIT_MS: u64 = 10_000;
 
+/// A request that a script sends through one replica to its adapter, the program that wraps a user's lock library.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 pub struct Call {
     pub replica: String,

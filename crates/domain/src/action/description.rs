@@ -42,19 +42,25 @@ impl<'a> Description<'a> {
         Description { name, menu: None, mark: None, victims: None, timeouts: Timeouts::None }
     }
 
-    fn menu(self, icon: &'static str, label: &'static str, how: &'static str, key: &'static str) -> Self {
-        Description { menu: Some(MenuEntry { icon, label, how, key }), ..self }
+    fn with_menu(
+        self,
+        icon: &'static str,
+        label: &'static str,
+        mechanism: &'static str,
+        shortcut: &'static str,
+    ) -> Self {
+        Description { menu: Some(MenuEntry { icon, label, how: mechanism, key: shortcut }), ..self }
     }
 
-    fn mark(self, text: String) -> Self {
+    fn with_mark(self, text: String) -> Self {
         Description { mark: Some(text), ..self }
     }
 
-    fn victims(self, verb: &'static str, replicas: &'a [String]) -> Self {
+    fn with_victims(self, verb: &'static str, replicas: &'a [String]) -> Self {
         Description { victims: Some((verb, replicas)), ..self }
     }
 
-    fn timeouts(self, timeouts: Timeouts<'a>) -> Self {
+    fn with_timeouts(self, timeouts: Timeouts<'a>) -> Self {
         Description { timeouts, ..self }
     }
 }
@@ -67,92 +73,94 @@ impl Action {
             Action::Wait(_) => Description::new("wait"),
             Action::Assert(_) => Description::new("assert"),
             Action::Pause(names) => Description::new("pause")
-                .menu("pause", "Pause", "SIGSTOP", "p")
-                .mark(format!("pause {}", names.join(", ")))
-                .victims("paused", names)
-                .timeouts(Timeouts::Of(names)),
+                .with_menu("pause", "Pause", "SIGSTOP", "p")
+                .with_mark(format!("pause {}", names.join(", ")))
+                .with_victims("paused", names)
+                .with_timeouts(Timeouts::Of(names)),
             Action::Resume(names) => Description::new("resume")
-                .menu("play", "Resume", "SIGCONT", "c")
-                .mark(format!("resume {}", names.join(", "))),
+                .with_menu("play", "Resume", "SIGCONT", "c")
+                .with_mark(format!("resume {}", names.join(", "))),
             Action::Kill(names) => Description::new("kill")
-                .menu("kill", "Crash", "SIGKILL", "k")
-                .mark(format!("crash {}", names.join(", ")))
-                .victims("killed", names)
-                .timeouts(Timeouts::Of(names)),
+                .with_menu("kill", "Crash", "SIGKILL", "k")
+                .with_mark(format!("crash {}", names.join(", ")))
+                .with_victims("killed", names)
+                .with_timeouts(Timeouts::Of(names)),
             Action::Start(names) => Description::new("start")
-                .menu("redo", "Start", "a new process", "s")
-                .mark(format!("start {}", names.join(", "))),
+                .with_menu("redo", "Start", "a new process", "s")
+                .with_mark(format!("start {}", names.join(", "))),
             Action::Cancel(names) => Description::new("cancel")
-                .menu("x", "Cancel its job", "", "x")
-                .mark(format!("cancel {}", names.join(", ")))
-                .victims("cancelled", names),
-            Action::Add(names) => Description::new("add").mark(format!("add {}", names.join(", "))),
+                .with_menu("x", "Cancel its job", "", "x")
+                .with_mark(format!("cancel {}", names.join(", ")))
+                .with_victims("cancelled", names),
+            Action::Add(names) => Description::new("add").with_mark(format!("add {}", names.join(", "))),
             Action::Remove(names) => Description::new("remove")
-                .menu("minus", "Remove", "shut down", "r")
-                .mark(format!("remove {}", names.join(", "))),
+                .with_menu("minus", "Remove", "shut down", "r")
+                .with_mark(format!("remove {}", names.join(", "))),
             Action::Drain(Drain { replica: names, .. }) => Description::new("drain")
-                .menu("power", "Drain", "as a deployment does", "")
-                .mark(format!("drain {}", names.join(", ")))
-                .victims("drained", names),
+                .with_menu("power", "Drain", "as a deployment does", "")
+                .with_mark(format!("drain {}", names.join(", ")))
+                .with_victims("drained", names),
             // The page already labels every change of the set-up, so this action needs no mark.
             Action::Set(_) => Description::new("set"),
             Action::Cut(links) => Description::new("cut")
-                .mark(format!("cut {}", links.words()))
-                .victims("disconnected", &links.replica)
-                .timeouts(Timeouts::Of(&links.replica)),
-            Action::Heal { links, .. } => Description::new("heal").mark(format!("heal {}", links.words())),
+                .with_mark(format!("cut {}", links.label()))
+                .with_victims("disconnected", &links.replica)
+                .with_timeouts(Timeouts::Of(&links.replica)),
+            Action::Heal { links, .. } => Description::new("heal").with_mark(format!("heal {}", links.label())),
             Action::Delay { links, ms, .. } => {
                 let description = Description::new("delay")
-                    .mark(format!("delay {} {ms} ms", links.words()))
-                    .timeouts(Timeouts::Of(&links.replica));
-                if *ms > 0 { description.victims("slowed down", &links.replica) } else { description }
+                    .with_mark(format!("delay {} {ms} ms", links.label()))
+                    .with_timeouts(Timeouts::Of(&links.replica));
+                if *ms > 0 { description.with_victims("slowed down", &links.replica) } else { description }
             }
             Action::Hold { links, .. } => Description::new("hold")
-                .mark(format!("hold {}", links.words()))
-                .victims("held messages of", &links.replica)
-                .timeouts(Timeouts::Of(&links.replica)),
-            Action::LetGo { links, .. } => Description::new("let_go").mark(format!("let go {}", links.words())),
+                .with_mark(format!("hold {}", links.label()))
+                .with_victims("held messages of", &links.replica)
+                .with_timeouts(Timeouts::Of(&links.replica)),
+            Action::LetGo { links, .. } => Description::new("let_go").with_mark(format!("let go {}", links.label())),
             Action::Clock { replica: names, shift_ms } => {
                 let description =
-                    Description::new("clock").mark(format!("clock of {} {shift_ms:+} ms", names.join(", ")));
-                if *shift_ms != 0 { description.victims("shifted the clock of", names) } else { description }
+                    Description::new("clock").with_mark(format!("clock of {} {shift_ms:+} ms", names.join(", ")));
+                if *shift_ms != 0 { description.with_victims("shifted the clock of", names) } else { description }
             }
-            Action::Node(action) => node(action),
+            Action::Node(action) => describe_node_action(action),
             Action::Failover(node) => {
-                Description::new("failover").mark(format!("fail over {node}")).timeouts(Timeouts::Everywhere)
+                Description::new("failover").with_mark(format!("fail over {node}")).with_timeouts(Timeouts::Everywhere)
             }
-            Action::Postgres(action) => postgres(*action),
+            Action::Postgres(action) => describe_postgres_action(*action),
             Action::TerminateBackend(names) => Description::new("terminate_backend")
-                .menu("kill", "End its Postgres sessions", "", "")
-                .mark(format!("backends of {}", names.join(", ")))
-                .victims("ended the sessions of", names)
-                .timeouts(Timeouts::Of(names)),
+                .with_menu("kill", "End its Postgres sessions", "", "")
+                .with_mark(format!("backends of {}", names.join(", ")))
+                .with_victims("ended the sessions of", names)
+                .with_timeouts(Timeouts::Of(names)),
             Action::Elapse { .. } => Description::new("elapse"),
             Action::PassTime { .. } => Description::new("pass_time"),
             Action::Step { .. } | Action::StepEach { .. } => Description::new("step"),
-            Action::PassLease => Description::new("pass_lease").mark("let the lease run out".to_owned()),
+            Action::PassLease => Description::new("pass_lease").with_mark("let the lease run out".to_owned()),
             Action::LoseReply(links) => Description::new("lose_reply")
-                .mark(format!("lose a reply {}", links.words()))
-                .victims("lost a reply to", &links.replica)
-                .timeouts(Timeouts::Of(&links.replica)),
+                .with_mark(format!("lose a reply {}", links.label()))
+                .with_victims("lost a reply to", &links.replica)
+                .with_timeouts(Timeouts::Of(&links.replica)),
             Action::ErrorReply { links, .. } => Description::new("error_reply")
-                .mark(format!("error reply {}", links.words()))
-                .victims("failed a request of", &links.replica)
-                .timeouts(Timeouts::Of(&links.replica)),
-            Action::Reset => Description::new("reset").timeouts(Timeouts::Everywhere),
-            Action::Chaos { .. } => Description::new("chaos").timeouts(Timeouts::Everywhere),
+                .with_mark(format!("error reply {}", links.label()))
+                .with_victims("failed a request of", &links.replica)
+                .with_timeouts(Timeouts::Of(&links.replica)),
+            Action::Reset => Description::new("reset").with_timeouts(Timeouts::Everywhere),
+            Action::Chaos { .. } => Description::new("chaos").with_timeouts(Timeouts::Everywhere),
             Action::Sql(_) => Description::new("sql"),
             Action::Redis { .. } => Description::new("redis"),
             Action::Session(_) => Description::new("session"),
-            Action::Call(call) => Description::new("call").mark(format!("{} {}", call.replica, call.request.name())),
+            Action::Call(call) => {
+                Description::new("call").with_mark(format!("{} {}", call.replica, call.request.name()))
+            }
             Action::Role(_) => Description::new("role"),
-            Action::Schedule(update) => schedule(update),
-            Action::Time(time) => Description::new("time").mark(format!("time is {time}")),
+            Action::Schedule(update) => describe_catalog_update(update),
+            Action::Time(time) => Description::new("time").with_mark(format!("time is {time}")),
         }
     }
 }
 
-fn node(action: &NodeAction) -> Description<'static> {
+fn describe_node_action(action: &NodeAction) -> Description<'static> {
     let text = match action {
         NodeAction::Kill(node) => format!("crash {node}"),
         NodeAction::Wipe(node) => format!("restart {node} empty"),
@@ -162,10 +170,10 @@ fn node(action: &NodeAction) -> Description<'static> {
         NodeAction::ScriptFlush(node) => format!("{node} forgets scripts"),
         NodeAction::ClockShift { clock_shift, ms } => format!("clock of {clock_shift} {ms:+} ms"),
     };
-    Description::new("node").mark(text).timeouts(Timeouts::Everywhere)
+    Description::new("node").with_mark(text).with_timeouts(Timeouts::Everywhere)
 }
 
-fn postgres(action: PostgresAction) -> Description<'static> {
+fn describe_postgres_action(action: PostgresAction) -> Description<'static> {
     let verb = match action {
         PostgresAction::Restart => "restart",
         PostgresAction::Kill => "crash",
@@ -173,10 +181,10 @@ fn postgres(action: PostgresAction) -> Description<'static> {
         PostgresAction::Pause => "pause",
         PostgresAction::Resume => "resume",
     };
-    Description::new("postgres").mark(format!("{verb} postgres")).timeouts(Timeouts::Everywhere)
+    Description::new("postgres").with_mark(format!("{verb} postgres")).with_timeouts(Timeouts::Everywhere)
 }
 
-fn schedule(update: &CatalogUpdate) -> Description<'static> {
+fn describe_catalog_update(update: &CatalogUpdate) -> Description<'static> {
     let text = match &update.changes[..] {
         [change] => {
             let (verb, name) = change.verb_and_name();
@@ -184,5 +192,5 @@ fn schedule(update: &CatalogUpdate) -> Description<'static> {
         }
         changes => format!("{} changes of the catalog", changes.len()),
     };
-    Description::new("schedule").mark(text)
+    Description::new("schedule").with_mark(text)
 }

@@ -19,15 +19,24 @@ impl LinkSet {
     /// List each link as `(source, endpoint)`. The source is a replica's name, or the primary's name for a replication
     /// link.
     pub fn each(&self) -> Vec<(String, Endpoint)> {
-        let replication =
-            self.endpoint.iter().filter_map(|endpoint| Some((endpoint.primary()?.to_string(), *endpoint)));
-        let of_replicas = self.endpoint.iter().filter(|endpoint| endpoint.primary().is_none());
-        let of_replicas = of_replicas.flat_map(|end| self.replica.iter().map(|name| (name.clone(), *end)));
-        replication.chain(of_replicas).collect()
+        let mut links = Vec::new();
+        for endpoint in &self.endpoint {
+            if let Some(primary) = endpoint.primary() {
+                links.push((primary.to_string(), *endpoint));
+            }
+        }
+        for endpoint in &self.endpoint {
+            if endpoint.primary().is_none() {
+                for replica in &self.replica {
+                    links.push((replica.clone(), *endpoint));
+                }
+            }
+        }
+        links
     }
 
     /// The numbers of the Redis primaries whose replication links are in this set.
-    pub fn pairs(&self) -> impl Iterator<Item = u8> + '_ {
+    pub fn replicated_redis_nodes(&self) -> impl Iterator<Item = u8> + '_ {
         self.endpoint.iter().filter_map(|endpoint| match endpoint {
             Endpoint::RedisReplica(node) => Some(*node),
             _ => None,
@@ -35,7 +44,7 @@ impl LinkSet {
     }
 
     /// Format the links as a label, such as `A, B–postgres`.
-    pub(super) fn words(&self) -> String {
+    pub(super) fn label(&self) -> String {
         let endpoints: Vec<String> = self.endpoint.iter().map(ToString::to_string).collect();
         format!("{}–{}", self.replica.join(", "), endpoints.join(", "))
     }

@@ -157,8 +157,7 @@ impl Action {
         }
     }
 
-    /// Whether the action only lets a given time pass.
-    pub fn is_time(&self) -> bool {
+    pub fn only_passes_time(&self) -> bool {
         matches!(self, Action::Elapse { .. } | Action::Wait(Wait::Ms(_)) | Action::PassTime { .. })
     }
 
@@ -242,9 +241,9 @@ impl Action {
     }
 
     /// The same action with each replica's name replaced.
-    pub fn renamed(mut self, new: impl Fn(&str) -> String) -> Action {
+    pub fn renamed(mut self, new_name: impl Fn(&str) -> String) -> Action {
         for name in self.replicas_mut() {
-            *name = new(name);
+            *name = new_name(name);
         }
         self
     }

@@ -1,5 +1,7 @@
 //! What the event log says about a user's application, which runs in place of the lab's replicas. The crate
 //! `scheduler-rules` judges such runs, and `docs/own-scheduler.md` is the manual.
+//!
+//! Such a run tries one fault, its *trial*. A *strike* is one injection of that fault, and a run has several of them.
 
 mod store;
 mod strike;
@@ -56,8 +58,9 @@ impl Profile {
     /// Describes the application like a strategy whose lock the lab cannot read.
     pub fn info(&self) -> StrategyInfo {
         const REDIS: Endpoint = Endpoint::Redis(1);
-        let named = [Store::Postgres, Store::Redis, Store::Other].map(|store| self.store.contains(store));
-        let uses: &[Endpoint] = match named {
+        // Every combination is spelt out, because `uses` must be a static slice.
+        let declared_stores = [Store::Postgres, Store::Redis, Store::Other].map(|store| self.store.contains(store));
+        let uses: &[Endpoint] = match declared_stores {
             [false, false, false] => &[],
             [true, false, false] => &[Endpoint::Postgres],
             [false, true, false] => &[REDIS],
@@ -88,9 +91,9 @@ pub enum Note {
         attempt: AttemptId,
         naming: TickNaming,
         has_idempotency_key: bool,
-        /// Equal for equal idempotency keys. Older logs lack it.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        key_number: Option<usize>,
+        /// A number that stands for the job's idempotency key. Older logs lack it.
+        #[serde(rename = "key_number", default, skip_serializing_if = "Option::is_none")]
+        idempotency_key_id: Option<usize>,
     },
     /// Every replica is up, and the job has run once. What happens from now on is judged.
     Watching,
@@ -207,13 +210,13 @@ impl std::fmt::Display for Note {
             Note::Trial { trial } => write!(f, "this run tries the fault {}", trial.name()),
             Note::Output { text } | Note::AppProblem { text, .. } => f.write_str(text),
             Note::Called { attempt, naming, has_idempotency_key, .. } => {
-                let with = match naming {
+                let tick_id = match naming {
                     TickNaming::Slot { .. } => "its planned time",
                     TickNaming::Key => "an id",
                     TickNaming::Arrival => "neither a time nor an id",
                 };
-                let key = if *has_idempotency_key { "an" } else { "no" };
-                write!(f, "the job {attempt} sent {with}, and {key} idempotency key")
+                let article = if *has_idempotency_key { "an" } else { "no" };
+                write!(f, "the job {attempt} sent {tick_id}, and {article} idempotency key")
             }
             Note::Watching => f.write_str("all replicas are up, and judging begins"),
             Note::Healed => f.write_str("the fault is over"),

@@ -66,7 +66,7 @@ impl StoreSet {
     }
 
     /// Postgres and Redis, if they are in the set. Only these have a standby, and links that read their requests.
-    pub fn of_the_lab(self) -> StoreSet {
+    pub fn lab_managed(self) -> StoreSet {
         self.iter().filter(|store| *store != Store::Other).collect()
     }
 }
@@ -86,8 +86,8 @@ enum StoreSetJson {
 }
 
 impl From<StoreSetJson> for StoreSet {
-    fn from(written: StoreSetJson) -> StoreSet {
-        match written {
+    fn from(stored: StoreSetJson) -> StoreSet {
+        match stored {
             StoreSetJson::One(store) => StoreSet::of(store),
             StoreSetJson::Several(stores) => stores.into_iter().collect(),
         }

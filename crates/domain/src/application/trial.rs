@@ -36,9 +36,13 @@ pub enum Trial {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ReportSection {
+    /// Harm that goes on after the fault is over.
     Lasting,
+    /// Faults that any job should survive.
     Everyday,
+    /// Faults whose harm is the price of the application's design.
     Design,
+    /// Rare faults of the store.
     Store,
     NotTried,
 }
@@ -88,7 +92,7 @@ impl Trial {
 
     /// The name on the command line.
     pub fn name(self) -> &'static str {
-        self.words().0
+        self.name_and_detail().0
     }
 
     /// The name on pages. A fault that the lab also has as an incident has that incident's title.
@@ -150,10 +154,10 @@ impl Trial {
 
     /// Says what happens in the run.
     pub fn detail(self) -> &'static str {
-        self.words().1
+        self.name_and_detail().1
     }
 
-    fn words(self) -> (&'static str, &'static str) {
+    fn name_and_detail(self) -> (&'static str, &'static str) {
         match self {
             Trial::Healthy => ("healthy", "No fault is injected"),
             Trial::KillInJob => ("kill-in-job", "A replica is killed in the middle of the job, or across a tick"),

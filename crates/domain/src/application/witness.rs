@@ -6,11 +6,15 @@ use std::fmt;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
+/// The evidence that one strike (one injection of a fault) brought about the situation that it was meant to test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Witness {
+    /// The log shows the situation.
     Seen(IntendedSituation),
+    /// The application's design makes the situation impossible.
     RuledOut(DesignTrait),
+    /// The log does not show the situation, so the strike proves nothing.
     Missed(IntendedSituation),
 }
 

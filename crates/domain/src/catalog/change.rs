@@ -3,7 +3,7 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-use super::{DEFAULTS, Dialect, MAX_SCHEDULES, Misfire, Schedule};
+use super::{DEFAULT_SCHEDULES, Dialect, MAX_SCHEDULES, Misfire, Schedule};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
 #[serde(rename_all = "snake_case")]
@@ -103,7 +103,9 @@ pub fn apply(mut catalog: Vec<Schedule>, changes: &[Change]) -> Result<Vec<Sched
         match (change, catalog.iter().position(|schedule| schedule.name == name)) {
             (Change::Add(..), Some(_)) => return Err(CatalogError::Exists(name)),
             (Change::Add(..), None) if catalog.len() >= MAX_SCHEDULES => return Err(CatalogError::TooMany),
-            (Change::Add(_, Edit { cron: None, .. }), None) if DEFAULTS.iter().all(|(default, _)| *default != name) => {
+            (Change::Add(_, Edit { cron: None, .. }), None)
+                if DEFAULT_SCHEDULES.iter().all(|(default, _)| *default != name) =>
+            {
                 return Err(CatalogError::NoExpression(name));
             }
             (Change::Add(_, edit), None) => catalog.push(edit.applied_to(Schedule::new(&name, ""))),
@@ -111,10 +113,10 @@ pub fn apply(mut catalog: Vec<Schedule>, changes: &[Change]) -> Result<Vec<Sched
                 let known = catalog.into_iter().map(|schedule| schedule.name).collect();
                 return Err(CatalogError::Unknown { name, known });
             }
-            (Change::Edit(_, edit), Some(at)) => catalog[at] = edit.applied_to(catalog[at].clone()),
-            (Change::Pause(_), Some(at)) => catalog[at].paused = true,
-            (Change::Resume(_), Some(at)) => catalog[at].paused = false,
-            (Change::Delete(_), Some(at)) => drop(catalog.remove(at)),
+            (Change::Edit(_, edit), Some(index)) => catalog[index] = edit.applied_to(catalog[index].clone()),
+            (Change::Pause(_), Some(index)) => catalog[index].paused = true,
+            (Change::Resume(_), Some(index)) => catalog[index].paused = false,
+            (Change::Delete(_), Some(index)) => drop(catalog.remove(index)),
         }
     }
     // The expressions that `every_s` stands for have no dialect.

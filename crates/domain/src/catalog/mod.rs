@@ -15,10 +15,10 @@ pub use change::{CatalogError, Change, Edit, apply};
 pub const MAX_SCHEDULES: usize = 60;
 /// The maximum length of a schedule's name, in bytes. Postgres' `application_name` must hold both the replica's name
 /// and this name.
-pub const MAX_NAME: usize = 30;
+pub const MAX_NAME_BYTES: usize = 30;
 
 /// The name and description of each default schedule. A run uses the defaults if it defines no schedules.
-const DEFAULTS: [(&str, &str); 3] = [
+const DEFAULT_SCHEDULES: [(&str, &str); 3] = [
     ("settle-invoices", "settles the invoices that are due"),
     ("dispatch-orders", "hands paid orders to the carrier"),
     ("send-digests", "mails each customer one digest"),
@@ -52,7 +52,7 @@ pub struct Schedule {
 impl Schedule {
     /// Creates a schedule in UTC with the default settings.
     pub fn new(name: &str, cron: &str) -> Schedule {
-        let handler = DEFAULTS.iter().find(|(default, _)| *default == name).map_or("", |(_, handler)| handler);
+        let handler = DEFAULT_SCHEDULES.iter().find(|(default, _)| *default == name).map_or("", |(_, handler)| handler);
         Schedule {
             name: name.to_owned(),
             cron: cron.to_owned(),
@@ -96,7 +96,7 @@ impl Schedule {
 }
 
 pub fn defaults() -> Vec<Schedule> {
-    DEFAULTS.iter().map(|(name, _)| Schedule::new(name, "")).collect()
+    DEFAULT_SCHEDULES.iter().map(|(name, _)| Schedule::new(name, "")).collect()
 }
 
 /// The scheduler by whose rules an expression is read.

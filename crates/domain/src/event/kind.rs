@@ -195,7 +195,7 @@ pub enum Kind {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<AttemptId>,
         lock: LockName,
-        #[serde(flatten, deserialize_with = "crate::command::read")]
+        #[serde(flatten, deserialize_with = "crate::command::deserialize_with_binding")]
         command: StoreCommand,
     },
     /// A command was answered, or timed out.

@@ -42,22 +42,22 @@ impl std::fmt::Display for Source {
 impl std::str::FromStr for Source {
     type Err = InvalidName;
     fn from_str(text: &str) -> Result<Self, InvalidName> {
-        let bad = || InvalidName { text: text.to_owned(), wanted: "a source of events" };
-        let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
-        Ok(match (first, rest) {
+        let invalid = || InvalidName { text: text.to_owned(), wanted: "a source of events" };
+        let (source_kind, rest) = text.split_once(' ').unwrap_or((text, ""));
+        Ok(match (source_kind, rest) {
             ("runner", "") => Source::Runner,
             ("replica", rest) => {
-                let (name, incarnation) = rest.rsplit_once('.').ok_or_else(bad)?;
-                Source::Replica { name: name.to_owned(), incarnation: incarnation.parse().map_err(|_| bad())? }
+                let (name, incarnation) = rest.rsplit_once('.').ok_or_else(invalid)?;
+                Source::Replica { name: name.to_owned(), incarnation: incarnation.parse().map_err(|_| invalid())? }
             }
             ("link", rest) => {
-                let (replica, endpoint) = rest.rsplit_once(' ').ok_or_else(bad)?;
+                let (replica, endpoint) = rest.rsplit_once(' ').ok_or_else(invalid)?;
                 Source::Link { replica: replica.to_owned(), endpoint: endpoint.parse()? }
             }
             ("store", rest) => Source::Store(rest.parse()?),
             ("sink", "bank") => Source::Sink(SinkName::Bank),
             ("sink", "ledger") => Source::Sink(SinkName::Ledger),
-            _ => return Err(bad()),
+            _ => return Err(invalid()),
         })
     }
 }

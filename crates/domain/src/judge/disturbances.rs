@@ -51,28 +51,30 @@ impl Disturbance {
 /// The attempts that held the lock, by replica and by the time at which they got it.
 type Holders<'a> = BTreeMap<(&'a str, u64), &'a AttemptFacts>;
 
-/// Each kind once, in the order of its first occurrence.
+/// Lists the kinds of disturbances that the run had: each kind once, in the order of its first occurrence.
 pub(super) fn find(view: &FactsView) -> Vec<Disturbance> {
-    let holders: Holders =
-        attempts(view).filter_map(|(id, attempt)| Some(((id.replica.as_str(), attempt.held_us()?), attempt))).collect();
-    let faults =
-        view.facts.faults.iter().filter(|span| span.began.at_us >= view.began_us.max(view.facts.timing.restarted_us));
-    let mut found: Vec<_> = faults.map(|span| (span.began.at_us, of_fault(view, &holders, span))).collect();
-    let is_long = |attempt: &AttemptFacts| {
-        attempt.expected_times.is_some_and(|expected_times| expected_times.work_ms > Some(expected_times.late_ms))
+    let holders: Holders = attempts_in_force(view)
+        .filter_map(|(id, attempt)| Some(((id.replica.as_str(), attempt.held_us()?), attempt)))
+        .collect();
+    let since_us = view.attempts_since_us.max(view.facts.timing.restarted_us);
+    let faults = view.facts.faults.iter().filter(|span| span.began.at_us >= since_us);
+    let mut timed_disturbances: Vec<_> =
+        faults.map(|span| (span.began.at_us, classify_fault(view, &holders, span))).collect();
+    let is_long_job = |attempt: &AttemptFacts| {
+        attempt.expected_times.is_some_and(|expected_times| expected_times.work_ms > Some(expected_times.late_after_ms))
     };
     let long_job_us =
-        holders.values().filter(|attempt| is_long(attempt)).filter_map(|attempt| attempt.entered_us()).min();
-    found.extend(long_job_us.map(|at_us| (at_us, Disturbance::Incident(Incident::LongJob))));
-    if found.is_empty() && holders.values().any(|holder| outlasted_lease(view, holder)) {
+        holders.values().filter(|attempt| is_long_job(attempt)).filter_map(|attempt| attempt.entered_us()).min();
+    timed_disturbances.extend(long_job_us.map(|at_us| (at_us, Disturbance::Incident(Incident::LongJob))));
+    if timed_disturbances.is_empty() && holders.values().any(|holder| outlasted_lease(view, holder)) {
         return vec![Disturbance::Incident(Incident::LongPause)];
     }
-    if found.is_empty() && has_late_timer(view) {
+    if timed_disturbances.is_empty() && has_late_timer(view) {
         return vec![Disturbance::Incident(Incident::LateTimer)];
     }
-    found.sort_by_key(|(at_us, _)| *at_us);
+    timed_disturbances.sort_by_key(|(at_us, _)| *at_us);
     let mut kinds = Vec::new();
-    for (_, kind) in found {
+    for (_, kind) in timed_disturbances {
         if !kinds.contains(&kind) {
             kinds.push(kind);
         }
@@ -81,7 +83,7 @@ pub(super) fn find(view: &FactsView) -> Vec<Disturbance> {
 }
 
 /// The attempts that were not undone.
-fn attempts<'a>(view: &FactsView<'a>) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
+fn attempts_in_force<'a>(view: &FactsView<'a>) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
     view.attempts().filter(|(_, attempt)| attempt.began_us >= view.facts.timing.restarted_us)
 }
 
@@ -91,13 +93,14 @@ fn outlasted_lease(view: &FactsView, holder: &AttemptFacts) -> bool {
         view.facts.timing.ms_between(holder.held_us().unwrap_or(0), holder.finished_us().unwrap_or(view.facts.now_us));
     holder
         .expected_times
-        .is_some_and(|expected_times| expected_times.work_ms.is_some() && took_ms >= expected_times.late_ms)
+        .is_some_and(|expected_times| expected_times.work_ms.is_some() && took_ms >= expected_times.late_after_ms)
 }
 
-fn of_fault(view: &FactsView, holders: &Holders, span: &FaultSpan) -> Disturbance {
+fn classify_fault(view: &FactsView, holders: &Holders, span: &FaultSpan) -> Disturbance {
     let at_us = span.began.at_us;
-    let holder = span.what.replica().and_then(|name| holders.range((name, 0)..=(name, at_us)).next_back());
-    let holder = holder.map(|(_, attempt)| attempt).filter(|attempt| attempt.finished_us().is_none_or(|us| us > at_us));
+    let latest_holder = span.what.replica().and_then(|name| holders.range((name, 0)..=(name, at_us)).next_back());
+    let holder =
+        latest_holder.map(|(_, attempt)| attempt).filter(|attempt| attempt.finished_us().is_none_or(|us| us > at_us));
     match &span.what {
         Fault::Kill { process: ProcessName::Replica(_) } => match holder.map(|attempt| attempt.effect_sent_us) {
             Some(Some(_)) => Disturbance::Incident(Incident::CrashAfterPaying),
@@ -106,10 +109,10 @@ fn of_fault(view: &FactsView, holders: &Holders, span: &FaultSpan) -> Disturbanc
         },
         Fault::Pause { process: ProcessName::Replica(_) } => {
             let until_us = span.ended.map_or(view.facts.now_us, |ended| ended.at_us);
-            let outlasts = |attempt: &AttemptFacts| {
-                Some(view.facts.timing.ms_between(attempt.began_us, until_us) >= attempt.expected_times?.late_ms)
+            let outlasts_lease = |attempt: &AttemptFacts| {
+                Some(view.facts.timing.ms_between(attempt.began_us, until_us) >= attempt.expected_times?.late_after_ms)
             };
-            match holder.and_then(|attempt| outlasts(attempt)) {
+            match holder.and_then(|attempt| outlasts_lease(attempt)) {
                 Some(true) => Disturbance::Incident(Incident::LongPause),
                 Some(false) | None => Disturbance::Pause,
             }
@@ -131,14 +134,17 @@ fn of_fault(view: &FactsView, holders: &Holders, span: &FaultSpan) -> Disturbanc
 
 /// Whether a replica got to a tick that another had already finished.
 fn has_late_timer(view: &FactsView) -> bool {
-    let mut finished: BTreeMap<&Slot, u64> = BTreeMap::new();
-    for (_, attempt) in attempts(view) {
+    let mut first_finished_us: BTreeMap<&Slot, u64> = BTreeMap::new();
+    for (_, attempt) in attempts_in_force(view) {
         if let (Some(slot), Some((Outcome::Executed, at))) = (&attempt.slot, attempt.finished) {
-            finished.entry(slot).and_modify(|first_us| *first_us = at.at_us.min(*first_us)).or_insert(at.at_us);
+            first_finished_us
+                .entry(slot)
+                .and_modify(|first_us| *first_us = at.at_us.min(*first_us))
+                .or_insert(at.at_us);
         }
     }
-    attempts(view).any(|(_, attempt)| {
-        let first_us = attempt.slot.as_ref().and_then(|slot| finished.get(slot));
+    attempts_in_force(view).any(|(_, attempt)| {
+        let first_us = attempt.slot.as_ref().and_then(|slot| first_finished_us.get(slot));
         first_us.is_some_and(|first_us| *first_us < attempt.held_us().unwrap_or(attempt.began_us))
     })
 }

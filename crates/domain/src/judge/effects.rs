@@ -11,11 +11,13 @@ use crate::ids::Slot;
 
 pub(super) fn count(view: &FactsView) -> BTreeMap<Slot, u32> {
     let accepted = &view.facts.accepted;
-    let counted = accepted.iter().filter(|effect| view.counts(&effect.attempt) && effect.at.until_us >= view.done_us);
-    let slots: BTreeSet<&Slot> = counted.map(|effect| &effect.slot).collect();
-    let mut effects = BTreeMap::new();
-    for effect in accepted.iter().filter(|effect| slots.contains(&effect.slot)) {
-        *effects.entry(effect.slot.clone()).or_default() += 1;
+    let in_period = accepted
+        .iter()
+        .filter(|effect| view.is_in_period(&effect.attempt) && effect.at.until_us >= view.findings_since_us);
+    let judged_slots: BTreeSet<&Slot> = in_period.map(|effect| &effect.slot).collect();
+    let mut effects_per_slot = BTreeMap::new();
+    for effect in accepted.iter().filter(|effect| judged_slots.contains(&effect.slot)) {
+        *effects_per_slot.entry(effect.slot.clone()).or_default() += 1;
     }
-    effects
+    effects_per_slot
 }

@@ -37,12 +37,12 @@ fn ends_grant(name: CommandName) -> bool {
 /// A command that takes a lock, or changes or ends a grant.
 #[derive(Clone, Debug, Default, PartialEq, BorshSerialize, BorshDeserialize)]
 pub(super) struct LockCommand {
-    pub verb: CommandName,
+    pub purpose: CommandName,
     /// The store to which the command was sent.
     pub to: Option<Endpoint>,
     pub sent: Option<Moment>,
     /// When the link forwarded the command to the store.
-    pub passed: Option<Moment>,
+    pub forwarded: Option<Moment>,
     pub answered: Option<Moment>,
     /// Whether the store reported that the command took effect.
     pub took_effect: bool,
@@ -54,25 +54,25 @@ pub(super) struct LockCommand {
     /// release another attempt's lock.
     ends_transaction: bool,
     /// The id of the etcd lease that the command names. Such a command affects only the keys of this lease.
-    pub lease: Option<u64>,
+    pub etcd_lease_id: Option<u64>,
 }
 
 impl LockCommand {
     /// Whether the command may have changed another attempt's grant. A command that carries an owner token cannot do
     /// so, because the store checks the token.
     pub fn can_be_foreign(&self) -> bool {
-        !self.ends_transaction && !self.has_token && !takes_lock(self.verb)
+        !self.ends_transaction && !self.has_token && !takes_lock(self.purpose)
     }
 
     /// Whether the command takes the lock if it takes effect. With an etcd lease, it only joins the waiting queue.
     pub fn can_take_lock(&self) -> bool {
-        takes_lock(self.verb) && self.lease.is_none()
+        takes_lock(self.purpose) && self.etcd_lease_id.is_none()
     }
 
     /// Estimates when the store executed the command. Uses the time at which the link forwarded it, or else the
     /// interval between request and reply.
-    pub fn executed(&self) -> Option<Moment> {
-        self.passed.or_else(|| {
+    pub fn execution_time(&self) -> Option<Moment> {
+        self.forwarded.or_else(|| {
             let (sent, answered) = (self.sent?, self.answered?);
             Some(Moment { until_us: answered.until_us, ..sent })
         })
@@ -121,13 +121,13 @@ impl AttemptFacts {
 
     /// When `store` first executed a successful release by this attempt, at or after `since_us`.
     pub fn released_at(&self, store: Endpoint, since_us: u64) -> Option<Moment> {
-        let there = self.releases(since_us).filter(|(command, _)| command.to == Some(store));
-        there.map(|(_, at)| at).min_by_key(|at| at.at_us)
+        let releases_at_store = self.releases(since_us).filter(|(command, _)| command.to == Some(store));
+        releases_at_store.map(|(_, at)| at).min_by_key(|at| at.at_us)
     }
 
     fn releases(&self, since_us: u64) -> impl Iterator<Item = (&LockCommand, Moment)> {
-        let effective = self.commands.values().filter(|command| command.took_effect && ends_grant(command.verb));
-        let executed = effective.filter_map(|command| Some((&**command, command.executed()?)));
+        let effective = self.commands.values().filter(|command| command.took_effect && ends_grant(command.purpose));
+        let executed = effective.filter_map(|command| Some((&**command, command.execution_time()?)));
         executed.filter(move |(_, at)| at.at_us >= since_us)
     }
 
@@ -187,7 +187,7 @@ pub(super) struct Facts {
     /// The times at which the user reset the run, in microseconds.
     pub resets_us: Vec<u64>,
     /// When a replica last missed more slots than it logged, in microseconds.
-    pub unlisted_us: Option<u64>,
+    pub last_unlisted_slots_us: Option<u64>,
     catalogs: Catalogs,
     pub timing: Timing,
     /// The planned retries by replica and slot, each with the attempt that planned it.
@@ -253,7 +253,7 @@ impl Facts {
         match &event.kind {
             Kind::TimeRepeated { ms } => {
                 let trusted = self.attempts.values_mut().filter(|facts| facts.trusted_until_us() > Some(event.at_us));
-                trusted.for_each(|facts| Arc::make_mut(facts).attempt.age(event.at_us, *ms));
+                trusted.for_each(|facts| Arc::make_mut(facts).attempt.apply_time_skip(event.at_us, *ms));
             }
             Kind::BrokenOff { .. } => self.broken_off_seq = Some(event.seq),
             Kind::Began { wall_ms, .. } | Kind::Undone { wall_ms, .. } => self.began = Some((event.at_us, *wall_ms)),
@@ -287,18 +287,10 @@ impl Facts {
                 self.apply_to_attempt(event, at);
             }
             Kind::StepBegan { action: Action::Reset, .. } => self.resets_us.push(event.at_us),
-            Kind::SlotsUnlisted { .. } => self.unlisted_us = self.unlisted_us.max(Some(event.at_us)),
-            Kind::SlotFired { slot, to, .. } => {
-                for name in to.iter().filter(|_| !self.timing.is_of_application()) {
-                    self.undelivered.insert((name.clone(), slot.clone()), self.processes.incarnation(name));
-                }
-                for slot in self.timing.due_items(slot).into_iter().chain([slot.clone()]) {
-                    let fired =
-                        self.fired.entry(slot).or_insert(FiredSlot { first_us: event.at_us, ..FiredSlot::default() });
-                    fired.at_us = event.at_us;
-                    fired.replicas = fired.replicas.saturating_add(u32::try_from(to.len()).unwrap_or(u32::MAX));
-                }
+            Kind::SlotsUnlisted { .. } => {
+                self.last_unlisted_slots_us = self.last_unlisted_slots_us.max(Some(event.at_us))
             }
+            Kind::SlotFired { slot, to, .. } => self.record_fired_slot(slot, to, event.at_us),
             Kind::Application { note: Note::RowLost { attempt, slot } } => {
                 let is_lost = |effect: &SettledEffect| effect.attempt == *attempt && effect.slot == *slot;
                 if let Some(index) = self.accepted.iter().rposition(is_lost) {
@@ -318,19 +310,33 @@ impl Facts {
         }
     }
 
+    fn record_fired_slot(&mut self, slot: &Slot, replicas: &[String], at_us: u64) {
+        if !self.timing.is_of_application() {
+            for name in replicas {
+                self.undelivered.insert((name.clone(), slot.clone()), self.processes.incarnation(name));
+            }
+        }
+        for slot in self.timing.due_items(slot).into_iter().chain([slot.clone()]) {
+            let fired = self.fired.entry(slot).or_insert(FiredSlot { first_us: at_us, ..FiredSlot::default() });
+            fired.at_us = at_us;
+            fired.replicas = fired.replicas.saturating_add(u32::try_from(replicas.len()).unwrap_or(u32::MAX));
+        }
+    }
+
     fn apply_to_attempt(&mut self, event: &Event, at: Moment) {
         match &event.kind {
             Kind::Sent { attempt: Some(attempt), command, .. } => {
                 if command.binding.is_some() {
                     self.attempt_mut(attempt, at).is_session_bound = true;
                 }
-                if let Some(known) = self.command_mut(attempt, command.command, &command.name, at) {
-                    known.sent = Some(at);
-                    known.to = Some(command.to);
-                    known.has_token = command.params.iter().any(|param| token_in(param).is_some());
-                    known.ends_transaction = command.binding == Some(Binding::Transaction) && ends_grant(known.verb);
+                if let Some(record) = self.command_mut(attempt, command.command, &command.name, at) {
+                    record.sent = Some(at);
+                    record.to = Some(command.to);
+                    record.has_token = command.params.iter().any(|param| token_in(param).is_some());
+                    record.ends_transaction =
+                        command.binding == Some(Binding::Transaction) && ends_grant(record.purpose);
                     if let (Endpoint::Etcd, Some(Param::Text(id))) = (command.to, command.params.last()) {
-                        known.lease = id.parse().ok();
+                        record.etcd_lease_id = id.parse().ok();
                     }
                 }
             }
@@ -343,11 +349,11 @@ impl Facts {
                 if name.known().is_some_and(takes_lock) {
                     self.attempt_mut(attempt, at).is_grant_unconfirmed = *reply == Reply::Unknown;
                 }
-                if let Some(known) = self.command_mut(attempt, *command, name, at) {
-                    known.answered = Some(at);
-                    known.took_effect =
-                        took_effect(reply) || (known.ends_transaction && matches!(reply, Reply::Rows { .. }));
-                    known.is_unanswered = *reply == Reply::Unknown;
+                if let Some(record) = self.command_mut(attempt, *command, name, at) {
+                    record.answered = Some(at);
+                    record.took_effect =
+                        took_effect(reply) || (record.ends_transaction && matches!(reply, Reply::Rows { .. }));
+                    record.is_unanswered = *reply == Reply::Unknown;
                 }
             }
             Kind::LinkPassed {
@@ -357,8 +363,8 @@ impl Facts {
                 direction: Direction::Request,
                 ..
             } => {
-                if let Some(known) = self.command_mut(attempt, *command, name, at) {
-                    known.passed = Some(at);
+                if let Some(record) = self.command_mut(attempt, *command, name, at) {
+                    record.forwarded = Some(at);
                 }
             }
             Kind::Task { .. } | Kind::Strategy { .. } | Kind::WorkEnded { .. } => {}
@@ -385,9 +391,9 @@ impl Facts {
         name: &LoggedName,
         at: Moment,
     ) -> Option<&mut LockCommand> {
-        let verb = name.known().filter(|name| takes_lock(*name) || changes_grant(*name) || ends_grant(*name))?;
+        let purpose = name.known().filter(|name| takes_lock(*name) || changes_grant(*name) || ends_grant(*name))?;
         let command = self.attempt_mut(id, at).commands.entry(command).or_default();
-        command.verb = verb;
+        command.purpose = purpose;
         Some(command)
     }
 }

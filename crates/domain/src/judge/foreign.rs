@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use super::facts::{AttemptFacts, LockCommand};
-use super::{FactsView, Finding, names};
+use super::{FactsView, Finding, display_names};
 use crate::ids::{AttemptId, Endpoint};
 use crate::log_model::Moment;
 
@@ -35,11 +35,11 @@ pub(super) fn find(view: &FactsView) -> Vec<Finding> {
         return Vec::new();
     }
     let acquisitions = acquisitions(view);
-    let judged = suspects.into_iter().filter_map(|(id, lock, command)| {
-        let at_store = acquisitions.get(&(lock, command.to?))?;
-        judge(id, lock, command, at_store)
+    let findings = suspects.into_iter().filter_map(|(id, lock, command)| {
+        let store_acquisitions = acquisitions.get(&(lock, command.to?))?;
+        foreign_release(id, lock, command, store_acquisitions)
     });
-    view.counted(judged.collect())
+    view.findings_in_period(findings.collect())
 }
 
 fn acquisitions<'a>(view: &FactsView<'a>) -> Acquisitions<'a> {
@@ -50,53 +50,56 @@ fn acquisitions<'a>(view: &FactsView<'a>) -> Acquisitions<'a> {
         let Some(lock) = attempt.lock.as_deref() else { continue };
         let grant = attempt.granted.as_ref().filter(|_| !attempt.is_grant_unconfirmed);
         let is_granted_by = |store: Endpoint| grant.is_some_and(|grant| grant.nodes.contains(&store));
-        let mut asked = Vec::new();
+        let mut stores_asked = Vec::new();
         for command in attempt.commands.values().filter(|command| command.can_take_lock()) {
-            let (Some(store), Some(at)) = (command.to, command.executed()) else { continue };
+            let (Some(store), Some(at)) = (command.to, command.execution_time()) else { continue };
             if command.took_effect || command.is_unanswered {
                 let certain = command.took_effect || is_granted_by(store);
                 acquisitions.entry((lock, store)).or_default().push(Acquisition { id, attempt, at, certain });
-                asked.push(store);
+                stores_asked.push(store);
             }
         }
         // If the acquire command is missing from the log, use the time of the grant.
         if let Some(grant) = grant {
-            for store in grant.nodes.iter().copied().filter(|store| !asked.contains(store)) {
+            for store in grant.nodes.iter().copied().filter(|store| !stores_asked.contains(store)) {
                 let acquisition = Acquisition { id, attempt, at: grant.at, certain: true };
                 acquisitions.entry((lock, store)).or_default().push(acquisition);
             }
         }
     }
-    for at_store in acquisitions.values_mut() {
-        at_store.sort_by_key(|acquisition| (acquisition.at.at_us, acquisition.at.seq));
+    for store_acquisitions in acquisitions.values_mut() {
+        store_acquisitions.sort_by_key(|acquisition| (acquisition.at.at_us, acquisition.at.seq));
     }
     acquisitions
 }
 
 /// Report `command` as foreign if another attempt held the lock when the store executed it.
-fn judge(id: &AttemptId, lock: &str, command: &LockCommand, acquisitions: &[Acquisition]) -> Option<Finding> {
-    let executed = command.executed()?;
+fn foreign_release(id: &AttemptId, lock: &str, command: &LockCommand, acquisitions: &[Acquisition]) -> Option<Finding> {
+    let executed = command.execution_time()?;
     // The holder is the last attempt that acquired the lock before the command ran.
-    let before = acquisitions.partition_point(|acquisition| acquisition.at.may_be_before(&executed));
-    let last = acquisitions[..before].last()?;
-    let held = acquisitions[..before].iter().rev().find(|acquisition| acquisition.certain)?;
+    let earlier_count = acquisitions.partition_point(|acquisition| acquisition.at.may_be_before(&executed));
+    let last_possible = acquisitions[..earlier_count].last()?;
+    // Later acquisitions may have failed, so the last confirmed one counts as the holder's.
+    let holding = acquisitions[..earlier_count].iter().rev().find(|acquisition| acquisition.certain)?;
     let store = command.to?;
     let has_ended = |at_us: u64| {
-        held.attempt.has_expired(at_us)
-            || held.attempt.released_at(store, held.at.at_us).is_some_and(|released| released.at_us < at_us)
+        holding.attempt.has_expired(at_us)
+            || holding.attempt.released_at(store, holding.at.at_us).is_some_and(|released| released.at_us < at_us)
     };
-    if held.id == id || has_ended(executed.at_us) {
+    if holding.id == id || has_ended(executed.at_us) {
         return None;
     }
-    if command.lease.is_some() && held.attempt.commands.values().all(|own| own.lease != command.lease) {
+    if command.etcd_lease_id.is_some()
+        && holding.attempt.commands.values().all(|other| other.etcd_lease_id != command.etcd_lease_id)
+    {
         return None;
     }
     // Ignore keys that were not part of a grant. Deleting such a key harms no lock holder.
-    let grant = held.attempt.granted.as_ref().filter(|grant| grant.nodes.contains(&store))?;
-    let certain = last.certain && held.at.is_before(&executed) && !has_ended(executed.until_us);
-    let (foreign, holder) = names(id, held.id);
-    let text = format!("{foreign}'s {} took effect on {holder}'s grant of {lock}", command.verb);
-    let events = [Some(grant.at), command.passed.or(command.sent), command.answered];
+    let grant = holding.attempt.granted.as_ref().filter(|grant| grant.nodes.contains(&store))?;
+    let certain = last_possible.certain && holding.at.is_before(&executed) && !has_ended(executed.until_us);
+    let (foreign, holder) = display_names(id, holding.id);
+    let text = format!("{foreign}'s {} took effect on {holder}'s grant of {lock}", command.purpose);
+    let events = [Some(grant.at), command.forwarded.or(command.sent), command.answered];
     let events = events.into_iter().flatten().map(|at| at.seq).collect();
     Some(Finding { events, certain, from_us: executed.at_us, until_us: executed.until_us, text })
 }

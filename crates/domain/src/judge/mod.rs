@@ -69,13 +69,13 @@ impl Judge {
 
     /// Returns the verdict for the time since the last set-up change.
     ///
-    /// Ignores attempts that began before the last strategy change (`began_us`), and violations that ended before the
-    /// last guard change (`done_us`).
+    /// Ignores attempts that began before the last strategy change (`attempts_since_us`), and violations that ended
+    /// before the last guard change (`findings_since_us`).
     ///
     /// A replica is assumed to be in its critical section until the log says that it left. An overlap therefore counts
     /// as soon as the second replica enters.
-    pub fn verdict_since(&self, began_us: u64, done_us: u64) -> Verdict {
-        self.verdict_of(FactsView::new(&self.facts, began_us, done_us), OpenSections::UntilNow)
+    pub fn verdict_since(&self, attempts_since_us: u64, findings_since_us: u64) -> Verdict {
+        self.verdict_of(FactsView::new(&self.facts, attempts_since_us, findings_since_us), OpenSections::UntilNow)
     }
 
     /// The foreign releases and the takeovers, with skips, of [`Judge::verdict_since`]. They cost far less than the rest.
@@ -84,18 +84,19 @@ impl Judge {
         (foreign::find(&view), view.takeovers_with_skips_ms())
     }
 
-    fn verdict_of(&self, view: FactsView, open: OpenSections) -> Verdict {
+    fn verdict_of(&self, view: FactsView, open_sections: OpenSections) -> Verdict {
         let (missed_slots, open_slots) = outcomes::slots_without_effect(&view);
         let verdict = Verdict {
             provisional: self.facts.ended.is_none(),
-            overlaps: overlap::find(&view, open),
+            overlaps: overlap::find(&view, open_sections),
             effects_per_slot: effects::count(&view),
             stale_effects: stale::find(&view),
             foreign_releases: foreign::find(&view),
             takeover_ms: takeover::measure(&view, |from_us, until_us| (until_us - from_us) / 1000),
             takeover_with_skips_ms: view.takeovers_with_skips_ms(),
             missed_slots,
-            has_unlisted_slots: self.facts.unlisted_us >= Some(view.began_us.max(view.done_us)),
+            has_unlisted_slots: self.facts.last_unlisted_slots_us
+                >= Some(view.attempts_since_us.max(view.findings_since_us)),
             open_slots,
             outcomes: outcomes::by_replica(&view),
             ticks: Vec::new(),
@@ -148,9 +149,9 @@ impl Judge {
 struct FactsView<'a> {
     facts: &'a Facts,
     /// Attempts that began before this time are not judged.
-    began_us: u64,
+    attempts_since_us: u64,
     /// Violations that ended before this time are ignored.
-    done_us: u64,
+    findings_since_us: u64,
     /// All confirmed grants, keyed by the job schedule's name and in time order. Includes grants from before the judged
     /// period.
     grants: BTreeMap<&'a str, Vec<AttemptGrant<'a>>>,
@@ -168,62 +169,65 @@ struct AttemptGrant<'a> {
 }
 
 impl<'a> FactsView<'a> {
-    fn new(facts: &'a Facts, began_us: u64, done_us: u64) -> FactsView<'a> {
+    fn new(facts: &'a Facts, attempts_since_us: u64, findings_since_us: u64) -> FactsView<'a> {
         // A grant from a quorum of several stores counts as confirmed, even if other stores did not answer.
-        let by_quorum = |attempt: &AttemptFacts| attempt.granted.as_ref().is_some_and(|grant| grant.nodes.len() > 1);
+        let is_granted_by_quorum =
+            |attempt: &AttemptFacts| attempt.granted.as_ref().is_some_and(|grant| grant.nodes.len() > 1);
         let confirmed =
-            facts.attempts.iter().filter(|(_, attempt)| !attempt.is_grant_unconfirmed || by_quorum(attempt));
+            facts.attempts.iter().filter(|(_, attempt)| !attempt.is_grant_unconfirmed || is_granted_by_quorum(attempt));
         let mut all: Vec<AttemptGrant> = confirmed
             .filter_map(|(id, attempt)| {
                 let (lock, grant) = (attempt.lock.as_deref()?, attempt.granted.as_ref()?);
                 Some(AttemptGrant { id, attempt, lock, grant })
             })
             .collect();
-        all.sort_by_key(|one| (one.grant.at.at_us, one.grant.at.seq));
+        all.sort_by_key(|granted| (granted.grant.at.at_us, granted.grant.at.seq));
         let (mut grants, mut epochs) = (BTreeMap::new(), BTreeMap::new());
-        for one in all {
-            let of_schedule: &mut Vec<AttemptGrant> = grants.entry(Job::of_lock(one.lock).schedule).or_default();
-            of_schedule.push(one);
-            let of_lock: &mut Vec<(Option<u64>, AttemptGrant)> = epochs.entry(one.lock).or_default();
-            let highest = of_lock.last().and_then(|(highest, _)| *highest);
-            of_lock.push((highest.max(one.grant.epoch), one));
+        for granted in all {
+            let schedule_grants: &mut Vec<AttemptGrant> =
+                grants.entry(Job::of_lock(granted.lock).schedule).or_default();
+            schedule_grants.push(granted);
+            let lock_epochs: &mut Vec<(Option<u64>, AttemptGrant)> = epochs.entry(granted.lock).or_default();
+            let highest = lock_epochs.last().and_then(|(highest, _)| *highest);
+            lock_epochs.push((highest.max(granted.grant.epoch), granted));
         }
-        FactsView { facts, began_us, done_us, grants, epochs }
+        FactsView { facts, attempts_since_us, findings_since_us, grants, epochs }
     }
 
     /// The attempts that began in the judged period.
     fn attempts(&self) -> impl Iterator<Item = (&'a AttemptId, &'a AttemptFacts)> {
-        let began_us = self.began_us;
+        let attempts_since_us = self.attempts_since_us;
         let all = self.facts.attempts.iter().map(|(id, attempt)| (id, &**attempt));
-        all.filter(move |(_, attempt)| attempt.began_us >= began_us)
+        all.filter(move |(_, attempt)| attempt.began_us >= attempts_since_us)
     }
 
     fn takeovers_with_skips_ms(&self) -> Vec<Option<u64>> {
         takeover::measure(self, |from_us, until_us| self.facts.timing.ms_between(from_us, until_us))
     }
 
-    fn counts(&self, id: &AttemptId) -> bool {
-        self.facts.attempts.get(id).is_none_or(|attempt| attempt.began_us >= self.began_us)
+    /// Whether the attempt began in the judged period. An unknown attempt counts too.
+    fn is_in_period(&self, id: &AttemptId) -> bool {
+        self.facts.attempts.get(id).is_none_or(|attempt| attempt.began_us >= self.attempts_since_us)
     }
 
     /// Drop violations that ended before the judged period, and sort the rest by their end time.
-    fn counted(&self, mut found: Vec<Finding>) -> Vec<Finding> {
-        found.retain(|finding| finding.until_us >= self.done_us);
-        found.sort_by_key(|finding| (finding.until_us, finding.completed_by()));
+    fn findings_in_period(&self, mut found: Vec<Finding>) -> Vec<Finding> {
+        found.retain(|finding| finding.until_us >= self.findings_since_us);
+        found.sort_by_key(|finding| (finding.until_us, finding.last_event_seq()));
         found
     }
 
     /// The grants since `since_us`, in time order, of every lock that protects the same job as `lock`.
     fn grants(&self, lock: &'a str, since_us: u64) -> impl Iterator<Item = &AttemptGrant<'a>> {
         let job = Job::of_lock(lock);
-        let of_schedule = self.grants.get(job.schedule).map_or(&[][..], |of_schedule| &of_schedule[..]);
-        let from = of_schedule.partition_point(|one| one.grant.at.at_us < since_us);
-        of_schedule[from..].iter().filter(move |one| job.collides(Job::of_lock(one.lock)))
+        let schedule_grants = self.grants.get(job.schedule).map_or(&[][..], Vec::as_slice);
+        let from = schedule_grants.partition_point(|granted| granted.grant.at.at_us < since_us);
+        schedule_grants[from..].iter().filter(move |granted| job.collides(Job::of_lock(granted.lock)))
     }
 }
 
 /// Returns display names for two attempts: their replicas' names, or the full attempt ids if the replica is the same.
-fn names(a: &AttemptId, b: &AttemptId) -> (String, String) {
+fn display_names(a: &AttemptId, b: &AttemptId) -> (String, String) {
     if a.replica == b.replica { (a.to_string(), b.to_string()) } else { (a.replica.clone(), b.replica.clone()) }
 }
 
@@ -276,7 +280,7 @@ impl Verdict {
 
     /// The titles of the run's faults, or "No fault".
     pub fn disturbances_in_words(&self) -> String {
-        let titles: Vec<&str> = self.disturbances.iter().map(|one| one.title()).collect();
+        let titles: Vec<&str> = self.disturbances.iter().map(|disturbance| disturbance.title()).collect();
         if titles.is_empty() { "No fault".to_owned() } else { titles.join(", ") }
     }
 
@@ -307,8 +311,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// The sequence number of the finding's last event.
-    pub fn completed_by(&self) -> u64 {
+    pub fn last_event_seq(&self) -> u64 {
         self.events.last().copied().unwrap_or_default()
     }
 }

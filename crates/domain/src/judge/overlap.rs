@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::facts::AttemptFacts;
-use super::{FactsView, Finding, Job, names};
+use super::{FactsView, Finding, Job, display_names};
 use crate::ids::AttemptId;
 use crate::log_model::Moment;
 
@@ -14,13 +14,14 @@ use crate::log_model::Moment;
 /// the cap.
 pub(super) const MAX_OVERLAPS: usize = 30_000;
 
-/// A critical section whose exact start and end are uncertain. It lasted at least from `start.until_us` to `end.0`, and
-/// ended no later than `end.1`.
+/// A critical section whose exact start and end are uncertain. It lasted at least from `start.until_us` to
+/// `earliest_end_us`.
 struct SectionSpan<'a> {
     id: &'a AttemptId,
     lock: &'a str,
     start: Moment,
-    end: (u64, u64),
+    earliest_end_us: u64,
+    latest_end_us: u64,
 }
 
 /// How long a critical section is assumed to last if its end is not logged yet.
@@ -37,8 +38,14 @@ pub(super) fn find(view: &FactsView, open: OpenSections) -> Vec<Finding> {
     let mut by_schedule: BTreeMap<&str, Vec<SectionSpan>> = BTreeMap::new();
     for (id, attempt) in view.attempts() {
         if let (Some(lock), Some(start)) = (attempt.lock.as_deref(), attempt.entered) {
-            let end = end(view, id, attempt, start, open);
-            by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(SectionSpan { id, lock, start, end });
+            let (earliest_end_us, latest_end_us) = end_bounds_us(view, id, attempt, start, open);
+            by_schedule.entry(Job::of_lock(lock).schedule).or_default().push(SectionSpan {
+                id,
+                lock,
+                start,
+                earliest_end_us,
+                latest_end_us,
+            });
         }
     }
     let mut found = Vec::new();
@@ -46,39 +53,45 @@ pub(super) fn find(view: &FactsView, open: OpenSections) -> Vec<Finding> {
         sections.sort_by_key(|section| (section.start.at_us, section.start.seq));
         // Group the open critical sections by slot, to save comparisons. A slot's lock conflicts only with locks for
         // the same slot or for the whole schedule.
-        let mut inside: BTreeMap<Option<i64>, Vec<&SectionSpan>> = BTreeMap::new();
+        let mut open_by_slot: BTreeMap<Option<i64>, Vec<&SectionSpan>> = BTreeMap::new();
         for section in &sections {
             if found.len() >= MAX_OVERLAPS {
                 break;
             }
             let slot = Job::of_lock(section.lock).fire_ms;
-            let mut compare = |others: &mut Vec<&SectionSpan>| {
-                others.retain(|other| other.end.1 > section.start.at_us);
-                let left = MAX_OVERLAPS.saturating_sub(found.len());
-                found.extend(others.iter().filter_map(|other| intersect(other, section)).take(left));
+            let mut collect_overlaps = |others: &mut Vec<&SectionSpan>| {
+                others.retain(|other| other.latest_end_us > section.start.at_us);
+                let remaining_capacity = MAX_OVERLAPS.saturating_sub(found.len());
+                found.extend(others.iter().filter_map(|other| intersect(other, section)).take(remaining_capacity));
             };
             match slot {
-                None => inside.values_mut().for_each(compare),
+                None => open_by_slot.values_mut().for_each(collect_overlaps),
                 Some(_) => {
                     for slot in [None, slot] {
-                        inside.get_mut(&slot).map(&mut compare);
+                        open_by_slot.get_mut(&slot).map(&mut collect_overlaps);
                     }
                 }
             }
-            inside.entry(slot).or_default().push(section);
+            open_by_slot.entry(slot).or_default().push(section);
         }
     }
-    found.retain(|finding: &Finding| finding.until_us >= view.done_us);
-    found.sort_by_key(|finding| (finding.from_us, finding.completed_by()));
+    found.retain(|finding: &Finding| finding.until_us >= view.findings_since_us);
+    found.sort_by_key(|finding| (finding.from_us, finding.last_event_seq()));
     found
 }
 
 /// When a section ended: the earliest and the latest possible time, in microseconds.
-fn end(view: &FactsView, id: &AttemptId, attempt: &AttemptFacts, start: Moment, open: OpenSections) -> (u64, u64) {
+fn end_bounds_us(
+    view: &FactsView,
+    id: &AttemptId,
+    attempt: &AttemptFacts,
+    start: Moment,
+    open: OpenSections,
+) -> (u64, u64) {
     let facts = view.facts;
     let process = facts.processes.of_attempt(id);
-    let known = attempt.left.or(process.and_then(|process| process.gone)).or(facts.ended);
-    if let Some(end) = known {
+    let logged_end = attempt.left.or(process.and_then(|process| process.gone)).or(facts.ended);
+    if let Some(end) = logged_end {
         return (end.at_us, end.until_us);
     }
     if open == OpenSections::UntilNow {
@@ -89,23 +102,23 @@ fn end(view: &FactsView, id: &AttemptId, attempt: &AttemptFacts, start: Moment, 
     // have left since its latest event, because its `left` event may still be in flight.
     let is_held_up = attempt.gates > 0 || process.is_some_and(|process| process.is_stopped);
     let last_event_us = process.map_or(start.at_us, |process| process.last_event_us);
-    let certain = if is_held_up { facts.now_us } else { last_event_us };
-    (certain.max(start.at_us), facts.now_us.max(start.at_us))
+    let earliest_end_us = if is_held_up { facts.now_us } else { last_event_us };
+    (earliest_end_us.max(start.at_us), facts.now_us.max(start.at_us))
 }
 
 /// The overlap of two critical sections, if any. `b` must not start before `a`.
 fn intersect(a: &SectionSpan, b: &SectionSpan) -> Option<Finding> {
     let from_us = b.start.at_us;
-    let until_us = a.end.1.min(b.end.1);
+    let until_us = a.latest_end_us.min(b.latest_end_us);
     if until_us <= from_us {
         return None;
     }
-    let certain = a.end.0.min(b.end.0) > a.start.until_us.max(b.start.until_us);
-    let (first, second) = names(a.id, b.id);
+    let certain = a.earliest_end_us.min(b.earliest_end_us) > a.start.until_us.max(b.start.until_us);
+    let (first, second) = display_names(a.id, b.id);
     let ms = until_us.saturating_sub(from_us) / 1000;
-    let time = if ms == 0 { "less than 1 ms".to_owned() } else { format!("{ms} ms") };
-    let may = if certain { "were both" } else { "may both have been" };
+    let duration = if ms == 0 { "less than 1 ms".to_owned() } else { format!("{ms} ms") };
+    let verb = if certain { "were both" } else { "may both have been" };
     let job = if a.lock == b.lock { a.lock } else { Job::of_lock(a.lock).schedule };
-    let text = format!("{first} and {second} {may} running {job} for {time}");
+    let text = format!("{first} and {second} {verb} running {job} for {duration}");
     Some(Finding { events: vec![a.start.seq, b.start.seq], certain, from_us, until_us, text })
 }

@@ -15,7 +15,7 @@ pub(super) struct ExpectedTimes {
     /// How long the job works before it pays. `None` if it may take as long as it does.
     pub work_ms: Option<u64>,
     /// The delay from which a payment is late.
-    pub late_ms: u64,
+    pub late_after_ms: u64,
     /// Whether the slot's fire time is a time of the machine's wall clock, and not one that a script chose.
     pub follows_wall_clock: bool,
 }
@@ -26,7 +26,7 @@ pub(super) struct Timing {
     trial: Option<Trial>,
     skips: Vec<TimeSkip>,
     /// When the scripted clock was set, and to which time.
-    scripted: Vec<(u64, i64)>,
+    scripted_clock_changes: Vec<(u64, i64)>,
     /// Logs up to format version 4 have no `undone`. In their live sessions with gates, a `reset` stands for it.
     undoes_by_reset: bool,
     /// The time of the last such reset. The ticks and faults before it were taken back.
@@ -39,7 +39,7 @@ struct TimeSkip {
     step: Option<u32>,
     at_us: u64,
     /// The time that this step and all earlier ones have skipped.
-    total_ms: u64,
+    cumulative_ms: u64,
 }
 
 impl Timing {
@@ -50,11 +50,13 @@ impl Timing {
                 self.undoes_by_reset = is_live.is_none() && (tag.is_some() || is_lab_run(name, None, None));
             }
             Kind::Set { setup, .. } | Kind::Undone { setup, .. } => self.setup.clone_from(setup),
-            Kind::TimeSet { time_ms } if event.source == Source::Runner => self.scripted.push((event.at_us, *time_ms)),
+            Kind::TimeSet { time_ms } if event.source == Source::Runner => {
+                self.scripted_clock_changes.push((event.at_us, *time_ms))
+            }
             Kind::CatalogChanged { catalog } => self.setup.schedules.clone_from(catalog),
             Kind::Application { note: Note::Trial { trial } } => self.trial = Some(*trial),
-            Kind::StepBegan { step, action: Action::Elapse { ms } } => self.skip(Some(*step), event.at_us, *ms),
-            Kind::TimeRepeated { ms } => self.skip(None, event.at_us, *ms),
+            Kind::StepBegan { step, action: Action::Elapse { ms } } => self.record_skip(Some(*step), event.at_us, *ms),
+            Kind::TimeRepeated { ms } => self.record_skip(None, event.at_us, *ms),
             Kind::StepBegan { action: Action::Reset, .. } if self.setup.gated != Gated::No && self.undoes_by_reset => {
                 self.restarted_us = event.at_us
             }
@@ -63,9 +65,9 @@ impl Timing {
         }
     }
 
-    fn skip(&mut self, step: Option<u32>, at_us: u64, ms: u64) {
-        let total_ms = self.skips.last().map_or(0, |skip| skip.total_ms).saturating_add(ms);
-        self.skips.push(TimeSkip { step, at_us, total_ms });
+    fn record_skip(&mut self, step: Option<u32>, at_us: u64, ms: u64) {
+        let cumulative_ms = self.skips.last().map_or(0, |skip| skip.cumulative_ms).saturating_add(ms);
+        self.skips.push(TimeSkip { step, at_us, cumulative_ms });
     }
 
     pub fn expected_times(&self, replica: &str, slot: &Slot, by_timer: bool) -> ExpectedTimes {
@@ -73,14 +75,18 @@ impl Timing {
         if let Some(profile) = setup.application {
             return ExpectedTimes {
                 work_ms: (self.trial != Some(Trial::LongJob)).then_some(profile.work_ms().unsigned_abs()),
-                late_ms: profile.period_ms().unsigned_abs(),
+                late_after_ms: profile.period_ms().unsigned_abs(),
                 follows_wall_clock: true,
             };
         }
         let schedule = setup.schedules.iter().find(|schedule| schedule.name == slot.schedule);
         ExpectedTimes {
             work_ms: Some(setup.work_ms_of(replica, schedule)),
-            late_ms: setup.replica.get(replica).and_then(|own| own.lease_ms).unwrap_or(setup.lease_ms),
+            late_after_ms: setup
+                .replica
+                .get(replica)
+                .and_then(|overrides| overrides.lease_ms)
+                .unwrap_or(setup.lease_ms),
             follows_wall_clock: by_timer && setup.start_time.is_none(),
         }
     }
@@ -106,8 +112,8 @@ impl Timing {
 
     /// How far the scripted clock was past a slot's time at a moment of the log. 0 if the run has no such clock.
     pub fn scripted_ms_since(&self, slot: &Slot, at_us: u64) -> u64 {
-        let count = self.scripted.partition_point(|(set_us, _)| *set_us <= at_us);
-        let Some((_, time_ms)) = self.scripted[..count].last() else { return 0 };
+        let count = self.scripted_clock_changes.partition_point(|(set_us, _)| *set_us <= at_us);
+        let Some((_, time_ms)) = self.scripted_clock_changes[..count].last() else { return 0 };
         u64::try_from(time_ms.saturating_sub(slot.fire_ms)).unwrap_or(0)
     }
 
@@ -117,6 +123,6 @@ impl Timing {
 
     fn skipped_ms(&self, until_us: u64) -> u64 {
         let count = self.skips.partition_point(|skip| skip.at_us < until_us);
-        self.skips[..count].last().map_or(0, |skip| skip.total_ms)
+        self.skips[..count].last().map_or(0, |skip| skip.cumulative_ms)
     }
 }

@@ -4,9 +4,10 @@ use super::{LockKind, LockRequest, Operation};
 
 pub(super) fn read(text: &str) -> Option<LockRequest> {
     let words: Vec<&str> = text.split(' ').collect();
-    let upper = text.to_ascii_uppercase();
+    let upper_case = text.to_ascii_uppercase();
     let mut key = words.get(1)?;
-    let (operation, expiry) = match upper.split(' ').collect::<Vec<_>>()[..] {
+    // `expiry` is a unit (`EX` or `PX`) and a number. In `EVAL`, the key follows the script and the key count `1`.
+    let (operation, expiry) = match upper_case.split(' ').collect::<Vec<_>>()[..] {
         ["SETNX", _, _] | ["SET", _, _, "NX"] => (Operation::Take, None),
         ["SET", _, _, "NX", unit, number] | ["SET", _, _, unit, number, "NX"] => {
             (Operation::Take, Some((unit, number)))
@@ -21,11 +22,13 @@ pub(super) fn read(text: &str) -> Option<LockRequest> {
         ["DEL" | "UNLINK", _] | ["DELIFEQ", _, _] | ["DELEX", _] | ["DELEX", _, "IFEQ", _] => {
             (Operation::Release, None)
         }
-        ["EVAL", ref source @ .., "1", _, _] if checks_token(source, "'DEL',KEYS[1]") => {
+        ["EVAL", ref script @ .., "1", _, _] if is_token_checked_script(script, "'DEL',KEYS[1]") => {
             key = &words[words.len() - 2];
             (Operation::Release, None)
         }
-        ["EVAL", ref source @ .., "1", _, _, number] if checks_token(source, "'PEXPIRE',KEYS[1],ARGV[2]") => {
+        ["EVAL", ref script @ .., "1", _, _, number]
+            if is_token_checked_script(script, "'PEXPIRE',KEYS[1],ARGV[2]") =>
+        {
             key = &words[words.len() - 3];
             (Operation::SetExpiry, Some(("PX", number)))
         }
@@ -41,8 +44,8 @@ pub(super) fn read(text: &str) -> Option<LockRequest> {
 }
 
 /// Whether a script makes this one call if the key holds its first argument, and otherwise returns 0.
-fn checks_token(source: &[&str], call: &str) -> bool {
-    let source = source.concat().replace('"', "'").replace("PCALL", "CALL");
-    let start = format!("IFREDIS.CALL('GET',KEYS[1])==ARGV[1]THENRETURNREDIS.CALL({call})");
-    matches!(source.strip_prefix(&start), Some("ELSERETURN0END" | "ENDRETURN0"))
+fn is_token_checked_script(script: &[&str], call: &str) -> bool {
+    let script = script.concat().replace('"', "'").replace("PCALL", "CALL");
+    let expected_start = format!("IFREDIS.CALL('GET',KEYS[1])==ARGV[1]THENRETURNREDIS.CALL({call})");
+    matches!(script.strip_prefix(&expected_start), Some("ELSERETURN0END" | "ENDRETURN0"))
 }

@@ -8,10 +8,12 @@
 use super::{LockKind, LockRequest, Operation};
 use crate::ids::Endpoint;
 
-const CLOCKS: [&str; 5] =
+/// The ways to ask for the current time. Each is replaced by `NOW`.
+const CURRENT_TIME_FORMS: [&str; 5] =
     ["now ( )", "clock_timestamp ( )", "current_timestamp", "timezone ( UTC , NOW )", "NOW at time zone UTC"];
 
 pub(super) struct NormalizedSql {
+    /// The statement's words, separated by single spaces. `?N` stands for `values[N]`.
     pub shape: String,
     values: Vec<String>,
 }
@@ -20,22 +22,29 @@ impl NormalizedSql {
     /// Reads a request with one statement. The log has its parameters in a comment behind it, and may have cut both short.
     pub fn read(store: Endpoint, text: &str) -> Option<NormalizedSql> {
         let text = text.replace("; -- ", " -- ");
-        let is_frame = |one: &str| ["begin", "commit"].iter().any(|word| one.eq_ignore_ascii_case(word));
-        let statements = text.split("; ").map(|one| one.trim_end_matches([';', ' '])).filter(|one| !is_frame(one));
+        let is_begin_or_commit = |part: &str| ["begin", "commit"].iter().any(|word| part.eq_ignore_ascii_case(word));
+        let statements =
+            text.split("; ").map(|part| part.trim_end_matches([';', ' '])).filter(|part| !is_begin_or_commit(part));
         let (Endpoint::Postgres, &[statement]) = (store, &statements.collect::<Vec<_>>()[..]) else { return None };
         let (mut rest, mut values) = match statement.split_once(" -- ") {
             Some((code, parameters)) => (code, parameters.split(", ").map(str::to_owned).collect()),
             None => (statement, Vec::new()),
         };
         // A parameter that contains a comma would shift all later ones.
-        let parameters = values.len();
-        if parameters > 0 && !rest.contains(&format!("${parameters}")) {
+        let parameter_count = values.len();
+        if parameter_count > 0 && !rest.contains(&format!("${parameter_count}")) {
             return None;
         }
         let mut words: Vec<String> = Vec::new();
         while let Some(token) = next_token(&mut rest) {
             let word = match token.chars().next()? {
-                '$' => format!("?{}", token[1..].parse::<usize>().ok()?.checked_sub(1).filter(|n| *n < parameters)?),
+                '$' => {
+                    let number = token[1..].parse::<usize>().ok()?;
+                    if !(1..=parameter_count).contains(&number) {
+                        return None;
+                    }
+                    format!("?{}", number - 1)
+                }
                 _ if token.eq_ignore_ascii_case("'utc'") => "UTC".to_owned(),
                 '\'' | '0'..='9' => {
                     values.push(token.trim_matches('\'').to_owned());
@@ -44,13 +53,14 @@ impl NormalizedSql {
                 '…' | '?' | ';' => return None,
                 _ => token.trim_matches('"').to_lowercase(),
             };
+            // Drop qualifiers and casts: `locks.name` and `name::text` both become `name`.
             match words.pop_if(|last| last == "." || last == "::").as_deref() {
                 Some(".") => *words.last_mut()? = word,
                 Some(_) => {}
                 None => words.push(word),
             }
         }
-        let shape = CLOCKS.iter().fold(words.join(" "), |shape, clock| shape.replace(clock, "NOW"));
+        let shape = CURRENT_TIME_FORMS.iter().fold(words.join(" "), |shape, clock| shape.replace(clock, "NOW"));
         rest.is_empty().then_some(NormalizedSql { shape, values })
     }
 
@@ -60,7 +70,7 @@ impl NormalizedSql {
     }
 
     /// Reads a query that does nothing but call a function for advisory locks.
-    pub fn advisory(&self) -> Option<LockRequest> {
+    pub fn advisory_lock_request(&self) -> Option<LockRequest> {
         let (function, rest) = self.shape.strip_prefix("select ")?.split_once(" ( ")?;
         let (kind, operation) = match function {
             "pg_advisory_lock" | "pg_try_advisory_lock" => (LockKind::Advisory, Operation::Take),
@@ -81,11 +91,11 @@ fn next_token<'a>(rest: &mut &'a str) -> Option<&'a str> {
     *rest = rest.trim_start();
     let first = rest.chars().next()?;
     let is_word = |c: char| c.is_alphanumeric() || c == '_' || c == '$';
-    let is_sign = |c: char| "<>=!:|".contains(c);
+    let is_operator = |c: char| "<>=!:|".contains(c);
     let length = match first {
         '\'' | '"' => rest[1..].find(first)? + 2,
         _ if is_word(first) => rest.find(|c| !is_word(c)).unwrap_or(rest.len()),
-        _ if is_sign(first) => rest.find(|c| !is_sign(c)).unwrap_or(rest.len()),
+        _ if is_operator(first) => rest.find(|c| !is_operator(c)).unwrap_or(rest.len()),
         _ => first.len_utf8(),
     };
     let token;

@@ -25,13 +25,13 @@ impl NextMove {
 impl Milestone {
     /// Whether an attempt that waits at `gate` has come this far, or has ended on the way.
     pub fn is_reached(self, attempt: &Attempt, gate: Option<&Gate>) -> bool {
-        let is_there = match self {
+        let is_at_milestone = match self {
             Milestone::Send => matches!(gate, Some(Gate::Send(_))),
             Milestone::Work => attempt.entered.is_some(),
             Milestone::Effect => gate == Some(&Gate::Effect) || attempt.effect_sent_us.is_some(),
             Milestone::Leave => gate == Some(&Gate::Leave) || attempt.left.is_some(),
             Milestone::Done => false,
         };
-        is_there || attempt.finished.is_some()
+        is_at_milestone || attempt.finished.is_some()
     }
 }

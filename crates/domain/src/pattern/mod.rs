@@ -13,39 +13,39 @@ impl EventPattern {
             return false;
         }
         // Patterns use the field names of the event's JSON form.
-        let Ok(Value::Object(written)) = serde_json::to_value(&event.kind) else { return false };
-        written.get("kind").and_then(Value::as_str) == Some(&self.kind)
-            && self.fields.iter().all(|(field, value)| field_matches(field, value, &written))
+        let Ok(Value::Object(actual)) = serde_json::to_value(&event.kind) else { return false };
+        actual.get("kind").and_then(Value::as_str) == Some(&self.kind)
+            && self.fields.iter().all(|(field, value)| field_matches(field, value, &actual))
     }
 
     /// Scores a partial match: counts the pattern's fields (including `replica`) that the event matches. Returns `None`
     /// if the event is of another kind.
     pub fn match_score(&self, event: &Event) -> Option<usize> {
-        let Ok(Value::Object(written)) = serde_json::to_value(&event.kind) else { return None };
-        if written.get("kind").and_then(Value::as_str) != Some(&self.kind) {
+        let Ok(Value::Object(actual)) = serde_json::to_value(&event.kind) else { return None };
+        if actual.get("kind").and_then(Value::as_str) != Some(&self.kind) {
             return None;
         }
-        let fitting = self.fields.iter().filter(|(field, value)| field_matches(field, value, &written));
-        let of_replica = self.replica.is_some() && event.replica() == self.replica.as_deref();
-        Some(fitting.count() + usize::from(of_replica))
+        let matching_fields = self.fields.iter().filter(|(field, value)| field_matches(field, value, &actual));
+        let matches_replica = self.replica.is_some() && event.replica() == self.replica.as_deref();
+        Some(matching_fields.count() + usize::from(matches_replica))
     }
 }
 
-fn field_matches(field: &str, wanted: &Value, event: &Map<String, Value>) -> bool {
-    match (wanted, event.get(field)) {
-        (Value::String(wanted), Some(Value::String(written))) => {
-            wanted == written || aliases::is_alias(field, wanted, written)
+fn field_matches(field: &str, expected: &Value, event: &Map<String, Value>) -> bool {
+    match (expected, event.get(field)) {
+        (Value::String(expected), Some(Value::String(actual))) => {
+            expected == actual || aliases::is_alias(field, expected, actual)
         }
-        (_, written) => written.is_some_and(|written| value_matches(wanted, written)),
+        (_, actual) => actual.is_some_and(|actual| value_matches(expected, actual)),
     }
 }
 
-fn value_matches(wanted: &Value, written: &Value) -> bool {
-    match (wanted, written) {
-        (Value::Object(wanted), Value::Object(written)) => {
-            wanted.iter().all(|(key, value)| written.get(key).is_some_and(|written| value_matches(value, written)))
+fn value_matches(expected: &Value, actual: &Value) -> bool {
+    match (expected, actual) {
+        (Value::Object(expected), Value::Object(actual)) => {
+            expected.iter().all(|(key, value)| actual.get(key).is_some_and(|actual| value_matches(value, actual)))
         }
-        _ => wanted == written,
+        _ => expected == actual,
     }
 }
 

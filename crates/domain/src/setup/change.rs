@@ -73,26 +73,26 @@ impl Setup {
 
     /// Returns the change that turns this set-up into `to`. Ignores settings that cannot change during a run.
     pub fn change_to(&self, to: &Setup) -> SetupChange {
-        fn of<T: PartialEq + Clone>(from: &T, to: &T) -> Option<T> {
+        fn if_changed<T: PartialEq + Clone>(from: &T, to: &T) -> Option<T> {
             (from != to).then(|| to.clone())
         }
         SetupChange {
-            strategy: of(&self.strategy, &to.strategy),
-            lease_ms: of(&self.lease_ms, &to.lease_ms),
-            work_ms: of(&self.work_ms, &to.work_ms),
-            handler: of(&self.handler, &to.handler),
-            renew: of(&self.renew, &to.renew),
-            acquire_timeout_ms: of(&self.acquire_timeout_ms, &to.acquire_timeout_ms),
-            lock_at_least_ms: of(&self.lock_at_least_ms, &to.lock_at_least_ms),
-            retry: of(&self.retry, &to.retry),
-            guard: of(&self.guard, &to.guard),
-            sink: of(&self.sink, &to.sink),
-            clock: of(&self.clock, &to.clock),
-            cron: of(&self.cron, &to.cron),
-            every_s: of(&self.every_s, &to.every_s),
-            store_timeout_ms: of(&self.store_timeout_ms, &to.store_timeout_ms),
-            node_timeout_ms: of(&self.node_timeout_ms, &to.node_timeout_ms),
-            margin_ms: of(&self.margin_ms, &to.margin_ms),
+            strategy: if_changed(&self.strategy, &to.strategy),
+            lease_ms: if_changed(&self.lease_ms, &to.lease_ms),
+            work_ms: if_changed(&self.work_ms, &to.work_ms),
+            handler: if_changed(&self.handler, &to.handler),
+            renew: if_changed(&self.renew, &to.renew),
+            acquire_timeout_ms: if_changed(&self.acquire_timeout_ms, &to.acquire_timeout_ms),
+            lock_at_least_ms: if_changed(&self.lock_at_least_ms, &to.lock_at_least_ms),
+            retry: if_changed(&self.retry, &to.retry),
+            guard: if_changed(&self.guard, &to.guard),
+            sink: if_changed(&self.sink, &to.sink),
+            clock: if_changed(&self.clock, &to.clock),
+            cron: if_changed(&self.cron, &to.cron),
+            every_s: if_changed(&self.every_s, &to.every_s),
+            store_timeout_ms: if_changed(&self.store_timeout_ms, &to.store_timeout_ms),
+            node_timeout_ms: if_changed(&self.node_timeout_ms, &to.node_timeout_ms),
+            margin_ms: if_changed(&self.margin_ms, &to.margin_ms),
         }
     }
 }

@@ -18,8 +18,8 @@ impl MinimumError {
     pub fn remedy(&self) -> String {
         match self {
             MinimumError::Strategy { .. } => {
-                let able = ALL.iter().filter(|info| info.can_keep_lock());
-                let names: Vec<String> = able.map(|info| format!("`{}`", info.name)).collect();
+                let supporting = ALL.iter().filter(|info| info.can_keep_lock());
+                let names: Vec<String> = supporting.map(|info| format!("`{}`", info.name)).collect();
                 format!("`lock_at_least_ms = 0`, or one of the strategies {}", names.join(", "))
             }
             MinimumError::AboveLease { .. } => "a minimum that is no longer than the lease".to_owned(),
@@ -35,10 +35,10 @@ impl MinimumError {
 impl StrategyInfo {
     /// Whether the strategy supports `lock_at_least_ms`.
     pub fn can_keep_lock(&self) -> bool {
-        self.why_not_kept().is_none()
+        self.why_minimum_is_unsupported().is_none()
     }
 
-    fn why_not_kept(&self) -> Option<&'static str> {
+    fn why_minimum_is_unsupported(&self) -> Option<&'static str> {
         match self.lock_at {
             _ if self.name == own::INFO.name => Some("the adapter protocol has no request that keeps a lock"),
             LockAt::LocksRow | LockAt::Keys { .. } => None,
@@ -60,11 +60,12 @@ impl Setup {
             return Ok(());
         }
         for name in self.strategy_names() {
-            if let Some(why) = crate::strategy::info(&name.strategy).and_then(StrategyInfo::why_not_kept) {
+            if let Some(why) = crate::strategy::info(&name.strategy).and_then(StrategyInfo::why_minimum_is_unsupported)
+            {
                 return Err(MinimumError::Strategy { strategy: name.to_string(), why });
             }
         }
-        let lease_ms = self.replica.values().filter_map(|own| own.lease_ms).fold(self.lease_ms, u64::min);
+        let lease_ms = self.replica.values().filter_map(|overrides| overrides.lease_ms).fold(self.lease_ms, u64::min);
         if minimum_ms > lease_ms { Err(MinimumError::AboveLease { minimum_ms, lease_ms }) } else { Ok(()) }
     }
 }
@@ -81,8 +82,8 @@ mod tests {
     #[test]
     fn only_locks_with_an_expiry_of_their_own_can_be_kept() {
         let names = ALL.iter().map(|info| info.name).chain(["own/mine", "redlock/plain-del"]);
-        let able: Vec<&str> = names.filter(|name| keeping(name).check_minimum().is_ok()).collect();
-        assert_eq!(able, ["pg-lease", "redis-set-nx", "redlock", "redlock/plain-del"]);
+        let supporting: Vec<&str> = names.filter(|name| keeping(name).check_minimum().is_ok()).collect();
+        assert_eq!(supporting, ["pg-lease", "redis-set-nx", "redlock", "redlock/plain-del"]);
         assert_eq!(Setup { lock_at_least_ms: 0, ..keeping("pg-advisory") }.check_minimum(), Ok(()));
     }
 

@@ -38,7 +38,7 @@ pub struct LinkFaults {
     pub holds_requests: bool,
     pub holds_replies: bool,
     /// Whether there is an `error_reply` that `let_go` may withdraw.
-    may_fail: bool,
+    has_error_reply: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -46,8 +46,8 @@ struct ReplicaSituation {
     status: Status,
     /// Whether its present process has been given a tick.
     has_tick: bool,
-    /// How many of its attempts are under way. Only a log can tell.
-    attempts: Option<u32>,
+    /// `None` if the number is unknown, because only a log can tell it.
+    running_attempts: Option<u32>,
     clock_shift_ms: i64,
 }
 
@@ -57,9 +57,8 @@ pub struct Situation {
     replicas: BTreeMap<String, ReplicaSituation>,
     removed: BTreeSet<String>,
     /// The replicas that the current step removes, unless it fails.
-    leaving: Vec<String>,
-    /// The schedules that have had a tick.
-    fired: BTreeSet<String>,
+    pending_removals: Vec<String>,
+    fired_schedules: BTreeSet<String>,
     /// The stores that have been mentioned. The others count as running.
     stores: BTreeMap<Endpoint, Status>,
     /// By replica and endpoint. A link to a standby begins at its primary, and has that store's name.
@@ -69,7 +68,7 @@ pub struct Situation {
 }
 
 impl LinkFaults {
-    fn hold(&mut self, direction: Direction, holds: bool) {
+    fn set_hold(&mut self, direction: Direction, holds: bool) {
         match direction {
             Direction::Request => self.holds_requests = holds,
             Direction::Reply => self.holds_replies = holds,
@@ -107,7 +106,7 @@ impl Situation {
     }
 
     pub fn has_fired(&self) -> bool {
-        !self.fired.is_empty()
+        !self.fired_schedules.is_empty()
     }
 
     pub fn store(&self, store: Endpoint) -> Status {
@@ -136,7 +135,7 @@ impl Situation {
         self.links.entry((from.to_owned(), to)).or_default()
     }
 
-    fn change(&mut self, name: &str, change: impl FnOnce(&mut ReplicaSituation)) {
+    fn update_replica(&mut self, name: &str, change: impl FnOnce(&mut ReplicaSituation)) {
         if let Some(replica) = self.replicas.get_mut(name) {
             change(replica);
         }
@@ -148,7 +147,7 @@ impl Situation {
         replica.status = status;
         if status == Status::Killed {
             replica.has_tick = false;
-            replica.attempts = None;
+            replica.running_attempts = None;
         }
     }
 

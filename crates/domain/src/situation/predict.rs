@@ -7,6 +7,7 @@ use crate::ids::Endpoint;
 /// What an action does to a process.
 #[derive(Clone, Copy)]
 pub(super) struct Transition {
+    /// The states in which the action is possible.
     pub from: &'static [Status],
     to: Status,
 }
@@ -19,9 +20,9 @@ const RESUME: Transition = Transition { from: &[Status::Paused], to: Status::Run
 const KILL: Transition = Transition { from: ALIVE, to: Status::Killed };
 const START: Transition = Transition { from: &[Status::Killed], to: Status::Running };
 const WIPE: Transition = Transition { from: ALIVE, to: Status::Running };
-const GO_ON: Transition = Transition { from: RUNNING, to: Status::Running };
+const KEEP_RUNNING: Transition = Transition { from: RUNNING, to: Status::Running };
 
-pub(super) fn of_replicas(action: &Action) -> Option<(&[String], Transition)> {
+pub(super) fn replica_transition(action: &Action) -> Option<(&[String], Transition)> {
     match action {
         Action::Pause(names) => Some((names, PAUSE)),
         Action::Resume(names) => Some((names, RESUME)),
@@ -31,43 +32,45 @@ pub(super) fn of_replicas(action: &Action) -> Option<(&[String], Transition)> {
     }
 }
 
-pub(super) fn of_store(action: &Action) -> Option<(Endpoint, Transition)> {
+pub(super) fn store_transition(action: &Action) -> Option<(Endpoint, Transition)> {
     Some(match *action {
         Action::Node(NodeAction::Pause(node)) => (node, PAUSE),
         Action::Node(NodeAction::Resume(node)) => (node, RESUME),
         Action::Node(NodeAction::Kill(node)) => (node, KILL),
         Action::Node(NodeAction::Start(node)) => (node, START),
         Action::Node(NodeAction::Wipe(node)) => (node, WIPE),
-        Action::Node(NodeAction::ScriptFlush(node) | NodeAction::ClockShift { clock_shift: node, .. }) => (node, GO_ON),
+        Action::Node(NodeAction::ScriptFlush(node) | NodeAction::ClockShift { clock_shift: node, .. }) => {
+            (node, KEEP_RUNNING)
+        }
         Action::Postgres(PostgresAction::Pause) => (Endpoint::Postgres, PAUSE),
         Action::Postgres(PostgresAction::Resume) => (Endpoint::Postgres, RESUME),
         Action::Postgres(PostgresAction::Kill) => (Endpoint::Postgres, KILL),
         Action::Postgres(PostgresAction::Start) => (Endpoint::Postgres, START),
-        Action::Postgres(PostgresAction::Restart) => (Endpoint::Postgres, GO_ON),
+        Action::Postgres(PostgresAction::Restart) => (Endpoint::Postgres, KEEP_RUNNING),
         _ => return None,
     })
 }
 
 impl Situation {
     pub fn predict(&mut self, action: &Action) {
-        if let Some((names, transition)) = of_replicas(action) {
+        if let Some((names, transition)) = replica_transition(action) {
             for name in names {
                 if self.replica(name).is_some_and(|status| transition.from.contains(&status)) {
                     self.set_status(name, transition.to);
                 }
             }
         }
-        if let Some((store, transition)) = of_store(action)
+        if let Some((store, transition)) = store_transition(action)
             && transition.from.contains(&self.store(store))
         {
             self.stores.insert(store, transition.to);
         }
         match action {
             Action::Fire(fire) => {
-                self.fired.insert(fire.schedule.clone());
+                self.fired_schedules.insert(fire.schedule.clone());
                 for (name, replica) in &mut self.replicas {
-                    let is_meant = fire.to.as_ref().is_none_or(|to| to.contains(name));
-                    replica.has_tick |= is_meant && replica.status != Status::Killed;
+                    let is_recipient = fire.to.as_ref().is_none_or(|to| to.contains(name));
+                    replica.has_tick |= is_recipient && replica.status != Status::Killed;
                 }
             }
             Action::Add(names) => {
@@ -80,13 +83,13 @@ impl Situation {
             }
             Action::Cut(links) => self.change_links(links, |link| link.is_cut = true),
             Action::Heal { links, .. } => self.change_links(links, |link| link.is_cut = false),
-            Action::Hold { links, what, .. } => self.change_links(links, |link| link.hold(*what, true)),
-            Action::ErrorReply { links, .. } => self.change_links(links, |link| link.may_fail = true),
-            Action::LetGo { links, what: Some(what) } => self.change_links(links, |link| link.hold(*what, false)),
+            Action::Hold { links, what, .. } => self.change_links(links, |link| link.set_hold(*what, true)),
+            Action::ErrorReply { links, .. } => self.change_links(links, |link| link.has_error_reply = true),
+            Action::LetGo { links, what: Some(what) } => self.change_links(links, |link| link.set_hold(*what, false)),
             Action::LetGo { links, what: None } => self.change_links(links, |link| {
-                link.hold(Direction::Request, false);
-                link.hold(Direction::Reply, false);
-                link.may_fail = false;
+                link.set_hold(Direction::Request, false);
+                link.set_hold(Direction::Reply, false);
+                link.has_error_reply = false;
             }),
             Action::Failover(store) => {
                 // A Redis node and its standby swap places, whereas Postgres gets a new standby.
@@ -97,7 +100,7 @@ impl Situation {
             }
             Action::Reset => {
                 self.replicas.values_mut().for_each(|replica| *replica = ReplicaSituation::default());
-                self.fired.clear();
+                self.fired_schedules.clear();
                 self.stores.clear();
                 self.links.clear();
             }

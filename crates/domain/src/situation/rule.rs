@@ -1,12 +1,12 @@
 //! What each action needs, and what stands in its way.
 
-use super::predict::{ALIVE, RUNNING, of_replicas, of_store};
+use super::predict::{ALIVE, RUNNING, replica_transition, store_transition};
 use super::{Situation, Status};
 use crate::action::{Action, Direction, LinkSet, NodeAction};
 use crate::ids::Endpoint;
 use crate::setup::{Gated, Setup, restart_delay_ms};
 
-const ANY: &[Status] = &[Status::Running, Status::Paused, Status::Killed];
+const ANY_STATUS: &[Status] = &[Status::Running, Status::Paused, Status::Killed];
 
 /// Why an action is not possible.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -18,9 +18,9 @@ pub enum Obstacle {
     #[error("there is already a replica {0}; choose another name")]
     Exists(String),
     /// The action does not fit a replica in this state.
-    #[error("{} {}", .0, in_words(*.1))]
+    #[error("{} {}", .0, status_message(*.1))]
     Replica(String, Status),
-    #[error("{} {}", .0, in_words(*.1))]
+    #[error("{} {}", .0, status_message(*.1))]
     Store(Endpoint, Status),
     #[error("on timers, replicas move by themselves; choose By hand to step them")]
     NoGates,
@@ -36,7 +36,7 @@ pub enum Obstacle {
     NotHeld(String, Endpoint),
 }
 
-fn in_words(status: Status) -> &'static str {
+fn status_message(status: Status) -> &'static str {
     match status {
         Status::Running => "is already running",
         Status::Paused => "is paused; resume it first",
@@ -54,100 +54,101 @@ impl Obstacle {
 impl Situation {
     /// Everything that stands in the way of an action. It is possible if there is nothing.
     pub fn obstacles(&self, action: &Action, setup: &Setup) -> Vec<Obstacle> {
-        let mut needs = ObstacleCheck { situation: self, setup, unmet: Vec::new() };
-        needs.of(action);
-        needs.unmet
+        let mut check = ObstacleCheck { situation: self, setup, obstacles: Vec::new() };
+        check.check_action(action);
+        check.obstacles
     }
 }
 
+/// Collects the obstacles to one action. Each `require_` method adds an obstacle if its requirement is not met.
 struct ObstacleCheck<'a> {
     situation: &'a Situation,
     setup: &'a Setup,
-    unmet: Vec<Obstacle>,
+    obstacles: Vec<Obstacle>,
 }
 
 impl ObstacleCheck<'_> {
-    fn of(&mut self, action: &Action) {
+    fn check_action(&mut self, action: &Action) {
         let situation = self.situation;
-        if let Some((names, transition)) = of_replicas(action) {
-            self.replicas(names, transition.from);
+        if let Some((names, transition)) = replica_transition(action) {
+            self.require_replicas(names, transition.from);
         }
-        if let Some((store, transition)) = of_store(action) {
-            self.store(store, transition.from);
+        if let Some((store, transition)) = store_transition(action) {
+            self.require_store(store, transition.from);
         }
         if let Some(links) = action.links() {
-            self.replicas(&links.replica, ANY);
+            self.require_replicas(&links.replica, ANY_STATUS);
         }
         match action {
             Action::Fire(fire) => {
-                if fire.again && !situation.fired.contains(&fire.schedule) {
-                    self.unmet.push(Obstacle::NeverFired(fire.schedule.clone()));
+                if fire.again && !situation.fired_schedules.contains(&fire.schedule) {
+                    self.obstacles.push(Obstacle::NeverFired(fire.schedule.clone()));
                 }
-                self.replicas(fire.to.as_deref().unwrap_or_default(), ALIVE);
+                self.require_replicas(fire.to.as_deref().unwrap_or_default(), ALIVE);
             }
             Action::Advance(_) | Action::Step { .. } | Action::StepEach { .. } if self.setup.gated == Gated::No => {
-                self.unmet.push(Obstacle::NoGates);
+                self.obstacles.push(Obstacle::NoGates);
             }
-            Action::Advance(advance) => advance.replica.iter().for_each(|name| self.tick(name)),
-            Action::Step { replica, .. } => self.tick(replica),
-            Action::StepEach { replica, .. } => replica.iter().for_each(|name| self.tick(name)),
+            Action::Advance(advance) => advance.replica.iter().for_each(|name| self.require_tick(name)),
+            Action::Step { replica, .. } => self.require_tick(replica),
+            Action::StepEach { replica, .. } => replica.iter().for_each(|name| self.require_tick(name)),
             Action::Cancel(names) => {
                 for name in names {
-                    if self.replica(name, ALIVE) && situation.replicas[name].attempts == Some(0) {
-                        self.unmet.push(Obstacle::NoJob(name.clone()));
+                    if self.require_replica(name, ALIVE) && situation.replicas[name].running_attempts == Some(0) {
+                        self.obstacles.push(Obstacle::NoJob(name.clone()));
                     }
                 }
             }
             Action::Add(names) => {
                 let taken = names.iter().filter(|name| situation.replica(name).is_some());
-                self.unmet.extend(taken.cloned().map(Obstacle::Exists));
+                self.obstacles.extend(taken.cloned().map(Obstacle::Exists));
             }
-            Action::Remove(names) => self.replicas(names, ANY),
-            Action::Drain(drain) => self.replicas(&drain.replica, RUNNING),
-            Action::Clock { replica, .. } => self.replicas(replica, ALIVE),
-            Action::Call(call) => _ = self.replica(&call.replica, RUNNING),
-            Action::Role(role) => _ = self.replica(&role.replica, RUNNING),
+            Action::Remove(names) => self.require_replicas(names, ANY_STATUS),
+            Action::Drain(drain) => self.require_replicas(&drain.replica, RUNNING),
+            Action::Clock { replica, .. } => self.require_replicas(replica, ALIVE),
+            Action::Call(call) => _ = self.require_replica(&call.replica, RUNNING),
+            Action::Role(role) => _ = self.require_replica(&role.replica, RUNNING),
             Action::Session(fields) => {
                 if let Some(name) = fields.get("replica").and_then(|name| name.as_str()) {
-                    self.replica(name, ALIVE);
+                    self.require_replica(name, ALIVE);
                 }
             }
             Action::TerminateBackend(names) => {
-                self.replicas(names, ALIVE);
-                self.store(Endpoint::Postgres, RUNNING);
+                self.require_replicas(names, ALIVE);
+                self.require_store(Endpoint::Postgres, RUNNING);
             }
             Action::Schedule(update) => {
-                self.replicas(update.to.as_deref().unwrap_or_default(), ALIVE);
-                self.store(Endpoint::Postgres, RUNNING);
+                self.require_replicas(update.to.as_deref().unwrap_or_default(), ALIVE);
+                self.require_store(Endpoint::Postgres, RUNNING);
             }
             // The period is part of the catalog in Postgres.
-            Action::Set(change) if change.every_s.is_some() => self.store(Endpoint::Postgres, RUNNING),
-            Action::Sql(_) => self.store(Endpoint::Postgres, RUNNING),
-            Action::Redis { node, .. } => self.store(*node, RUNNING),
-            Action::Failover(Endpoint::Redis(node)) => self.store(Endpoint::RedisReplica(*node), RUNNING),
-            Action::Heal { links, .. } if self.unmet.is_empty() => self.cuts(links),
-            Action::LetGo { links, what } if self.unmet.is_empty() => self.holds(links, *what),
+            Action::Set(change) if change.every_s.is_some() => self.require_store(Endpoint::Postgres, RUNNING),
+            Action::Sql(_) => self.require_store(Endpoint::Postgres, RUNNING),
+            Action::Redis { node, .. } => self.require_store(*node, RUNNING),
+            Action::Failover(Endpoint::Redis(node)) => self.require_store(Endpoint::RedisReplica(*node), RUNNING),
+            Action::Heal { links, .. } if self.obstacles.is_empty() => self.require_cut(links),
+            Action::LetGo { links, what } if self.obstacles.is_empty() => self.require_hold(links, *what),
             Action::PassLease if self.setup.strategy_names().any(|name| name.own().is_some()) => {}
-            Action::Elapse { .. } | Action::PassLease => self.skip_of_time(),
+            Action::Elapse { .. } | Action::PassLease => self.require_stores_for_time_skip(),
             Action::Node(NodeAction::Start(Endpoint::Redis(_)))
                 if self.setup.is_in_lockstep() && restart_delay_ms(self.setup) > 0 =>
             {
-                self.skip_of_time();
+                self.require_stores_for_time_skip();
             }
             Action::Chaos { .. } => {
-                situation.names().for_each(|name| _ = self.replica(name, RUNNING));
-                Endpoint::of_replicas().for_each(|store| self.store(store, RUNNING));
+                situation.names().for_each(|name| _ = self.require_replica(name, RUNNING));
+                Endpoint::of_replicas().for_each(|store| self.require_store(store, RUNNING));
             }
             _ => {}
         }
     }
 
-    /// Returns whether the need is met.
-    fn replica(&mut self, name: &str, wanted: &[Status]) -> bool {
+    /// Records an obstacle unless the replica exists and has one of the `allowed` states. Returns whether it has.
+    fn require_replica(&mut self, name: &str, allowed: &[Status]) -> bool {
         let situation = self.situation;
         let name = name.to_owned();
-        self.unmet.push(match situation.replica(&name) {
-            Some(status) if wanted.contains(&status) => return true,
+        self.obstacles.push(match situation.replica(&name) {
+            Some(status) if allowed.contains(&status) => return true,
             Some(status) => Obstacle::Replica(name, status),
             None if situation.was_removed(&name) => Obstacle::Removed(name),
             None => Obstacle::NoReplica { name, known: situation.names().map(str::to_owned).collect() },
@@ -155,54 +156,57 @@ impl ObstacleCheck<'_> {
         false
     }
 
-    fn replicas(&mut self, names: &[String], wanted: &[Status]) {
+    fn require_replicas(&mut self, names: &[String], allowed: &[Status]) {
         for name in names {
-            self.replica(name, wanted);
+            self.require_replica(name, allowed);
         }
     }
 
-    fn store(&mut self, store: Endpoint, wanted: &[Status]) {
+    fn require_store(&mut self, store: Endpoint, allowed: &[Status]) {
         let status = self.situation.store(store);
-        if !wanted.contains(&status) {
-            self.unmet.push(Obstacle::Store(store, status));
+        if !allowed.contains(&status) {
+            self.obstacles.push(Obstacle::Store(store, status));
         }
     }
 
-    fn tick(&mut self, name: &str) {
+    fn require_tick(&mut self, name: &str) {
         // On a scripted clock, the replicas' timers fire.
-        if self.replica(name, RUNNING) && !self.situation.replicas[name].has_tick && self.setup.start_time.is_none() {
-            self.unmet.push(Obstacle::NoTick(name.to_owned()));
+        if self.require_replica(name, RUNNING)
+            && !self.situation.replicas[name].has_tick
+            && self.setup.start_time.is_none()
+        {
+            self.obstacles.push(Obstacle::NoTick(name.to_owned()));
         }
     }
 
-    fn cuts(&mut self, links: &LinkSet) {
-        let whole = links.each().into_iter().find(|(from, to)| !self.situation.link(from, *to).is_cut);
-        self.unmet.extend(whole.map(|(from, to)| Obstacle::NotCut(from, to)));
+    fn require_cut(&mut self, links: &LinkSet) {
+        let uncut = links.each().into_iter().find(|(from, to)| !self.situation.link(from, *to).is_cut);
+        self.obstacles.extend(uncut.map(|(from, to)| Obstacle::NotCut(from, to)));
     }
 
-    fn holds(&mut self, links: &LinkSet, what: Option<Direction>) {
+    fn require_hold(&mut self, links: &LinkSet, what: Option<Direction>) {
         for (from, to) in links.each() {
             let link = self.situation.link(&from, to);
             let holds = match what {
                 Some(Direction::Request) => link.holds_requests,
                 Some(Direction::Reply) => link.holds_replies,
-                None => link.holds_requests || link.holds_replies || link.may_fail,
+                None => link.holds_requests || link.holds_replies || link.has_error_reply,
             };
             if !holds {
-                self.unmet.push(Obstacle::NotHeld(from, to));
+                self.obstacles.push(Obstacle::NotHeld(from, to));
             }
         }
     }
 
     /// Time is skipped in all stores or in none.
-    fn skip_of_time(&mut self) {
-        self.store(Endpoint::Postgres, RUNNING);
+    fn require_stores_for_time_skip(&mut self) {
+        self.require_store(Endpoint::Postgres, RUNNING);
         for node in 1..=Endpoint::REDIS_NODES {
             // A killed Redis node has lost its keys, so it has no expiries to move.
-            self.store(Endpoint::Redis(node), &[Status::Running, Status::Killed]);
+            self.require_store(Endpoint::Redis(node), &[Status::Running, Status::Killed]);
         }
         for store in self.setup.coordinators() {
-            self.store(store, RUNNING);
+            self.require_store(store, RUNNING);
         }
     }
 }

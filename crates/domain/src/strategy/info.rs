@@ -139,7 +139,7 @@ impl StrategyInfo {
     }
 
     pub fn listing(&self, variant: Option<&str>) -> Listing {
-        self.listings.iter().find(|(of, _)| *of == variant).map_or(listing::GENERAL, |(_, lines)| lines)
+        self.listings.iter().find(|(name, _)| *name == variant).map_or(listing::GENERAL, |(_, lines)| lines)
     }
 
     /// Whether grants carry an epoch. `are_needed` says whether a guard checks them.
@@ -154,7 +154,7 @@ impl StrategyInfo {
     /// Returns the event that causes the transition from `from` to `to`. Each pair of states has at most one
     /// transition.
     pub fn on(&self, from: &str, to: &str) -> Option<&'static str> {
-        self.transitions.iter().find(|row| row.0 == from && row.2 == to).map(|row| row.1)
+        self.transitions.iter().find(|(source, _, target)| *source == from && *target == to).map(|(_, event, _)| *event)
     }
 
     /// Like [`StrategyInfo::command`], but takes the variant by name. Returns an empty text if there is no such
@@ -170,7 +170,7 @@ impl StrategyInfo {
 
     /// The text of a command, as the strategy or its variant sends it.
     pub fn command(&self, variant: Option<&Variant>, name: CommandName) -> Option<&'static str> {
-        let own = variant.map_or(&[][..], |variant| variant.commands);
-        own.iter().chain(self.commands).find(|command| command.0 == name).map(|command| command.1)
+        let overrides = variant.map_or(&[][..], |variant| variant.commands);
+        overrides.iter().chain(self.commands).find(|(command, _)| *command == name).map(|(_, text)| *text)
     }
 }

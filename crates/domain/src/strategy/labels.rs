@@ -1,8 +1,8 @@
 //! The states and transitions of a strategy in the words of the pages. Logs store their labels, and scenario files match
 //! them, so the labels themselves keep the terms of the code.
 
-/// Earlier entries take precedence.
-const TERMS: [(&str, &str); 11] = [
+/// Each term of the code, with the word that pages show for it. Earlier entries take precedence.
+const DISPLAY_WORDS: [(&str, &str); 11] = [
     ("effecting", "paying"),
     ("an effect", "a payment"),
     ("effect", "payment"),
@@ -18,7 +18,7 @@ const TERMS: [(&str, &str); 11] = [
 
 /// How a page shows the name of a state or the label of a transition.
 pub fn label_in_words(label: &str) -> String {
-    TERMS.iter().fold(label.to_owned(), |text, (term, word)| text.replace(term, word))
+    DISPLAY_WORDS.iter().fold(label.to_owned(), |text, (term, word)| text.replace(term, word))
 }
 
 #[cfg(test)]

@@ -1,8 +1,10 @@
 //! The transitions that all lease strategies share.
+//!
+//! A row is (source state, event, target state).
 
 /// Builds a transition table from the rows that all lease strategies share, plus the given rows.
 macro_rules! transitions {
-    ($($further:expr),* $(,)?) => {
+    ($($extra_rows:expr),* $(,)?) => {
         &[
             ("idle", "slot due", "acquiring"),
             ("acquiring", "granted in time", "entering"),
@@ -25,7 +27,7 @@ macro_rules! transitions {
             ("releasing", "lock released, already lost, or no answer in time", "idle"),
             ("releasing", "finished before the sink answered", "settling"),
             ("settling", "effect answered", "idle"),
-            $($further),*
+            $($extra_rows),*
         ]
     };
 }

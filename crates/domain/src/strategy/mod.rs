@@ -54,7 +54,7 @@ pub const ALL: &[&StrategyInfo] = &[
 ];
 
 /// The strategies that lab and matrix show without "More locks".
-pub const FIRST_VIEW: [&str; 6] = ["none", "pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"];
+pub const SHOWN_BY_DEFAULT: [&str; 6] = ["none", "pg-lease", "pg-claim", "pg-row-lock", "redis-set-nx", "redlock"];
 
 /// Looks up a strategy by name. The name must not include a variant.
 pub fn info(name: &str) -> Option<&'static StrategyInfo> {
@@ -71,11 +71,11 @@ pub enum UnknownStrategy {
     Strategy { name: String },
     #[error("your lock must be named own/NAME, where NAME has 1 to 30 lower-case letters, digits, `-` and `_`")]
     OwnName,
-    #[error("{strategy} has no mutant {name:?}; {}", variants(allowed))]
+    #[error("{strategy} has no mutant {name:?}; {}", variant_hint(allowed))]
     Variant { strategy: &'static str, name: String, allowed: Vec<&'static str> },
 }
 
-fn variants(allowed: &[&str]) -> String {
+fn variant_hint(allowed: &[&str]) -> String {
     match allowed {
         [] => "use the plain strategy name".to_owned(),
         allowed => format!("it has {}", allowed.join(", ")),
@@ -86,11 +86,8 @@ fn variants(allowed: &[&str]) -> String {
 pub fn find(name: &StrategyName) -> Result<(&'static StrategyInfo, Option<&'static Variant>), UnknownStrategy> {
     let info = info(&name.strategy).ok_or_else(|| UnknownStrategy::Strategy { name: name.strategy.clone() })?;
     if info.name == own::INFO.name {
-        return name
-            .own()
-            .filter(|name| own::is_valid_name(name))
-            .map(|_| (info, None))
-            .ok_or(UnknownStrategy::OwnName);
+        let has_valid_name = name.own().is_some_and(own::is_valid_name);
+        return if has_valid_name { Ok((info, None)) } else { Err(UnknownStrategy::OwnName) };
     }
     match &name.variant {
         None => Ok((info, None)),

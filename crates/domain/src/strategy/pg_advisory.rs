@@ -29,10 +29,10 @@ select set_config('idle_session_timeout', $2::text, false)
          where pg_try_advisory_lock(hashtextextended(name, 0))
          order by name <> $1::text limit 1) as chosen
  where name = $1::text";
-pub const ACQUIRE_SHORT: &str = "\
+pub const ACQUIRE_SHORT_KEY: &str = "\
 select set_config('idle_session_timeout', $2::text, false)
  where pg_try_advisory_lock(hashtext($1::text) & 1)";
-pub const RELEASE_SHORT: &str = "\
+pub const RELEASE_SHORT_KEY: &str = "\
 select set_config('idle_session_timeout', '0', false)
  where pg_advisory_unlock(hashtext($1::text) & 1)";
 
@@ -74,7 +74,7 @@ pub const INFO: StrategyInfo = StrategyInfo {
             text: "The key is a short hash of the name, so unrelated jobs block each other. This variant uses a 1-bit \
                    hash to force a collision. A 32-bit hash collides at tens of thousands of names.",
             broken: true,
-            commands: &[(CommandName::Acquire, ACQUIRE_SHORT), (CommandName::Release, RELEASE_SHORT)],
+            commands: &[(CommandName::Acquire, ACQUIRE_SHORT_KEY), (CommandName::Release, RELEASE_SHORT_KEY)],
         },
     ],
     scope: LockScope::Schedule,

@@ -28,7 +28,7 @@ pub const CONFIRM: &str = "select 1";
 pub const COMMIT: &str = "commit";
 pub const ROLLBACK: &str = "rollback";
 
-pub const ACQUIRE_IN: &str = "\
+pub const ACQUIRE_IN_SUBQUERY: &str = "\
 update slot_jobs set state = 'done'
  where slot in (select slot from slot_jobs
                  where schedule = $1::text and state = 'due'
@@ -52,7 +52,7 @@ pub const INFO: StrategyInfo = StrategyInfo {
                 plan that repeats the LIMIT 1 subquery for each row: all due ticks are marked as done, but the job \
                 runs for only one of them.",
             broken: true,
-            commands: &[(CommandName::Acquire, ACQUIRE_IN)],
+            commands: &[(CommandName::Acquire, ACQUIRE_IN_SUBQUERY)],
         },
         Variant {
             name: READS_BEFORE_LOCK,

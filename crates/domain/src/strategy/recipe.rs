@@ -1,4 +1,7 @@
 //! The transitions that all recipe strategies share.
+//!
+//! A *recipe* is a strategy that only supplies its store commands, and runs them on a state machine that all recipes
+//! share. A row of the table is (source state, event, target state).
 
 /// Builds a strategy's transition table. `granted` and `busy` are the labels of the transitions for a granted and a
 /// busy lock. An optional first argument adds the transitions of a lock that is bound to a connection (`session`) or
@@ -21,7 +24,7 @@ macro_rules! transitions {
             ("settling", "effect answered: release the lock", "releasing")
         )
     };
-    (lease, $granted:literal, $busy:literal $(, $further:expr)*) => {
+    (lease, $granted:literal, $busy:literal $(, $extra_rows:expr)*) => {
         $crate::strategy::recipe::transitions!(
             $granted,
             $busy,
@@ -30,10 +33,10 @@ macro_rules! transitions {
             ("publishing", "publishing the epoch failed, or attempt cancelled", "releasing"),
             ("entering", "grant expired, or attempt cancelled", "releasing"),
             ("leaving", "left", "releasing")
-            $(, $further)*
+            $(, $extra_rows)*
         )
     };
-    ($granted:literal, $busy:literal $(, $further:expr)*) => {
+    ($granted:literal, $busy:literal $(, $extra_rows:expr)*) => {
         &[
             ("idle", "slot due", "acquiring"),
             ("acquiring", $granted, "entering"),
@@ -53,7 +56,7 @@ macro_rules! transitions {
             ("releasing", "answered, or gave up", "idle"),
             ("releasing", "finished before the sink answered", "settling"),
             ("settling", "effect answered", "idle"),
-            $($further),*
+            $($extra_rows),*
         ]
     };
 }

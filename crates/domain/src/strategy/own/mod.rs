@@ -46,7 +46,7 @@ pub struct AdapterProfile {
 
 impl AdapterProfile {
     pub fn info(&self) -> StrategyInfo {
-        let (uses, keys): (&[Endpoint], _) = match self.uses.first() {
+        let (uses, key_location): (&[Endpoint], _) = match self.uses.first() {
             Some(Endpoint::Redis(_)) if self.uses.contains(&Endpoint::Redis(2)) => {
                 (redlock::INFO.uses, redlock::INFO.lock_at)
             }
@@ -57,7 +57,7 @@ impl AdapterProfile {
         };
         StrategyInfo {
             uses,
-            lock_at: if self.key.is_some() { keys } else { LockAt::Hidden },
+            lock_at: if self.key.is_some() { key_location } else { LockAt::Hidden },
             has_lease: self.has_lease,
             epochs: if self.has_fence { EpochSource::Minted } else { EpochSource::None },
             ..INFO

@@ -14,7 +14,7 @@ pub const LOST: &str = r#"{"lost":true}"#;
 
 /// A Unix time in the year 2001, in milliseconds. A smaller `valid_until_ms` is probably a duration, or a time in
 /// seconds.
-const EARLIEST_TIME_MS: u64 = 1_000_000_000_000;
+const MIN_UNIX_TIME_MS: u64 = 1_000_000_000_000;
 
 /// Replaces the placeholders of a request, in order, with JSON values.
 pub fn request(template: &str, params: &[Param]) -> String {
@@ -72,9 +72,9 @@ impl AdapterReply {
     /// Parses the answer to the request `op`. The error describes the expected line.
     pub fn parse(op: &str, line: &str) -> Result<AdapterReply, String> {
         let value: Value = serde_json::from_str(line).unwrap_or_default();
-        let (field, expected) = expected(op);
+        let (result_field, valid_examples) = expected(op);
         // Accept fractions, because many languages compute times as floating-point numbers.
-        let number = |name: &str| match &value[name] {
+        let read_number = |name: &str| match &value[name] {
             Value::Null => Ok(None),
             found => found
                 .as_u64()
@@ -85,24 +85,24 @@ impl AdapterReply {
         };
         let is_error = !value["error"].is_null() && value["error"] != "";
         let is_unsupported = op == "renew" && value["unsupported"] == true;
-        let success = match value.get(field) {
+        let success = match value.get(result_field) {
             _ if is_error || is_unsupported => {
                 return Ok(AdapterReply { is_error, is_unsupported, ..AdapterReply::default() });
             }
             Some(Value::Bool(true)) => Some(true),
             Some(Value::Bool(false)) => return Ok(AdapterReply { success: Some(false), ..AdapterReply::default() }),
             Some(Value::Null) if op == "release" => None,
-            _ => return Err(expected.to_owned()),
+            _ => return Err(valid_examples.to_owned()),
         };
-        let valid_until_ms = number("valid_until_ms")?;
-        if valid_until_ms.is_some_and(|ms| !(EARLIEST_TIME_MS..10 * EARLIEST_TIME_MS).contains(&ms)) {
+        let valid_until_ms = read_number("valid_until_ms")?;
+        if valid_until_ms.is_some_and(|ms| !(MIN_UNIX_TIME_MS..10 * MIN_UNIX_TIME_MS).contains(&ms)) {
             return Err("a Unix time in milliseconds, not a duration, in the field \"valid_until_ms\"".to_owned());
         }
         Ok(AdapterReply {
             success,
             valid_until_ms,
-            fence: number("fence")?,
-            lease_ms: number("lease_ms")?,
+            fence: read_number("fence")?,
+            lease_ms: read_number("lease_ms")?,
             never_expires: value.get("lease_ms") == Some(&Value::Null),
             renews: value["renews"] == true,
             ..AdapterReply::default()

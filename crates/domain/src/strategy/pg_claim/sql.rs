@@ -19,7 +19,7 @@ select state, version, picked_by,
 /// from before the wait as the heartbeat, so the claim expires early. This is safe, because the holder measures its
 /// lease from the start of the call, which is even earlier.
 macro_rules! claim {
-    (token: $token:literal, owner: $owner:literal, lease: $lease:literal, only: $only:literal) => {
+    (token: $token:literal, owner: $owner:literal, lease: $lease:literal, conditions: $conditions:literal) => {
         concat!(
             "with claimed as (\n",
             "  update slot_claims\n",
@@ -36,7 +36,7 @@ macro_rules! claim {
             $lease,
             "::bigint\n",
             "   where slot = $1::text\n",
-            $only,
+            $conditions,
             "  returning slot, version\n",
             ")\n",
             "insert into lock_epochs as published (name, epoch)\n",
@@ -48,9 +48,11 @@ macro_rules! claim {
     };
 }
 
-pub const CLAIM: &str =
-    claim!(token: "$2", owner: "$3", lease: "$4", only: "     and version = $5::bigint\n     and state = 'due'\n");
-pub const CLAIM_BY_ID: &str = claim!(token: "$2", owner: "$3", lease: "$4", only: "");
+pub const CLAIM: &str = claim!(
+    token: "$2", owner: "$3", lease: "$4",
+    conditions: "     and version = $5::bigint\n     and state = 'due'\n"
+);
+pub const CLAIM_BY_ID: &str = claim!(token: "$2", owner: "$3", lease: "$4", conditions: "");
 
 /// Takes over a claim whose heartbeat is overdue by the database's clock. If its effect may have been sent (state
 /// `sending`), marks the slot as `doubtful` instead.
@@ -95,13 +97,13 @@ update slot_claims
 
 /// Sets the slot's final state. The version check makes sure that only one replica can do this.
 macro_rules! complete {
-    ($only:literal) => {
+    ($conditions:literal) => {
         concat!(
             "update slot_claims\n",
             "   set state = $2::text,\n",
             "       ended = ended || $2::text\n",
             " where slot = $1::text",
-            $only
+            $conditions
         )
     };
 }

@@ -55,7 +55,7 @@ pub const INFO: StrategyInfo = StrategyInfo {
             text: "The token is the host name, and the lock is re-entrant for the same token: two processes on one \
                    host both hold the lock.",
             broken: true,
-            commands: &[(CommandName::Acquire, sql::OR_SAME_TOKEN)],
+            commands: &[(CommandName::Acquire, sql::ACQUIRE_REENTRANT)],
         },
         Variant {
             name: TIMEOUT_AS_GRANTED,

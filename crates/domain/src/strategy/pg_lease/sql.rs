@@ -8,7 +8,7 @@
 /// do that. So if it blocks on a concurrent insert that rolls back, its lease is shortened by the wait. This is safe:
 /// the holder measures its lease from when it sent the statement, which is even earlier.
 macro_rules! acquire {
-    (now: $now:literal, or: $or:literal) => {
+    (now: $now:literal, extra_condition: $extra_condition:literal) => {
         concat!(
             "with granted as (\n",
             "  insert into locks as held (name, token, owner, granted_at, expires_at)\n",
@@ -30,7 +30,7 @@ macro_rules! acquire {
             "   where held.token is null\n",
             "      or held.expires_at <= ",
             $now,
-            $or,
+            $extra_condition,
             "\n",
             "  returning name\n",
             ")\n",
@@ -49,7 +49,7 @@ macro_rules! acquire {
 /// Postgres computes the expiry from the time before the wait, so the lease ends early. This is safe, because the
 /// holder measures its lease from an even earlier time: when it sent the statement.
 macro_rules! renew {
-    (now: $now:literal, lease: $lease:literal, mine: $mine:literal) => {
+    (now: $now:literal, lease: $lease:literal, owner_check: $owner_check:literal) => {
         concat!(
             "update locks\n",
             "   set expires_at = ",
@@ -58,7 +58,7 @@ macro_rules! renew {
             $lease,
             "::bigint * interval '1 millisecond'\n",
             " where name = $1::text\n",
-            $mine,
+            $owner_check,
             "   and expires_at > ",
             $now
         )
@@ -68,7 +68,7 @@ macro_rules! renew {
 /// Releases the lock, but only if this replica still holds it. Changes no row if another replica has taken the lock, or
 /// if the lease has expired.
 macro_rules! release {
-    (now: $now:literal, mine: $mine:literal) => {
+    (now: $now:literal, owner_check: $owner_check:literal) => {
         concat!(
             "update locks\n",
             "   set token = null,\n",
@@ -76,31 +76,37 @@ macro_rules! release {
             $now,
             "\n",
             " where name = $1::text\n",
-            $mine,
+            $owner_check,
             "   and expires_at > ",
             $now
         )
     };
 }
 
-pub const OR_SAME_TOKEN: &str = acquire!(now: "clock_timestamp()", or: "\n      or held.token = excluded.token");
-pub const ACQUIRE: &str = acquire!(now: "clock_timestamp()", or: "");
-pub const ACQUIRE_REPLICA: &str = acquire!(now: "$5::timestamptz", or: "");
-pub const RENEW: &str = renew!(now: "clock_timestamp()", lease: "$3", mine: "   and token = $2::text\n");
-pub const RENEW_REPLICA: &str = renew!(now: "$4::timestamptz", lease: "$3", mine: "   and token = $2::text\n");
-pub const RENEW_ANY: &str = renew!(now: "clock_timestamp()", lease: "$2", mine: "");
-pub const RELEASE: &str = release!(now: "clock_timestamp()", mine: "   and token = $2::text\n");
-pub const RELEASE_REPLICA: &str = release!(now: "$3::timestamptz", mine: "   and token = $2::text\n");
-pub const RELEASE_ANY: &str = release!(now: "clock_timestamp()", mine: "");
+pub const ACQUIRE_REENTRANT: &str =
+    acquire!(now: "clock_timestamp()", extra_condition: "\n      or held.token = excluded.token");
+pub const ACQUIRE: &str = acquire!(now: "clock_timestamp()", extra_condition: "");
+pub const ACQUIRE_REPLICA: &str = acquire!(now: "$5::timestamptz", extra_condition: "");
+pub const RENEW: &str = renew!(now: "clock_timestamp()", lease: "$3", owner_check: "   and token = $2::text\n");
+pub const RENEW_REPLICA: &str = renew!(now: "$4::timestamptz", lease: "$3", owner_check: "   and token = $2::text\n");
+pub const RENEW_ANY: &str = renew!(now: "clock_timestamp()", lease: "$2", owner_check: "");
+pub const RELEASE: &str = release!(now: "clock_timestamp()", owner_check: "   and token = $2::text\n");
+pub const RELEASE_REPLICA: &str = release!(now: "$3::timestamptz", owner_check: "   and token = $2::text\n");
+pub const RELEASE_ANY: &str = release!(now: "clock_timestamp()", owner_check: "");
 
 // These statements simulate a column without a time zone: sessions in different zones disagree about the expiry time.
-pub const ACQUIRE_ZONE_LESS: &str = acquire!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", or: "");
-pub const RENEW_ZONE_LESS: &str =
-    renew!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", lease: "$3", mine: "   and token = $2::text\n");
+pub const ACQUIRE_ZONE_LESS: &str =
+    acquire!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", extra_condition: "");
+pub const RENEW_ZONE_LESS: &str = renew!(
+    now: "(clock_timestamp()::timestamp at time zone 'UTC')",
+    lease: "$3",
+    owner_check: "   and token = $2::text\n"
+);
 pub const RELEASE_ZONE_LESS: &str =
-    release!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", mine: "   and token = $2::text\n");
+    release!(now: "(clock_timestamp()::timestamp at time zone 'UTC')", owner_check: "   and token = $2::text\n");
 
 // Statements for the variants `host-token` and `no-owner-check`, used when the replica's clock measures the lease.
-pub const OR_SAME_TOKEN_REPLICA: &str = acquire!(now: "$5::timestamptz", or: "\n      or held.token = excluded.token");
-pub const RENEW_ANY_REPLICA: &str = renew!(now: "$3::timestamptz", lease: "$2", mine: "");
-pub const RELEASE_ANY_REPLICA: &str = release!(now: "$2::timestamptz", mine: "");
+pub const ACQUIRE_REENTRANT_REPLICA: &str =
+    acquire!(now: "$5::timestamptz", extra_condition: "\n      or held.token = excluded.token");
+pub const RENEW_ANY_REPLICA: &str = renew!(now: "$3::timestamptz", lease: "$2", owner_check: "");
+pub const RELEASE_ANY_REPLICA: &str = release!(now: "$2::timestamptz", owner_check: "");
