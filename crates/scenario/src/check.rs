@@ -48,23 +48,23 @@ impl ExpectationResult {
 impl Expect {
     /// Check all expectations against a finished run. `verdict` must be the final verdict of `events`.
     pub fn check(&self, verdict: &Verdict, events: &[Event]) -> Vec<ExpectationResult> {
-        let mut checked = Vec::new();
+        let mut results = Vec::new();
         let findings = [
             ("overlaps", self.overlaps, &verdict.overlaps),
             ("stale effects", self.stale_effects, &verdict.stale_effects),
             ("foreign releases", self.foreign_releases, &verdict.foreign_releases),
         ];
         for (what, bound, found) in findings {
-            checked.extend(bound.map(|bound| check_findings(what, bound, found)));
+            results.extend(bound.map(|bound| check_findings(what, bound, found)));
         }
-        checked.extend(self.effects_per_slot.map(|bound| check_effects(bound, verdict, events)));
-        checked.extend(self.missed_slots.map(|bound| check_missed(bound, verdict, events)));
-        checked.extend(self.takeover_ms.map(|bound| check_takeovers(bound, &verdict.takeover_ms)));
+        results.extend(self.effects_per_slot.map(|bound| check_effects(bound, verdict, events)));
+        results.extend(self.missed_slots.map(|bound| check_missed(bound, verdict, events)));
+        results.extend(self.takeover_ms.map(|bound| check_takeovers(bound, &verdict.takeover_ms)));
         for (replica, expected) in &self.outcomes {
-            checked.push(check_outcomes(replica, expected, &verdict.outcomes, events));
+            results.push(check_outcomes(replica, expected, &verdict.outcomes, events));
         }
-        checked.extend(self.event.iter().map(|expected| check_events(expected, events)));
-        checked
+        results.extend(self.event.iter().map(|expected| check_events(expected, events)));
+        results
     }
 }
 
@@ -83,27 +83,27 @@ fn check_findings(what: &str, bound: Bound, found: &[Finding]) -> ExpectationRes
     if let Some(first) = certain.first() {
         observed += &format!(": {}", readable_slots(&first.text));
     }
-    let (least, most) = (certain.len() as u64, found.len() as u64);
-    let holds = (least..=most).all(|count| bound.holds(count));
+    let (min_count, max_count) = (certain.len() as u64, found.len() as u64);
+    let holds = (min_count..=max_count).all(|count| bound.holds(count));
     ExpectationResult {
         what: what.to_owned(),
         expected: bound.to_string(),
         observed,
         holds,
-        undecided: !holds && (least..=most).any(|count| bound.holds(count)),
+        undecided: !holds && (min_count..=max_count).any(|count| bound.holds(count)),
         first_event: first_excess(bound, &certain).and_then(|finding| finding.events.last().copied()),
     }
 }
 
 fn check_effects(bound: Bound, verdict: &Verdict, events: &[Event]) -> ExpectationResult {
     let most = u64::from(verdict.most_effects());
-    let mut of_slot: BTreeMap<&Slot, Vec<u64>> = BTreeMap::new();
+    let mut accepted_by_slot: BTreeMap<&Slot, Vec<u64>> = BTreeMap::new();
     for event in sorted_by_time(events) {
         if let Kind::EffectSettled { slot, answer: EffectAnswer::Accepted, .. } = &event.kind {
-            of_slot.entry(slot).or_default().push(event.seq);
+            accepted_by_slot.entry(slot).or_default().push(event.seq);
         }
     }
-    let first_event = of_slot.values().filter_map(|seqs| first_excess(bound, seqs)).min().copied();
+    let first_event = accepted_by_slot.values().filter_map(|seqs| first_excess(bound, seqs)).min().copied();
     ExpectationResult {
         what: "effects per slot".to_owned(),
         expected: bound.to_string(),
@@ -119,9 +119,12 @@ fn check_missed(bound: Bound, verdict: &Verdict, events: &[Event]) -> Expectatio
     let count = missed.len() as u64;
     // A count that was cut proves only that a limit was reached.
     let undecided = verdict.has_unlisted_slots && bound.max.map_or(count < bound.min, |max| count <= max);
-    let fired = |missed: &Slot| {
-        let is = |event: &&Event| matches!(&event.kind, Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } if slot == missed);
-        events.iter().find(is).map(|event| event.seq)
+    let first_firing_seq = |missed: &Slot| {
+        let fires_slot = |event: &&Event| match &event.kind {
+            Kind::SlotFired { slot, .. } | Kind::SlotDue { slot, .. } => slot == missed,
+            _ => false,
+        };
+        events.iter().find(fires_slot).map(|event| event.seq)
     };
     ExpectationResult {
         what: "missed slots".to_owned(),
@@ -129,20 +132,20 @@ fn check_missed(bound: Bound, verdict: &Verdict, events: &[Event]) -> Expectatio
         observed: verdict.missed_in_words(),
         holds: bound.holds(count) && !undecided,
         undecided,
-        first_event: first_excess(bound, missed).and_then(fired),
+        first_event: first_excess(bound, missed).and_then(first_firing_seq),
     }
 }
 
 /// Checks that every lock takeover took a time within `bound`. Fails if there was no takeover, because nothing was
 /// tested then.
 fn check_takeovers(bound: Bound, takeovers: &[Option<u64>]) -> ExpectationResult {
-    let shown = |ms: &Option<u64>| ms.map_or_else(|| "none".to_owned(), |ms| format!("{ms} ms"));
+    let format_ms = |ms: &Option<u64>| ms.map_or_else(|| "none".to_owned(), |ms| format!("{ms} ms"));
     ExpectationResult {
         what: "takeover".to_owned(),
         expected: format!("{bound} ms"),
         observed: match takeovers {
             [] => "no fault hit a lock holder".to_owned(),
-            _ => takeovers.iter().map(shown).collect::<Vec<_>>().join(", "),
+            _ => takeovers.iter().map(format_ms).collect::<Vec<_>>().join(", "),
         },
         holds: !takeovers.is_empty() && takeovers.iter().all(|ms| ms.is_some_and(|ms| bound.holds(ms))),
         undecided: false,
@@ -157,7 +160,7 @@ fn check_outcomes(
     events: &[Event],
 ) -> ExpectationResult {
     let observed = found.get(replica).map_or(&[][..], |outcomes| &outcomes[..]);
-    let differs = (0..expected.len().max(observed.len())).find(|at| expected.get(*at) != observed.get(*at));
+    let first_difference = (0..expected.len().max(observed.len())).find(|at| expected.get(*at) != observed.get(*at));
     let list = |outcomes: &[Outcome]| match outcomes {
         [] => "none".to_owned(),
         _ => outcomes.iter().map(|outcome| outcome.name()).collect::<Vec<_>>().join(", "),
@@ -166,9 +169,9 @@ fn check_outcomes(
         what: format!("outcomes of {replica}"),
         expected: list(expected),
         observed: list(observed),
-        holds: differs.is_none(),
+        holds: first_difference.is_none(),
         undecided: false,
-        first_event: differs.and_then(|at| last_event_of_attempt(replica, at, events)),
+        first_event: first_difference.and_then(|at| last_event_of_attempt(replica, at, events)),
     }
 }
 
@@ -215,7 +218,7 @@ fn check_events(expected: &ExpectEvent, events: &[Event]) -> ExpectationResult {
     }
 
     if count < expected.count.min {
-        observed += &nearest(expected, events);
+        observed += &nearest_event_hint(expected, events);
     }
     let first_event = first_excess(expected.count, &matching).or(too_late).or(group_excess);
     ExpectationResult {
@@ -228,35 +231,38 @@ fn check_events(expected: &ExpectEvent, events: &[Event]) -> ExpectationResult {
     }
 }
 
-/// Returns the largest group of events that fall within `of.ms` milliseconds. Events without the field `of.by` are
-/// ignored.
-fn largest_group<'a>(of: &AtOnce, events: &[&'a Event]) -> Vec<&'a Event> {
-    let when_us = |event: &Event| match &of.by {
+/// Returns the largest group of events that fall within `window.ms` milliseconds. Events without the field
+/// `window.by` are ignored.
+fn largest_group<'a>(window: &AtOnce, events: &[&'a Event]) -> Vec<&'a Event> {
+    let time_us = |event: &Event| match &window.by {
         None => Some(event.at_us),
         Some(field) => serde_json::to_value(&event.kind).ok()?.get(field)?.as_u64().map(|ms| ms.saturating_mul(1000)),
     };
-    let mut timed: Vec<(u64, &Event)> = events.iter().filter_map(|event| Some((when_us(event)?, *event))).collect();
-    timed.sort_by_key(|(when_us, _)| *when_us);
-    let from = |at: usize| {
-        let near = timed[at..].iter().take_while(|(when_us, _)| when_us - timed[at].0 < of.ms.saturating_mul(1000));
-        &timed[at..at + near.count()]
+    let mut timed: Vec<(u64, &Event)> = events.iter().filter_map(|event| Some((time_us(event)?, *event))).collect();
+    timed.sort_by_key(|(time_us, _)| *time_us);
+    let group_starting_at = |start: usize| {
+        let in_window =
+            timed[start..].iter().take_while(|(time_us, _)| time_us - timed[start].0 < window.ms.saturating_mul(1000));
+        &timed[start..start + in_window.count()]
     };
-    let most = (0..timed.len()).map(from).max_by_key(|group| group.len()).unwrap_or_default();
-    most.iter().map(|(_, event)| *event).collect()
+    let largest = (0..timed.len()).map(group_starting_at).max_by_key(|group| group.len()).unwrap_or_default();
+    largest.iter().map(|(_, event)| *event).collect()
 }
 
 /// Describes the event that best matches the pattern, as a hint when an expected event is missing.
-fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
+fn nearest_event_hint(expected: &ExpectEvent, events: &[Event]) -> String {
     let mut best: Option<(usize, &Event)> = None;
     for event in sorted_by_time(events).into_iter().filter(|event| !expected.event.matches(event)) {
-        if let Some(near) = expected.event.match_score(event).filter(|near| best.is_none_or(|(most, _)| *near > most)) {
-            best = Some((near, event));
+        if let Some(score) =
+            expected.event.match_score(event).filter(|score| best.is_none_or(|(best_score, _)| *score > best_score))
+        {
+            best = Some((score, event));
         }
     }
     match best {
         Some((_, event)) => {
-            let told = sentence(event, &events[0]);
-            format!("; nearest is event {}: {told}{}", event.seq, differences(&expected.event, event))
+            let description = sentence(event, &events[0]);
+            format!("; nearest is event {}: {description}{}", event.seq, differences(&expected.event, event))
         }
         None if expected.event.replica.is_none() && expected.event.fields.is_empty() => String::new(),
         None => format!("; the log has no other event of kind `{}`", expected.event.kind),
@@ -265,10 +271,10 @@ fn nearest(expected: &ExpectEvent, events: &[Event]) -> String {
 
 /// Describes a pattern, with its values as the scenario file has them.
 fn pattern_in_words(pattern: &EventPattern) -> String {
-    let of = pattern.replica.as_ref().map_or(String::new(), |replica| format!(" of {replica}"));
+    let of_replica = pattern.replica.as_ref().map_or(String::new(), |replica| format!(" of {replica}"));
     let fields = pattern.fields.iter().map(|(field, value)| format!("{field} = {}", toml_text::json(value)));
     let fields = fields.collect::<Vec<_>>().join(", ");
-    format!("{}{of}{}{fields}", pattern.kind, if fields.is_empty() { "" } else { " with " })
+    format!("{}{of_replica}{}{fields}", pattern.kind, if fields.is_empty() { "" } else { " with " })
 }
 
 /// Names the fields in which an event differs from a pattern, with the values that would match it.

@@ -22,18 +22,19 @@ enum Actor {
     All,
 }
 
-/// A restart takes real time, which the short lease of an own lock would not outlast.
-const OWN_RESTART_LEASE_MS: u64 = 60_000;
+/// The minimum lease of an own lock when its store restarts. A restart takes real time, which a short lease would not
+/// outlast.
+const OWN_LOCK_LEASE_FOR_RESTART_MS: u64 = 60_000;
 
 /// The scenario of one tick with this incident. `None` if the incident cannot happen to the lock.
-pub fn script(incident: Incident, wanted: &Setup) -> Option<Scenario> {
-    script_among(incident, &Setup { replicas: Vec::new(), ..wanted.clone() }, 2)
+pub fn script(incident: Incident, base_setup: &Setup) -> Option<Scenario> {
+    script_among(incident, &Setup { replicas: Vec::new(), ..base_setup.clone() }, 2)
 }
 
 /// Like [`script`], with so many replicas, but at least two. They keep their names, and the first one plays A.
-pub fn script_among(incident: Incident, wanted: &Setup, replicas: usize) -> Option<Scenario> {
-    let info = wanted.info(&wanted.strategy).filter(|_| wanted.allows(incident))?;
-    let setup = setup_for(incident, wanted, replicas.max(2));
+pub fn script_among(incident: Incident, base_setup: &Setup, replicas: usize) -> Option<Scenario> {
+    let info = base_setup.info(&base_setup.strategy).filter(|_| base_setup.allows(incident))?;
+    let setup = setup_for(incident, base_setup, replicas.max(2));
     let schedule = setup.catalog().into_iter().next()?.name;
     let mut script = IncidentScript { setup, info, schedule, actions: Vec::new() };
     match incident {
@@ -59,21 +60,21 @@ pub fn script_among(incident: Incident, wanted: &Setup, replicas: usize) -> Opti
     })
 }
 
-/// The wanted set-up, with what the story takes for granted: equal replicas that do not wait for a busy lock, and
+/// `base_setup`, with what the incident takes for granted: equal replicas that do not wait for a busy lock, and
 /// a job that fits into its lease, unless the story needs a long one.
-fn setup_for(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
+fn setup_for(incident: Incident, base_setup: &Setup, replicas: usize) -> Setup {
     let by_hand = Setup::by_hand();
     let mut setup = Setup {
-        replicas: wanted.replicas_resized(replicas),
+        replicas: base_setup.replicas_resized(replicas),
         replica: Default::default(),
         gated: Gated::Yes(Vec::new()),
         cron: false,
-        retry: wanted.retry || wanted.retries_by_itself(),
+        retry: base_setup.retry || base_setup.retries_by_itself(),
         acquire_timeout_ms: 0,
-        work_ms: wanted.work_ms.min(by_hand.work_ms),
-        store_timeout_ms: wanted.store_timeout_ms.max(by_hand.store_timeout_ms),
-        node_timeout_ms: wanted.node_timeout_ms.max(by_hand.node_timeout_ms),
-        ..wanted.clone()
+        work_ms: base_setup.work_ms.min(by_hand.work_ms),
+        store_timeout_ms: base_setup.store_timeout_ms.max(by_hand.store_timeout_ms),
+        node_timeout_ms: base_setup.node_timeout_ms.max(by_hand.node_timeout_ms),
+        ..base_setup.clone()
     };
     setup.schedules.iter_mut().for_each(|schedule| schedule.work_ms = None);
     if incident == Incident::NetworkPartition {
@@ -84,7 +85,7 @@ fn setup_for(incident: Incident, wanted: &Setup, replicas: usize) -> Setup {
         setup.work_ms = setup.lease_ms.next_multiple_of(1000) / 2 * 3;
     }
     if incident == Incident::StoreRestarts && setup.strategy.own().is_some() {
-        setup.lease_ms = setup.lease_ms.max(OWN_RESTART_LEASE_MS);
+        setup.lease_ms = setup.lease_ms.max(OWN_LOCK_LEASE_FOR_RESTART_MS);
     }
     setup
 }
@@ -99,35 +100,35 @@ struct IncidentScript {
 impl IncidentScript {
     fn wake_together(&mut self) {
         if self.has_fleet() {
-            self.wake(All);
-            self.run(All, Milestone::Done);
+            self.fire_tick(All);
+            self.step_until(All, Milestone::Done);
         } else {
             self.b_asks_before_a_pays();
-            self.run(A, Milestone::Done);
+            self.step_until(A, Milestone::Done);
         }
         self.retry(B, Milestone::Done);
     }
 
     fn late_timer(&mut self) {
-        self.wake(A);
-        self.run(A, Milestone::Done);
-        self.wake(B);
-        self.run(B, Milestone::Done);
+        self.fire_tick(A);
+        self.step_until(A, Milestone::Done);
+        self.fire_tick(B);
+        self.step_until(B, Milestone::Done);
     }
 
     fn long_job(&mut self) {
-        self.wake(All);
-        self.run(A, Milestone::Work);
-        self.run(B, Milestone::Work);
+        self.fire_tick(All);
+        self.step_until(A, Milestone::Work);
+        self.step_until(B, Milestone::Work);
         self.actions.push(Action::PassLease);
         self.retry(B, Milestone::Work);
-        self.run(A, Milestone::Done);
-        self.run(B, Milestone::Done);
+        self.step_until(A, Milestone::Done);
+        self.step_until(B, Milestone::Done);
     }
 
-    fn crash(&mut self, at: Milestone) {
+    fn crash(&mut self, milestone: Milestone) {
         self.b_asks_before_a_pays();
-        self.run(A, at);
+        self.step_until(A, milestone);
         self.actions.push(Action::Kill(self.names(A)));
         if self.info.has_lease || self.setup.strategy.own().is_some() {
             self.actions.push(Action::PassLease);
@@ -140,16 +141,16 @@ impl IncidentScript {
         self.actions.extend([Action::Pause(self.names(A)), Action::PassLease]);
         self.retry(B, Milestone::Done);
         self.actions.push(Action::Resume(self.names(A)));
-        self.run(A, Milestone::Done);
+        self.step_until(A, Milestone::Done);
     }
 
     fn lost_reply(&mut self) {
-        self.wake(All);
-        self.run(A, Milestone::Send);
+        self.fire_tick(All);
+        self.step_until(A, Milestone::Send);
         self.actions.push(Action::LoseReply(self.links_of_a()));
         self.step(A);
-        self.run(B, Milestone::Done);
-        self.run(A, Milestone::Done);
+        self.step_until(B, Milestone::Done);
+        self.step_until(A, Milestone::Done);
         // Most locks give back what they may have got. These may leave it in the store until it expires.
         let is_left_behind = matches!(self.info.lock_at, LockAt::Queue | LockAt::LeaseObject);
         if is_left_behind || self.setup.strategy.variant.is_some() {
@@ -162,20 +163,20 @@ impl IncidentScript {
     /// A is cut off from the store during a long job, so its renewals fail. It works on, and the network is back only
     /// after the job.
     fn partition(&mut self) {
-        self.wake(All);
-        self.run(A, Milestone::Work);
-        self.run(B, Milestone::Done);
+        self.fire_tick(All);
+        self.step_until(A, Milestone::Work);
+        self.step_until(B, Milestone::Done);
         self.actions.extend([Action::Cut(self.links_of_a()), Action::PassLease]);
         self.retry(B, Milestone::Work);
-        self.run(A, Milestone::Leave);
-        self.run(B, Milestone::Done);
+        self.step_until(A, Milestone::Leave);
+        self.step_until(B, Milestone::Done);
         self.actions.push(Action::Heal { links: self.links_of_a(), drop: false });
-        self.run(A, Milestone::Done);
+        self.step_until(A, Milestone::Done);
     }
 
     fn restart(&mut self, store: Endpoint) {
-        self.wake(A);
-        self.run(A, Milestone::Effect);
+        self.fire_tick(A);
+        self.step_until(A, Milestone::Effect);
         if store == Endpoint::Postgres {
             self.actions.push(Action::Postgres(PostgresAction::Restart));
         } else {
@@ -194,12 +195,12 @@ impl IncidentScript {
             _ => (Endpoint::Postgres, Endpoint::PostgresReplica),
         };
         self.actions.push(Action::Cut(LinkSet { replica: Vec::new(), endpoint: vec![standby] }));
-        self.wake(A);
+        self.fire_tick(A);
         if self.setup.strategy.variant.as_deref() == Some(SYNC_STANDBY.name) {
             // Without its standby, Postgres confirms nothing, not even the release of a failed try.
             self.step(A);
         } else {
-            self.run(A, Milestone::Effect);
+            self.step_until(A, Milestone::Effect);
         }
         self.actions.push(Action::Failover(store));
         self.b_asks_late();
@@ -207,17 +208,17 @@ impl IncidentScript {
 
     /// B gets the tick only now. If it gets the lock too, A pays first.
     fn b_asks_late(&mut self) {
-        self.wake(B);
-        self.run(B, Milestone::Effect);
-        self.run(A, Milestone::Done);
-        self.run(B, Milestone::Done);
+        self.fire_tick(B);
+        self.step_until(B, Milestone::Effect);
+        self.step_until(A, Milestone::Done);
+        self.step_until(B, Milestone::Done);
     }
 
     /// Both get the tick. A is about to pay when B asks for the lock. A fleet asks right after A.
     fn b_asks_before_a_pays(&mut self) {
-        self.wake(All);
-        self.run(if self.has_fleet() { All } else { A }, Milestone::Effect);
-        self.run(B, Milestone::Done);
+        self.fire_tick(All);
+        self.step_until(if self.has_fleet() { All } else { A }, Milestone::Effect);
+        self.step_until(B, Milestone::Done);
     }
 
     fn links_of_a(&self) -> LinkSet {
@@ -228,34 +229,34 @@ impl IncidentScript {
         self.setup.replicas.len() > 2
     }
 
-    fn names(&self, part: Actor) -> Vec<String> {
+    fn names(&self, actor: Actor) -> Vec<String> {
         let all = &self.setup.replicas;
-        match part {
+        match actor {
             A => all[..1].to_vec(),
             B => all[1..].to_vec(),
             All => all.clone(),
         }
     }
 
-    fn wake(&mut self, part: Actor) {
-        let to = Some(self.names(part));
+    fn fire_tick(&mut self, actor: Actor) {
+        let to = Some(self.names(actor));
         let again = self.actions.iter().any(|action| matches!(action, Action::Fire(_)));
         self.actions.push(Action::Fire(Fire { schedule: self.schedule.clone(), to, again }));
     }
 
-    fn retry(&mut self, part: Actor, until: Milestone) {
+    fn retry(&mut self, actor: Actor, until: Milestone) {
         if self.setup.retry && self.info.lock_at != LockAt::Nowhere {
-            self.step(part);
-            self.run(part, until);
+            self.step(actor);
+            self.step_until(actor, until);
         }
     }
 
-    fn step(&mut self, part: Actor) {
-        self.actions.push(Action::step(&self.names(part), None));
+    fn step(&mut self, actor: Actor) {
+        self.actions.push(Action::step(&self.names(actor), None));
     }
 
-    fn run(&mut self, part: Actor, until: Milestone) {
-        self.actions.push(Action::step(&self.names(part), Some(until)));
+    fn step_until(&mut self, actor: Actor, until: Milestone) {
+        self.actions.push(Action::step(&self.names(actor), Some(until)));
     }
 }
 
@@ -277,8 +278,8 @@ mod tests {
                 let text = scenario.to_toml();
                 assert_eq!(Scenario::parse(&text).expect(&text).setup, scenario.setup);
                 let shared = MissingCapabilities(vec![MissingCapability::OwnStores]);
-                let of_script = shared.of_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action));
-                assert_eq!(shared.of_incident(&scenario.setup, incident), of_script, "{text}");
+                let of_script = shared.needed_by_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action));
+                assert_eq!(shared.needed_by_incident(&scenario.setup, incident), of_script, "{text}");
             }
         }
         left_out.sort();

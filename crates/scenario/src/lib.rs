@@ -91,11 +91,11 @@ impl Scenario {
 
     /// Returns the initial strategy, followed by each strategy that a `set` step switches to.
     pub fn strategies(&self) -> Vec<&StrategyName> {
-        let set = self.steps.iter().filter_map(|step| match &step.action {
+        let switched_to = self.steps.iter().filter_map(|step| match &step.action {
             Action::Set(change) => change.strategy.as_ref(),
             _ => None,
         });
-        let mut all: Vec<&StrategyName> = std::iter::once(&self.setup.strategy).chain(set).collect();
+        let mut all: Vec<&StrategyName> = std::iter::once(&self.setup.strategy).chain(switched_to).collect();
         all.dedup();
         all
     }

@@ -10,7 +10,7 @@ use crate::action::to_toml_inline;
 /// `first` is the first event of its log.
 pub fn sentence(event: &Event, first: &Event) -> String {
     let ms = event.at_us.saturating_sub(first.at_us) / 1000;
-    format!("{}.{:03} s into the run, {}", ms / 1000, ms % 1000, readable_slots(&clause(event)))
+    format!("{}.{:03} s into the run, {}", ms / 1000, ms % 1000, readable_slots(&describe_event(event)))
 }
 
 /// Rewrites each slot id in `text`, such as `mail@1798761600000`, as `mail (2027-01-01 00:00:00 UTC)`. The locks of
@@ -19,22 +19,22 @@ pub fn readable_slots(text: &str) -> String {
     let readable = |word: &str| {
         let id = word.trim_end_matches([',', ':', ';']);
         match id.parse::<Slot>() {
-            Ok(slot) => format!("{} ({}){}", slot.schedule, time(slot.fire_ms), &word[id.len()..]),
+            Ok(slot) => format!("{} ({}){}", slot.schedule, format_time(slot.fire_ms), &word[id.len()..]),
             Err(_) => word.to_owned(),
         }
     };
     text.split(' ').map(readable).collect::<Vec<_>>().join(" ")
 }
 
-fn time(unix_ms: i64) -> String {
+fn format_time(unix_ms: i64) -> String {
     match DateTime::from_timestamp_millis(unix_ms) {
         Some(time) => time.format("%Y-%m-%d %H:%M:%S%.f UTC").to_string(),
         None => format!("{unix_ms} ms after 1970"),
     }
 }
 
-fn clause(event: &Event) -> String {
-    let who = match &event.source {
+fn describe_event(event: &Event) -> String {
+    let source = match &event.source {
         Source::Runner => "the lab".to_owned(),
         Source::Replica { name, .. } => name.clone(),
         Source::Link { replica, endpoint } => format!("the link between {replica} and {endpoint}"),
@@ -53,86 +53,97 @@ fn clause(event: &Event) -> String {
         Kind::FaultBegan { what, .. } => format!("a fault began: {what}"),
         Kind::FaultEnded { what, .. } => format!("a fault ended: {what}"),
         Kind::Outsider { to, text, answer } => format!("the lab sent `{text}` to {to}, which answered: {answer}"),
-        Kind::Trouble { problem } => format!("{who} reported a problem: {}", problem.text),
+        Kind::Trouble { problem } => format!("{source} reported a problem: {}", problem.text),
         Kind::Ended { .. } => "the run ended".to_owned(),
         Kind::Undone { .. } => "a move was undone, and the earlier ones were made again".to_owned(),
         Kind::TimePassed { .. } => "time passed between two moves".to_owned(),
         Kind::TimeRepeated { ms } => format!("{ms} ms passed"),
         Kind::BrokenOff { .. } => "the run was broken off".to_owned(),
-        Kind::Ready => format!("{who} was ready"),
-        Kind::CatalogBound { .. } => format!("{who} read the schedules and set its timers"),
-        Kind::TimeSet { time_ms } => format!("{who} set its scripted clock to {}", time(*time_ms)),
-        Kind::SlotsUnlisted { first } => format!("{who} missed more ticks than it logs, from {first} on"),
+        Kind::Ready => format!("{source} was ready"),
+        Kind::CatalogBound { .. } => format!("{source} read the schedules and set its timers"),
+        Kind::TimeSet { time_ms } => format!("{source} set its scripted clock to {}", format_time(*time_ms)),
+        Kind::SlotsUnlisted { first } => format!("{source} missed more ticks than it logs, from {first} on"),
         Kind::ClockSet { shift_ms, elapsed_ms } => {
-            format!("{who} shifted its wall clock by {shift_ms} ms, and its lease clock by {elapsed_ms} ms")
+            format!("{source} shifted its wall clock by {shift_ms} ms, and its lease clock by {elapsed_ms} ms")
         }
-        Kind::SessionOpened { endpoint, session, .. } => format!("{who} opened the session {session} to {endpoint}"),
+        Kind::SessionOpened { endpoint, session, .. } => format!("{source} opened the session {session} to {endpoint}"),
         Kind::SessionClosed { endpoint, session, why } => {
-            format!("{who}'s session {session} to {endpoint} was closed{}", because(why))
+            format!("{source}'s session {session} to {endpoint} was closed{}", reason_suffix(why))
         }
-        Kind::SlotDue { slot, .. } => format!("the tick {slot} became due at {who}"),
-        Kind::SlotTaken { slot, .. } => format!("{who} took the tick {slot} from the queue"),
-        Kind::Task { from, to, .. } => format!("{who}'s task went from {} to {}", from.name(), to.name()),
-        Kind::Strategy { from, on, to, .. } => format!("{who}'s strategy went from {from} to {to} ({on})"),
-        Kind::GateReached { gate, .. } => format!("{who} reached the gate {gate}"),
-        Kind::GatePassed { gate, .. } => format!("{who} passed the gate {gate}"),
-        Kind::Sent { lock, command, .. } => format!("{who} sent `{}` for {lock} to {}", command.name, command.to),
-        Kind::Answered { name, lock, reply, .. } => format!("{who}'s `{name}` for {lock} {}", result(reply)),
-        Kind::Granted { lock, epoch, .. } => format!("{who} got the lock {lock}{}", with_epoch(*epoch)),
-        Kind::Extended { .. } => format!("{who} renewed its lease"),
+        Kind::SlotDue { slot, .. } => format!("the tick {slot} became due at {source}"),
+        Kind::SlotTaken { slot, .. } => format!("{source} took the tick {slot} from the queue"),
+        Kind::Task { from, to, .. } => format!("{source}'s task went from {} to {}", from.name(), to.name()),
+        Kind::Strategy { from, on, to, .. } => format!("{source}'s strategy went from {from} to {to} ({on})"),
+        Kind::GateReached { gate, .. } => format!("{source} reached the gate {gate}"),
+        Kind::GatePassed { gate, .. } => format!("{source} passed the gate {gate}"),
+        Kind::Sent { lock, command, .. } => format!("{source} sent `{}` for {lock} to {}", command.name, command.to),
+        Kind::Answered { name, lock, reply, .. } => format!("{source}'s `{name}` for {lock} {}", describe_reply(reply)),
+        Kind::Granted { lock, epoch, .. } => format!("{source} got the lock {lock}{}", epoch_suffix(*epoch)),
+        Kind::Extended { .. } => format!("{source} renewed its lease"),
         Kind::Entered { lock, epoch, .. } => {
-            format!("{who} entered the critical section of {lock}{}", with_epoch(*epoch))
+            format!("{source} entered the critical section of {lock}{}", epoch_suffix(*epoch))
         }
-        Kind::StopAsked { .. } => format!("{who} asked its handler to stop"),
-        Kind::WorkEnded { how: WorkEnd::Done, .. } => format!("{who}'s handler finished its work"),
-        Kind::WorkEnded { how: WorkEnd::Stopped, .. } => format!("{who}'s handler stopped early"),
-        Kind::WorkEnded { how: WorkEnd::Failed, .. } => format!("{who}'s handler failed"),
+        Kind::StopAsked { .. } => format!("{source} asked its handler to stop"),
+        Kind::WorkEnded { how: WorkEnd::Done, .. } => format!("{source}'s handler finished its work"),
+        Kind::WorkEnded { how: WorkEnd::Stopped, .. } => format!("{source}'s handler stopped early"),
+        Kind::WorkEnded { how: WorkEnd::Failed, .. } => format!("{source}'s handler failed"),
         Kind::EffectSent { slot, sink, epoch, .. } => {
-            format!("{who} sent its payment for the tick {slot} to the {sink}{}", with_epoch(*epoch))
+            format!("{source} sent its payment for the tick {slot} to the {sink}{}", epoch_suffix(*epoch))
         }
-        Kind::EffectAnswered { answer, .. } => format!("{who} noted that its payment {}", effect_result(answer)),
-        Kind::Left { lock, why, .. } => format!("{who} left the critical section of {lock}{}", because(why)),
+        Kind::EffectAnswered { answer, .. } => {
+            format!("{source} noted that its payment {}", describe_effect_answer(answer))
+        }
+        Kind::Left { lock, why, .. } => format!("{source} left the critical section of {lock}{}", reason_suffix(why)),
         Kind::Finished { slot, outcome, why, .. } => {
-            format!("{who} finished the tick {slot} as {}{}", outcome.name(), because(why))
+            format!("{source} finished the tick {slot} as {}{}", outcome.name(), reason_suffix(why))
         }
         Kind::LinkPassed { direction, name, .. } => {
-            let of = name.as_ref().map_or(String::new(), |name| format!(" of `{name}`"));
-            format!("{who} passed on a {}{of}", <&str>::from(direction))
+            let of_command = name.as_ref().map_or(String::new(), |name| format!(" of `{name}`"));
+            format!("{source} passed on a {}{of_command}", <&str>::from(direction))
         }
-        Kind::AdapterTraffic { direction, text, .. } => format!("{who} saw the {} `{text}`", <&str>::from(direction)),
-        Kind::Application { note } => format!("{who} noted: {note}"),
-        Kind::RetryPlanned { slot, .. } => format!("{who} planned to retry the tick {slot}"),
-        Kind::RetryDropped { slot, .. } => format!("{who} stopped retrying the tick {slot}"),
-        Kind::FoundDone { slot, .. } => format!("{who} found the done mark of the tick {slot}"),
-        Kind::MarkedDone { slot, .. } => format!("{who} marked the tick {slot} as done"),
-        Kind::AdapterOutput { text } => format!("{who}'s adapter wrote: {text}"),
+        Kind::AdapterTraffic { direction, text, .. } => {
+            format!("{source} saw the {} `{text}`", <&str>::from(direction))
+        }
+        Kind::Application { note } => format!("{source} noted: {note}"),
+        Kind::RetryPlanned { slot, .. } => format!("{source} planned to retry the tick {slot}"),
+        Kind::RetryDropped { slot, .. } => format!("{source} stopped retrying the tick {slot}"),
+        Kind::FoundDone { slot, .. } => format!("{source} found the done mark of the tick {slot}"),
+        Kind::MarkedDone { slot, .. } => format!("{source} marked the tick {slot} as done"),
+        Kind::AdapterOutput { text } => format!("{source}'s adapter wrote: {text}"),
         Kind::AdapterFailed { name, text, .. } => format!("{name}'s adapter failed: {text}"),
         Kind::StoreSays { lock, state, owner, .. } => {
             let owner = owner.as_ref().map_or(String::new(), |owner| format!(", with {} as its owner", owner.replica));
-            format!("{who} showed the lock {lock} as {}{owner}", state.name().to_lowercase())
+            format!("{source} showed the lock {lock} as {}{owner}", state.name().to_lowercase())
         }
         Kind::Row { table, key, row: Some(_) } => format!("the row {key} of the table {table} was written"),
         Kind::Row { table, key, row: None } => format!("the row {key} of the table {table} was deleted"),
-        Kind::Key { key, value: Some(_), .. } => format!("{who} had the key {key}"),
-        Kind::Key { key, value: None, .. } => format!("{who} did not have the key {key}"),
+        Kind::Key { key, value: Some(_), .. } => format!("{source} had the key {key}"),
+        Kind::Key { key, value: None, .. } => format!("{source} did not have the key {key}"),
         Kind::Audited { attempt, slot, outcome, .. } => {
             format!("the audit table recorded the tick {slot} as {} by {}", outcome.name(), attempt.replica)
         }
         Kind::EffectSettled { attempt, slot, answer: EffectAnswer::Accepted, nth: nth @ 2.., .. } => {
-            format!("{who} accepted {}'s payment for the tick {slot}, which then had {nth} payments", attempt.replica)
+            format!(
+                "{source} accepted {}'s payment for the tick {slot}, which then had {nth} payments",
+                attempt.replica
+            )
         }
         Kind::EffectSettled { attempt, slot, answer, .. } => {
-            format!("{}'s payment for the tick {slot} reached {who} and {}", attempt.replica, effect_result(answer))
+            format!(
+                "{}'s payment for the tick {slot} reached {source} and {}",
+                attempt.replica,
+                describe_effect_answer(answer)
+            )
         }
     }
 }
 
-fn because(why: &LoggedWhy) -> String {
+fn reason_suffix(why: &LoggedWhy) -> String {
     let why = why.to_string();
     if why.is_empty() { why } else { format!(" ({why})") }
 }
 
-fn with_epoch(epoch: Option<u64>) -> String {
+fn epoch_suffix(epoch: Option<u64>) -> String {
     epoch.map_or(String::new(), |epoch| format!(" with fencing token {epoch}"))
 }
 
@@ -145,7 +156,7 @@ fn process_change(state: ProcessState) -> &'static str {
     }
 }
 
-fn effect_result(answer: &EffectAnswer) -> String {
+fn describe_effect_answer(answer: &EffectAnswer) -> String {
     match answer {
         EffectAnswer::Accepted => "was accepted".to_owned(),
         _ if answer.is_ignored_repeat() => "was ignored as a repeat".to_owned(),
@@ -157,7 +168,7 @@ fn effect_result(answer: &EffectAnswer) -> String {
     }
 }
 
-fn result(reply: &Reply) -> String {
+fn describe_reply(reply: &Reply) -> String {
     match reply {
         Reply::Rows { affected: 1, .. } => "affected 1 row".to_owned(),
         Reply::Rows { affected, .. } => format!("affected {affected} rows"),

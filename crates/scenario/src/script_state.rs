@@ -13,12 +13,12 @@ use super::read::hints::{hint, list};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ImpossibleStep {
     /// The word in the scenario step that the error points to. If `None`, the error points to the action's name.
-    pub(super) about: Option<String>,
+    pub(super) highlighted_word: Option<String>,
     pub(super) what: String,
     /// The valid alternatives, shown as a hint below the error. May be empty.
     pub(super) allowed: String,
     /// Whether the action is impossible regardless of the earlier steps.
-    is_always: bool,
+    is_unconditional: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -57,19 +57,19 @@ impl ScriptState {
                 self.check_fired();
                 self.check_known(name);
             }
-            Action::Add(names) => self.check_room(names),
-            Action::Set(change) => self.set(change),
-            Action::Role(role) => self.role(role),
+            Action::Add(names) => self.check_replica_limit(names),
+            Action::Set(change) => self.apply_setup_change(change),
+            Action::Role(role) => self.check_role(role),
             Action::Schedule(update) => self.update_catalog(update),
-            Action::Time(_) => self.time(),
+            Action::Time(_) => self.check_scripted_clock(),
             _ => {}
         }
         for obstacle in self.situation.obstacles(action, &self.setup) {
-            self.explain(action, obstacle);
+            self.report_obstacle(action, obstacle);
         }
         self.situation.predict(action);
         let problems = std::mem::take(&mut self.problems);
-        problems.into_iter().filter(|problem| problem.is_always || !was_uncertain).collect()
+        problems.into_iter().filter(|problem| problem.is_unconditional || !was_uncertain).collect()
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
@@ -81,14 +81,14 @@ impl ScriptState {
         self.situation.replica(name).is_some() || self.situation.was_removed(name)
     }
 
-    fn explain(&mut self, action: &Action, obstacle: Obstacle) {
+    fn report_obstacle(&mut self, action: &Action, obstacle: Obstacle) {
         match obstacle {
             Obstacle::NoReplica { name, .. } => self.check_known(&name),
             Obstacle::Removed(name) => self.add_problem(&name, format!("`{name}` was removed"), list(self.names())),
             Obstacle::Exists(name) => {
                 self.add_problem(&name, format!("there is a replica `{name}` already"), "another name");
             }
-            Obstacle::Replica(name, status) => self.explain_status(action, &name, status),
+            Obstacle::Replica(name, status) => self.report_wrong_status(action, &name, status),
             Obstacle::Store(store, status) => {
                 let (state, remedy) = match status {
                     Status::Running => ("is running", "`pause` or `kill` it first"),
@@ -99,10 +99,10 @@ impl ScriptState {
             }
             Obstacle::NoGates => {
                 self.problems.push(ImpossibleStep {
-                    about: None,
+                    highlighted_word: None,
                     what: "this run has no gates".to_owned(),
                     allowed: "set `gated = true` in `[setup]`, or use `wait` instead of `advance`".to_owned(),
-                    is_always: true,
+                    is_unconditional: true,
                 });
                 // Pretend that gates are enabled, so that later steps do not repeat this error.
                 self.setup.gated = Setup::default().gated;
@@ -131,15 +131,17 @@ impl ScriptState {
         }
     }
 
-    fn explain_status(&mut self, action: &Action, name: &str, status: Status) {
-        let fits = |other: &&str| {
+    fn report_wrong_status(&mut self, action: &Action, name: &str, status: Status) {
+        let can_take_action = |other: &&str| {
             self.situation.obstacles(&action.clone().renamed(|_| (*other).to_owned()), &self.setup).is_empty()
         };
-        let others = || list(self.names().filter(fits));
+        let possible_replicas = || list(self.names().filter(can_take_action));
         let (state, remedy) = match (action, status) {
-            (Action::Start(_), _) => ("was not killed", others()),
-            (Action::Pause(_), Status::Paused) => ("is paused already", others()),
-            (Action::Pause(_) | Action::Resume(_) | Action::Kill(_), Status::Killed) => ("is killed", others()),
+            (Action::Start(_), _) => ("was not killed", possible_replicas()),
+            (Action::Pause(_), Status::Paused) => ("is paused already", possible_replicas()),
+            (Action::Pause(_) | Action::Resume(_) | Action::Kill(_), Status::Killed) => {
+                ("is killed", possible_replicas())
+            }
             (Action::Drain(_), Status::Paused) => {
                 ("is paused, so it cannot finish its job", "`resume` it first, or `remove` it".to_owned())
             }
@@ -149,7 +151,7 @@ impl ScriptState {
             (Action::Role(_), Status::Paused) => {
                 ("is paused, so `role` cannot reassign its name", "`resume` it first, or name another one".to_owned())
             }
-            (_, Status::Running) => ("is not paused", others()),
+            (_, Status::Running) => ("is not paused", possible_replicas()),
             (_, Status::Paused) => ("is paused, so it cannot advance", "`resume` it first".to_owned()),
             (_, Status::Killed) => ("is killed", "`start` it first".to_owned()),
         };
@@ -161,12 +163,17 @@ impl ScriptState {
         if !self.knows(name) {
             let what = format!("no replica is called `{name}`{}", hint(name, self.names()));
             let allowed = list(self.names());
-            self.problems.push(ImpossibleStep { about: Some(name.to_owned()), what, allowed, is_always: true });
+            self.problems.push(ImpossibleStep {
+                highlighted_word: Some(name.to_owned()),
+                what,
+                allowed,
+                is_unconditional: true,
+            });
             self.is_uncertain = true;
         }
     }
 
-    fn check_room(&mut self, names: &[String]) {
+    fn check_replica_limit(&mut self, names: &[String]) {
         for name in names.iter().skip(Setup::MAX_REPLICAS.saturating_sub(self.names().count())) {
             self.add_problem(name, "too many replicas".to_owned(), format!("{} at most", Setup::MAX_REPLICAS));
         }
@@ -183,7 +190,7 @@ impl ScriptState {
         }
     }
 
-    fn role(&mut self, role: &RoleStep) {
+    fn check_role(&mut self, role: &RoleStep) {
         if let Some(name) = &role.schedule {
             self.check_schedule(name);
         }
@@ -194,9 +201,9 @@ impl ScriptState {
         }
     }
 
-    fn add_problem(&mut self, about: &str, what: String, allowed: impl Into<String>) {
-        let (about, allowed) = (Some(about.to_owned()), allowed.into());
-        self.problems.push(ImpossibleStep { about, what, allowed, is_always: false });
+    fn add_problem(&mut self, highlighted_word: &str, what: String, allowed: impl Into<String>) {
+        let (highlighted_word, allowed) = (Some(highlighted_word.to_owned()), allowed.into());
+        self.problems.push(ImpossibleStep { highlighted_word, what, allowed, is_unconditional: false });
     }
 
     fn update_catalog(&mut self, update: &CatalogUpdate) {
@@ -207,7 +214,7 @@ impl ScriptState {
         }
     }
 
-    fn time(&mut self) {
+    fn check_scripted_clock(&mut self) {
         if self.setup.start_time.is_none() {
             self.add_problem("time", "`time` needs a scripted clock".to_owned(), "`start_time` in `[setup]`");
         }
@@ -230,14 +237,14 @@ impl ScriptState {
         }
     }
 
-    fn set(&mut self, change: &SetupChange) {
+    fn apply_setup_change(&mut self, change: &SetupChange) {
         let was_valid = self.setup.check_minimum().is_ok();
         self.setup.apply(change);
         if let Err(error) = self.setup.check_minimum()
             && was_valid
         {
-            let about = if change.lock_at_least_ms.is_some() { "lock_at_least_ms" } else { "set" };
-            self.add_problem(about, error.to_string(), error.remedy());
+            let highlighted_word = if change.lock_at_least_ms.is_some() { "lock_at_least_ms" } else { "set" };
+            self.add_problem(highlighted_word, error.to_string(), error.remedy());
         }
         if self.setup.cron && self.setup.gated != Gated::No {
             self.add_problem(
@@ -247,10 +254,10 @@ impl ScriptState {
             );
         }
         if self.setup.margin_ms >= self.setup.lease_ms {
-            let about = if change.margin_ms.is_some() { "margin_ms" } else { "lease_ms" };
+            let highlighted_word = if change.margin_ms.is_some() { "margin_ms" } else { "lease_ms" };
             let (margin_ms, lease_ms) = (self.setup.margin_ms, self.setup.lease_ms);
             let what = format!("`margin_ms` {margin_ms} is not below `lease_ms` {lease_ms}");
-            self.add_problem(about, what, "a margin below the lease");
+            self.add_problem(highlighted_word, what, "a margin below the lease");
         }
     }
 }

@@ -42,18 +42,18 @@ impl TomlTable {
 
 /// Formats an action's arguments as TOML, with the same structure as in JSON. A one-element list is written as its
 /// element.
-pub(crate) fn serialised(action: &Action) -> String {
+pub(crate) fn action_arguments(action: &Action) -> String {
     let action = serde_json::to_value(action).unwrap_or_default();
     let value = action.as_object().and_then(|fields| fields.values().next());
-    value.map_or_else(String::new, without_lists_of_one)
+    value.map_or_else(String::new, json_unwrapping_single_items)
 }
 
-fn without_lists_of_one(value: &Value) -> String {
+fn json_unwrapping_single_items(value: &Value) -> String {
     match value {
         Value::Array(items) if items.len() == 1 => json(&items[0]),
         Value::Object(fields) => {
             let mut table = TomlTable::default();
-            fields.iter().for_each(|(name, value)| table.add(name, without_lists_of_one(value)));
+            fields.iter().for_each(|(name, value)| table.add(name, json_unwrapping_single_items(value)));
             table.inline()
         }
         value => json(value),

@@ -21,34 +21,35 @@ impl Scenario {
             table.add("exercise", quoted(exercise));
             table.add("schedule", quoted(schedule));
             table.add("answer", block(answer));
-            section(&mut file, "[homework]", table);
+            push_section(&mut file, "[homework]", table);
         }
-        section(&mut file, "[setup]", setup(&self.setup));
-        for (name, own) in &self.setup.replica {
-            section(&mut file, &format!("[setup.replica.{}]", key(name)), replica(own));
+        push_section(&mut file, "[setup]", setup_table(&self.setup));
+        for (name, overrides) in &self.setup.replica {
+            push_section(&mut file, &format!("[setup.replica.{}]", key(name)), replica_table(overrides));
         }
-        for (name, own) in &self.setup.node {
+        for (name, overrides) in &self.setup.node {
             let mut table = TomlTable::default();
-            table.add_some("maxmemory", own.maxmemory.as_deref().map(quoted));
-            table.add_some("maxmemory_policy", own.maxmemory_policy.as_deref().map(quoted));
-            table.add_some("cluster", own.cluster.then(|| "true".to_owned()));
-            section(&mut file, &format!("[setup.node.{}]", key(name)), table);
+            table.add_some("maxmemory", overrides.maxmemory.as_deref().map(quoted));
+            table.add_some("maxmemory_policy", overrides.maxmemory_policy.as_deref().map(quoted));
+            table.add_some("cluster", overrides.cluster.then(|| "true".to_owned()));
+            push_section(&mut file, &format!("[setup.node.{}]", key(name)), table);
         }
         file.push_str(&catalog(&self.setup.schedules));
         for step in &self.steps {
             file.push_str(&format!("\n[[step]]\n{}\n", crate::action::to_toml_inline(&step.action)));
         }
         if self.expect != Expect::default() {
-            section(&mut file, "[expect]", expect(&self.expect));
+            push_section(&mut file, "[expect]", expect_table(&self.expect));
         }
         for event in &self.expect.event {
             let mut table = event_pattern(&event.event);
             let Bound { min, max } = event.count;
-            table.add_some("min", (min != if max.is_some() { 0 } else { 1 }).then(|| min.to_string()));
+            let default_min = if max.is_some() { 0 } else { 1 };
+            table.add_some("min", (min != default_min).then(|| min.to_string()));
             table.add_some("max", max.map(|max| max.to_string()));
             table.add_some("within_ms", event.within_ms.map(|ms| ms.to_string()));
             table.add_some("at_once", event.at_once.as_ref().map(at_once));
-            section(&mut file, "[[expect.event]]", table);
+            push_section(&mut file, "[[expect.event]]", table);
         }
         file
     }
@@ -61,7 +62,7 @@ pub fn catalog(schedules: &[Schedule]) -> String {
         let mut table = TomlTable::default();
         table.add("name", quoted(&schedule.name));
         add_schedule_settings(&mut table, &Edit::of(schedule));
-        section(&mut file, "[[schedule]]", table);
+        push_section(&mut file, "[[schedule]]", table);
     }
     file
 }
@@ -77,62 +78,65 @@ pub(crate) fn add_schedule_settings(table: &mut TomlTable, edit: &Edit) {
     table.add_some("paused", edit.paused.map(|paused| paused.to_string()));
 }
 
-fn section(file: &mut String, head: &str, table: TomlTable) {
-    file.push_str(&format!("\n{head}\n{}", table.lines()));
+fn push_section(file: &mut String, header: &str, table: TomlTable) {
+    file.push_str(&format!("\n{header}\n{}", table.lines()));
 }
 
 /// Builds the `[setup]` table. Settings with default values are omitted, except `strategy` and `replicas`.
-fn setup(setup: &Setup) -> TomlTable {
+fn setup_table(setup: &Setup) -> TomlTable {
     let default = Setup::default();
     let mut table = TomlTable::default();
-    let number = |now: u64, default: u64| (now != default).then(|| now.to_string());
-    let flag = |now: bool, default: bool| (now != default).then(|| now.to_string());
+    let number_if_changed = |value: u64, default: u64| (value != default).then(|| value.to_string());
+    let flag_if_changed = |value: bool, default: bool| (value != default).then(|| value.to_string());
     table.add("strategy", quoted(&setup.strategy.to_string()));
     table.add("replicas", list(&setup.replicas));
-    table.add_some("lease_ms", number(setup.lease_ms, default.lease_ms));
-    table.add_some("work_ms", number(setup.work_ms, default.work_ms));
+    table.add_some("lease_ms", number_if_changed(setup.lease_ms, default.lease_ms));
+    table.add_some("work_ms", number_if_changed(setup.work_ms, default.work_ms));
     table.add_some("handler", (setup.handler != default.handler).then(|| handler(setup.handler)));
-    table.add_some("renew", flag(setup.renew, default.renew));
-    table.add_some("acquire_timeout_ms", number(setup.acquire_timeout_ms, default.acquire_timeout_ms));
-    table.add_some("lock_at_least_ms", number(setup.lock_at_least_ms, default.lock_at_least_ms));
-    table.add_some("retry", flag(setup.retry, default.retry));
-    table.add_some("done_mark", flag(setup.done_mark, default.done_mark));
+    table.add_some("renew", flag_if_changed(setup.renew, default.renew));
+    table.add_some("acquire_timeout_ms", number_if_changed(setup.acquire_timeout_ms, default.acquire_timeout_ms));
+    table.add_some("lock_at_least_ms", number_if_changed(setup.lock_at_least_ms, default.lock_at_least_ms));
+    table.add_some("retry", flag_if_changed(setup.retry, default.retry));
+    table.add_some("done_mark", flag_if_changed(setup.done_mark, default.done_mark));
     table.add_some("guard", (setup.guard != default.guard).then(|| guard(&setup.guard)));
     table.add_some("sink", (setup.sink != default.sink).then(|| quoted(&setup.sink.to_string())));
     table.add_some("clock", (setup.clock != default.clock).then(|| quoted(setup.clock.into())));
-    table.add_some("cron", flag(setup.cron, default.cron));
-    table.add_some("every_s", number(setup.every_s, default.every_s));
+    table.add_some("cron", flag_if_changed(setup.cron, default.cron));
+    table.add_some("every_s", number_if_changed(setup.every_s, default.every_s));
     table.add_some(
         "gated",
         (setup.gated != default.gated).then(|| match &setup.gated {
             Gated::No => "false".to_owned(),
-            Gated::Yes(further) => list(&further.iter().map(|name| name.as_str()).collect::<Vec<_>>()),
+            Gated::Yes(extra_commands) => list(&extra_commands.iter().map(|name| name.as_str()).collect::<Vec<_>>()),
         }),
     );
-    table.add_some("seed", number(setup.seed, default.seed));
-    table.add_some("store_timeout_ms", number(setup.store_timeout_ms, default.store_timeout_ms));
-    table.add_some("node_timeout_ms", number(setup.node_timeout_ms, default.node_timeout_ms));
-    table.add_some("margin_ms", number(setup.margin_ms, default.margin_ms));
+    table.add_some("seed", number_if_changed(setup.seed, default.seed));
+    table.add_some("store_timeout_ms", number_if_changed(setup.store_timeout_ms, default.store_timeout_ms));
+    table.add_some("node_timeout_ms", number_if_changed(setup.node_timeout_ms, default.node_timeout_ms));
+    table.add_some("margin_ms", number_if_changed(setup.margin_ms, default.margin_ms));
     table.add_some("lockstep", setup.lockstep.then(|| "true".to_owned()));
-    table.add_some("end_limit_ms", number(setup.end_limit_ms, default.end_limit_ms));
+    table.add_some("end_limit_ms", number_if_changed(setup.end_limit_ms, default.end_limit_ms));
     table.add_some("mutant", (!setup.broken_parts.is_empty()).then(|| list(&setup.broken_parts)));
     table.add_some("start_time", setup.start_time.as_deref().map(quoted));
     table
 }
 
-fn replica(own: &ReplicaSetup) -> TomlTable {
+fn replica_table(overrides: &ReplicaSetup) -> TomlTable {
     let mut table = TomlTable::default();
-    table.add_some("lease_ms", own.lease_ms.map(|ms| ms.to_string()));
-    table.add_some("work_ms", own.work_ms.map(|ms| ms.to_string()));
-    table.add_some("handler", own.handler.map(handler));
-    table.add_some("renew", own.renew.map(|renew| renew.to_string()));
-    table.add_some("acquire_timeout_ms", own.acquire_timeout_ms.map(|ms| ms.to_string()));
-    table.add_some("strategy", own.strategy.as_ref().map(|name| quoted(&name.to_string())));
-    table.add_some("host", own.host.as_deref().map(quoted));
-    table.add_some("time_zone", own.time_zone.as_deref().map(quoted));
-    table.add_some("isolation", own.isolation.as_deref().map(quoted));
-    table.add_some("clock_shift_ms", own.clock_shift_ms.map(|ms| ms.to_string()));
-    table.add_some("zone_rules", (!own.zone_rules.is_empty()).then(|| json(&serde_json::json!(own.zone_rules))));
+    table.add_some("lease_ms", overrides.lease_ms.map(|ms| ms.to_string()));
+    table.add_some("work_ms", overrides.work_ms.map(|ms| ms.to_string()));
+    table.add_some("handler", overrides.handler.map(handler));
+    table.add_some("renew", overrides.renew.map(|renew| renew.to_string()));
+    table.add_some("acquire_timeout_ms", overrides.acquire_timeout_ms.map(|ms| ms.to_string()));
+    table.add_some("strategy", overrides.strategy.as_ref().map(|name| quoted(&name.to_string())));
+    table.add_some("host", overrides.host.as_deref().map(quoted));
+    table.add_some("time_zone", overrides.time_zone.as_deref().map(quoted));
+    table.add_some("isolation", overrides.isolation.as_deref().map(quoted));
+    table.add_some("clock_shift_ms", overrides.clock_shift_ms.map(|ms| ms.to_string()));
+    table.add_some(
+        "zone_rules",
+        (!overrides.zone_rules.is_empty()).then(|| json(&serde_json::json!(overrides.zone_rules))),
+    );
     table
 }
 
@@ -158,7 +162,7 @@ pub(crate) fn setup_change(change: &SetupChange) -> TomlTable {
     table
 }
 
-fn expect(expect: &Expect) -> TomlTable {
+fn expect_table(expect: &Expect) -> TomlTable {
     let mut table = TomlTable::default();
     table.add_some("overlaps", expect.overlaps.map(bound));
     table.add_some("effects_per_slot", expect.effects_per_slot.map(bound));
@@ -170,8 +174,8 @@ fn expect(expect: &Expect) -> TomlTable {
     table.add_some("promises", (!promises.is_empty()).then(|| list(&promises)));
     if !expect.outcomes.is_empty() {
         let mut outcomes = TomlTable::default();
-        for (name, of) in &expect.outcomes {
-            outcomes.add(name, list(&of.iter().map(|outcome| outcome.name()).collect::<Vec<_>>()));
+        for (name, expected) in &expect.outcomes {
+            outcomes.add(name, list(&expected.iter().map(|outcome| outcome.name()).collect::<Vec<_>>()));
         }
         table.add("outcomes", outcomes.inline());
     }
@@ -187,9 +191,9 @@ fn bound(bound: Bound) -> String {
     }
 }
 
-fn at_once(of: &AtOnce) -> String {
-    let by = of.by.as_deref().map_or(String::new(), |field| format!("by = {}, ", quoted(field)));
-    format!("{{ ms = {}, {by}count = {} }}", of.ms, bound(of.count))
+fn at_once(window: &AtOnce) -> String {
+    let by = window.by.as_deref().map_or(String::new(), |field| format!("by = {}, ", quoted(field)));
+    format!("{{ ms = {}, {by}count = {} }}", window.ms, bound(window.count))
 }
 
 pub(crate) fn event_pattern(event: &EventPattern) -> TomlTable {

@@ -19,6 +19,6 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let until = table.get("until").map(|node| gate(node, "until", problems));
     let limit_ms = table.limit_ms(problems);
     table.done(problems);
-    let until = until.map_or(Some(None), |gate| gate.map(Some))?;
+    let until = valid_or_absent(until)?;
     Some(Action::Advance(Advance { replica: replica?, until, limit_ms }))
 }

@@ -26,18 +26,18 @@ pub(super) fn write(assert: &Assert) -> String {
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let mut table = Table::of(node, "`assert`", problems)?;
-    let subjects: Vec<&str> = ["lock", "sql", "redis"].into_iter().filter(|key| table.has(key)).collect();
-    let assert = match subjects.as_slice() {
+    let check_keys: Vec<&str> = ["lock", "sql", "redis"].into_iter().filter(|key| table.has(key)).collect();
+    let assert = match check_keys.as_slice() {
         ["lock"] => table.get("lock").and_then(|node| read_lock(node, problems)),
         ["sql"] => {
             let sql = table.get("sql").and_then(|node| text(node, "sql", problems));
-            let is = read_is(&mut table, problems);
+            let is = read_expected_value(&mut table, problems);
             sql.zip(is).map(|(sql, is)| Assert::Sql { sql, is })
         }
         ["redis"] => {
             let redis = table.get("redis").and_then(|node| text(node, "redis", problems));
-            let node = table.require("node", problems).and_then(|node| node_name(node, "node", problems));
-            let is = read_is(&mut table, problems);
+            let node = table.require("node", problems).and_then(|node| redis_node(node, "node", problems));
+            let is = read_expected_value(&mut table, problems);
             redis.zip(node).zip(is).map(|((redis, node), is)| Assert::Redis { redis, node, is })
         }
         _ => {
@@ -60,7 +60,7 @@ fn read_lock(node: &Node, problems: &mut Problems) -> Option<Assert> {
     holder.map(Assert::Holder)
 }
 
-fn read_is(table: &mut Table<'_>, problems: &mut Problems) -> Option<Value> {
+fn read_expected_value(table: &mut Table<'_>, problems: &mut Problems) -> Option<Value> {
     let node = table.require("is", problems)?;
     let value = node.to_json();
     if value.is_none() {

@@ -18,6 +18,6 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let to = table.get("to").map(|node| replicas(node, "to", problems));
     let again = table.flag("again", problems).unwrap_or(false);
     table.done(problems);
-    let to = to.map_or(Some(None), |to| to.map(Some))?;
+    let to = valid_or_absent(to)?;
     Some(Action::Fire(Fire { schedule: schedule?, to, again }))
 }

@@ -30,7 +30,7 @@ use crate::read::node::Node;
 use crate::read::problems::Problems;
 pub use crate::read::read_json;
 use crate::read::schedule::time;
-use crate::read::values::{node_or, replicas, text};
+use crate::read::values::{redis_node_or, replicas, text};
 use crate::toml_text;
 
 /// Format the action as a line of a scenario file: `pause = "A"`.
@@ -46,7 +46,7 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Step { replica, until } => step::write(std::slice::from_ref(replica), *until),
         Action::StepEach { replica, until } => step::write(replica, *until),
         Action::PassLease => pass_lease::write(),
-        Action::Cut(links) | Action::LoseReply(links) => links::write_plain(links),
+        Action::Cut(links) | Action::LoseReply(links) => links::write_links_only(links),
         Action::ErrorReply { links, error, nth, lasts } => links::write_error_reply(links, *error, *nth, *lasts),
         Action::Heal { links, drop } => links::write_heal(links, *drop),
         Action::Delay { links, ms, jitter_ms } => links::write_delay(links, *ms, *jitter_ms),
@@ -59,7 +59,7 @@ pub fn to_toml_inline(action: &Action) -> String {
         Action::Role(role) => role::write(role),
         Action::Schedule(update) => schedule::write(update),
         // Convert all other actions from their JSON form. A single replica is written without list brackets.
-        _ => toml_text::serialised(action),
+        _ => toml_text::action_arguments(action),
     };
     format!("{} = {value}", action.name())
 }
@@ -87,7 +87,9 @@ pub(crate) const READERS: &[(&str, Reader)] = &[
     ("hold", links::read_hold),
     ("let_go", links::read_let_go),
     ("node", node::read),
-    ("failover", |node, problems| node_or(&[Endpoint::Postgres], node, "failover", problems).map(Action::Failover)),
+    ("failover", |node, problems| {
+        redis_node_or(&[Endpoint::Postgres], node, "failover", problems).map(Action::Failover)
+    }),
     ("postgres", postgres::read),
     ("elapse", elapse::read),
     ("reset", reset::read),

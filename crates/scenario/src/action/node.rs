@@ -25,8 +25,8 @@ pub(super) fn write(action: &NodeAction) -> String {
 }
 
 pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
-    type OnNode = fn(Endpoint) -> NodeAction;
-    const ON_NODE: [(&str, OnNode); 5] = [
+    type Constructor = fn(Endpoint) -> NodeAction;
+    const SIMPLE_OPERATIONS: [(&str, Constructor); 5] = [
         ("kill", NodeAction::Kill),
         ("start", NodeAction::Start),
         ("pause", NodeAction::Pause),
@@ -34,25 +34,25 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         ("wipe", NodeAction::Wipe),
     ];
     let mut table = Table::of(node, "`node`", problems)?;
-    let mut found = Vec::new();
-    for (key, action) in ON_NODE {
+    let mut operations = Vec::new();
+    for (key, action) in SIMPLE_OPERATIONS {
         if let Some(node) = table.get(key) {
-            found.push(node_or(&Endpoint::COORDINATORS, node, key, problems).map(action));
+            operations.push(redis_node_or(&Endpoint::COORDINATORS, node, key, problems).map(action));
         }
     }
     if let Some(node) = table.get("script_flush") {
-        found.push(node_name(node, "script_flush", problems).map(NodeAction::ScriptFlush));
+        operations.push(redis_node(node, "script_flush", problems).map(NodeAction::ScriptFlush));
     }
     if let Some(node) = table.get("clock_shift") {
-        let clock_shift = node_name(node, "clock_shift", problems);
-        let ms = table.require("ms", problems).and_then(|node| number(node, "ms", SHIFTS_MS, problems));
-        found.push(clock_shift.zip(ms).map(|(clock_shift, ms)| NodeAction::ClockShift { clock_shift, ms }));
+        let clock_shift = redis_node(node, "clock_shift", problems);
+        let ms = table.require("ms", problems).and_then(|node| number(node, "ms", CLOCK_SHIFT_RANGE_MS, problems));
+        operations.push(clock_shift.zip(ms).map(|(clock_shift, ms)| NodeAction::ClockShift { clock_shift, ms }));
     }
     table.done(problems);
-    if found.len() != 1 {
+    if operations.len() != 1 {
         let allowed = "one of `kill`, `start`, `pause`, `resume`, `wipe`, `script_flush`, `clock_shift` with `ms`";
         problems.add(&node.span, "`node` must contain exactly one operation", allowed);
         return None;
     }
-    found.pop().flatten().map(Action::Node)
+    operations.pop().flatten().map(Action::Node)
 }

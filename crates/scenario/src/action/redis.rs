@@ -10,7 +10,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     }
     let mut table = Table::of(node, "`redis`", problems)?;
     let command = table.require("command", problems).and_then(|node| text(node, "command", problems));
-    let on = table.require("node", problems).and_then(|node| node_name(node, "node", problems));
+    let target = table.require("node", problems).and_then(|node| redis_node(node, "node", problems));
     table.done(problems);
-    Some(Action::Redis { command: command?, node: on? })
+    Some(Action::Redis { command: command?, node: target? })
 }

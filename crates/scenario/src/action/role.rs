@@ -22,6 +22,6 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
     let schedule = table.get("schedule").map(|node| schedule_name(node, "schedule", problems));
     let limit_ms = table.limit_ms(problems);
     table.done(problems);
-    let schedule = schedule.map_or(Some(None), |name| name.map(Some))?;
+    let schedule = valid_or_absent(schedule)?;
     Some(Action::Role(RoleStep { replica: name?, is: is?, schedule, limit_ms }))
 }

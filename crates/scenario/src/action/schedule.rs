@@ -8,8 +8,9 @@ use crate::toml_text::{TomlTable, list, quoted};
 use crate::write::add_schedule_settings;
 
 pub(super) fn write(update: &CatalogUpdate) -> String {
-    let table = |change: &Change| {
-        let (mut table, (verb, name)) = (TomlTable::default(), change.verb_and_name());
+    let write_change = |change: &Change| {
+        let (verb, name) = change.verb_and_name();
+        let mut table = TomlTable::default();
         table.add(verb, quoted(name));
         if let Change::Add(_, edit) | Change::Edit(_, edit) = change {
             add_schedule_settings(&mut table, edit);
@@ -18,8 +19,8 @@ pub(super) fn write(update: &CatalogUpdate) -> String {
         table.inline()
     };
     match &update.changes[..] {
-        [change] => table(change),
-        changes => format!("[{}]", changes.iter().map(table).collect::<Vec<_>>().join(", ")),
+        [change] => write_change(change),
+        changes => format!("[{}]", changes.iter().map(write_change).collect::<Vec<_>>().join(", ")),
     }
 }
 

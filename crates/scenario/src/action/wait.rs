@@ -51,6 +51,7 @@ pub(super) fn read(node: &Node, problems: &mut Problems) -> Option<Action> {
         };
         problems.add(&node.span, what, "one of `ms`, `lock`, `blocked`, `lease`, `event`, `answer`");
     }
+    // Each of these is `None` if its key is missing, and `Some(None)` if its value is invalid.
     let ms = table.get("ms").map(|node| number(node, "ms", 1..=DAY_MS, problems));
     let lock = table.get("lock").map(|node| {
         one_or_list(node, "lock", problems, |node, problems| Some(vec![word(node, "lock", LOCK_STATES, problems)?]))

@@ -8,21 +8,21 @@ use domain::catalog::{CatalogError, Dialect, Imported, MAX_SCHEDULES, Schedule};
 use super::InvalidSchedule;
 use super::file_kind::{self, CrontabLine, OtherFile};
 use super::foreign::ForeignSyntax;
-use super::job_name::{self, USERS, unquoted};
+use super::job_name::{self, SYSTEM_USERS, unquoted};
 use super::timetable::Timetable;
 use super::words::{is_field, is_interval_offset, zone_after_fields};
 use super::zone::{self, Zone};
 
 pub const MAX_BYTES: usize = 64 * 1024;
 /// The import stops after this many skipped lines, because the file is probably not a crontab.
-const MAX_SKIPPED: usize = 100;
+const MAX_SKIPPED_LINES: usize = 100;
 
 const DEBIAN_NOTE: &str = "the cron of Debian and Ubuntu has no CRON_TZ, and runs every job in the machine's time zone. \
     The import follows CRON_TZ, as cronie does; if this file is from Debian or Ubuntu, remove the CRON_TZ lines and \
     import it with the machine's zone";
 
-const NO_JOB: &str = "a job must begin with five time fields, as in `0 6 * * * backup.sh`, or with a word such as \
-    @daily; if this line is a comment, put # in front";
+const NOT_A_JOB_MESSAGE: &str = "a job must begin with five time fields, as in `0 6 * * * backup.sh`, or with \
+    a word such as @daily; if this line is a comment, put # in front";
 
 /// The key of a `[[schedule]]` table that holds the hash of the imported command.
 pub const HASH_KEY: &str = "command_hash";
@@ -32,7 +32,7 @@ pub type Hashes = BTreeMap<String, String>;
 
 /// Refuses a file that is known to be something else, and whose lines would each get a misleading message.
 pub fn check_format(text: &str) -> Result<(), OtherFile> {
-    file_kind::of(text).map_or(Ok(()), Err)
+    file_kind::detect_other_file(text).map_or(Ok(()), Err)
 }
 
 /// Parses a crontab. Its lines use `time_zone` until `CRON_TZ` sets another zone. `existing` lists the schedules that
@@ -60,20 +60,59 @@ pub fn read_new(text: &str, time_zone: &str, existing: &[Schedule], hashes: &mut
     let mut debian_note = Some(DEBIAN_NOTE.to_owned());
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
     for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
-        if skipped.len() == MAX_SKIPPED {
+        if skipped.len() == MAX_SKIPPED_LINES {
             skipped.push((
                 number,
                 format!(
-                    "the rest of the file was not read, because the limit of {MAX_SKIPPED} skipped lines was reached"
+                    "the rest of the file was not read, because the limit of {MAX_SKIPPED_LINES} skipped lines was \
+                       reached"
                 ),
             ));
             break;
         }
-        skipped.extend(reader.line(line.trim()).err().map(|reason| (number, reason)));
+        skipped.extend(reader.read_line(line.trim()).err().map(|reason| (number, reason)));
         let about_debian = debian_note.take_if(|_| reader.cron_tz().is_some());
         notes.extend(reader.notes.drain(..).chain(about_debian).map(|note| (number, note)));
     }
     Imported { schedules: reader.schedules, skipped, notes }
+}
+
+/// Whether `candidate` is `name`, with or without a suffix such as `-2`.
+fn is_name_or_numbered(candidate: &str, name: &str) -> bool {
+    let Some(suffix) = candidate.strip_prefix(name) else { return false };
+    suffix.is_empty() || suffix.trim_end_matches(char::is_numeric) == "-"
+}
+
+/// How many words at the start of a job's line say when it fires. The rest is the command.
+fn count_time_fields(words: &[&str]) -> Result<usize, String> {
+    let fields = match words {
+        [first, _, offset, ..] if first.eq_ignore_ascii_case("@every") && is_interval_offset(offset) => 3,
+        [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
+        [first, ..] if first.starts_with('@') => 1,
+        // A space after a comma, as in `1, 2`, splits one field into two. Pass the extra word to the cron parser
+        // too, so that it can report this mistake.
+        [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
+        [_, _, _, _, _, _, ..] if ForeignSyntax::of(&words[..6].join(" ")) == Some(ForeignSyntax::Aws) => {
+            return Err(InvalidSchedule::Foreign(ForeignSyntax::Aws).to_string());
+        }
+        [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
+            return Err(
+                "this line has six time fields, but a crontab has five; add the schedule by hand, with the dialect \
+                     of its scheduler"
+                    .to_owned(),
+            );
+        }
+        _ => words.len().min(5),
+    };
+    // With too few fields, an error would quote the start of the command.
+    if words[..fields]
+        .iter()
+        .skip(1)
+        .any(|word| word.contains(['=', '@', '$']) || word.contains("://") || word.starts_with('/'))
+    {
+        return Err(NOT_A_JOB_MESSAGE.to_owned());
+    }
+    Ok(fields)
 }
 
 struct CrontabReader<'a> {
@@ -89,17 +128,17 @@ struct CrontabReader<'a> {
 }
 
 impl CrontabReader<'_> {
-    fn line(&mut self, line: &str) -> Result<(), String> {
+    fn read_line(&mut self, line: &str) -> Result<(), String> {
         match CrontabLine::of(line) {
             CrontabLine::Blank => Ok(()),
-            CrontabLine::Variable { name, value } => self.variable(name, unquoted(value)),
+            CrontabLine::Variable { name, value } => self.read_variable(name, unquoted(value)),
             // The error for a mistyped word such as `@dayly` quotes only that word.
-            CrontabLine::Other if !line.starts_with('@') => Err(NO_JOB.to_owned()),
-            CrontabLine::Job | CrontabLine::Other => self.job(&line.split_whitespace().collect::<Vec<_>>()),
+            CrontabLine::Other if !line.starts_with('@') => Err(NOT_A_JOB_MESSAGE.to_owned()),
+            CrontabLine::Job | CrontabLine::Other => self.read_job(&line.split_whitespace().collect::<Vec<_>>()),
         }
     }
 
-    fn variable(&mut self, name: &str, value: &str) -> Result<(), String> {
+    fn read_variable(&mut self, name: &str, value: &str) -> Result<(), String> {
         if name == "CRON_TZ" && value.split_whitespace().skip(1).any(|word| word.starts_with('@') || is_field(word)) {
             return Err("in a crontab, CRON_TZ needs a line of its own; move the job to the next line".to_owned());
         }
@@ -119,41 +158,16 @@ impl CrontabReader<'_> {
         self.variables.get("CRON_TZ").map(String::as_str).filter(|zone| !zone.is_empty())
     }
 
-    fn job(&mut self, words: &[&str]) -> Result<(), String> {
+    fn read_job(&mut self, words: &[&str]) -> Result<(), String> {
         if let Some(zone) = zone_after_fields(words).filter(|word| !zone::is_variable(word)) {
             return Err(format!(
                 "`{zone}` looks like a time zone, but cron would take it for the command; name the zone with CRON_TZ= \
                  on a line of its own above the job"
             ));
         }
-        let fields = match words {
-            [first, _, offset, ..] if first.eq_ignore_ascii_case("@every") && is_interval_offset(offset) => 3,
-            [first, _, ..] if first.eq_ignore_ascii_case("@every") => 2,
-            [first, ..] if first.starts_with('@') => 1,
-            // A space after a comma, as in `1, 2`, splits one field into two. Pass the extra word to the cron parser
-            // too, so that it can report this mistake.
-            [_, _, _, _, _, _, ..] if words[..5].iter().any(|word| word.ends_with(',')) => 6,
-            [_, _, _, _, _, _, ..] if ForeignSyntax::of(&words[..6].join(" ")) == Some(ForeignSyntax::Aws) => {
-                return Err(InvalidSchedule::Foreign(ForeignSyntax::Aws).to_string());
-            }
-            [_, _, _, _, _, sixth, ..] if is_field(sixth) => {
-                return Err(
-                    "this line has six time fields, but a crontab has five; add the schedule by hand, with the dialect \
-                     of its scheduler"
-                        .to_owned()
-                );
-            }
-            _ => words.len().min(5),
-        };
-        // With too few fields, an error would quote the start of the command.
-        if words[..fields]
-            .iter()
-            .skip(1)
-            .any(|word| word.contains(['=', '@', '$']) || word.contains("://") || word.starts_with('/'))
-        {
-            return Err(NO_JOB.to_owned());
-        }
-        let (cron, command) = (words[..fields].join(" "), &words[fields..]);
+        let field_count = count_time_fields(words)?;
+        let cron = words[..field_count].join(" ");
+        let command = &words[field_count..];
 
         let zone = match self.cron_tz() {
             Some(name) => Zone::of_cron_tz(name).map_err(|error| format!("CRON_TZ above this line: {error}"))?,
@@ -162,19 +176,15 @@ impl CrontabReader<'_> {
         let zone = zone.to_string();
         Timetable::in_dialect(&cron, &zone, Dialect::Cron).map_err(|error| error.to_string())?;
         let command = command.split(|word| word.starts_with('#')).next().unwrap_or_default();
-        if command.iter().all(|word| USERS.contains(word)) {
+        if command.iter().all(|word| SYSTEM_USERS.contains(word)) {
             return Err("this line has no command to name the schedule after; add one, such as backup.sh".to_owned());
         }
-        let name = job_name::of(command, &self.variables);
-        let hash = self.hash(command);
+        let name = job_name::from_command(command, &self.variables);
+        let hash = self.command_hash(command);
         let has_same_times = |old: &Schedule| old.cron == cron && old.time_zone == zone;
-        let former_name = job_name::former(command, &self.variables);
+        let former_name = job_name::legacy_name(command, &self.variables);
         let looks_alike = |old: &Schedule| {
-            let has_name = |name: &str| {
-                old.name
-                    .strip_prefix(name)
-                    .is_some_and(|suffix| matches!(suffix.trim_end_matches(char::is_numeric), "-") || suffix.is_empty())
-            };
+            let has_name = |name: &str| is_name_or_numbered(&old.name, name);
             (has_name(&name) || former_name.as_deref().is_some_and(has_name)) && has_same_times(old)
         };
         // The name does not count, because the user or an earlier release may have chosen another one.
@@ -206,7 +216,7 @@ impl CrontabReader<'_> {
 
     /// Hashes a command and the variables that it uses, with FNV-1a. Only 16 bits are kept, which is too few to
     /// recover a secret from.
-    fn hash(&self, command: &[&str]) -> String {
+    fn command_hash(&self, command: &[&str]) -> String {
         let command = command.join(" ");
         let is_used = |name: &str| command.contains(&format!("${name}")) || command.contains(&format!("${{{name}"));
         let values = self.variables.iter().filter(|(name, _)| is_used(name)).map(|(_, value)| value);

@@ -9,7 +9,7 @@ pub(super) const MAX_BYTES: usize = 250;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidSchedule {
-    #[error("{}, but this one has {found}{}", fields_of(*dialect), conversion(*dialect, *found))]
+    #[error("{}, but this one has {found}{}", field_count_rule(*dialect), conversion_hint(*dialect, *found))]
     FieldCount { dialect: Dialect, found: usize },
     #[error(
         "`{text}` is not a valid {field}; use {values}, a list (1,5), an ascending range (1-5), `*` or a step (*/5)"
@@ -73,7 +73,7 @@ pub struct InvalidCatalog {
     pub(super) error: InvalidSchedule,
 }
 
-fn fields_of(dialect: Dialect) -> &'static str {
+fn field_count_rule(dialect: Dialect) -> &'static str {
     match dialect {
         Dialect::Default | Dialect::Cron => {
             "a cron expression must have five fields (minute, hour, day, month, weekday), or six with seconds as the \
@@ -88,7 +88,7 @@ fn fields_of(dialect: Dialect) -> &'static str {
 }
 
 /// How to turn the five fields of a crontab or a CronJob into an expression of this dialect.
-fn conversion(dialect: Dialect, fields: usize) -> &'static str {
+fn conversion_hint(dialect: Dialect, fields: usize) -> &'static str {
     match (dialect, fields) {
         (Dialect::Spring, 5) => "; if it comes from a crontab or a CronJob, put \"0 \" in front for the second",
         (Dialect::Quartz, 5) => {

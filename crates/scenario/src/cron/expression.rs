@@ -28,8 +28,8 @@ pub(super) struct Expression {
 
 impl Expression {
     pub(super) fn parse(text: &str) -> Result<Expression, InvalidSchedule> {
-        let fields = six_fields(text)?;
-        let cron = compile(&fields).ok_or_else(|| invalid_field(&fields))?;
+        let fields = split_into_six_fields(text)?;
+        let cron = compile(&fields).ok_or_else(|| invalid_field_error(&fields))?;
         let has_fixed_time = !fields[1].starts_with('*') && !fields[2].starts_with('*');
         let expression = Expression { cron, has_fixed_time };
         match expression.after(NaiveDateTime::default()) {
@@ -45,20 +45,22 @@ impl Expression {
 }
 
 /// Splits an expression into six fields. Expands nicknames such as `@daily`, and adds a missing seconds field.
-fn six_fields(text: &str) -> Result<[&str; 6], InvalidSchedule> {
+fn split_into_six_fields(text: &str) -> Result<[&str; 6], InvalidSchedule> {
     let words: Vec<&str> = text.split_whitespace().collect();
-    let has_command = |fields: usize| InvalidSchedule::HasCommand(words[..fields].join(" "));
+    let has_command_error = |fields: usize| InvalidSchedule::HasCommand(words[..fields].join(" "));
     match words[..] {
         [name, ..] if name.eq_ignore_ascii_case("@reboot") => Err(InvalidSchedule::Reboot),
         [name, ..] if name.starts_with('@') => match nickname(name) {
             None => Err(InvalidSchedule::Nickname(name.to_owned())),
-            Some(_) if words.len() > 1 => Err(has_command(1)),
-            Some(fields) => six_fields(fields),
+            Some(_) if words.len() > 1 => Err(has_command_error(1)),
+            Some(fields) => split_into_six_fields(fields),
         },
         [minute, hour, day, month, weekday] => Ok(["0", minute, hour, day, month, weekday]),
-        [first, _, _, _, _, sixth, ref rest @ ..] if is_field(first) && is_command(sixth, rest) => Err(has_command(5)),
+        [first, _, _, _, _, sixth, ref rest @ ..] if is_field(first) && is_command(sixth, rest) => {
+            Err(has_command_error(5))
+        }
         [second, minute, hour, day, month, weekday] => Ok([second, minute, hour, day, month, weekday]),
-        [first, _, _, _, _, _, seventh, ..] if is_field(first) && !is_field(seventh) => Err(has_command(6)),
+        [first, _, _, _, _, _, seventh, ..] if is_field(first) && !is_field(seventh) => Err(has_command_error(6)),
         _ => Err(InvalidSchedule::FieldCount { dialect: Dialect::Cron, found: words.len() }),
     }
 }
@@ -85,12 +87,12 @@ fn compile(fields: &[&str; 6]) -> Option<Cron> {
 }
 
 /// Finds the invalid field by parsing each one alone.
-fn invalid_field(fields: &[&str; 6]) -> InvalidSchedule {
-    let is_invalid = |at: &usize| {
-        let mut alone = ["*"; 6];
-        alone[*at] = fields[*at];
-        compile(&alone).is_none()
+fn invalid_field_error(fields: &[&str; 6]) -> InvalidSchedule {
+    let is_invalid = |index: &usize| {
+        let mut isolated = ["*"; 6];
+        isolated[*index] = fields[*index];
+        compile(&isolated).is_none()
     };
-    let at = (0..fields.len()).find(is_invalid).unwrap_or_default();
-    InvalidSchedule::Field { text: fields[at].to_owned(), field: FIELDS[at].0, values: FIELDS[at].1 }
+    let index = (0..fields.len()).find(is_invalid).unwrap_or_default();
+    InvalidSchedule::Field { text: fields[index].to_owned(), field: FIELDS[index].0, values: FIELDS[index].1 }
 }

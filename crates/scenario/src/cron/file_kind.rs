@@ -5,7 +5,7 @@ use super::InvalidSchedule;
 use super::foreign::{ForeignSyntax, is_kubernetes};
 use super::words::{is_field, nickname};
 
-const ADD: &str = "into the form for a new schedule, or into `aegis schedule add FILE NAME --cron '...'`";
+const WHERE_TO_ADD: &str = "into the form for a new schedule, or into `aegis schedule add FILE NAME --cron '...'`";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OtherFile {
@@ -13,13 +13,17 @@ pub enum OtherFile {
     Foreign(ForeignSyntax),
     #[error("this file is a catalog, not a crontab; choose the output of `crontab -l`")]
     Catalog,
-    #[error("this is a GitHub Actions workflow, not a crontab; copy the value of each `cron:` {ADD}")]
+    #[error("this is a GitHub Actions workflow, not a crontab; copy the value of each `cron:` {WHERE_TO_ADD}")]
     Workflow,
-    #[error("this is Spring source code, not a crontab; copy each expression {ADD}, with the dialect `spring`")]
+    #[error(
+        "this is Spring source code, not a crontab; copy each expression {WHERE_TO_ADD}, with the dialect `spring`"
+    )]
     SpringCode,
-    #[error("this is a Spring configuration, not a crontab; copy each expression {ADD}, with the dialect `spring`")]
+    #[error(
+        "this is a Spring configuration, not a crontab; copy each expression {WHERE_TO_ADD}, with the dialect `spring`"
+    )]
     SpringSettings,
-    #[error("this looks like {0}, not a crontab; copy each cron expression {ADD}")]
+    #[error("this looks like {0}, not a crontab; copy each cron expression {WHERE_TO_ADD}")]
     Named(&'static str),
     #[error(
         "this is not a crontab, or none of its jobs begins with five time fields, as in `0 6 * * * backup.sh`, or with a \
@@ -70,31 +74,33 @@ fn is_job(line: &str) -> bool {
     }
 }
 
-/// `None` if the text is a crontab. Another file may have a few lines that look like jobs, as in a comment.
-pub(super) fn of(text: &str) -> Option<OtherFile> {
+/// Says what kind of file `text` is, or `None` if it is a crontab. Another file may have a few lines that look like
+/// jobs, as in a comment.
+pub(super) fn detect_other_file(text: &str) -> Option<OtherFile> {
     if is_kubernetes(text) {
         return Some(OtherFile::Foreign(ForeignSyntax::Kubernetes));
     }
-    let all = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
-    let (jobs, rest): (Vec<&str>, Vec<&str>) = all
+    let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
+    let (jobs, non_job_lines): (Vec<&str>, Vec<&str>) = lines
         .filter(|line| CrontabLine::of(line) != CrontabLine::Blank)
         .partition(|line| CrontabLine::of(line) == CrontabLine::Job);
-    let others = rest.iter().filter(|line| CrontabLine::of(line) == CrontabLine::Other).count();
+    let unrecognised_count = non_job_lines.iter().filter(|line| CrontabLine::of(line) == CrontabLine::Other).count();
     if !jobs.is_empty() {
-        return by_lines(&rest).filter(|_| others > 2 * jobs.len());
+        return guess_from_lines(&non_job_lines).filter(|_| unrecognised_count > 2 * jobs.len());
     }
-    match by_lines(&rest) {
+    match guess_from_lines(&non_job_lines) {
         Some(kind) => Some(kind),
-        None if others > 0 && text.starts_with("#!") => Some(OtherFile::Named("a script")),
-        None if others > 0 => Some(OtherFile::Unknown),
-        None if rest.is_empty() || rest.iter().any(|line| line.starts_with("CRON_TZ")) => None,
+        None if unrecognised_count > 0 && text.starts_with("#!") => Some(OtherFile::Named("a script")),
+        None if unrecognised_count > 0 => Some(OtherFile::Unknown),
+        None if non_job_lines.is_empty() || non_job_lines.iter().any(|line| line.starts_with("CRON_TZ")) => None,
         None => Some(OtherFile::Named("a list of variables without any job")),
     }
 }
 
-fn by_lines(lines: &[&str]) -> Option<OtherFile> {
-    let begins = |starts: &[&str]| lines.iter().any(|line| starts.iter().any(|start| line.starts_with(start)));
-    let mostly_have_key = |separator: char| {
+fn guess_from_lines(lines: &[&str]) -> Option<OtherFile> {
+    let any_line_starts_with =
+        |starts: &[&str]| lines.iter().any(|line| starts.iter().any(|start| line.starts_with(start)));
+    let most_lines_have_key = |separator: char| {
         let is_key = |key: &str| key.trim_matches(['-', ' ']).chars().all(|c| c.is_alphanumeric() || "._-".contains(c));
         let entries = lines.iter().filter(|line| line.split_once(separator).is_some_and(|(key, _)| is_key(key)));
         2 * entries.count() >= lines.len()
@@ -102,17 +108,21 @@ fn by_lines(lines: &[&str]) -> Option<OtherFile> {
     let first = lines.first()?;
     Some(if lines.iter().any(|line| line.eq_ignore_ascii_case("[[schedule]]")) {
         OtherFile::Catalog
-    } else if begins(&["OnCalendar", "[Timer]"]) {
+    } else if any_line_starts_with(&["OnCalendar", "[Timer]"]) {
         OtherFile::Foreign(ForeignSyntax::Systemd)
-    } else if begins(&["@Scheduled", "import org.springframework"]) {
+    } else if any_line_starts_with(&["@Scheduled", "import org.springframework"]) {
         OtherFile::SpringCode
-    } else if begins(&["spring.", "spring:"]) {
+    } else if any_line_starts_with(&["spring.", "spring:"]) {
         OtherFile::SpringSettings
-    } else if begins(&["runs-on:"]) || (begins(&["on:"]) && begins(&["jobs:", "- cron:"])) {
+    } else if any_line_starts_with(&["runs-on:"])
+        || (any_line_starts_with(&["on:"]) && any_line_starts_with(&["jobs:", "- cron:"]))
+    {
         OtherFile::Workflow
-    } else if begins(&["pipeline {"]) {
+    } else if any_line_starts_with(&["pipeline {"]) {
         OtherFile::Named("a Jenkinsfile")
-    } else if begins(&["import ", "from ", "package ", "using ", "const ", "class ", "public ", "def ", "<?php"]) {
+    } else if any_line_starts_with(&[
+        "import ", "from ", "package ", "using ", "const ", "class ", "public ", "def ", "<?php",
+    ]) {
         OtherFile::Named("source code")
     } else if first.starts_with('<') {
         OtherFile::Named("an XML file")
@@ -120,9 +130,9 @@ fn by_lines(lines: &[&str]) -> Option<OtherFile> {
         OtherFile::Named("a JSON file")
     } else if first.starts_with("FROM ") {
         OtherFile::Named("a Dockerfile")
-    } else if mostly_have_key(':') && lines.iter().any(|line| line.contains(": ")) {
+    } else if most_lines_have_key(':') && lines.iter().any(|line| line.contains(": ")) {
         OtherFile::Named("a YAML file")
-    } else if mostly_have_key('=')
+    } else if most_lines_have_key('=')
         && lines.iter().any(|line| CrontabLine::of(line) == CrontabLine::Other && line.contains(['=', '[']))
     {
         OtherFile::Named("a file of settings")

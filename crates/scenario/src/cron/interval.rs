@@ -46,12 +46,7 @@ impl FromStr for Interval {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Interval, String> {
-        let read = || {
-            let rest = text.strip_prefix("@every ")?;
-            let (every, offset) = rest.split_once(" +").unwrap_or((rest, "0s"));
-            Some((seconds(every)?, seconds(offset)?)).filter(|(every, offset)| offset < every)
-        };
-        match read() {
+        match parse_period_and_offset(text) {
             Some((every_s, offset_s)) => Ok(Interval::new(every_s, offset_s)),
             None => {
                 Err("write an interval as `@every 45s` or `@every 1h30m`, in whole seconds and with the unit s, m or \
@@ -62,8 +57,16 @@ impl FromStr for Interval {
     }
 }
 
+fn parse_period_and_offset(text: &str) -> Option<(u32, u32)> {
+    let rest = text.strip_prefix("@every ")?;
+    let (every, offset) = rest.split_once(" +").unwrap_or((rest, "0s"));
+    let every_s = parse_seconds(every)?;
+    let offset_s = parse_seconds(offset)?;
+    (offset_s < every_s).then_some((every_s, offset_s))
+}
+
 /// Reads a duration as Go writes it, such as `90s`, `1h30m` or `1.5h`. `None` unless it is a whole number of seconds.
-fn seconds(text: &str) -> Option<u32> {
+fn parse_seconds(text: &str) -> Option<u32> {
     const NS_PER_S: u128 = 1_000_000_000;
     let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
     let mut rest = text.strip_prefix('+').unwrap_or(text);
@@ -75,7 +78,8 @@ fn seconds(text: &str) -> Option<u32> {
             [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)].into_iter().find(|(name, _)| *name == unit)?;
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         let digits: u64 = format!("{whole}{fraction}").parse().ok()?;
-        total_ns += u128::from(digits) * unit_ms * 1_000_000 / 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+        let fraction_scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+        total_ns += u128::from(digits) * unit_ms * 1_000_000 / fraction_scale;
         rest = tail;
         if rest.is_empty() {
             return u32::try_from(total_ns / NS_PER_S).ok().filter(|_| total_ns.is_multiple_of(NS_PER_S));
@@ -100,10 +104,10 @@ mod tests {
     #[test]
     fn durations_may_have_several_units_and_fractions() {
         for text in ["1h30m", "1.5h", "1h29m60s", ".5h3600000ms", "1h30m0s"] {
-            assert_eq!(seconds(text), Some(5400), "{text}");
+            assert_eq!(parse_seconds(text), Some(5400), "{text}");
         }
         for text in ["1.5s", "500ms", "1h30", "h", "1..5h", "1d", "", "99999999999h"] {
-            assert_eq!(seconds(text), None, "{text}");
+            assert_eq!(parse_seconds(text), None, "{text}");
         }
     }
 

@@ -63,17 +63,17 @@ impl FiringRule {
     }
 
     /// Adds to an error which scheduler the expression may come from.
-    fn explain(error: InvalidSchedule, text: &str, dialect: Dialect) -> InvalidSchedule {
+    fn with_scheduler_hint(error: InvalidSchedule, text: &str, dialect: Dialect) -> InvalidSchedule {
         if let Some(foreign) = ForeignSyntax::of(text) {
             return InvalidSchedule::Foreign(foreign);
         }
         // Whoever has chosen a dialect knows the scheduler. Another dialect would accept a mistake with another meaning.
-        let mut others = Dialect::JAVA.into_iter().filter(|_| dialect == Dialect::Default);
+        let mut other_dialects = Dialect::JAVA.into_iter().filter(|_| dialect == Dialect::Default);
         let accepts = |other: &Dialect| {
             let parsed = FiringRule::parse(text, *other);
-            matches!(parsed, Ok(FiringRule::Java(read)) if read.ignored.is_none())
+            matches!(parsed, Ok(FiringRule::Java(pattern)) if pattern.ignored.is_none())
         };
-        match others.find(accepts) {
+        match other_dialects.find(accepts) {
             Some(dialect) => InvalidSchedule::OtherDialect { error: Box::new(error), dialect },
             None => error,
         }
@@ -98,7 +98,8 @@ impl Timetable {
             return Err(InvalidSchedule::TooLong);
         }
         let (prefix, text) = zone::split_prefix(cron)?;
-        let rule = FiringRule::parse(text, dialect).map_err(|error| FiringRule::explain(error, text, dialect))?;
+        let rule =
+            FiringRule::parse(text, dialect).map_err(|error| FiringRule::with_scheduler_hint(error, text, dialect))?;
         let clock_change = match &rule {
             FiringRule::Cron(expression) if expression.has_fixed_time => ClockChange::FiresOnce,
             _ if dialect == Dialect::Quartz => ClockChange::FiresSecondTime,
@@ -134,11 +135,11 @@ impl Timetable {
         }
     }
 
-    /// The first instant after `ms` at which one of the local times that `next` finds makes the job fire.
-    fn first_match(&self, ms: i64, next: impl Fn(NaiveDateTime) -> Option<NaiveDateTime>) -> Option<i64> {
+    /// The first instant after `ms` at which one of the local times from `next_local_match` makes the job fire.
+    fn first_match(&self, ms: i64, next_local_match: impl Fn(NaiveDateTime) -> Option<NaiveDateTime>) -> Option<i64> {
         let first_after = |start: NaiveDateTime| {
-            let matches = successors(next(start), |local| next(*local)).take(MAX_CANDIDATES);
-            matches.flat_map(|local| self.instants(local)).flatten().find(|fire_ms| *fire_ms > ms)
+            let matches = successors(next_local_match(start), |local| next_local_match(*local)).take(MAX_CANDIDATES);
+            matches.flat_map(|local| self.fire_instants(local)).flatten().find(|fire_ms| *fire_ms > ms)
         };
         // When the clocks go back, the next fire time can have an earlier local time than now.
         let repeated = self.zone.start_of_repetition(ms).map(|local| local - TimeDelta::seconds(1));
@@ -146,7 +147,7 @@ impl Timetable {
     }
 
     /// Converts a local time that matches the expression into the zero, one or two instants at which the job fires.
-    fn instants(&self, local: NaiveDateTime) -> [Option<i64>; 2] {
+    fn fire_instants(&self, local: NaiveDateTime) -> [Option<i64>; 2] {
         match (self.zone.occurrence(local), self.clock_change) {
             (Occurrence::Once(at), _)
             | (Occurrence::Twice(at, _), ClockChange::FiresOnce)
@@ -162,6 +163,7 @@ impl Timetable {
         if let FiringRule::Interval(interval) = &self.rule {
             return Some(interval.at_or_before(ms));
         }
+        // Timetables only search forwards. So look back twice as far each time until a fire time is found, then bisect.
         let fires_since = |since_ms: &i64| self.after(*since_ms).is_some_and(|fire_ms| fire_ms <= ms);
         let spans =
             successors(Some(1024), |span_ms| Some(span_ms * 2)).take_while(|span_ms| *span_ms <= LONGEST_GAP_MS);

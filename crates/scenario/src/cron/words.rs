@@ -35,12 +35,12 @@ pub fn nickname(word: &str) -> Option<&'static str> {
 
 /// Refuses typographic dashes, quotes, and a space after a comma.
 pub(super) fn check_typing(words: &[&str]) -> Result<(), InvalidSchedule> {
-    let count = match words {
+    let field_count = match words {
         [first, ..] if first.starts_with('@') => 1,
         [_, _, _, _, _, sixth, ..] if is_field(sixth) => 6,
         _ => 5,
     };
-    let fields = || words.iter().take(count);
+    let fields = || words.iter().take(field_count);
     if let Some(character) = fields().flat_map(|word| word.chars()).find(|c| "–—−“”‘’\"'".contains(*c)) {
         return Err(InvalidSchedule::Character(character));
     }
@@ -53,7 +53,7 @@ pub(super) fn check_typing(words: &[&str]) -> Result<(), InvalidSchedule> {
 /// The time zone that follows the fields, as in `0 22 * * * Europe/Zagreb`. It is refused rather than used, because a
 /// mistyped weekday such as `WET` would turn six fields into another schedule of five.
 pub(super) fn zone_after_fields<'a>(words: &[&'a str]) -> Option<&'a str> {
-    let fields = match words {
+    let field_count = match words {
         [first, _, offset, ..] if first.eq_ignore_ascii_case("@every") && is_interval_offset(offset) => 3,
         [first, ..] if first.eq_ignore_ascii_case("@every") => 2,
         [first, ..] if first.starts_with('@') => 1,
@@ -61,7 +61,7 @@ pub(super) fn zone_after_fields<'a>(words: &[&'a str]) -> Option<&'a str> {
         [_, _, _, day, _, weekday, ..] if *day != "*" && weekday.len() == 2 && weekday.starts_with('+') => 6,
         _ => 5,
     };
-    let mut rest = words.iter().skip(fields).map(|word| word.trim_matches(['(', ')', '[', ']', '"', '\'']));
+    let mut rest = words.iter().skip(field_count).map(|word| word.trim_matches(['(', ')', '[', ']', '"', '\'']));
     rest.find(|word| zone::looks_like_zone(word) || !(is_field(word) || *word == "in"))
         .filter(|word| zone::looks_like_zone(word))
 }

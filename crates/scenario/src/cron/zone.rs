@@ -31,10 +31,10 @@ impl Zone {
         if name.len() > MAX_BYTES {
             return Err(InvalidSchedule::TooLong);
         }
-        let wanted = name.trim().replace(' ', "_").to_ascii_lowercase();
-        let named = TZ_VARIANTS.iter().copied().find(|zone| zone.name().eq_ignore_ascii_case(&wanted));
-        named.map(Zone::Named).or_else(|| offset(&wanted).map(Zone::Fixed)).ok_or_else(|| {
-            let hint = match suggestion(&wanted) {
+        let normalized = name.trim().replace(' ', "_").to_ascii_lowercase();
+        let named = TZ_VARIANTS.iter().copied().find(|zone| zone.name().eq_ignore_ascii_case(&normalized));
+        named.map(Zone::Named).or_else(|| parse_offset(&normalized).map(Zone::Fixed)).ok_or_else(|| {
+            let hint = match suggest_zone(&normalized) {
                 Some(known) => format!(", did you mean `{known}`?"),
                 None => "; use a name such as Europe/Berlin or UTC, or an offset such as +08:00".to_owned(),
             };
@@ -60,7 +60,7 @@ impl Zone {
         }
     }
 
-    fn at(self, ms: i64) -> Option<DateTime<FixedOffset>> {
+    fn datetime_at(self, ms: i64) -> Option<DateTime<FixedOffset>> {
         let utc = DateTime::from_timestamp(ms.div_euclid(1000), 0)?;
         Some(match self {
             Zone::Named(zone) => utc.with_timezone(&zone).fixed_offset(),
@@ -70,15 +70,15 @@ impl Zone {
 
     /// The local time at an instant, in whole seconds.
     pub(super) fn local(self, ms: i64) -> Option<NaiveDateTime> {
-        self.at(ms).map(|at| at.naive_local())
+        self.datetime_at(ms).map(|at| at.naive_local())
     }
 
     pub fn offset_s(self, ms: i64) -> i32 {
-        self.at(ms).map_or(0, |at| at.offset().fix().local_minus_utc())
+        self.datetime_at(ms).map_or(0, |at| at.offset().fix().local_minus_utc())
     }
 
     pub fn format(self, ms: i64) -> String {
-        self.at(ms).map(|at| at.format("%a %Y-%m-%d %H:%M:%S %:z").to_string()).unwrap_or_default()
+        self.datetime_at(ms).map(|at| at.format("%a %Y-%m-%d %H:%M:%S %:z").to_string()).unwrap_or_default()
     }
 
     pub(super) fn occurrence(self, local: NaiveDateTime) -> Occurrence {
@@ -151,11 +151,11 @@ pub(super) fn looks_like_zone(word: &str) -> bool {
         None => word.len() == 3 && names.any(|name| name.eq_ignore_ascii_case(word)),
     };
     let is_abbreviation = (3..=4).contains(&word.len()) && (word.ends_with("ST") || word.ends_with("DT"));
-    is_name || is_abbreviation || is_variable(word) || offset(&lower_case).is_some()
+    is_name || is_abbreviation || is_variable(word) || parse_offset(&lower_case).is_some()
 }
 
 /// Reads `+8`, `+0530` or `-03:30`, alone or after `gmt` or `utc`.
-fn offset(name: &str) -> Option<FixedOffset> {
+fn parse_offset(name: &str) -> Option<FixedOffset> {
     const MAX_MINUTES: u16 = 18 * 60;
     let name = name.replace('_', "").replace(['−', '–'], "-");
     let signed = ["gmt", "utc"].iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(&name);
@@ -183,7 +183,7 @@ pub fn places() -> impl Iterator<Item = &'static str> {
 
 /// The zone that `wanted` stands for beyond doubt: a city without its region, or a full name with one slip. A name that
 /// is merely similar is often hours away, like `EST` from `IST`, or `Asia/Dubai` from `Asia/Mumbai`.
-fn suggestion(wanted: &str) -> Option<&'static str> {
+fn suggest_zone(wanted: &str) -> Option<&'static str> {
     let matches: Vec<&str> = places()
         .filter(|name| {
             let name = name.to_ascii_lowercase();
@@ -198,8 +198,8 @@ fn suggestion(wanted: &str) -> Option<&'static str> {
 
 /// Whether one letter was added, left out or changed, or two neighbours were swapped.
 fn is_one_typo_apart(a: &[u8], b: &[u8]) -> bool {
-    let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();
-    match (&a[same..], &b[same..]) {
+    let common_prefix_len = a.iter().zip(b).take_while(|(a, b)| a == b).count();
+    match (&a[common_prefix_len..], &b[common_prefix_len..]) {
         ([a1, a2, a @ ..], [b1, b2, b @ ..]) if (a1, a2, a) == (b2, b1, b) => true,
         (a, b) => a.get(1..) == Some(b) || b.get(1..) == Some(a) || a.get(1..) == b.get(1..),
     }

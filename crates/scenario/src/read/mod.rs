@@ -1,7 +1,7 @@
 //! Parses scenario files, and single actions in JSON. Returns either a valid scenario or its first errors. Unknown keys
 //! and impossible steps are errors.
 //!
-//! `typed` fixes typing slips such as curly quotes. `syntax` and `places` explain common mistakes. `node` is the syntax
+//! `typos` fixes typing slips such as curly quotes. `syntax` and `places` explain common mistakes. `node` is the syntax
 //! tree for both TOML and JSON, and `values` parses single values. The other modules each parse one part of a scenario.
 //! Finally, `ScriptState` checks that every step is possible.
 
@@ -18,7 +18,7 @@ pub(crate) mod setup;
 mod syntax;
 #[cfg(test)]
 mod tests;
-mod typed;
+mod typos;
 pub mod values;
 
 use std::collections::BTreeSet;
@@ -29,7 +29,7 @@ use domain::setup::{Gated, Setup};
 use self::hints::{hint, list};
 use self::node::{Node, Table, Value};
 use self::problems::Problems;
-pub use self::typed::is_hidden;
+pub use self::typos::is_hidden;
 use super::script_state::ScriptState;
 use super::{Expect, FileProblem, MAX_BYTES, Scenario, Step};
 
@@ -47,18 +47,18 @@ impl Scenario {
         }
         let root = Node::of_toml(text, &mut problems);
         if !problems.is_empty() {
-            let mut lists = Problems::default();
+            let mut header_problems = Problems::default();
             for (span, name) in syntax::single_brackets(text) {
-                lists.add(
+                header_problems.add(
                     &span,
                     format!("a repeated `[{name}]` header must have double brackets"),
                     format!("`[[{name}]]`"),
                 );
             }
             // A header such as `[step]` with single brackets causes many follow-up errors. Report only the header.
-            return Err(if lists.is_empty() { problems } else { lists }.in_text(text));
+            return Err(if header_problems.is_empty() { problems } else { header_problems }.in_text(text));
         }
-        let scenario = scenario(&root, &mut problems);
+        let scenario = read_scenario(&root, &mut problems);
         match (scenario, problems.is_empty()) {
             (Some(scenario), true) => Ok(scenario),
             _ => Err(problems.in_text(text)),
@@ -70,7 +70,7 @@ impl Scenario {
 /// action is possible in a run.
 pub fn read_json(json: &serde_json::Value) -> Result<Action, FileProblem> {
     let mut problems = Problems::default();
-    let action = action::action(&Node::of_json(json), &mut problems);
+    let action = action::read_action(&Node::of_json(json), &mut problems);
     if let Some(action) = action.as_ref().filter(|action| !action.is_allowed_in_lab()) {
         problems.add(
             &(0..0),
@@ -88,9 +88,9 @@ pub fn read_json(json: &serde_json::Value) -> Result<Action, FileProblem> {
     }
 }
 
-fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
+fn read_scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     let mut table = Table::of(root, "a scenario", problems)?;
-    let name = table.require("name", problems).and_then(|node| name(node, problems));
+    let name = table.require("name", problems).and_then(|node| read_name(node, problems));
     let title = table.require("title", problems).and_then(|node| values::text(node, "title", problems));
     let timed = table.flag("timed", problems).unwrap_or(false);
     let setup_node = table.get("setup");
@@ -107,30 +107,15 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     if let Some(node) = table.get("schedule") {
         setup.schedules = schedule::schedules(node, problems);
     }
-    let step_nodes = match table.get("step") {
-        None => &[],
-        Some(Node { value: Value::List(items), .. }) => items.as_slice(),
-        // Accept `[step]` instead of `[[step]]` if there is only one step.
-        Some(only @ Node { value: Value::Table(_), .. }) => std::slice::from_ref(only),
-        Some(other) => {
-            problems.add(&other.span, "`step` must be a list of tables", "`[[step]]` before each step");
-            &[]
-        }
-    };
-    let most = MAX_STEPS + step_nodes.iter().filter(|node| is_time_between_moves(node)).count().min(MAX_STEPS);
-    if let Some(first) = step_nodes.get(most) {
-        let what = format!("the scenario is too long: {} steps", step_nodes.len());
-        problems.add(&first.extent(), what, format!("{MAX_STEPS} steps at most"));
-    }
-    let step_nodes = &step_nodes[..step_nodes.len().min(most)];
+    let step_nodes = step_nodes(&mut table, problems);
     let homework_node = table.get("homework");
     let homework = homework_node.and_then(|node| homework::homework(node, problems));
     let expect_entry = table.entry("expect");
     let expect = expect_entry.map_or_else(Expect::default, |entry| expect::expect(&entry.node, problems));
     let span = table.span.clone();
-    places::done(table, problems);
+    places::report_unknown_keys(table, problems);
 
-    let steps = steps(step_nodes, problems);
+    let steps = read_steps(step_nodes, problems);
     for (step, node) in &steps {
         homework::check_step(&step.action, homework_node.is_some(), node, problems);
     }
@@ -147,9 +132,10 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
             let what = "`[expect]` needs `gated = true`, because other runs are not deterministic";
             problems.add(&entry.span, what, "`gated = true` in `[setup]`, in a file without `timed = true`");
         }
-        let named = expect.outcomes.keys().chain(expect.event.iter().filter_map(|event| event.event.replica.as_ref()));
+        let named_replicas =
+            expect.outcomes.keys().chain(expect.event.iter().filter_map(|event| event.event.replica.as_ref()));
         if let Some(script) = &script {
-            check_replicas(script, named, &entry.node, problems);
+            check_replicas(script, named_replicas, &entry.node, problems);
         }
     }
     if let Some((script, node)) = script.as_ref().zip(setup_node) {
@@ -159,8 +145,28 @@ fn scenario(root: &Node, problems: &mut Problems) -> Option<Scenario> {
     Some(Scenario { name: name?, title: title?, timed, setup, steps, expect, homework })
 }
 
+/// The syntax nodes of the scenario's steps. If there are too many, reports that and leaves out the excess.
+fn step_nodes<'n>(table: &mut Table<'n>, problems: &mut Problems) -> &'n [Node] {
+    let nodes = match table.get("step") {
+        None => &[],
+        Some(Node { value: Value::List(items), .. }) => items.as_slice(),
+        // Accept `[step]` instead of `[[step]]` if there is only one step.
+        Some(only @ Node { value: Value::Table(_), .. }) => std::slice::from_ref(only),
+        Some(other) => {
+            problems.add(&other.span, "`step` must be a list of tables", "`[[step]]` before each step");
+            &[]
+        }
+    };
+    let limit = MAX_STEPS + nodes.iter().filter(|node| is_time_between_moves(node)).count().min(MAX_STEPS);
+    if let Some(first_excess) = nodes.get(limit) {
+        let what = format!("the scenario is too long: {} steps", nodes.len());
+        problems.add(&first_excess.extent(), what, format!("{MAX_STEPS} steps at most"));
+    }
+    &nodes[..nodes.len().min(limit)]
+}
+
 /// Parses a scenario's name. Few characters are allowed, because the name is also used as a file name.
-fn name(node: &Node, problems: &mut Problems) -> Option<String> {
+fn read_name(node: &Node, problems: &mut Problems) -> Option<String> {
     let name = values::text(node, "name", problems)?;
     let is_valid = !name.is_empty()
         && name.len() <= 64
@@ -184,13 +190,13 @@ fn is_time_between_moves(step: &Node) -> bool {
     matches!(&step.value, Value::Table(entries) if entries.iter().any(|entry| entry.key == "pass_time"))
 }
 
-fn steps<'n>(nodes: &'n [Node], problems: &mut Problems) -> Vec<(Step, &'n Node)> {
+fn read_steps<'n>(nodes: &'n [Node], problems: &mut Problems) -> Vec<(Step, &'n Node)> {
     let mut steps = Vec::new();
     for node in nodes {
         if !problems.has_room_at(&node.span) {
             break;
         }
-        steps.extend(action::action(node, problems).map(|action| (Step { span: node.extent(), action }, node)));
+        steps.extend(action::read_action(node, problems).map(|action| (Step { span: node.extent(), action }, node)));
     }
     steps
 }
@@ -217,7 +223,7 @@ fn check_script(
             continue;
         };
         for impossible in script.apply(&step.action) {
-            let span = impossible.about.and_then(|about| node.find(&about));
+            let span = impossible.highlighted_word.and_then(|word| node.find(&word));
             let key = || node.find(step.action.name()).unwrap_or_else(|| node.span.clone());
             problems.add(&span.unwrap_or_else(key), impossible.what, impossible.allowed);
         }
@@ -235,8 +241,8 @@ fn check_replicas<'a>(
     let mut unknown: BTreeSet<&str> = names.map(String::as_str).filter(|name| !script.knows(name)).collect();
     node.visit_words(&mut |word, span| {
         if unknown.remove(word) && problems.has_room_at(span) {
-            let near = hint(word, script.names());
-            problems.add(span, format!("no replica is called `{word}`{near}"), list(script.names()));
+            let suggestion = hint(word, script.names());
+            problems.add(span, format!("no replica is called `{word}`{suggestion}"), list(script.names()));
         }
     });
 }

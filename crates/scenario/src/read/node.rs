@@ -8,7 +8,7 @@ use toml::de::{DeTable, DeValue};
 
 use super::hints::{hint, list};
 use super::problems::Problems;
-use super::{syntax, typed};
+use super::{syntax, typos};
 use crate::cron::InvalidSchedule;
 use crate::cron::foreign::{ForeignSyntax, is_kubernetes};
 
@@ -43,14 +43,14 @@ pub struct Entry {
 impl Node {
     /// Parses a TOML document. Syntax errors are added to the problems.
     pub fn of_toml(text: &str, problems: &mut Problems) -> Node {
-        let text = typed::normalize(text);
+        let text = typos::normalize(text);
         let (table, errors) = DeTable::parse_recoverable(&text);
         if !errors.is_empty() && is_kubernetes(&text) {
             problems.add(&(0..0), InvalidSchedule::Foreign(ForeignSyntax::Kubernetes).to_string(), "");
         } else {
             syntax::explain(&text, errors.iter().map(|error| error.span().unwrap_or(0..0)).collect(), problems);
         }
-        Node { span: table.span(), value: of_table(table.get_ref()) }
+        Node { span: table.span(), value: convert_toml_table(table.get_ref()) }
     }
 
     /// Converts a JSON value. Every span is empty, because parsed JSON has no source positions.
@@ -144,20 +144,20 @@ impl Node {
     }
 }
 
-fn of_table(table: &DeTable<'_>) -> Value {
+fn convert_toml_table(table: &DeTable<'_>) -> Value {
     let mut entries: Vec<Entry> = table
         .iter()
         .map(|(key, value)| Entry {
             key: key.get_ref().to_string(),
             span: key.span(),
-            node: Node { span: value.span(), value: of_value(value.get_ref()) },
+            node: Node { span: value.span(), value: convert_toml_value(value.get_ref()) },
         })
         .collect();
     entries.sort_by_key(|entry| entry.span.start);
     Value::Table(entries)
 }
 
-fn of_value(value: &DeValue<'_>) -> Value {
+fn convert_toml_value(value: &DeValue<'_>) -> Value {
     match value {
         DeValue::String(text) => Value::Text(text.to_string()),
         // Saturate an integer that needs more than 128 bits: the later range check rejects it anyway.
@@ -165,10 +165,10 @@ fn of_value(value: &DeValue<'_>) -> Value {
         DeValue::Float(float) => Value::Float(float.as_str().parse().unwrap_or(f64::NAN)),
         DeValue::Boolean(flag) => Value::Bool(*flag),
         DeValue::Datetime(time) => Value::Time(time.to_string()),
-        DeValue::Array(items) => {
-            Value::List(items.iter().map(|item| Node { span: item.span(), value: of_value(item.get_ref()) }).collect())
-        }
-        DeValue::Table(table) => of_table(table),
+        DeValue::Array(items) => Value::List(
+            items.iter().map(|item| Node { span: item.span(), value: convert_toml_value(item.get_ref()) }).collect(),
+        ),
+        DeValue::Table(table) => convert_toml_table(table),
     }
 }
 
@@ -178,7 +178,7 @@ pub struct Table<'n> {
     pub span: Range<usize>,
     name: String,
     entries: &'n [Entry],
-    known: Vec<&'static str>,
+    known_keys: Vec<&'static str>,
 }
 
 impl<'n> Table<'n> {
@@ -186,7 +186,7 @@ impl<'n> Table<'n> {
     pub fn of(node: &'n Node, name: impl Into<String>, problems: &mut Problems) -> Option<Table<'n>> {
         let name = name.into();
         match &node.value {
-            Value::Table(entries) => Some(Table { span: node.span.clone(), name, entries, known: Vec::new() }),
+            Value::Table(entries) => Some(Table { span: node.span.clone(), name, entries, known_keys: Vec::new() }),
             _ => {
                 let is_list = matches!(node.value, Value::List(_));
                 let allowed = if is_list { "one table: `[...]` in single brackets, or `{ ... }`" } else { "" };
@@ -198,16 +198,16 @@ impl<'n> Table<'n> {
 
     /// Looks up an optional key and marks the key as known.
     pub fn entry(&mut self, key: &'static str) -> Option<&'n Entry> {
-        if !self.known.contains(&key) {
-            self.known.push(key);
+        if !self.known_keys.contains(&key) {
+            self.known_keys.push(key);
         }
         self.find(key)
     }
 
     /// Looks up a key case-insensitively, preferring an exact match.
     fn find(&self, key: &str) -> Option<&'n Entry> {
-        let with_capitals = || self.entries.iter().find(|entry| entry.key.eq_ignore_ascii_case(key));
-        self.entries.iter().find(|entry| entry.key == key).or_else(with_capitals)
+        let ignoring_case = || self.entries.iter().find(|entry| entry.key.eq_ignore_ascii_case(key));
+        self.entries.iter().find(|entry| entry.key == key).or_else(ignoring_case)
     }
 
     /// The value of an optional key.
@@ -231,7 +231,7 @@ impl<'n> Table<'n> {
 
     /// Returns the entries that were never looked up.
     pub fn rest(&self) -> impl Iterator<Item = &'n Entry> {
-        let read: Vec<&Entry> = self.known.iter().filter_map(|key| self.find(key)).collect();
+        let read: Vec<&Entry> = self.known_keys.iter().filter_map(|key| self.find(key)).collect();
         self.entries.iter().filter(move |entry| !read.iter().any(|found| std::ptr::eq(*found, *entry)))
     }
 
@@ -248,11 +248,11 @@ impl<'n> Table<'n> {
                 break;
             }
             let unknown = || {
-                let near = hint(&entry.key, self.known.iter().copied());
-                (format!("{} has no key `{}`{near}", self.name, entry.key), list(self.known.iter().copied()))
+                let suggestion = hint(&entry.key, self.known_keys.iter().copied());
+                (format!("{} has no key `{}`{suggestion}", self.name, entry.key), list(self.known_keys.iter().copied()))
             };
-            let twice = self.known.iter().find(|key| key.eq_ignore_ascii_case(&entry.key));
-            let (what, allowed) = match twice {
+            let duplicate_of = self.known_keys.iter().find(|key| key.eq_ignore_ascii_case(&entry.key));
+            let (what, allowed) = match duplicate_of {
                 Some(key) => (format!("{} has `{key}` twice", self.name), String::new()),
                 None => explain(&self.name, &entry.key).unwrap_or_else(unknown),
             };

@@ -3,8 +3,8 @@
 use super::node::Table;
 use super::problems::Problems;
 
-const TOP: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
-const SETUP: [&str; 26] = [
+const TOP_LEVEL_KEYS: [&str; 8] = ["schedule", "name", "title", "timed", "setup", "step", "expect", "homework"];
+const SETUP_KEYS: [&str; 26] = [
     "strategy",
     "lease_ms",
     "work_ms",
@@ -32,7 +32,7 @@ const SETUP: [&str; 26] = [
     "replica",
     "node",
 ];
-const EXPECT: [&str; 9] = [
+const EXPECT_KEYS: [&str; 9] = [
     "overlaps",
     "effects_per_slot",
     "stale_effects",
@@ -45,32 +45,39 @@ const EXPECT: [&str; 9] = [
 ];
 
 /// ShedLock's settings, and their keys here.
-const SHEDLOCK: [(&str, &str); 2] = [("lockAtMostFor", "lease_ms"), ("lockAtLeastFor", "lock_at_least_ms")];
+const SHEDLOCK_NAMES: [(&str, &str); 2] = [("lockAtMostFor", "lease_ms"), ("lockAtLeastFor", "lock_at_least_ms")];
 
 /// Describes where a key belongs in a scenario file. `None` if the key is unknown. A name that is both an action and a
 /// setting is treated as the setting.
-pub(super) fn table_of(key: &str) -> Option<&'static str> {
+pub(super) fn proper_place(key: &str) -> Option<&'static str> {
     let is_in = |keys: &[&str]| keys.iter().any(|known| known.eq_ignore_ascii_case(key));
-    match () {
-        () if is_in(&SETUP) => Some("below `[setup]`"),
-        () if is_in(&EXPECT) => Some("below `[expect]`"),
-        () if is_in(&["schedule"]) => Some("as its own `[[schedule]]` table, or as the action of a step"),
-        () if is_in(&TOP) => Some("at the top of the file, before the first table header"),
-        () if super::action::is_action(key) => Some("in a step, below a `[[step]]` line"),
-        () => None,
+    if is_in(&SETUP_KEYS) {
+        Some("below `[setup]`")
+    } else if is_in(&EXPECT_KEYS) {
+        Some("below `[expect]`")
+    } else if is_in(&["schedule"]) {
+        Some("as its own `[[schedule]]` table, or as the action of a step")
+    } else if is_in(&TOP_LEVEL_KEYS) {
+        Some("at the top of the file, before the first table header")
+    } else if super::action::is_action(key) {
+        Some("in a step, below a `[[step]]` line")
+    } else {
+        None
     }
 }
 
 /// Like [`Table::done`], but the error for a misplaced key says where the key belongs.
-pub(super) fn done(table: Table<'_>, problems: &mut Problems) {
+pub(super) fn report_unknown_keys(table: Table<'_>, problems: &mut Problems) {
     table.done_with(problems, |name, key| {
-        if let Some((theirs, ours)) = SHEDLOCK.iter().find(|(theirs, _)| theirs.eq_ignore_ascii_case(key)) {
+        if let Some((shedlock_name, our_key)) =
+            SHEDLOCK_NAMES.iter().find(|(shedlock_name, _)| shedlock_name.eq_ignore_ascii_case(key))
+        {
             return Some((
-                format!("`{theirs}` is ShedLock's name"),
-                format!("`{ours}` below `[setup]`, in milliseconds"),
+                format!("`{shedlock_name}` is ShedLock's name"),
+                format!("`{our_key}` below `[setup]`, in milliseconds"),
             ));
         }
-        Some((format!("`{key}` does not belong in {name}"), format!("`{key}` {}", table_of(key)?)))
+        Some((format!("`{key}` does not belong in {name}"), format!("`{key}` {}", proper_place(key)?)))
     });
 }
 
@@ -83,8 +90,11 @@ mod tests {
     /// Checks that this module's key lists match the keys that the parser lists as allowed in its "unknown key" error.
     #[test]
     fn every_key_is_mapped_to_its_table() {
-        for (text, keys) in [("\"?\" = 1", &TOP[..]), ("[setup]\n\"?\" = 1", &SETUP), ("[expect]\n\"?\" = 1", &EXPECT)]
-        {
+        for (text, keys) in [
+            ("\"?\" = 1", &TOP_LEVEL_KEYS[..]),
+            ("[setup]\n\"?\" = 1", &SETUP_KEYS),
+            ("[expect]\n\"?\" = 1", &EXPECT_KEYS),
+        ] {
             let problems = Scenario::parse(text).unwrap_err();
             let unknown = problems.iter().find(|problem| problem.what.contains("no key `?`")).unwrap();
             let sorted = |text: &str| {

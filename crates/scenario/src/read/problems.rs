@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::FileProblem;
 
 /// How many errors of one file are shown.
-const MAX_SHOWN: usize = 20;
+const MAX_SHOWN_PROBLEMS: usize = 20;
 
 /// The first errors, sorted by position. One more is kept than is shown, to know whether the list is complete.
 #[derive(Debug, Default)]
@@ -13,19 +13,19 @@ pub struct Problems(Vec<FileProblem>);
 
 impl Problems {
     pub fn add(&mut self, span: &Range<usize>, what: impl Into<String>, allowed: impl Into<String>) {
-        let place = self.place_of(span);
+        let index = self.insertion_index(span);
         let problem =
             FileProblem { span: span.clone(), line: 0, column: 0, what: what.into(), allowed: allowed.into() };
-        self.0.insert(place, problem);
-        self.0.truncate(MAX_SHOWN + 1);
+        self.0.insert(index, problem);
+        self.0.truncate(MAX_SHOWN_PROBLEMS + 1);
     }
 
     /// Whether an error at `span` would be kept. If not, a loop over the rest of the file can stop.
     pub(crate) fn has_room_at(&self, span: &Range<usize>) -> bool {
-        self.place_of(span) <= MAX_SHOWN
+        self.insertion_index(span) <= MAX_SHOWN_PROBLEMS
     }
 
-    fn place_of(&self, span: &Range<usize>) -> usize {
+    fn insertion_index(&self, span: &Range<usize>) -> usize {
         self.0.partition_point(|problem| problem.span.start <= span.start)
     }
 
@@ -36,8 +36,9 @@ impl Problems {
     /// Returns the errors sorted by position, with line and column numbers filled in. If there are too many to show,
     /// the last one says where the list ends.
     pub fn in_text(mut self, text: &str) -> Vec<FileProblem> {
-        if let Some(next) = self.0.get_mut(MAX_SHOWN) {
-            next.what = format!("there are more mistakes from here on; correct the first {MAX_SHOWN} to see them");
+        if let Some(next) = self.0.get_mut(MAX_SHOWN_PROBLEMS) {
+            next.what =
+                format!("there are more mistakes from here on; correct the first {MAX_SHOWN_PROBLEMS} to see them");
             next.allowed.clear();
         }
         for problem in &mut self.0 {

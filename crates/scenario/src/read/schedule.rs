@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use domain::catalog::{self, Change, Dialect, Edit, MAX_NAME, MAX_SCHEDULES, Misfire, Schedule};
+use domain::catalog::{self, Change, Dialect, Edit, MAX_NAME_BYTES, MAX_SCHEDULES, Misfire, Schedule};
 
 use super::node::{Node, Table, Value};
 use super::problems::Problems;
@@ -60,24 +60,29 @@ pub(super) fn schedules(node: &Node, problems: &mut Problems) -> Vec<Schedule> {
 /// in the stores.
 pub(crate) fn schedule_name(node: &Node, key: &str, problems: &mut Problems) -> Option<String> {
     let name = text(node, key, problems)?.to_ascii_lowercase();
-    let is_valid =
-        (1..=MAX_NAME).contains(&name.len()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
+    let is_valid = (1..=MAX_NAME_BYTES).contains(&name.len())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
     if !is_valid {
-        let allowed = format!("1 to {MAX_NAME} letters, digits, `-` and `_`, such as `nightly-backup`");
+        let allowed = format!("1 to {MAX_NAME_BYTES} letters, digits, `-` and `_`, such as `nightly-backup`");
         problems.add(&node.span, format!("{name:?} is not a valid name for a schedule"), allowed);
     }
     is_valid.then_some(name)
 }
 
-/// `implied` is the dialect that applies if the table names none. It is `None` in an edit, which keeps the old one.
-pub(crate) fn schedule_settings(table: &mut Table<'_>, implied: Option<Dialect>, problems: &mut Problems) -> Edit {
+/// Reads the settings of a schedule. `default_dialect` applies if the table names none. It is `None` in an edit, which
+/// keeps the old dialect.
+pub(crate) fn schedule_settings(
+    table: &mut Table<'_>,
+    default_dialect: Option<Dialect>,
+    problems: &mut Problems,
+) -> Edit {
     let rules = Misfire::RULES.map(|rule| (rule.name(), rule));
     let dialects = Dialect::ALL.map(|dialect| (dialect.name(), dialect));
     let cron_node = table.get("cron");
     let dialect = table.get("dialect").map(|node| word(node, "dialect", &dialects, problems));
-    let mut time_zone = table.get("time_zone").and_then(|node| zone(node, problems));
-    let cron = cron_node.and_then(|node| cron(node, dialect.unwrap_or(implied), &mut time_zone, problems));
-    let resets_work = table.get("work_ms").is_some_and(is_default);
+    let mut time_zone = table.get("time_zone").and_then(|node| read_zone(node, problems));
+    let cron = cron_node.and_then(|node| read_cron(node, dialect.unwrap_or(default_dialect), &mut time_zone, problems));
+    let resets_work = table.get("work_ms").is_some_and(is_default_keyword);
     let work_ms = if resets_work { None } else { table.ms("work_ms", 0, problems) };
     let misfire = table.get("misfire").and_then(|node| word(node, "misfire", &rules, problems));
     let grace = table.get("misfire_grace_ms");
@@ -89,37 +94,37 @@ pub(crate) fn schedule_settings(table: &mut Table<'_>, implied: Option<Dialect>,
         work_ms,
         resets_work,
         misfire,
-        misfire_grace_ms: grace.filter(|node| !is_default(node)).and_then(grace_ms),
-        resets_grace: grace.is_some_and(is_default),
+        misfire_grace_ms: grace.filter(|node| !is_default_keyword(node)).and_then(grace_ms),
+        resets_grace: grace.is_some_and(is_default_keyword),
         paused: table.flag("paused", problems),
     }
 }
 
-fn is_default(node: &Node) -> bool {
+fn is_default_keyword(node: &Node) -> bool {
     matches!(&node.value, Value::Text(text) if text == "default")
 }
 
 /// Reads a cron expression, and moves the zone of a `CRON_TZ=` prefix to `time_zone`. If the dialect is not known, any
 /// will do. An invalid expression is reported but still returned, so that the caller does not also report it as missing.
-fn cron(
+fn read_cron(
     node: &Node,
     dialect: Option<Dialect>,
     time_zone: &mut Option<Zone>,
     problems: &mut Problems,
 ) -> Option<String> {
     let written = text(node, "cron", problems)?.split_whitespace().collect::<Vec<_>>().join(" ");
-    let setting = time_zone.map_or("UTC".to_owned(), |zone| zone.to_string());
-    let read = |dialect: Dialect| Timetable::in_dialect(&written, &setting, dialect);
-    let dialect = dialect.or_else(|| Dialect::ALL.into_iter().find(|dialect| read(*dialect).is_ok()));
-    reported(read(dialect.unwrap_or_default()), node, problems);
+    let zone_name = time_zone.map_or("UTC".to_owned(), |zone| zone.to_string());
+    let parse_in = |dialect: Dialect| Timetable::in_dialect(&written, &zone_name, dialect);
+    let dialect = dialect.or_else(|| Dialect::ALL.into_iter().find(|dialect| parse_in(*dialect).is_ok()));
+    ok_or_report(parse_in(dialect.unwrap_or_default()), node, problems);
     let (prefix, cron) = split_prefix(&written).unwrap_or((None, &written));
     *time_zone = prefix.or(*time_zone);
     Some(cron.to_owned())
 }
 
-fn zone(node: &Node, problems: &mut Problems) -> Option<Zone> {
+fn read_zone(node: &Node, problems: &mut Problems) -> Option<Zone> {
     let name = text(node, "time_zone", problems)?;
-    reported(Zone::parse(&name), node, problems)
+    ok_or_report(Zone::parse(&name), node, problems)
 }
 
 pub(super) fn zone_rules(node: &Node, problems: &mut Problems) -> BTreeMap<String, String> {
@@ -131,8 +136,8 @@ pub(super) fn zone_rules(node: &Node, problems: &mut Problems) -> BTreeMap<Strin
         if !problems.has_room_at(&entry.span) {
             return None;
         }
-        let name = reported(Zone::parse(&entry.key), node, problems)?.to_string();
-        Some((name, zone(&entry.node, problems)?.to_string()))
+        let name = ok_or_report(Zone::parse(&entry.key), node, problems)?.to_string();
+        Some((name, read_zone(&entry.node, problems)?.to_string()))
     });
     rules.collect()
 }
@@ -140,9 +145,9 @@ pub(super) fn zone_rules(node: &Node, problems: &mut Problems) -> BTreeMap<Strin
 /// Reads a time, with or without quotes.
 pub(crate) fn time(node: &Node, key: &str, problems: &mut Problems) -> Option<String> {
     let time = if let Value::Time(time) = &node.value { time.clone() } else { text(node, key, problems)? };
-    reported(timetable::parse_time(&time), node, problems).map(|_| time)
+    ok_or_report(timetable::parse_time(&time), node, problems).map(|_| time)
 }
 
-fn reported<T>(result: Result<T, InvalidSchedule>, node: &Node, problems: &mut Problems) -> Option<T> {
+fn ok_or_report<T>(result: Result<T, InvalidSchedule>, node: &Node, problems: &mut Problems) -> Option<T> {
     result.map_err(|error| problems.add(&node.span, error.to_string(), "")).ok()
 }

@@ -9,7 +9,7 @@ use toml_parser::lexer::TokenKind as Kind;
 use super::problems::Problems;
 
 /// How many characters of the file a message quotes.
-const MAX_QUOTED: usize = 60;
+const MAX_QUOTED_CHARS: usize = 60;
 
 /// Adds a problem for each of the parser's `errors`, except for those that follow from an earlier one.
 pub(super) fn explain(text: &str, mut errors: Vec<Range<usize>>, problems: &mut Problems) {
@@ -18,22 +18,22 @@ pub(super) fn explain(text: &str, mut errors: Vec<Range<usize>>, problems: &mut 
     }
     errors.sort_by_key(|span| span.start);
     let file = TokenizedFile::of(text);
-    let mut next_line = 0;
+    let mut next_line_start = 0;
     for span in errors {
         // Report only the first error of each line. Later ones are usually caused by it.
-        if span.start < next_line {
+        if span.start < next_line_start {
             continue;
         }
         let at = text.floor_char_boundary(span.start);
-        next_line = file.line_at(at).end + 1;
-        let place = file.place_of(at);
-        let mistake = file.mistake(&place, at);
+        next_line_start = file.line_at(at).end + 1;
+        let state = file.state_at(at);
+        let mistake = file.diagnose(&state, at);
         let span =
-            if let SyntaxMistake::OpenBracket(bracket) = mistake { bracket.start..bracket.start + 1 } else { span };
-        let (what, allowed) = mistake.words();
+            if let SyntaxMistake::UnclosedBracket(bracket) = mistake { bracket.start..bracket.start + 1 } else { span };
+        let (what, allowed) = mistake.message_and_remedy();
         problems.add(&span, format!("not TOML: {what}"), allowed);
         // The parser takes the rest of the file for the content of a bracket that is never closed.
-        if file.unclosed(&place).is_some() || !problems.has_room_at(&span) {
+        if file.unclosed_bracket(&state).is_some() || !problems.has_room_at(&span) {
             break;
         }
     }
@@ -43,30 +43,30 @@ pub(super) fn explain(text: &str, mut errors: Vec<Range<usize>>, problems: &mut 
 enum SyntaxMistake<'t> {
     ControlCharacter(char),
     CarriageReturn,
-    OpenQuote(&'static str),
-    Backslash,
-    OpenBracket(TomlToken<'t>),
+    UnclosedQuote(&'static str),
+    InvalidEscape,
+    UnclosedBracket(TomlToken<'t>),
     ForeignComment,
     Json,
     Colon,
-    Twice(&'t str),
+    DuplicateKey(&'t str),
     Header,
-    NoPair,
-    NoValue,
+    MissingKeyValue,
+    MissingValue,
     SecondEquals,
-    NoComma,
-    LineEnd(char),
-    AfterValue,
+    MissingComma,
+    TrailingSeparator(char),
+    TextAfterValue,
     Number(&'t str),
     Unquoted(&'t str),
 }
 
 impl SyntaxMistake<'_> {
     /// What is wrong, and what to write instead.
-    fn words(self) -> (String, String) {
+    fn message_and_remedy(self) -> (String, String) {
         let plain = |what: &str, allowed: &str| (what.to_owned(), allowed.to_owned());
-        let shown = |text: &str| text.chars().filter(|c| !c.is_control()).take(MAX_QUOTED).collect::<String>();
-        let in_quotes = |text: &str| match text.chars().count() > MAX_QUOTED {
+        let excerpt = |text: &str| text.chars().filter(|c| !c.is_control()).take(MAX_QUOTED_CHARS).collect::<String>();
+        let in_quotes = |text: &str| match text.chars().count() > MAX_QUOTED_CHARS {
             true => "text in quotes".to_owned(),
             false => format!("text in quotes: `{}`", crate::toml_text::quoted(text.trim_matches(['"', '\'']))),
         };
@@ -78,14 +78,14 @@ impl SyntaxMistake<'_> {
             SyntaxMistake::CarriageReturn => {
                 plain("this line ends with a carriage return alone", "a file that is saved with LF or CRLF line ends")
             }
-            SyntaxMistake::OpenQuote(quote) => {
+            SyntaxMistake::UnclosedQuote(quote) => {
                 ("this text has no closing quote".to_owned(), format!("`{quote}` at its end"))
             }
-            SyntaxMistake::Backslash => plain(
+            SyntaxMistake::InvalidEscape => plain(
                 "in double quotes, a backslash starts an escape such as `\\n`, and this one is not valid",
                 "`\\\\` for each backslash, or single quotes, as in `'C:\\jobs'`",
             ),
-            SyntaxMistake::OpenBracket(bracket) => {
+            SyntaxMistake::UnclosedBracket(bracket) => {
                 let closing = if bracket.kind == Kind::LeftCurlyBracket { '}' } else { ']' };
                 (format!("this `{}` is never closed", bracket.text), format!("a `{closing}` for it"))
             }
@@ -94,34 +94,36 @@ impl SyntaxMistake<'_> {
                 plain("a line cannot begin with `{`, as it does in JSON", "one `key = value` per line")
             }
             SyntaxMistake::Colon => plain("a key cannot be followed by `:`", "`=` between a key and its value"),
-            SyntaxMistake::Twice(key) => (
-                format!("`{}` is already defined", shown(key)),
+            SyntaxMistake::DuplicateKey(key) => (
+                format!("`{}` is already defined", excerpt(key)),
                 "each key once in its table, and each `[table]` once in the file".to_owned(),
             ),
             SyntaxMistake::Header => {
                 plain("this is not a valid table header", "`[name]` or `[[name]]`, alone on its line")
             }
-            SyntaxMistake::NoPair => plain(
+            SyntaxMistake::MissingKeyValue => plain(
                 "a key and its value are expected here",
                 "`key = value`, with a key of letters, digits, `-` and `_`",
             ),
-            SyntaxMistake::NoValue => {
+            SyntaxMistake::MissingValue => {
                 plain("a value is missing here", "a value after each `=`, and between two commas")
             }
             SyntaxMistake::SecondEquals => plain("there is a second `=` here", "one `=` between a key and its value"),
-            SyntaxMistake::NoComma => plain("a comma is missing between two entries", "`[1, 2]`, `{ a = 1, b = 2 }`"),
-            SyntaxMistake::LineEnd(c) => {
+            SyntaxMistake::MissingComma => {
+                plain("a comma is missing between two entries", "`[1, 2]`, `{ a = 1, b = 2 }`")
+            }
+            SyntaxMistake::TrailingSeparator(c) => {
                 (format!("a line cannot end with `{c}`"), "the same line without it".to_owned())
             }
-            SyntaxMistake::AfterValue => plain(
+            SyntaxMistake::TextAfterValue => plain(
                 "the line goes on after its value",
                 "one `key = value` per line, `#` before a comment, single quotes around text that contains `\"`",
             ),
             SyntaxMistake::Number(text) => (
-                format!("`{}` is not a valid number or date", shown(text)),
+                format!("`{}` is not a valid number or date", excerpt(text)),
                 format!("a number without unit, separators or leading zeros, such as `3000`; or {}", in_quotes(text)),
             ),
-            SyntaxMistake::Unquoted(text) => (format!("`{}` needs quotes", shown(text)), in_quotes(text)),
+            SyntaxMistake::Unquoted(text) => (format!("`{}` needs quotes", excerpt(text)), in_quotes(text)),
         }
     }
 }
@@ -149,11 +151,11 @@ impl TomlToken<'_> {
         }
     }
 
-    fn opens(&self) -> bool {
+    fn is_opening_bracket(&self) -> bool {
         matches!(self.kind, Kind::LeftSquareBracket | Kind::LeftCurlyBracket)
     }
 
-    fn closes(&self) -> bool {
+    fn is_closing_bracket(&self) -> bool {
         matches!(self.kind, Kind::RightSquareBracket | Kind::RightCurlyBracket)
     }
 
@@ -176,9 +178,9 @@ struct ParserState {
     token: usize,
     part: StatementPart,
     /// The first token of the part.
-    first: usize,
+    part_start: usize,
     /// The open brackets, the innermost last.
-    brackets: Vec<usize>,
+    open_brackets: Vec<usize>,
 }
 
 struct TokenizedFile<'t> {
@@ -201,47 +203,47 @@ impl<'t> TokenizedFile<'t> {
         start..self.text[at..].find('\n').map_or(self.text.len(), |length| at + length)
     }
 
-    fn place_of(&self, at: usize) -> ParserState {
+    fn state_at(&self, at: usize) -> ParserState {
         let token = self.tokens.partition_point(|token| token.end() <= at).min(self.tokens.len() - 1);
-        let mut place = ParserState { token, part: StatementPart::Key, first: 0, brackets: Vec::new() };
+        let mut state = ParserState { token, part: StatementPart::Key, part_start: 0, open_brackets: Vec::new() };
         for (index, token) in self.tokens[..token].iter().enumerate() {
-            let innermost = place.brackets.last().map(|bracket| self.tokens[*bracket].kind);
+            let innermost = state.open_brackets.last().map(|bracket| self.tokens[*bracket].kind);
             let begins = |part| (part, index + 1);
-            (place.part, place.first) = match (token.kind, place.part, innermost) {
+            (state.part, state.part_start) = match (token.kind, state.part, innermost) {
                 (Kind::Newline, _, None) | (Kind::Comma, _, Some(Kind::LeftCurlyBracket)) => begins(StatementPart::Key),
-                (Kind::Newline | Kind::Comment, part, Some(_)) if place.first == index => begins(part),
-                (Kind::LeftSquareBracket, StatementPart::Key, None) if place.first == index => {
+                (Kind::Newline | Kind::Comment, part, Some(_)) if state.part_start == index => begins(part),
+                (Kind::LeftSquareBracket, StatementPart::Key, None) if state.part_start == index => {
                     (StatementPart::Header, index)
                 }
                 (Kind::LeftCurlyBracket, StatementPart::Value, _) => begins(StatementPart::Key),
                 (Kind::Equals, StatementPart::Key, _)
                 | (Kind::LeftSquareBracket, StatementPart::Value, _)
                 | (Kind::Comma, StatementPart::Value, Some(_)) => begins(StatementPart::Value),
-                (_, part, _) => (part, place.first),
+                (_, part, _) => (part, state.part_start),
             };
-            if token.opens() {
-                place.brackets.push(index);
-            } else if token.closes()
-                && let Some(bracket) = place.brackets.pop()
-                && place.part != StatementPart::Header
+            if token.is_opening_bracket() {
+                state.open_brackets.push(index);
+            } else if token.is_closing_bracket()
+                && let Some(bracket) = state.open_brackets.pop()
+                && state.part != StatementPart::Header
             {
-                (place.part, place.first) = (StatementPart::Value, bracket);
+                (state.part, state.part_start) = (StatementPart::Value, bracket);
             }
         }
-        place
+        state
     }
 
-    /// The innermost bracket around `place` that the rest of the file does not close.
-    fn unclosed(&self, place: &ParserState) -> Option<TomlToken<'t>> {
-        let mut open: Vec<TomlToken> = place.brackets.iter().map(|bracket| self.tokens[*bracket]).collect();
+    /// The innermost bracket around `state` that the rest of the file does not close.
+    fn unclosed_bracket(&self, state: &ParserState) -> Option<TomlToken<'t>> {
+        let mut open: Vec<TomlToken> = state.open_brackets.iter().map(|bracket| self.tokens[*bracket]).collect();
         let mut depth = 0_usize;
-        for token in &self.tokens[place.token..] {
+        for token in &self.tokens[state.token..] {
             let innermost = open.last()?;
-            if token.opens() {
+            if token.is_opening_bracket() {
                 depth += 1;
-            } else if token.closes() && depth > 0 {
+            } else if token.is_closing_bracket() && depth > 0 {
                 depth -= 1;
-            } else if token.closes() {
+            } else if token.is_closing_bracket() {
                 if (innermost.kind == Kind::LeftCurlyBracket) != (token.kind == Kind::RightCurlyBracket) {
                     break;
                 }
@@ -251,30 +253,30 @@ impl<'t> TokenizedFile<'t> {
         open.pop()
     }
 
-    fn mistake(&self, place: &ParserState, at: usize) -> SyntaxMistake<'t> {
-        if let Some(mistake) = self.in_characters(at).or_else(|| self.in_string(place, at)) {
+    fn diagnose(&self, state: &ParserState, at: usize) -> SyntaxMistake<'t> {
+        if let Some(mistake) = self.mistake_in_characters(at).or_else(|| self.mistake_in_string(state, at)) {
             return mistake;
         }
         let line = self.text[self.line_at(at)].trim_start();
         if ["//", "/*", ";", "--"].iter().any(|start| line.starts_with(start)) {
             return SyntaxMistake::ForeignComment;
         }
-        if let Some(bracket) = self.unclosed(place) {
-            return SyntaxMistake::OpenBracket(bracket);
+        if let Some(bracket) = self.unclosed_bracket(state) {
+            return SyntaxMistake::UnclosedBracket(bracket);
         }
-        match place.part {
-            StatementPart::Value => self.in_value(place),
-            _ if self.is_valid_key(place) => SyntaxMistake::Twice(self.tokens[place.token].text),
+        match state.part {
+            StatementPart::Value => self.mistake_in_value(state),
+            _ if self.is_valid_key(state) => SyntaxMistake::DuplicateKey(self.tokens[state.token].text),
             StatementPart::Header => SyntaxMistake::Header,
-            StatementPart::Key if place.brackets.is_empty() && line.starts_with('{') => SyntaxMistake::Json,
-            StatementPart::Key if self.rest_of_part(place).iter().take(2).any(|token| token.text.contains(':')) => {
+            StatementPart::Key if state.open_brackets.is_empty() && line.starts_with('{') => SyntaxMistake::Json,
+            StatementPart::Key if self.rest_of_part(state).iter().take(2).any(|token| token.text.contains(':')) => {
                 SyntaxMistake::Colon
             }
-            StatementPart::Key => SyntaxMistake::NoPair,
+            StatementPart::Key => SyntaxMistake::MissingKeyValue,
         }
     }
 
-    fn in_characters(&self, at: usize) -> Option<SyntaxMistake<'t>> {
+    fn mistake_in_characters(&self, at: usize) -> Option<SyntaxMistake<'t>> {
         let (before, after) = self.text.split_at(at);
         if before.ends_with('\r') && !after.starts_with('\n') {
             return Some(SyntaxMistake::CarriageReturn);
@@ -283,52 +285,55 @@ impl<'t> TokenizedFile<'t> {
         self.text[self.line_at(at)].chars().find(is_forbidden).map(SyntaxMistake::ControlCharacter)
     }
 
-    fn in_string(&self, place: &ParserState, at: usize) -> Option<SyntaxMistake<'t>> {
+    fn mistake_in_string(&self, state: &ParserState, at: usize) -> Option<SyntaxMistake<'t>> {
         // A string without a closing quote ends with its line, and the error may be just behind it.
-        let near = &self.tokens[place.token.saturating_sub(1)..=place.token];
+        let near = &self.tokens[state.token.saturating_sub(1)..=state.token];
         near.iter().filter(|token| (token.start + 1..=token.end()).contains(&at)).find_map(|token| {
             let quote = token.quote()?;
             match token.text[quote.len()..].strip_suffix(quote) {
-                None => Some(SyntaxMistake::OpenQuote(quote)),
-                Some(inside) => (quote.starts_with('"') && inside.contains('\\')).then_some(SyntaxMistake::Backslash),
+                None => Some(SyntaxMistake::UnclosedQuote(quote)),
+                Some(inside) => {
+                    (quote.starts_with('"') && inside.contains('\\')).then_some(SyntaxMistake::InvalidEscape)
+                }
             }
         })
     }
 
     /// Whether the error is at a well-formed key. The parser can then only object that the key is taken.
-    fn is_valid_key(&self, place: &ParserState) -> bool {
-        let token = self.tokens[place.token];
+    fn is_valid_key(&self, state: &ParserState) -> bool {
+        let token = self.tokens[state.token];
         let is_bare = token.kind == Kind::Atom && crate::toml_text::key(token.text) == token.text;
-        let follows_dot_or_bracket = self.tokens[place.first.min(place.token)..place.token]
+        let follows_dot_or_bracket = self.tokens[state.part_start.min(state.token)..state.token]
             .last()
             .is_none_or(|before| matches!(before.kind, Kind::Dot | Kind::LeftSquareBracket));
-        let end = if place.part == StatementPart::Header { Kind::RightSquareBracket } else { Kind::Equals };
-        let is_ended = self.tokens.get(place.token + 1).is_some_and(|next| next.kind == Kind::Dot || next.kind == end);
+        let end = if state.part == StatementPart::Header { Kind::RightSquareBracket } else { Kind::Equals };
+        let is_ended = self.tokens.get(state.token + 1).is_some_and(|next| next.kind == Kind::Dot || next.kind == end);
         (is_bare || token.quote().is_some()) && follows_dot_or_bracket && is_ended
     }
 
     /// The tokens from the start of the part to the end of its line. Within brackets, they end with their entry.
-    fn rest_of_part(&self, place: &ParserState) -> &[TomlToken<'t>] {
-        let ends_entry =
-            |token: &TomlToken| !place.brackets.is_empty() && (token.kind == Kind::Comma || token.closes());
-        let rest = &self.tokens[place.first..];
+    fn rest_of_part(&self, state: &ParserState) -> &[TomlToken<'t>] {
+        let ends_entry = |token: &TomlToken| {
+            !state.open_brackets.is_empty() && (token.kind == Kind::Comma || token.is_closing_bracket())
+        };
+        let rest = &self.tokens[state.part_start..];
         &rest[..rest.iter().position(|token| token.ends_line() || ends_entry(token)).unwrap_or(rest.len())]
     }
 
-    fn in_value(&self, place: &ParserState) -> SyntaxMistake<'t> {
-        let tokens = self.rest_of_part(place);
-        let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else { return SyntaxMistake::NoValue };
+    fn mistake_in_value(&self, state: &ParserState) -> SyntaxMistake<'t> {
+        let tokens = self.rest_of_part(state);
+        let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else { return SyntaxMistake::MissingValue };
         let value = &self.text[first.start..last.end()];
-        let is_nested = !place.brackets.is_empty();
-        let is_complete = first.quote().is_some() || first.opens();
+        let is_nested = !state.open_brackets.is_empty();
+        let is_complete = first.quote().is_some() || first.is_opening_bracket();
         match value.chars().last() {
             _ if first.kind == Kind::Equals => SyntaxMistake::SecondEquals,
             _ if tokens[1..].iter().any(|token| token.text.starts_with("//")) => SyntaxMistake::ForeignComment,
-            Some(end @ (',' | ';')) if !is_nested => SyntaxMistake::LineEnd(end),
-            _ if is_nested && (is_complete || value.contains('=') || place.token > place.first + tokens.len()) => {
-                SyntaxMistake::NoComma
+            Some(end @ (',' | ';')) if !is_nested => SyntaxMistake::TrailingSeparator(end),
+            _ if is_nested && (is_complete || value.contains('=') || state.token > state.part_start + tokens.len()) => {
+                SyntaxMistake::MissingComma
             }
-            _ if is_complete => SyntaxMistake::AfterValue,
+            _ if is_complete => SyntaxMistake::TextAfterValue,
             _ if value.trim_start_matches(['+', '-']).starts_with(|c: char| c.is_ascii_digit()) => {
                 SyntaxMistake::Number(value)
             }

@@ -3,37 +3,41 @@
 //! file.
 
 /// Quotes that editors and web pages use instead of `"`.
-const DOUBLE: [char; 8] = ['“', '”', '„', '‟', '«', '»', '″', '＂'];
+const CURLY_DOUBLE_QUOTES: [char; 8] = ['“', '”', '„', '‟', '«', '»', '″', '＂'];
 /// Quotes that editors and web pages use instead of `'`.
-const SINGLE: [char; 6] = ['‘', '’', '‚', '‛', '′', '＇'];
+const CURLY_SINGLE_QUOTES: [char; 6] = ['‘', '’', '‚', '‛', '′', '＇'];
 
 /// Corrects quotes, spaces and booleans, but never inside strings and comments.
 pub(super) fn normalize(text: &str) -> String {
-    let mut normalizer =
-        Normalizer { out: String::with_capacity(text.len()), rest: text, header: false, after_line: text.len() };
+    let mut normalizer = Normalizer {
+        output: String::with_capacity(text.len()),
+        rest: text,
+        is_in_header: false,
+        bytes_after_line: text.len(),
+    };
     // Whether the line has only had spaces and `[` so far.
     let mut is_line_start = true;
     while let Some(next) = normalizer.rest.chars().next() {
         match next {
-            '#' => normalizer.copy(line(normalizer.rest).len()),
+            '#' => normalizer.copy(first_line(normalizer.rest).len()),
             // Remove the code fence around an example that was copied from a page or a chat.
             '`' if normalizer.rest.starts_with("```") => {
-                line(normalizer.rest).chars().for_each(|c| normalizer.blank(c))
+                first_line(normalizer.rest).chars().for_each(|c| normalizer.replace_with_spaces(c))
             }
-            '"' | '\'' => normalizer.string(next),
-            _ if DOUBLE.contains(&next) => normalizer.curly('"', &DOUBLE),
-            _ if SINGLE.contains(&next) => normalizer.curly('\'', &SINGLE),
-            _ if next.is_ascii_alphanumeric() || next == '_' || next == '-' => normalizer.word(),
-            _ if is_hidden(next) => normalizer.blank(next),
+            '"' | '\'' => normalizer.copy_straight_string(next),
+            _ if CURLY_DOUBLE_QUOTES.contains(&next) => normalizer.copy_curly_string('"', &CURLY_DOUBLE_QUOTES),
+            _ if CURLY_SINGLE_QUOTES.contains(&next) => normalizer.copy_curly_string('\'', &CURLY_SINGLE_QUOTES),
+            _ if next.is_ascii_alphanumeric() || next == '_' || next == '-' => normalizer.copy_word(),
+            _ if is_hidden(next) => normalizer.replace_with_spaces(next),
             '[' => {
-                normalizer.header = is_line_start;
+                normalizer.is_in_header = is_line_start;
                 normalizer.copy(1);
             }
             _ => normalizer.copy(next.len_utf8()),
         }
         is_line_start = next == '\n' || (is_line_start && (matches!(next, ' ' | '\t' | '[') || is_hidden(next)));
     }
-    normalizer.out
+    normalizer.output
 }
 
 /// Whether `c` is invisible, or is Unicode whitespace that TOML rejects.
@@ -43,49 +47,49 @@ pub fn is_hidden(c: char) -> bool {
 }
 
 /// The text up to the end of the line.
-fn line(text: &str) -> &str {
+fn first_line(text: &str) -> &str {
     text.split(['\n', '\r']).next().unwrap_or_default()
 }
 
 struct Normalizer<'t> {
-    out: String,
+    output: String,
     rest: &'t str,
     /// Whether the next word starts a table header. Such a word is lower-cased, so that `[[Step]]` and `[[step]]` form
     /// one list.
-    header: bool,
+    is_in_header: bool,
     /// The length of the text behind the line that [`Self::rest_of_line`] saw last.
-    after_line: usize,
+    bytes_after_line: usize,
 }
 
 impl<'t> Normalizer<'t> {
     /// The text up to the end of the line. The end is searched only once, because a line may hold many strings.
     fn rest_of_line(&mut self) -> &'t str {
-        if self.rest.len() <= self.after_line {
-            self.after_line = self.rest.len() - line(self.rest).len();
+        if self.rest.len() <= self.bytes_after_line {
+            self.bytes_after_line = self.rest.len() - first_line(self.rest).len();
         }
-        &self.rest[..self.rest.len() - self.after_line]
+        &self.rest[..self.rest.len() - self.bytes_after_line]
     }
 
     fn copy(&mut self, bytes: usize) {
         let (done, rest) = self.rest.split_at(bytes);
-        self.out.push_str(done);
+        self.output.push_str(done);
         self.rest = rest;
     }
 
     /// Replaces a character by as many spaces as it has bytes.
-    fn blank(&mut self, c: char) {
-        self.out.extend(std::iter::repeat_n(' ', c.len_utf8()));
+    fn replace_with_spaces(&mut self, c: char) {
+        self.output.extend(std::iter::repeat_n(' ', c.len_utf8()));
         self.rest = &self.rest[c.len_utf8()..];
     }
 
     /// Copies an unquoted key, number or boolean. Booleans and table headers are converted to lower case.
-    fn word(&mut self) {
-        let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
-        let length = self.rest.find(|c| !is_part(c)).unwrap_or(self.rest.len());
+    fn copy_word(&mut self) {
+        let is_word_char = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+        let length = self.rest.find(|c| !is_word_char(c)).unwrap_or(self.rest.len());
         let word = &self.rest[..length];
-        let is_value = ["true", "false"].iter().any(|value| value.eq_ignore_ascii_case(word));
-        if std::mem::take(&mut self.header) || is_value {
-            self.out.push_str(&word.to_ascii_lowercase());
+        let is_boolean = ["true", "false"].iter().any(|value| value.eq_ignore_ascii_case(word));
+        if std::mem::take(&mut self.is_in_header) || is_boolean {
+            self.output.push_str(&word.to_ascii_lowercase());
             self.rest = &self.rest[length..];
         } else {
             self.copy(length);
@@ -94,22 +98,23 @@ impl<'t> Normalizer<'t> {
 
     /// Copies a string that opens with a straight quote. If the closing quote is curly, replaces it with a straight
     /// one.
-    fn string(&mut self, quote: char) {
-        let three: String = std::iter::repeat_n(quote, 3).collect();
-        if self.rest.starts_with(&three) {
-            let end = end_of(&self.rest[3..], &three, quote == '"').map_or(self.rest.len(), |at| at + 6);
+    fn copy_straight_string(&mut self, quote: char) {
+        let triple_quote: String = std::iter::repeat_n(quote, 3).collect();
+        if self.rest.starts_with(&triple_quote) {
+            let end =
+                find_closing_quote(&self.rest[3..], &triple_quote, quote == '"').map_or(self.rest.len(), |at| at + 6);
             return self.copy(end);
         }
         let inside = &self.rest_of_line()[1..];
-        if let Some(at) = end_of(inside, quote.encode_utf8(&mut [0; 4]), quote == '"') {
+        if let Some(at) = find_closing_quote(inside, quote.encode_utf8(&mut [0; 4]), quote == '"') {
             return self.copy(at + 2);
         }
-        let curly: &[char] = if quote == '"' { &DOUBLE } else { &SINGLE };
+        let curly: &[char] = if quote == '"' { &CURLY_DOUBLE_QUOTES } else { &CURLY_SINGLE_QUOTES };
         let length = inside.len();
         match inside.rfind(curly) {
             Some(at) => {
                 self.copy(1 + at);
-                self.closing(quote);
+                self.straighten_closing_quote(quote);
             }
             None => self.copy(1 + length),
         }
@@ -117,31 +122,31 @@ impl<'t> Normalizer<'t> {
 
     /// Copies a string that opens with a curly quote, and straightens its quotes. The closing quote may be curly or
     /// straight.
-    fn curly(&mut self, quote: char, kind: &[char]) {
+    fn copy_curly_string(&mut self, quote: char, curly_quotes: &[char]) {
         let opening = self.rest.chars().next().map_or(0, char::len_utf8);
         let inside = &self.rest_of_line()[opening..];
-        let Some(at) = inside.find(kind).or_else(|| inside.find(quote)) else {
+        let Some(at) = inside.find(curly_quotes).or_else(|| inside.find(quote)) else {
             return self.copy(opening);
         };
         // A straight quote has fewer bytes than a curly one. Pad with spaces outside the string to preserve byte
         // offsets.
-        self.out.extend(std::iter::repeat_n(' ', opening - 1));
-        self.out.push(quote);
+        self.output.extend(std::iter::repeat_n(' ', opening - 1));
+        self.output.push(quote);
         self.rest = &self.rest[opening..];
         self.copy(at);
-        self.closing(quote);
+        self.straighten_closing_quote(quote);
     }
 
-    fn closing(&mut self, quote: char) {
+    fn straighten_closing_quote(&mut self, quote: char) {
         let width = self.rest.chars().next().map_or(1, char::len_utf8);
-        self.out.push(quote);
-        self.out.extend(std::iter::repeat_n(' ', width - 1));
+        self.output.push(quote);
+        self.output.extend(std::iter::repeat_n(' ', width - 1));
         self.rest = &self.rest[width..];
     }
 }
 
 /// The position of the closing quote. With `has_escapes`, a quote after a backslash belongs to the string.
-fn end_of(text: &str, quote: &str, has_escapes: bool) -> Option<usize> {
+fn find_closing_quote(text: &str, quote: &str, has_escapes: bool) -> Option<usize> {
     let mut at = 0;
     while at < text.len() {
         let rest = &text[at..];

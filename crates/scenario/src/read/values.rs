@@ -17,9 +17,18 @@ use super::problems::Problems;
 /// The maximum for any duration in a scenario: one day.
 pub(crate) const DAY_MS: u64 = 86_400_000;
 /// The range by which a scenario may shift a clock: one day in either direction.
-pub(crate) const SHIFTS_MS: RangeInclusive<i64> = -(DAY_MS as i64)..=DAY_MS as i64;
+pub(crate) const CLOCK_SHIFT_RANGE_MS: RangeInclusive<i64> = -(DAY_MS as i64)..=DAY_MS as i64;
 /// The maximum length of a list of names. It is several times the number of replicas that a run can have.
 pub(crate) const MAX_NAMES: usize = 200;
+
+/// Keeps a missing optional key apart from an invalid one: a missing key gives `Some(None)`, and an invalid value gives
+/// `None`. `parsed` is `None` if the key is missing, and otherwise the result of parsing its value.
+pub(crate) fn valid_or_absent<T>(parsed: Option<Option<T>>) -> Option<Option<T>> {
+    match parsed {
+        None => Some(None),
+        Some(value) => value.map(Some),
+    }
+}
 
 pub fn text(node: &Node, name: &str, problems: &mut Problems) -> Option<String> {
     match &node.value {
@@ -36,12 +45,12 @@ pub fn flag(node: &Node, name: &str, problems: &mut Problems) -> Option<bool> {
         return Some(flag);
     }
     let what = format!("`{name}` must be `true` or `false`, not {}", node.kind());
-    problems.add(&node.span, what, unquoted(node, "`true`, `false`"));
+    problems.add(&node.span, what, add_unquote_hint(node, "`true`, `false`"));
     None
 }
 
 /// Appends ", without quotes" to the error hint `allowed` if the user put a number or a boolean in quotes.
-pub(crate) fn unquoted(node: &Node, allowed: &str) -> String {
+pub(crate) fn add_unquote_hint(node: &Node, allowed: &str) -> String {
     let is_value = |text: &str| text.parse::<i128>().is_ok() || text.parse::<bool>().is_ok();
     match &node.value {
         Value::Text(text) if is_value(text.trim()) => format!("{allowed}, without quotes"),
@@ -62,7 +71,7 @@ where
         }
         _ => {
             let what = format!("`{name}` must be a whole number, not {}", node.kind());
-            problems.add(&node.span, what, unquoted(node, &allowed));
+            problems.add(&node.span, what, add_unquote_hint(node, &allowed));
             None
         }
     }
@@ -82,30 +91,35 @@ pub fn word<T: Copy>(node: &Node, name: &str, words: &[(&str, T)], problems: &mu
     found
 }
 
-/// Parses a name with `T::from_str`, ignoring case. `near` lists the names to suggest after a typo.
-fn parsed<T: FromStr<Err = InvalidName>>(node: &Node, name: &str, near: &[&str], problems: &mut Problems) -> Option<T> {
+/// Parses a name with `T::from_str`, ignoring case. `suggestions` lists the names to suggest after a typo.
+fn parse_name<T: FromStr<Err = InvalidName>>(
+    node: &Node,
+    name: &str,
+    suggestions: &[&str],
+    problems: &mut Problems,
+) -> Option<T> {
     let text = text(node, name, problems)?;
     text.to_ascii_lowercase()
         .parse()
-        .map_err(|bad: InvalidName| {
+        .map_err(|error: InvalidName| {
             // `wanted` has the form "<what was expected>: <allowed names>". Split it into these two parts.
-            let (what, allowed) = bad.wanted.split_once(": ").unwrap_or((bad.wanted, ""));
-            let near = hint(&text, near.iter().copied());
-            problems.add(&node.span, format!("`{name}`: {text:?} is not {what}{near}"), allowed);
+            let (what, allowed) = error.wanted.split_once(": ").unwrap_or((error.wanted, ""));
+            let suggestion = hint(&text, suggestions.iter().copied());
+            problems.add(&node.span, format!("`{name}`: {text:?} is not {what}{suggestion}"), allowed);
         })
         .ok()
 }
 
 pub(crate) fn gate(node: &Node, name: &str, problems: &mut Problems) -> Option<Gate> {
-    let near =
+    let suggestions =
         ["enter", "effect", "leave", "done", "send", "send:acquire", "send:renew", "send:release", "send:publish"];
-    parsed(node, name, &near, problems)
+    parse_name(node, name, &suggestions, problems)
 }
 
 pub(crate) fn endpoint(node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
-    let near: Vec<String> =
+    let suggestions: Vec<String> =
         Endpoint::of_replicas().chain(Endpoint::COORDINATORS).map(|endpoint| endpoint.to_string()).collect();
-    let endpoint = parsed(node, name, &near.iter().map(String::as_str).collect::<Vec<_>>(), problems)?;
+    let endpoint = parse_name(node, name, &suggestions.iter().map(String::as_str).collect::<Vec<_>>(), problems)?;
     if endpoint == Endpoint::Other {
         problems.add(&node.span, format!("only `aegis app` has the endpoint {endpoint}"), "name a store of the lab");
         return None;
@@ -113,7 +127,7 @@ pub(crate) fn endpoint(node: &Node, name: &str, problems: &mut Problems) -> Opti
     Some(endpoint)
 }
 
-pub(crate) fn node_name(node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
+pub(crate) fn redis_node(node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
     match endpoint(node, name, problems)? {
         redis @ Endpoint::Redis(_) => Some(redis),
         other => {
@@ -124,7 +138,7 @@ pub(crate) fn node_name(node: &Node, name: &str, problems: &mut Problems) -> Opt
 }
 
 /// Parses the name of a store, which must be a Redis node or one of `others`.
-pub(crate) fn node_or(others: &[Endpoint], node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
+pub(crate) fn redis_node_or(others: &[Endpoint], node: &Node, name: &str, problems: &mut Problems) -> Option<Endpoint> {
     let store = endpoint(node, name, problems)?;
     if matches!(store, Endpoint::Redis(_)) || others.contains(&store) {
         return Some(store);
@@ -138,14 +152,14 @@ pub(crate) fn node_or(others: &[Endpoint], node: &Node, name: &str, problems: &m
     None
 }
 
-/// One value or a list of values, each read by `one`. The list must not be empty or have duplicates.
+/// One value or a list of values, each read by `read_item`. The list must not be empty or have duplicates.
 pub(crate) fn one_or_list<T: PartialEq>(
     node: &Node,
     name: &str,
     problems: &mut Problems,
-    mut one: impl FnMut(&Node, &mut Problems) -> Option<Vec<T>>,
+    mut read_item: impl FnMut(&Node, &mut Problems) -> Option<Vec<T>>,
 ) -> Option<Vec<T>> {
-    let Value::List(items) = &node.value else { return one(node, problems) };
+    let Value::List(items) = &node.value else { return read_item(node, problems) };
     if items.is_empty() {
         problems.add(&node.span, format!("`{name}` is empty"), "a name, or a list of names");
     }
@@ -156,14 +170,14 @@ pub(crate) fn one_or_list<T: PartialEq>(
     let mut values = Vec::new();
     let mut is_valid = !items.is_empty();
     for item in items {
-        let Some(found) = one(item, problems) else {
+        let Some(found) = read_item(item, problems) else {
             is_valid = false;
             continue;
         };
         for value in found {
             if values.contains(&value) {
-                let twice = if let Value::Text(text) = &item.value { text } else { "a value" };
-                problems.add(&item.span, format!("`{name}` names {twice} twice"), "");
+                let duplicate = if let Value::Text(text) = &item.value { text } else { "a value" };
+                problems.add(&item.span, format!("`{name}` names {duplicate} twice"), "");
                 is_valid = false;
             } else {
                 values.push(value);
@@ -224,8 +238,8 @@ fn endpoints(node: &Node, name: &str, problems: &mut Problems) -> Option<Vec<End
 /// `replica` must be absent.
 pub(crate) fn links(table: &mut Table<'_>, problems: &mut Problems) -> Option<LinkSet> {
     let endpoint = table.require("endpoint", problems).and_then(|node| endpoints(node, "endpoint", problems));
-    let of_pair = |endpoint: &Endpoint| endpoint.primary().is_some();
-    if let Some(all) = endpoint.as_ref().filter(|all| all.iter().all(of_pair)) {
+    let is_standby_link = |endpoint: &Endpoint| endpoint.primary().is_some();
+    if let Some(all) = endpoint.as_ref().filter(|all| all.iter().all(is_standby_link)) {
         if let Some(node) = table.get("replica") {
             let what = "remove the key `replica`: this endpoint is the link between a store and its standby";
             problems.add(&node.span, what, "`{ endpoint = \"redis-1/replica\" }` alone");
@@ -262,7 +276,7 @@ pub(crate) fn guards(node: &Node, problems: &mut Problems) -> Option<Vec<Guard>>
             return None;
         }
     }
-    one_or_list(node, "guard", problems, |node, problems| Some(vec![parsed(node, "guard", &NAMES, problems)?]))
+    one_or_list(node, "guard", problems, |node, problems| Some(vec![parse_name(node, "guard", &NAMES, problems)?]))
 }
 
 /// Parses `strategy` or `strategy/variant`, and checks that the name exists.
@@ -282,22 +296,22 @@ pub(crate) fn strategy_name(node: &Node, problems: &mut Problems) -> Option<Stra
                 }
             };
             let written = name.variant.as_deref().filter(|_| strategy::info(&name.strategy).is_some());
-            let near = match name.strategy.as_str() {
+            let suggestion = match name.strategy.as_str() {
                 // By its letters, this name is close to `redlock`, which is another algorithm.
                 "shedlock" => "; ShedLock is `pg-lease` on a database, and `redis-set-nx` on Redis".to_owned(),
                 strategy => hint(written.unwrap_or(strategy), names.iter().copied()),
             };
             let allowed = if names.is_empty() { "the strategy without a mutant".to_owned() } else { list(names) };
-            problems.add(&node.span, format!("{what}{near}"), allowed);
+            problems.add(&node.span, format!("{what}{suggestion}"), allowed);
             None
         }
     }
 }
 
 impl Table<'_> {
-    /// Parses an optional duration in milliseconds, between `least` and one day.
-    pub(crate) fn ms(&mut self, key: &'static str, least: u64, problems: &mut Problems) -> Option<u64> {
-        self.get(key).and_then(|node| number(node, key, least..=DAY_MS, problems))
+    /// Parses an optional duration in milliseconds, between `min_ms` and one day.
+    pub(crate) fn ms(&mut self, key: &'static str, min_ms: u64, problems: &mut Problems) -> Option<u64> {
+        self.get(key).and_then(|node| number(node, key, min_ms..=DAY_MS, problems))
     }
 
     pub fn flag(&mut self, key: &'static str, problems: &mut Problems) -> Option<bool> {

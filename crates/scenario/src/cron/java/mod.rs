@@ -29,7 +29,7 @@ pub(super) struct TimePattern {
 
 impl TimePattern {
     /// Refuses a pattern that no date matches. `words` are its fields.
-    fn checked(self, words: &[&str]) -> Result<TimePattern, InvalidSchedule> {
+    fn require_matching_date(self, words: &[&str]) -> Result<TimePattern, InvalidSchedule> {
         match self.after(NaiveDateTime::default()) {
             Some(_) => Ok(self),
             None => Err(InvalidSchedule::NoDate(words[3..].join(" ").to_ascii_uppercase())),
@@ -39,13 +39,13 @@ impl TimePattern {
     /// The first matching local time after `time`.
     pub(super) fn after(&self, time: NaiveDateTime) -> Option<NaiveDateTime> {
         let start = time.checked_add_signed(TimeDelta::seconds(1))?;
-        self.dates_from(start.date()).find_map(|date| {
+        self.matching_dates_from(start.date()).find_map(|date| {
             let earliest = if date == start.date() { start.time() } else { NaiveTime::MIN };
-            Some(date.and_time(self.time_from(earliest)?))
+            Some(date.and_time(self.first_time_from(earliest)?))
         })
     }
 
-    fn dates_from(&self, start: NaiveDate) -> impl Iterator<Item = NaiveDate> {
+    fn matching_dates_from(&self, start: NaiveDate) -> impl Iterator<Item = NaiveDate> {
         let years = self.years.range(start.year().max(0).cast_unsigned()..);
         let months = years.flat_map(|year| self.months.iter().map(|month| (year.cast_signed(), *month)));
         let months = months.filter(move |month| *month >= (start.year(), start.month()));
@@ -56,7 +56,7 @@ impl TimePattern {
         dates.filter(|date| [&self.days, &self.weekdays].iter().all(|days| days.iter().any(|day| day.matches(*date))))
     }
 
-    fn time_from(&self, earliest: NaiveTime) -> Option<NaiveTime> {
+    fn first_time_from(&self, earliest: NaiveTime) -> Option<NaiveTime> {
         self.hours.range(earliest.hour()..).find_map(|hour| {
             let is_first_hour = *hour == earliest.hour();
             self.minutes.range(if is_first_hour { earliest.minute() } else { 0 }..).find_map(|minute| {
