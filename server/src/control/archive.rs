@@ -26,20 +26,20 @@ use crate::control::runs::StoredRun;
 use crate::control::verdict::StoredVerdict;
 
 /// How many of a learner's runs are listed per category (the first part of a run's tag, such as `homework`).
-const MAX_LISTED: u32 = 200;
+const MAX_LISTED_PER_CATEGORY: u32 = 200;
 
 /// The capacity of the log cache, in events. The most recently read log is never evicted.
 const MAX_CACHED_EVENTS: u64 = 100_000;
 
 /// How long [`RunArchive::list`] waits for outdated verdicts to be recomputed. The rest finish in the background.
-const JUDGING_LIMIT: Time = Time::from_secs(2);
+const REJUDGE_TIMEOUT: Time = Time::from_secs(2);
 
 #[derive(Clone)]
 pub struct RunArchive {
     lab: Arc<Lab>,
     cache: Arc<Mutex<LogCache>>,
     /// Held while outdated verdicts are recomputed, so that concurrent requests do not check the same log twice.
-    judging: Arc<tokio::sync::Mutex<()>>,
+    rejudge_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// A cache of recently read event logs.
@@ -49,7 +49,7 @@ struct LogCache {
     logs: VecDeque<(RunId, Arc<Log>)>,
     /// Counts run deletions. If the count changes while a log is loading, that log is not cached, because its run may
     /// have been deleted.
-    deleted: u64,
+    deletion_count: u64,
 }
 
 impl LogCache {
@@ -63,7 +63,7 @@ impl LogCache {
 
     fn remove(&mut self, id: &str) {
         self.logs.retain(|(other, _)| other != id);
-        self.deleted += 1;
+        self.deletion_count += 1;
     }
 }
 
@@ -83,7 +83,7 @@ pub enum RunArchiveError {
 
 impl RunArchive {
     pub fn new(lab: Arc<Lab>) -> RunArchive {
-        RunArchive { lab, cache: Arc::default(), judging: Arc::default() }
+        RunArchive { lab, cache: Arc::default(), rejudge_lock: Arc::default() }
     }
 
     /// Checks that the control plane's database replies within a timeout.
@@ -124,18 +124,18 @@ impl RunArchive {
     /// Loads the event log of a stored run, from the cache if possible.
     pub async fn log(&self, id: &str) -> Result<Arc<Log>, RunArchiveError> {
         check_id(id)?;
-        let deleted = {
+        let deletions_before_load = {
             let cache = self.cache.lock();
             if let Some((_, log)) = cache.logs.iter().find(|(other, _)| other == id) {
                 return Ok(log.clone());
             }
-            cache.deleted
+            cache.deletion_count
         };
         let text = Control::of(&self.lab).await?.load_log(id).await?.ok_or(RunArchiveError::NotFound)?;
         let events: Result<Vec<Event>, _> = text.lines().map(serde_json::from_str).collect();
         let log = Arc::new(Log::from_events(events.map_err(|error| RunArchiveError::Broken(error.to_string()))?));
         let mut cache = self.cache.lock();
-        if cache.deleted == deleted {
+        if cache.deletion_count == deletions_before_load {
             cache.insert(id, &log);
         }
         Ok(log)
@@ -156,17 +156,17 @@ impl RunArchive {
     /// remaining outdated runs are listed without their violation counts.
     pub async fn list(&self, owner: &str) -> Result<Vec<RunLine>, RunArchiveError> {
         let control = Control::of(&self.lab).await?;
-        let mut runs = control.list_runs(owner, MAX_LISTED).await?;
+        let mut runs = control.list_runs(owner, MAX_LISTED_PER_CATEGORY).await?;
         if runs.iter().any(is_outdated) {
-            let (archive, whose) = (self.clone(), owner.to_owned());
+            let (archive, task_owner) = (self.clone(), owner.to_owned());
             let judging = tokio::spawn(async move {
-                if let Err(error) = archive.judge_again(&whose).await {
+                if let Err(error) = archive.judge_again(&task_owner).await {
                     tracing::warn!(%error, "could not recompute the verdicts of stored runs");
                 }
             });
             // If this wait times out, the task keeps running, because dropping its handle does not stop it.
-            _ = timeout(JUDGING_LIMIT, judging).await;
-            runs = control.list_runs(owner, MAX_LISTED).await?;
+            _ = timeout(REJUDGE_TIMEOUT, judging).await;
+            runs = control.list_runs(owner, MAX_LISTED_PER_CATEGORY).await?;
         }
         let mut names = control.run_names(&runs.iter().map(|run| run.id.as_str()).collect::<Vec<_>>()).await?;
         runs.into_iter()
@@ -202,7 +202,7 @@ impl RunArchive {
         let control = Control::of(&self.lab).await?;
         loop {
             // The lock is given up after each run, so that other learners get their turn.
-            let _alone = self.judging.lock().await;
+            let _rejudge_guard = self.rejudge_lock.lock().await;
             let Some(id) = control.outdated_runs(owner, judge::VERSION).await?.into_iter().next() else {
                 return Ok(());
             };
@@ -252,7 +252,7 @@ fn to_row(owner: Option<&str>, events: &[Arc<Event>], imported: bool) -> Option<
         strategy: setup_period::listed(&setup_period::setup_periods(events.iter().map(|event| &**event))),
         started_at,
         ended_at: started_at + Duration::microseconds(took_us),
-        reason: reason(*why)?,
+        reason: serialized_name(*why)?,
         verdict: serde_json::to_value(StoredVerdict::of(events)).ok()?,
         judge: judge::VERSION,
         setup: serde_json::to_value(setup).ok()?,
@@ -267,9 +267,9 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
     let judged = !is_outdated(&run);
     let broken = |error: serde_json::Error| RunArchiveError::Broken(error.to_string());
     let StoredVerdict { verdict, outcome } = serde_json::from_value(run.verdict).map_err(broken)?;
-    let of_homework = RunKind::of(run.tag.as_deref()) == Some(RunKind::Homework);
+    let is_homework = RunKind::of(run.tag.as_deref()) == Some(RunKind::Homework);
     // Omit the counts for a homework run in which no lock attempt finished. It has no critical sections to count.
-    let counted = (judged && (!of_homework || !verdict.outcomes.is_empty())).then(|| RunMetrics {
+    let counted = (judged && (!is_homework || !verdict.outcomes.is_empty())).then(|| RunMetrics {
         overlaps: verdict.overlaps.iter().filter(|finding| finding.certain).count() as u32,
         effects_per_slot: verdict.most_effects(),
     });
@@ -298,12 +298,12 @@ fn to_run_line(run: StoredRun) -> Result<RunLine, RunArchiveError> {
     })
 }
 
-fn setup_at_end(begun: &Setup, events: &[Arc<Event>]) -> Setup {
+fn setup_at_end(initial_setup: &Setup, events: &[Arc<Event>]) -> Setup {
     let changed = events.iter().rev().find_map(|event| match &event.kind {
         Kind::Set { setup, .. } | Kind::Undone { setup, .. } => Some((**setup).clone()),
         _ => None,
     });
-    let mut setup = changed.unwrap_or_else(|| begun.clone());
+    let mut setup = changed.unwrap_or_else(|| initial_setup.clone());
     // A replica that joins changes no set-up in the log.
     let undone = events.iter().rposition(|event| matches!(event.kind, Kind::Undone { .. }));
     for event in &events[undone.unwrap_or(0)..] {
@@ -317,6 +317,6 @@ fn setup_at_end(begun: &Setup, events: &[Arc<Event>]) -> Setup {
 }
 
 /// Returns the serialized name of an [`EndReason`], as used in the event log.
-fn reason(why: EndReason) -> Option<String> {
+fn serialized_name(why: EndReason) -> Option<String> {
     serde_json::to_value(why).ok()?.as_str().map(str::to_owned)
 }

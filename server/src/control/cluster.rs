@@ -23,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 use super::cluster_folder::ClusterFolder;
 
 /// The control plane's Postgres settings. All durability settings keep their defaults.
-const SETTINGS: &str = "\
+const POSTGRES_SETTINGS: &str = "\
 listen_addresses = ''
 unix_socket_permissions = 0700
 max_connections = 40
@@ -41,7 +41,7 @@ datestyle = 'iso, mdy'
 ";
 
 /// How long a shutdown with its checkpoint may take. After that the cluster is killed, and recovers at the next start.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The SQLSTATE of a login with a wrong password.
 const INVALID_PASSWORD: &str = "28P01";
@@ -62,7 +62,7 @@ pub(super) struct PrivatePostgres {
     supervisor: Arc<Supervisor>,
     _sockets: Sockets,
     /// The lock on the cluster's folder. `None` once the cluster was stopped.
-    lock: Mutex<Option<File>>,
+    folder_lock: Mutex<Option<File>>,
 }
 
 /// Restarts the cluster when it crashes.
@@ -136,7 +136,7 @@ impl PrivatePostgres {
         let launcher = PostgresLauncher { warden: config.warden.clone(), postgres, user, limits };
         cluster.remove_stale_lock_files()?;
         if version.is_none() {
-            cluster.init(&launcher, SETTINGS, LAB_LOGINS).await?;
+            cluster.init(&launcher, POSTGRES_SETTINGS, LAB_LOGINS).await?;
         }
         let (process, connection) = start_and_log_in(&mut cluster, &launcher).await?;
         create_database_if_missing(connection).await?;
@@ -147,7 +147,7 @@ impl PrivatePostgres {
             let supervisor = supervisor.clone();
             async move { supervisor.run().await }
         });
-        Ok(PrivatePostgres { supervisor, _sockets: sockets, lock: Mutex::new(Some(lock)) })
+        Ok(PrivatePostgres { supervisor, _sockets: sockets, folder_lock: Mutex::new(Some(lock)) })
     }
 
     pub(super) fn options(&self) -> PgConnectOptions {
@@ -157,11 +157,11 @@ impl PrivatePostgres {
     pub(super) async fn stop(&self) {
         self.supervisor.stopping.cancel();
         let process = self.supervisor.process.borrow().clone();
-        if let Err(error) = shut_down(&process, SHUTDOWN_LIMIT).await {
+        if let Err(error) = shut_down(&process, SHUTDOWN_TIMEOUT).await {
             tracing::warn!(%error, "the control plane's Postgres did not shut down; it recovers at the next start");
         }
         // Unlock the folder now, so that another server can open the cluster before `self` is dropped.
-        self.lock.lock().take();
+        self.folder_lock.lock().take();
     }
 }
 
@@ -179,7 +179,7 @@ async fn start_and_log_in(
         Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(INVALID_PASSWORD) => {}
         connected => return Ok((process, connected?)),
     }
-    shut_down(&process, SHUTDOWN_LIMIT).await?;
+    shut_down(&process, SHUTDOWN_TIMEOUT).await?;
     cluster.password = new_password();
     cluster.set_password(launcher).await?;
     tracing::warn!(

@@ -39,16 +39,19 @@ impl ClusterFolder {
         let file = self.data().join("PG_VERSION");
         let version = fs::read_to_string(&file)
             .and_then(|text| text.trim().parse().map_err(|_| io::Error::other("it has no version number")));
-        version.map(Some).map_err(|error| damaged(&file, error))
+        version.map(Some).map_err(|error| damaged_error(&file, error))
     }
 
     /// The user that the cluster runs as, if the lab runs as root. Fails unless that user owns its data.
     pub(crate) fn user(&self, store_user: Option<&User>) -> Result<Option<User>, StoreStartError> {
         let Some(store_user) = store_user else { return Ok(None) };
         let user = owner_of(&self.root).unwrap_or_else(|| store_user.clone());
-        let foreign =
-            if is_foreign(&self.root, &user) { Some(self.root.clone()) } else { first_foreign(self.data(), &user) };
-        if let Some(file) = foreign {
+        let inaccessible = if is_inaccessible(&self.root, &user) {
+            Some(self.root.clone())
+        } else {
+            first_inaccessible(self.data(), &user)
+        };
+        if let Some(file) = inaccessible {
             return Err(StoreStartError::WrongOwner { folder: self.root.clone(), file, user: user.name });
         }
         check_reachable(&self.root, Some(&user))?;
@@ -59,7 +62,7 @@ impl ClusterFolder {
         let base = self.data().join("base");
         let entries = match fs::read_dir(&base).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-            entries => entries.map_err(|error| damaged(&base, error))?,
+            entries => entries.map_err(|error| damaged_error(&base, error))?,
         };
         let mut ids = entries.iter().filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
         Ok(ids.any(|id| id >= FIRST_USER_OID))
@@ -71,11 +74,11 @@ impl ClusterFolder {
             return Ok(());
         }
         let mut names = (1..u32::MAX).map(|number| self.root.with_file_name(format!("cluster-unfinished-{number}")));
-        let aside = names.find(|name| !name.exists()).unwrap_or_default();
-        at(&self.root, fs::rename(&self.root, &aside))?;
+        let new_path = names.find(|name| !name.exists()).unwrap_or_default();
+        at(&self.root, fs::rename(&self.root, &new_path))?;
         tracing::warn!(
             "an earlier start did not finish creating the database; its files are now in {}",
-            aside.display()
+            new_path.display()
         );
         Ok(())
     }
@@ -98,17 +101,17 @@ impl ClusterFolder {
 }
 
 /// Whether the file belongs to somebody else, and the user cannot read it, or cannot write to the folder.
-fn is_foreign(path: &Path, user: &User) -> bool {
+fn is_inaccessible(path: &Path, user: &User) -> bool {
     fs::metadata(path).is_ok_and(|file| file.uid() != user.uid && (file.is_dir() || file.mode() & 0o004 == 0))
 }
 
-fn first_foreign(path: PathBuf, user: &User) -> Option<PathBuf> {
-    if is_foreign(&path, user) {
+fn first_inaccessible(path: PathBuf, user: &User) -> Option<PathBuf> {
+    if is_inaccessible(&path, user) {
         return Some(path);
     }
-    fs::read_dir(path).ok()?.flatten().find_map(|entry| first_foreign(entry.path(), user))
+    fs::read_dir(path).ok()?.flatten().find_map(|entry| first_inaccessible(entry.path(), user))
 }
 
-fn damaged(path: &Path, error: io::Error) -> LabError {
+fn damaged_error(path: &Path, error: io::Error) -> LabError {
     LabError::ControlDamaged { path: path.to_owned(), error }
 }

@@ -8,29 +8,30 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions, PgConnection};
 use tokio::time::timeout;
 
-use super::ACQUIRE_LIMIT;
+use super::CONNECT_TIMEOUT;
 
 const TLS_ADVICE: &str = "check sslmode in the URL. With verify-full, the host must be a name in the server's \
     certificate, and sslrootcert=FILE must name the certificate of its issuer unless this machine trusts that already";
 
-/// Also returns the options that have worked. Unlike a pool, which would retry and report only a timeout, this gives
-/// the real cause of a failure.
+/// Connects to the database at `url`, which came from the environment variable `variable`, and also returns the options
+/// that have worked. Unlike a pool, which would retry and report only a timeout, this gives the real cause of a
+/// failure.
 pub(super) async fn connect(variable: &'static str, url: &str) -> Result<(PgConnection, PgConnectOptions), LabError> {
     let mut options = address::postgres(variable, url)?;
-    let connected = async {
-        let first = options.connect().await;
-        if first.is_ok() || !matches!(options.get_ssl_mode(), PgSslMode::Prefer) {
-            return first;
+    let connecting = async {
+        let first_try = options.connect().await;
+        if first_try.is_ok() || !matches!(options.get_ssl_mode(), PgSslMode::Prefer) {
+            return first_try;
         }
         // This is the default mode. Like `psql`, it does without TLS if the server offers it in a way that fails.
         options = options.clone().ssl_mode(PgSslMode::Disable);
-        options.connect().await.or(first)
+        options.connect().await.or(first_try)
     };
-    match timeout(ACQUIRE_LIMIT, connected).await {
+    match timeout(CONNECT_TIMEOUT, connecting).await {
         Ok(Ok(connection)) => Ok((connection, options)),
         Ok(Err(error)) if is_about_tls(&error, &options) => Err(address::wrong(variable, url, error, TLS_ADVICE)),
         Ok(Err(error)) => Err(address::no_answer(variable, url, error)),
-        Err(_) => Err(address::no_answer(variable, url, format_args!("it did not answer within {ACQUIRE_LIMIT:?}"))),
+        Err(_) => Err(address::no_answer(variable, url, format_args!("it did not answer within {CONNECT_TIMEOUT:?}"))),
     }
 }
 

@@ -82,7 +82,7 @@ impl Control {
         )
         .bind(learner)
         .bind(exercise)
-        .bind(storable(text))
+        .bind(without_nul(text))
         .execute(self.pool())
         .await?;
         Ok(())
@@ -111,7 +111,7 @@ impl Control {
         )
         .bind(learner)
         .bind(exercise)
-        .bind(storable(text))
+        .bind(without_nul(text))
         .bind(result)
         .bind(storable_result(graded)?)
         .bind(run)
@@ -127,7 +127,7 @@ impl Control {
              where learner = $1 and exercise = $2 order by id desc limit $3",
         );
         let rows = rows.bind(learner).bind(exercise).bind(i64::from(limit)).fetch_all(self.pool()).await?;
-        rows.into_iter().map(read).collect()
+        rows.into_iter().map(parse_submission).collect()
     }
 
     pub async fn submission(&self, learner: &str, id: i64) -> Result<Option<Submission>, LabError> {
@@ -135,16 +135,16 @@ impl Control {
             "select id, exercise, text, graded, run, submitted_at from homework_submissions \
              where learner = $1 and id = $2",
         );
-        row.bind(learner).bind(id).fetch_optional(self.pool()).await?.map(read).transpose()
+        row.bind(learner).bind(id).fetch_optional(self.pool()).await?.map(parse_submission).transpose()
     }
 
     /// The text of the submission with this number.
     pub async fn submitted_text(&self, learner: &str, exercise: &str, number: u32) -> Result<Option<String>, LabError> {
-        let Some(earlier) = number.checked_sub(1) else { return Ok(None) };
+        let Some(offset) = number.checked_sub(1) else { return Ok(None) };
         let text = sqlx::query_scalar(
             "select text from homework_submissions where learner = $1 and exercise = $2 order by id offset $3 limit 1",
         );
-        Ok(text.bind(learner).bind(exercise).bind(i64::from(earlier)).fetch_optional(self.pool()).await?)
+        Ok(text.bind(learner).bind(exercise).bind(i64::from(offset)).fetch_optional(self.pool()).await?)
     }
 
     /// For each exercise, the latest submission that has passed, or else the latest one.
@@ -193,7 +193,7 @@ pub(super) fn storable_result(graded: Graded) -> Result<String, LabError> {
     Ok(json.replace("\\u0000", "\\ufffd"))
 }
 
-fn read(stored: SubmissionRow) -> Result<Submission, LabError> {
+fn parse_submission(stored: SubmissionRow) -> Result<Submission, LabError> {
     let SubmissionRow { id, exercise, text, graded, run, submitted_at } = stored;
     let graded: Graded = serde_json::from_value(graded).map_err(|error| LabError::Lab(error.to_string()))?;
     Ok(Submission { id, exercise, text, graded: graded.stored_as(run), submitted_at })
@@ -201,6 +201,6 @@ fn read(stored: SubmissionRow) -> Result<Submission, LabError> {
 
 /// Replace NUL, the only character that `text` columns cannot store. Only drafts can contain it: a submission with NUL
 /// is refused.
-fn storable(text: &str) -> String {
+fn without_nul(text: &str) -> String {
     text.replace('\0', "\u{fffd}")
 }

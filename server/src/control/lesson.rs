@@ -170,7 +170,7 @@ impl Control {
              full join (select fault as script, * from predictions where learner = $1) p \
              using (script, strategy, guard, retry)",
         );
-        let cell = |row: PgRow| {
+        let read_answer = |row: PgRow| {
             let key = CellKey::read(&row)?;
             let is_limited: bool = row.try_get("limited")?;
             let covered = match row.try_get("coverage")? {
@@ -187,7 +187,7 @@ impl Control {
                 predicted_first,
             })
         };
-        Ok(query.bind(learner).try_map(cell).fetch_all(self.pool()).await?)
+        Ok(query.bind(learner).try_map(read_answer).fetch_all(self.pool()).await?)
     }
 
     pub async fn proofs(&self, learner: &str) -> Result<Vec<ProofRow>, LabError> {

@@ -58,16 +58,16 @@ use place::Place;
 
 static MIGRATIONS: LazyLock<Migrator> = LazyLock::new(|| engine::migrations::embedded("control"));
 
-const ACQUIRE_LIMIT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Connections are closed after this time without use, because each one is a Postgres process.
-const IDLE_LIMIT: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long [`Control::ping`] waits.
-const PING_LIMIT: Duration = Duration::from_secs(1);
-const STATEMENT_LIMIT_MS: &str = "10000";
+const PING_TIMEOUT: Duration = Duration::from_secs(1);
+const STATEMENT_TIMEOUT_MS: &str = "10000";
 
 pub struct Control {
     pool: PgPool,
-    private: Option<PrivatePostgres>,
+    private_postgres: Option<PrivatePostgres>,
     place: Place,
 }
 
@@ -83,7 +83,7 @@ impl Control {
                         user: lab.store_user(),
                         data_dir: lab.data_dir(),
                     };
-                    Control::private(config, place).await?
+                    Control::start_private(config, place).await?
                 }
             });
             let closing = control.clone();
@@ -94,21 +94,21 @@ impl Control {
     }
 
     pub async fn at(url: &str) -> Result<Control, LabError> {
-        Control::in_database(place::OWN_VARIABLE, url.to_owned()).await
+        Control::in_database(place::AEGIS_URL_VARIABLE, url.to_owned()).await
     }
 
     async fn in_database(variable: &'static str, url: String) -> Result<Control, LabError> {
         let (connection, options) = connect::connect(variable, &url).await?;
         connection.close().await?;
-        let pool = open(options).await.map_err(|error| address::no_answer(variable, &url, error))?;
-        Ok(Control { pool, private: None, place: Place::Database { variable, url } })
+        let pool = open_pool_and_migrate(options).await.map_err(|error| address::no_answer(variable, &url, error))?;
+        Ok(Control { pool, private_postgres: None, place: Place::Database { variable, url } })
     }
 
     /// Start a private Postgres in the data folder.
-    async fn private(config: PrivatePostgresConfig<'_>, place: Place) -> Result<Control, LabError> {
+    async fn start_private(config: PrivatePostgresConfig<'_>, place: Place) -> Result<Control, LabError> {
         let private = PrivatePostgres::start(config).await?;
-        match open(private.options()).await {
-            Ok(pool) => Ok(Control { pool, private: Some(private), place }),
+        match open_pool_and_migrate(private.options()).await {
+            Ok(pool) => Ok(Control { pool, private_postgres: Some(private), place }),
             Err(error) => {
                 private.stop().await;
                 Err(error)
@@ -126,26 +126,26 @@ impl Control {
 
     /// Check that the database responds within a second.
     pub async fn ping(&self) -> Result<(), LabError> {
-        match timeout(PING_LIMIT, sqlx::query("select 1").execute(&self.pool)).await {
+        match timeout(PING_TIMEOUT, sqlx::query("select 1").execute(&self.pool)).await {
             Ok(answered) => Ok(answered.map(drop)?),
-            Err(_) => Err(LabError::Silent { what: "the control plane".to_owned(), limit: PING_LIMIT }),
+            Err(_) => Err(LabError::Silent { what: "the control plane".to_owned(), limit: PING_TIMEOUT }),
         }
     }
 
     /// Close all connections, and shut down the private Postgres if there is one.
     pub async fn close(&self) {
         self.pool.close().await;
-        if let Some(private) = &self.private {
+        if let Some(private) = &self.private_postgres {
             private.stop().await;
         }
     }
 }
 
-async fn open(options: PgConnectOptions) -> Result<PgPool, LabError> {
+async fn open_pool_and_migrate(options: PgConnectOptions) -> Result<PgPool, LabError> {
     let options = options
         .application_name("aegis")
-        .options([("statement_timeout", STATEMENT_LIMIT_MS), ("idle_in_transaction_session_timeout", "30000")]);
-    let pool = PgPoolOptions::new().max_connections(10).acquire_timeout(ACQUIRE_LIMIT).idle_timeout(IDLE_LIMIT);
+        .options([("statement_timeout", STATEMENT_TIMEOUT_MS), ("idle_in_transaction_session_timeout", "30000")]);
+    let pool = PgPoolOptions::new().max_connections(10).acquire_timeout(CONNECT_TIMEOUT).idle_timeout(IDLE_TIMEOUT);
     let pool = pool.connect_with(options).await?;
     MIGRATIONS.run(&pool).await?;
     Ok(pool)

@@ -14,15 +14,15 @@ use sqlx::{Connection, PgConnection};
 use tokio::time::timeout;
 
 use super::connect::connect;
-use super::{ACQUIRE_LIMIT, MIGRATIONS};
+use super::{CONNECT_TIMEOUT, MIGRATIONS};
 
 /// The names of the environment variables that hold the control plane's URL. Used in messages.
-pub(super) const OWN_VARIABLE: &str = "AEGIS_DATABASE_URL";
-const COMMON_VARIABLE: &str = "DATABASE_URL";
+pub(super) const AEGIS_URL_VARIABLE: &str = "AEGIS_DATABASE_URL";
+const GENERIC_URL_VARIABLE: &str = "DATABASE_URL";
 
 /// Whether the database has a table, view or sequence, apart from those of Postgres, of extensions, and sqlx's list of
 /// migrations. Unlike `information_schema`, the catalog also shows what the user may not read.
-const HAS_TABLES: &str = "\
+const HAS_TABLES_SQL: &str = "\
 select exists (
     select from pg_class c join pg_namespace n on n.oid = c.relnamespace
     where c.relkind in ('r', 'p', 'v', 'm', 'f', 'S')
@@ -32,7 +32,7 @@ select exists (
           select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e'))";
 
 /// Null if sqlx's list of migrations does not exist.
-const CAN_READ_MIGRATIONS: &str = "select has_table_privilege(to_regclass('_sqlx_migrations')::oid, 'select')";
+const CAN_READ_MIGRATIONS_SQL: &str = "select has_table_privilege(to_regclass('_sqlx_migrations')::oid, 'select')";
 
 /// Where learners' progress and stored runs are kept. It is displayed as a sentence for the user, without passwords.
 pub enum Place {
@@ -57,19 +57,19 @@ impl Place {
     /// Reads the catalog of the database in `DATABASE_URL`, if there is one. Changes nothing in it.
     pub async fn choose(config: &LabConfig) -> Result<Place, LabError> {
         if let Some(url) = &config.database_url {
-            return Ok(Place::Database { variable: OWN_VARIABLE, url: url.clone() });
+            return Ok(Place::Database { variable: AEGIS_URL_VARIABLE, url: url.clone() });
         }
         let ignored = match config.common_database_url.as_deref() {
             None | Some("") => None,
             Some(url) if has_other_scheme(url) => Some(IgnoreReason::NotPostgres),
-            Some(url) => match with_connection(COMMON_VARIABLE, url, is_empty_or_ours).await {
-                Ok(true) => return Ok(Place::Database { variable: COMMON_VARIABLE, url: url.to_owned() }),
+            Some(url) => match with_connection(GENERIC_URL_VARIABLE, url, is_empty_or_ours).await {
+                Ok(true) => return Ok(Place::Database { variable: GENERIC_URL_VARIABLE, url: url.to_owned() }),
                 Ok(false) => Some(IgnoreReason::OtherTables { url: url.to_owned() }),
                 // The database may hold the lab's data. Going on without it would split that data between two places.
                 Err(error) => {
                     return Err(LabError::Config(format!(
-                        "{error}. If {COMMON_VARIABLE} is meant for another program, start the lab without it: \
-                         env -u {COMMON_VARIABLE} ..."
+                        "{error}. If {GENERIC_URL_VARIABLE} is meant for another program, start the lab without it: \
+                         env -u {GENERIC_URL_VARIABLE} ..."
                     )));
                 }
             },
@@ -94,7 +94,9 @@ impl fmt::Display for Place {
             }
             Place::Private { folder, ignored } => {
                 write!(f, "a private Postgres in {}", folder.display())?;
-                ignored.iter().try_for_each(|ignored| write!(f, ". {COMMON_VARIABLE} is ignored, because {ignored}"))
+                ignored
+                    .iter()
+                    .try_for_each(|ignored| write!(f, ". {GENERIC_URL_VARIABLE} is ignored, because {ignored}"))
             }
         }
     }
@@ -106,7 +108,7 @@ impl fmt::Display for IgnoreReason {
             IgnoreReason::NotPostgres => f.write_str("it does not begin with postgres://"),
             IgnoreReason::OtherTables { url } => write!(
                 f,
-                "{} has the tables of another program. To use that database anyway, set {OWN_VARIABLE}",
+                "{} has the tables of another program. To use that database anyway, set {AEGIS_URL_VARIABLE}",
                 address::without_password(url)
             ),
         }
@@ -125,9 +127,9 @@ async fn with_connection<T, F: Future<Output = sqlx::Result<T>>>(
     action: impl FnOnce(PgConnection) -> F,
 ) -> Result<T, LabError> {
     let (connection, _) = connect(variable, url).await?;
-    match timeout(ACQUIRE_LIMIT, action(connection)).await {
+    match timeout(CONNECT_TIMEOUT, action(connection)).await {
         Ok(answer) => answer.map_err(|error| address::no_answer(variable, url, error)),
-        Err(_) => Err(LabError::Silent { what: format!("the database in {variable}"), limit: ACQUIRE_LIMIT }),
+        Err(_) => Err(LabError::Silent { what: format!("the database in {variable}"), limit: CONNECT_TIMEOUT }),
     }
 }
 
@@ -140,19 +142,21 @@ fn has_other_scheme(url: &str) -> bool {
 /// The lab's tables are recognised by the checksums of its migrations, because names such as `runs` are common.
 async fn is_empty_or_ours(mut connection: PgConnection) -> sqlx::Result<bool> {
     // Ask this first: if another lab creates its tables at this moment, its migration is then seen as well.
-    let has_tables: bool = sqlx::query_scalar(HAS_TABLES).fetch_one(&mut connection).await?;
-    let applied: Option<Vec<Vec<u8>>> = match sqlx::query_scalar(CAN_READ_MIGRATIONS).fetch_one(&mut connection).await?
-    {
-        None => Some(Vec::new()),
-        Some(false) => None,
-        Some(true) => {
-            Some(sqlx::query_scalar("select checksum from _sqlx_migrations").fetch_all(&mut connection).await?)
-        }
-    };
+    let has_tables: bool = sqlx::query_scalar(HAS_TABLES_SQL).fetch_one(&mut connection).await?;
+    let applied_checksums: Option<Vec<Vec<u8>>> =
+        match sqlx::query_scalar(CAN_READ_MIGRATIONS_SQL).fetch_one(&mut connection).await? {
+            None => Some(Vec::new()),
+            Some(false) => None,
+            Some(true) => {
+                Some(sqlx::query_scalar("select checksum from _sqlx_migrations").fetch_all(&mut connection).await?)
+            }
+        };
     connection.close().await?;
-    Ok(applied.is_some_and(|applied| {
-        let is_ours = MIGRATIONS.iter().any(|migration| applied.iter().any(|one| **one == *migration.checksum));
-        is_ours || (applied.is_empty() && !has_tables)
+    Ok(applied_checksums.is_some_and(|applied_checksums| {
+        let is_ours = MIGRATIONS
+            .iter()
+            .any(|migration| applied_checksums.iter().any(|checksum| **checksum == *migration.checksum));
+        is_ours || (applied_checksums.is_empty() && !has_tables)
     }))
 }
 

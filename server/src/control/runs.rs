@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::Control;
 
 /// An event log is stored in chunks of about this size.
-const PART_BYTES: usize = 1 << 20;
+const LOG_CHUNK_BYTES: usize = 1 << 20;
 
 /// A finished run without its event log.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,7 +85,7 @@ impl Control {
         .execute(&mut *transaction)
         .await?;
         if saved.rows_affected() == 1 {
-            for (part, events) in (1i32..).zip(parts(log)) {
+            for (part, events) in (1i32..).zip(split_into_chunks(log)) {
                 sqlx::query("insert into run_logs (run, part, events) values ($1, $2, $3)")
                     .bind(&run.id)
                     .bind(part)
@@ -187,15 +187,24 @@ impl Control {
     }
 }
 
-/// Splits a log at line ends into chunks of about `PART_BYTES`. A single line is never split.
-fn parts(log: &str) -> Vec<&str> {
+/// The length of the first chunk of `log`: up to the last line end that fits, or else the whole first line.
+fn chunk_end(log: &str) -> usize {
+    if log.len() <= LOG_CHUNK_BYTES {
+        return log.len();
+    }
+    let last_fitting_newline = log.as_bytes()[..LOG_CHUNK_BYTES].iter().rposition(|&byte| byte == b'\n');
+    match last_fitting_newline.or_else(|| log.find('\n')) {
+        Some(newline) => newline + 1,
+        None => log.len(),
+    }
+}
+
+/// Splits a log at line ends into chunks of about `LOG_CHUNK_BYTES`. A single line is never split.
+fn split_into_chunks(log: &str) -> Vec<&str> {
     let mut rest = log;
     let mut parts = Vec::new();
     while !rest.is_empty() {
-        let limit = rest.len().min(PART_BYTES);
-        let end = rest.as_bytes()[..limit].iter().rposition(|&byte| byte == b'\n').map(|at| at + 1);
-        let end = end.or_else(|| rest.find('\n').map(|at| at + 1)).unwrap_or(rest.len());
-        let end = if limit == rest.len() { rest.len() } else { end };
+        let end = chunk_end(rest);
         let (part, after) = rest.split_at(end);
         parts.push(part);
         rest = after;
@@ -211,12 +220,12 @@ mod tests {
     fn parts_end_at_line_ends_and_join_to_the_whole_log() {
         let line = format!("{}ä\n", "x".repeat(1000));
         let log = line.repeat(3000) + "the last, unterminated";
-        let parts = parts(&log);
+        let parts = split_into_chunks(&log);
         assert!(parts.len() > 2);
-        assert!(parts[..parts.len() - 1].iter().all(|part| part.ends_with('\n') && part.len() <= PART_BYTES));
+        assert!(parts[..parts.len() - 1].iter().all(|part| part.ends_with('\n') && part.len() <= LOG_CHUNK_BYTES));
         assert_eq!(parts.concat(), log);
-        assert!(super::parts("").is_empty());
-        let long = "y".repeat(PART_BYTES + 5) + "\nz\n";
-        assert_eq!(super::parts(&long).concat(), long);
+        assert!(split_into_chunks("").is_empty());
+        let long = "y".repeat(LOG_CHUNK_BYTES + 5) + "\nz\n";
+        assert_eq!(split_into_chunks(&long).concat(), long);
     }
 }

@@ -20,7 +20,7 @@ pub async fn store_submission(
     text: &str,
     graded: Graded,
 ) -> Result<(i64, Graded), RunArchiveError> {
-    let run = match &graded {
+    let evidence_run = match &graded {
         Graded::Failed(failure) if !failure.evidence.is_empty() => {
             let events: Vec<_> = failure.evidence.iter().cloned().map(Arc::new).collect();
             Some(archive.save(Some(learner), &events).await?)
@@ -29,7 +29,7 @@ pub async fn store_submission(
         Graded::Failed(failure) => failure.run.clone(),
         _ => None,
     };
-    let graded = graded.stored_as(run);
+    let graded = graded.stored_as(evidence_run);
     let run = match &graded {
         Graded::Failed(failure) => failure.run.as_deref(),
         _ => None,

@@ -34,7 +34,7 @@ use crate::control::archive::{RunArchive, RunArchiveError};
 use crate::live::Sessions;
 
 /// The maximum number of raced runs whose scenarios are kept.
-const MAX_CACHED: usize = 48;
+const MAX_RACE_SCENARIOS: usize = 48;
 
 #[derive(Debug, thiserror::Error)]
 pub enum BoardError {
@@ -66,12 +66,19 @@ pub struct MatrixBoard {
     /// [`MatrixBoard::pin_race_scenario`].
     race_scenarios: Mutex<VecDeque<(String, Arc<Scenario>)>>,
     /// What shared stores lack for each fault and strategy. Finding that out means parsing a script.
-    shared_lacks: Mutex<BTreeMap<(&'static str, String), Option<MissingCapability>>>,
+    missing_on_shared_stores: Mutex<BTreeMap<(&'static str, String), Option<MissingCapability>>>,
 }
 
 impl MatrixBoard {
     pub fn new(lab: Arc<Lab>, archive: RunArchive, sessions: Arc<Sessions>, queue: Arc<MatrixQueue>) -> MatrixBoard {
-        MatrixBoard { lab, archive, sessions, queue, race_scenarios: Mutex::default(), shared_lacks: Mutex::default() }
+        MatrixBoard {
+            lab,
+            archive,
+            sessions,
+            queue,
+            race_scenarios: Mutex::default(),
+            missing_on_shared_stores: Mutex::default(),
+        }
     }
 
     pub fn fault(name: &str) -> Result<&'static MatrixFault, BoardError> {
@@ -81,10 +88,10 @@ impl MatrixBoard {
     /// The name and description of the strategy in each column. Own locks come first, so that they are visible without
     /// scrolling, and the lesson's locks keep their places when more are shown.
     fn columns(&self, subset: Subset) -> Vec<(String, StrategyInfo)> {
-        let own = own::all(&self.lab).into_iter().map(|lock| (lock.strategy().to_string(), lock.profile.info()));
-        let all = own.chain(strategy::ALL.iter().map(|info| (info.name.to_owned(), **info)));
-        let (mut columns, more): (Vec<_>, Vec<_>) = all.partition(|(name, _)| is_main(name));
-        columns.extend(more.into_iter().filter(|_| subset == Subset::All));
+        let own_locks = own::all(&self.lab).into_iter().map(|lock| (lock.strategy().to_string(), lock.profile.info()));
+        let all = own_locks.chain(strategy::ALL.iter().map(|info| (info.name.to_owned(), **info)));
+        let (mut columns, extra_columns): (Vec<_>, Vec<_>) = all.partition(|(name, _)| is_main(name));
+        columns.extend(extra_columns.into_iter().filter(|_| subset == Subset::All));
         columns
     }
 
@@ -98,8 +105,8 @@ impl MatrixBoard {
             let key = job.key();
             ShownCell {
                 name: CellName::new(&strategy, script.name()),
-                obstacle: obstacle(script, &info),
-                lack: self.lack(&results.lacks, &job),
+                obstacle: why_impossible(script, &info),
+                lack: self.missing_capability(&results.missing_capabilities, &job),
                 guess: results.guesses.get(&key).copied(),
                 measured: results.measured.get(&key).cloned(),
                 pending_run: results.pending.get(&key).copied(),
@@ -108,20 +115,20 @@ impl MatrixBoard {
         MatrixRow { heading: heading(script), cells: self.columns(query.columns).into_iter().map(cell).collect() }
     }
 
-    fn lack(&self, lacks: &MissingCapabilities, job: &MatrixJob) -> Option<MissingCapability> {
+    fn missing_capability(&self, missing: &MissingCapabilities, job: &MatrixJob) -> Option<MissingCapability> {
         if self.lab.has_private_stores() {
-            return lacks.of_setup(&Setup { strategy: job.strategy.clone(), ..Setup::default() });
+            return missing.needed_by_setup(&Setup { strategy: job.strategy.clone(), ..Setup::default() });
         }
-        let of_script = || {
+        let needed_by_script = || {
             let scenario = job.trial(None).ok()??.scenario;
-            lacks.of_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action))
+            missing.needed_by_run(&scenario.setup, scenario.steps.iter().map(|step| &step.action))
         };
-        let JobScript::Fault(fault) = job.script else { return of_script() };
-        let mut known = self.shared_lacks.lock();
-        *known.entry((fault.name, job.strategy.to_string())).or_insert_with(of_script)
+        let JobScript::Fault(fault) = job.script else { return needed_by_script() };
+        let mut cache = self.missing_on_shared_stores.lock();
+        *cache.entry((fault.name, job.strategy.to_string())).or_insert_with(needed_by_script)
     }
 
-    /// The rows that `place` shows. A fault that can happen to none of its locks has no row.
+    /// The rows that `query` shows. A fault that can happen to none of its locks has no row.
     fn rows(&self, results: &LearnerResults, query: &MatrixQuery) -> Vec<MatrixRow> {
         let shown = faults::ALL.iter().filter(|fault| query.rows == Subset::All || fault.incident.is_some());
         let rows = shown.map(|fault| self.row(results, &JobScript::Fault(fault), query));
@@ -152,7 +159,7 @@ impl MatrixBoard {
         Ok(())
     }
 
-    /// Returns a job for each cell of `place` that matches `filter` and has no up-to-date result.
+    /// Returns a job for each cell of `query` that matches `filter` and has no up-to-date result.
     pub async fn unmeasured(
         &self,
         learner: &str,
@@ -177,12 +184,12 @@ impl MatrixBoard {
         let mut script = self.script(learner, name).await?;
         let mut cells = self.row(&self.results(learner).await?, &script, query).cells;
         cells.retain(|cell| cell.obstacle.is_none() && cell.lack.is_none());
-        let lanes = cells.len();
+        let lane_count = cells.len();
         if cells.iter().any(ShownCell::needs_run) {
             cells.retain(ShownCell::needs_run);
         }
         if let JobScript::Run { id, scenario } = &mut script {
-            self.pin_race_scenario(id, scenario, cells.len() == lanes);
+            self.pin_race_scenario(id, scenario, cells.len() == lane_count);
         }
         Ok(cells.iter().map(|cell| MatrixJob::new(&script, &cell.name.strategy, query)).collect())
     }
@@ -192,9 +199,9 @@ impl MatrixBoard {
     fn pin_race_scenario(&self, id: &str, scenario: &mut Arc<Scenario>, restart: bool) {
         let mut race_scenarios = self.race_scenarios.lock();
         match race_scenarios.iter().position(|(run, _)| run == id) {
-            Some(at) if !restart => return scenario.clone_from(&race_scenarios[at].1),
-            Some(at) => drop(race_scenarios.remove(at)),
-            None if race_scenarios.len() >= MAX_CACHED => drop(race_scenarios.pop_front()),
+            Some(index) if !restart => return scenario.clone_from(&race_scenarios[index].1),
+            Some(index) => drop(race_scenarios.remove(index)),
+            None if race_scenarios.len() >= MAX_RACE_SCENARIOS => drop(race_scenarios.pop_front()),
             None => {}
         }
         race_scenarios.push_back((id.to_owned(), scenario.clone()));
@@ -232,14 +239,14 @@ impl MatrixBoard {
             }
             None => (self.rows(&results, &query), None),
         };
-        let begun = results.guesses.keys().chain(results.measured.keys()).filter(|key| {
+        let begun_extra_cells = results.guesses.keys().chain(results.measured.keys()).filter(|key| {
             key.guard == query.guard && faults::find(&key.script).is_some_and(|fault| fault.incident.is_none())
         });
         let mut page = MatrixPage {
             strategies: rows.iter().take(1).flat_map(|row| &row.cells).map(|cell| cell.name.strategy.clone()).collect(),
             score: results.score(),
             unfinished: results.pending.len(),
-            begun_among_more: begun.collect::<BTreeSet<_>>().len(),
+            begun_among_more: begun_extra_cells.collect::<BTreeSet<_>>().len(),
             explanation: String::new(),
             timeline: None,
             position: selected.and_then(|job| self.queue.position(learner, job.key())),
@@ -344,7 +351,7 @@ fn heading(script: &JobScript) -> RowHeading {
     RowHeading { fault: script.name().to_owned(), title: title.to_owned(), detail: detail.to_owned(), kind }
 }
 
-fn obstacle(script: &JobScript, info: &StrategyInfo) -> Option<WhyImpossible> {
+fn why_impossible(script: &JobScript, info: &StrategyInfo) -> Option<WhyImpossible> {
     let JobScript::Fault(fault) = script else { return None };
     (!fault.concerns(info)).then_some(match (info.lock_at, fault.incident) {
         (LockAt::Nowhere, Some(_)) => WhyImpossible::NeedsStore,
@@ -355,5 +362,5 @@ fn obstacle(script: &JobScript, info: &StrategyInfo) -> Option<WhyImpossible> {
 
 /// Whether a strategy has a column without "More locks".
 pub fn is_main(strategy: &str) -> bool {
-    strategy::FIRST_VIEW.contains(&strategy) || strategy::ALL.iter().all(|info| info.name != strategy)
+    strategy::SHOWN_BY_DEFAULT.contains(&strategy) || strategy::ALL.iter().all(|info| info.name != strategy)
 }

@@ -13,8 +13,8 @@ pub(super) fn explain(measured: &MeasuredCell, events: &[Arc<Event>]) -> String 
     let why = measured.why.as_deref().unwrap_or(UNKNOWN_ORDER);
     let sentences = match measured.coverage {
         _ if measured.outdated => vec!["The script or the lock has changed since this run. Run it again.".to_owned()],
-        Coverage::NotApplicable => vec![sentence(why.trim_start_matches("not applicable here: "))],
-        Coverage::Inconclusive => vec![sentence(why), "Run it again.".to_owned()],
+        Coverage::NotApplicable => vec![as_sentence(why.trim_start_matches("not applicable here: "))],
+        Coverage::Inconclusive => vec![as_sentence(why), "Run it again.".to_owned()],
         _ if measured.summary().is_none() && events.is_empty() => {
             vec!["The run of this result is no longer stored, so its outcome is unknown. Run it again.".to_owned()]
         }
@@ -24,14 +24,17 @@ pub(super) fn explain(measured: &MeasuredCell, events: &[Arc<Event>]) -> String 
             ]
         }
         Coverage::Covered | Coverage::NotCovered => {
-            let lock = measured.cell.expected().map_or_else(|| own_lock(measured), |it| vec![sentence(it.why())]);
-            lock.into_iter().chain(events.iter().find_map(|event| refusal(&event.kind))).collect()
+            let lock_sentences = measured
+                .cell
+                .expected()
+                .map_or_else(|| explain_own_lock(measured), |expected| vec![as_sentence(expected.why())]);
+            lock_sentences.into_iter().chain(events.iter().find_map(|event| explain_rejection(&event.kind))).collect()
         }
     };
     sentences.join(" ")
 }
 
-fn own_lock(measured: &MeasuredCell) -> Vec<String> {
+fn explain_own_lock(measured: &MeasuredCell) -> Vec<String> {
     let Some(figures) = &measured.figures else { return Vec::new() };
     let mut sentences = figures.adapter_failures.clone();
     match &figures.advice {
@@ -44,7 +47,7 @@ fn own_lock(measured: &MeasuredCell) -> Vec<String> {
     sentences
 }
 
-fn refusal(event: &Kind) -> Option<String> {
+fn explain_rejection(event: &Kind) -> Option<String> {
     let Kind::EffectSettled { attempt, answer: EffectAnswer::Rejected(guard), .. } = event else { return None };
     let replica = &attempt.replica;
     Some(match guard {
@@ -56,7 +59,7 @@ fn refusal(event: &Kind) -> Option<String> {
     })
 }
 
-fn sentence(text: &str) -> String {
+fn as_sentence(text: &str) -> String {
     let mut letters = text.trim_end_matches('.').chars();
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).chain(['.']).collect()
 }

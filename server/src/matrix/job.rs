@@ -17,9 +17,9 @@ use crate::control::matrix::CellKey;
 
 /// The maximum total duration of a scenario's `wait` steps in a strategy comparison. Kept short, because the learner
 /// watches the runs.
-const MAX_MS: u64 = 90_000;
-const MAX_STEPS: usize = 2_000;
-const MAX_REPLICAS: usize = 9;
+const MAX_RACE_WAIT_MS: u64 = 90_000;
+const MAX_RACE_STEPS: usize = 2_000;
+const MAX_RACE_REPLICAS: usize = 9;
 
 #[derive(Clone, Debug)]
 pub enum JobScript {
@@ -55,7 +55,7 @@ pub struct MatrixJob {
 }
 
 impl MatrixJob {
-    /// The job under the set-up that `place` selects.
+    /// The job under the set-up that `query` selects.
     pub fn new(script: &JobScript, strategy: &str, query: &MatrixQuery) -> MatrixJob {
         let retry = query.retry == Retry::On && matches!(script, JobScript::Fault(fault) if fault.incident.is_some());
         MatrixJob { script: script.clone(), strategy: strategy.into(), guard: query.guard, retry }
@@ -88,7 +88,7 @@ fn with_strategy(scenario: &Scenario, strategy: &StrategyName, guard: Option<Gua
     let mut scenario = Scenario { expect: Expect::default(), ..scenario.clone() };
     scenario.setup.strategy = strategy.clone();
     scenario.setup.guard = guard.into_iter().collect();
-    scenario.setup.replica.values_mut().for_each(|own| own.strategy = None);
+    scenario.setup.replica.values_mut().for_each(|overrides| overrides.strategy = None);
     scenario.steps.retain_mut(|step| match &mut step.action {
         Action::Set(change) => {
             change.strategy = None;
@@ -109,11 +109,11 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
         );
     }
     let actions = || scenario.steps.iter().map(|step| &step.action);
-    let has_own_statements = |action: &Action| {
+    let has_raw_statement = |action: &Action| {
         matches!(action, Action::Sql(_) | Action::Redis { .. })
             || matches!(action, Action::Assert(Assert::Sql { .. } | Assert::Redis { .. }))
     };
-    if actions().any(has_own_statements) {
+    if actions().any(has_raw_statement) {
         let why = "This run contains SQL or Redis statements, so this page cannot repeat it with other strategies. \
                    Save its scenario as a file and run it with `aegis run FILE --strategy NAME`.";
         return Some(why.to_owned());
@@ -123,26 +123,26 @@ pub fn refusal(scenario: &Scenario) -> Option<String> {
         Action::Wait(Wait::Lease { replica, .. }) => scenario.setup.of_replica(replica).lease_ms,
         _ => 0,
     });
-    let waits: u64 = waits.sum();
+    let total_wait_ms: u64 = waits.sum();
     let steps = actions().filter(|action| !matches!(action, Action::PassTime { .. })).count();
-    if steps > MAX_STEPS {
+    if steps > MAX_RACE_STEPS {
         let why = format!(
-            "This run has {steps} steps, but a race allows at most {MAX_STEPS}. Start a new run and do \
+            "This run has {steps} steps, but a race allows at most {MAX_RACE_STEPS}. Start a new run and do \
              only what you want to compare."
         );
         return Some(why);
     }
-    if waits > MAX_MS {
+    if total_wait_ms > MAX_RACE_WAIT_MS {
         let why = format!(
             "This run waits for {seconds} s in total, but a race allows at most {max_seconds} s. Start \
              a new run with only the steps that you want to compare.",
-            seconds = waits / 1000,
-            max_seconds = MAX_MS / 1000
+            seconds = total_wait_ms / 1000,
+            max_seconds = MAX_RACE_WAIT_MS / 1000
         );
         return Some(why);
     }
-    if scenario.setup.replicas.len() > MAX_REPLICAS {
-        return Some(format!("A race allows at most {MAX_REPLICAS} replicas. Choose a run with fewer."));
+    if scenario.setup.replicas.len() > MAX_RACE_REPLICAS {
+        return Some(format!("A race allows at most {MAX_RACE_REPLICAS} replicas. Choose a run with fewer."));
     }
     (actions().next().is_none()).then(|| "This run has no steps yet, so there is nothing to compare.".to_owned())
 }
@@ -183,10 +183,10 @@ mod tests {
         let own = scenario("[[step]]\nfire = { schedule = \"settle-invoices\" }\n");
         assert_eq!(refusal(&own), None);
         let mut long = own.clone();
-        long.steps.push(step(Action::Wait(Wait::Ms(MAX_MS + 1))));
+        long.steps.push(step(Action::Wait(Wait::Ms(MAX_RACE_WAIT_MS + 1))));
         assert!(refusal(&long).unwrap().contains("90 s"));
-        let busy = Scenario { steps: vec![own.steps[0].clone(); MAX_STEPS + 1], ..own.clone() };
-        assert!(refusal(&busy).unwrap().contains(&format!("has {} steps", MAX_STEPS + 1)));
+        let busy = Scenario { steps: vec![own.steps[0].clone(); MAX_RACE_STEPS + 1], ..own.clone() };
+        assert!(refusal(&busy).unwrap().contains(&format!("has {} steps", MAX_RACE_STEPS + 1)));
         let mut sql = own.clone();
         sql.steps.push(step(Action::Sql("select 1".to_owned())));
         assert!(refusal(&sql).unwrap().contains("statements"));

@@ -11,14 +11,14 @@ use testers::matrix::faults;
 use crate::control::matrix::CellKey;
 
 /// Cached hashes of the current scripts, because parsing a script is slow.
-static HASHES: LazyLock<Mutex<BTreeMap<CellKey, Option<String>>>> = LazyLock::new(Mutex::default);
+static SCRIPT_HASHES: LazyLock<Mutex<BTreeMap<CellKey, Option<String>>>> = LazyLock::new(Mutex::default);
 
 /// `None` if the key is that of a raced run.
 fn cell_of(key: &CellKey) -> Option<Cell> {
     Some(Cell::new(faults::find(&key.script)?, key.strategy.as_str().into(), key.guard).with_retry(key.retry))
 }
 
-fn hash_of(cell: &Cell) -> Option<String> {
+fn script_hash(cell: &Cell) -> Option<String> {
     Some(cell.trial().ok()??.hash())
 }
 
@@ -26,14 +26,14 @@ fn hash_of(cell: &Cell) -> Option<String> {
 /// change.
 pub fn is_current(key: &CellKey, hash: Option<&str>) -> bool {
     let Some(cell) = cell_of(key) else { return true };
-    let mut hashes = HASHES.lock();
-    hash.is_some() && hashes.entry(key.clone()).or_insert_with(|| hash_of(&cell)).as_deref() == hash
+    let mut hashes = SCRIPT_HASHES.lock();
+    hash.is_some() && hashes.entry(key.clone()).or_insert_with(|| script_hash(&cell)).as_deref() == hash
 }
 
 /// Whether `hash` matches the current script of a user-supplied lock's matrix cell. Unlike [`is_current`], this is not
 /// cached, because the lock's author can edit the lock at any time.
 pub fn is_current_for_own_lock(key: &CellKey, lock: Arc<OwnLock>, hash: Option<&str>) -> bool {
-    cell_of(key).is_none_or(|cell| hash.is_some() && hash_of(&Cell { own: Some(lock), ..cell }).as_deref() == hash)
+    cell_of(key).is_none_or(|cell| hash.is_some() && script_hash(&Cell { own: Some(lock), ..cell }).as_deref() == hash)
 }
 
 #[cfg(test)]
@@ -46,7 +46,7 @@ mod tests {
     fn changed_script_makes_a_result_outdated() {
         let key =
             CellKey { script: "long-pause".to_owned(), strategy: "pg-lease".to_owned(), guard: None, retry: true };
-        let today = hash_of(&cell_of(&key).unwrap());
+        let today = script_hash(&cell_of(&key).unwrap());
         assert!(is_current(&key, today.as_deref()));
         assert!(!is_current(&key, Some(&"0".repeat(64))));
         assert!(!is_current(&key, None), "an unknown script is outdated");

@@ -28,10 +28,10 @@ use crate::fair_queue::{FairQueue, Permits, Ticket};
 /// in `aegis matrix`, to leave CPU time for serving pages.
 const JOBS_PER_CORE: usize = 2;
 /// The maximum number of unfinished jobs of one learner: enough for the whole matrix and one strategy comparison.
-const MAX_JOBS: usize = 500;
+const MAX_JOBS_PER_LEARNER: usize = 500;
 /// The maximum number of tries per strategy in a strategy comparison. A run is retried if its fault came too late to
 /// hit the lock holder.
-const MAX_ATTEMPTS: usize = 3;
+const MAX_RACE_ATTEMPTS: usize = 3;
 
 /// Identifies one learner's job in the matrix queue.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,7 +43,7 @@ struct JobKey {
 /// Why the queue refused to add jobs.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    #[error("You already have {MAX_JOBS} unfinished matrix cells. Wait until some finish, or cancel them.")]
+    #[error("You already have {MAX_JOBS_PER_LEARNER} unfinished matrix cells. Wait until some finish, or cancel them.")]
     TooMany,
     #[error("the lab is shutting down")]
     Closed,
@@ -60,10 +60,10 @@ pub struct MatrixQueue(Arc<MatrixQueueInner>);
 struct MatrixQueueInner {
     lab: Arc<Lab>,
     archive: RunArchive,
-    turns: FairQueue,
+    fair_queue: FairQueue,
     pending: Mutex<BTreeMap<JobKey, PendingJob>>,
     /// Incremented with each change of the pending jobs or the results.
-    changed: watch::Sender<u64>,
+    change_counter: watch::Sender<u64>,
     closing: CancellationToken,
     tasks: TaskTracker,
 }
@@ -78,9 +78,9 @@ impl MatrixQueue {
         MatrixQueue(Arc::new(MatrixQueueInner {
             lab,
             archive,
-            turns: FairQueue::new(jobs),
+            fair_queue: FairQueue::new(jobs),
             pending: Mutex::default(),
-            changed: watch::Sender::new(0),
+            change_counter: watch::Sender::new(0),
             closing: CancellationToken::new(),
             tasks: TaskTracker::new(),
         }))
@@ -88,44 +88,44 @@ impl MatrixQueue {
 
     /// Add jobs for a learner, except those that are already waiting or running. Returns how many were added.
     pub fn start(&self, learner: &str, jobs: Vec<MatrixJob>) -> Result<usize, StartError> {
-        let shared = &self.0;
-        if shared.closing.is_cancelled() {
+        let inner = &self.0;
+        if inner.closing.is_cancelled() {
             return Err(StartError::Closed);
         }
-        let mut pending = shared.pending.lock();
+        let mut pending = inner.pending.lock();
         let keyed = jobs.into_iter().map(|job| (JobKey { learner: learner.to_owned(), cell: job.key() }, job));
         let mut new_jobs: Vec<(JobKey, MatrixJob)> = keyed.filter(|(key, _)| !pending.contains_key(key)).collect();
-        if pending.keys().filter(|key| key.learner == learner).count() + new_jobs.len() > MAX_JOBS {
+        if pending.keys().filter(|key| key.learner == learner).count() + new_jobs.len() > MAX_JOBS_PER_LEARNER {
             return Err(StartError::TooMany);
         }
         // Jobs that must run alone come last.
         new_jobs.sort_by_key(|(_, job)| job.script.is_heavy());
         let count = new_jobs.len();
         for (key, job) in new_jobs {
-            let cancel = shared.closing.child_token();
-            let needs = if job.script.is_heavy() { Permits::All } else { Permits::One };
-            let ticket = Arc::new(shared.turns.join(learner, needs));
+            let cancel = inner.closing.child_token();
+            let permits = if job.script.is_heavy() { Permits::All } else { Permits::One };
+            let ticket = Arc::new(inner.fair_queue.join(learner, permits));
             let entry = PendingJob { pending_run: PendingRun::Waits, ticket: ticket.clone(), cancel: cancel.clone() };
             pending.insert(key.clone(), entry);
-            shared.tasks.spawn(shared.clone().run_job(key, job, ticket, cancel));
+            inner.tasks.spawn(inner.clone().run_job(key, job, ticket, cancel));
         }
         drop(pending);
-        shared.changed();
+        inner.notify_change();
         Ok(count)
     }
 
     /// Cancels all of a learner's jobs without waiting for them to stop. Returns how many were cancelled.
     pub fn cancel(&self, learner: &str) -> usize {
         let pending = self.0.pending.lock();
-        let own = pending.iter().filter(|(key, _)| key.learner == learner);
-        own.inspect(|(_, pending)| pending.cancel.cancel()).count()
+        let learner_jobs = pending.iter().filter(|(key, _)| key.learner == learner);
+        learner_jobs.inspect(|(_, pending)| pending.cancel.cancel()).count()
     }
 
     /// The waiting and running jobs of a learner.
     pub fn pending_runs(&self, learner: &str) -> BTreeMap<CellKey, PendingRun> {
         let pending = self.0.pending.lock();
-        let own = pending.iter().filter(|(key, _)| key.learner == learner);
-        own.map(|(key, pending)| (key.cell.clone(), pending.pending_run)).collect()
+        let learner_jobs = pending.iter().filter(|(key, _)| key.learner == learner);
+        learner_jobs.map(|(key, pending)| (key.cell.clone(), pending.pending_run)).collect()
     }
 
     /// The position of a learner's job among all that wait, from 1.
@@ -135,7 +135,7 @@ impl MatrixQueue {
 
     /// Notifies whenever a job is added, starts or ends.
     pub fn changes(&self) -> watch::Receiver<u64> {
-        self.0.changed.subscribe()
+        self.0.change_counter.subscribe()
     }
 
     /// Cancel all jobs, and wait until none of their processes is left.
@@ -147,8 +147,8 @@ impl MatrixQueue {
 }
 
 impl MatrixQueueInner {
-    fn changed(&self) {
-        self.changed.send_modify(|n| *n += 1);
+    fn notify_change(&self) {
+        self.change_counter.send_modify(|n| *n += 1);
     }
 
     async fn run_job(self: Arc<Self>, key: JobKey, job: MatrixJob, ticket: Arc<Ticket>, cancel: CancellationToken) {
@@ -156,14 +156,14 @@ impl MatrixQueueInner {
             if let Some(pending) = self.pending.lock().get_mut(&key) {
                 pending.pending_run = PendingRun::Runs;
             }
-            self.changed();
+            self.notify_change();
             if let Err(error) = Box::pin(self.measure(&key, &job, &cancel)).await {
                 tracing::error!(%error, cell = ?key.cell, "cannot store a matrix result");
             }
         }
         drop(ticket);
         self.pending.lock().remove(&key);
-        self.changed();
+        self.notify_change();
     }
 
     async fn measure(&self, key: &JobKey, job: &MatrixJob, cancel: &CancellationToken) -> Result<(), RunArchiveError> {
@@ -229,7 +229,7 @@ async fn run_race_lane(lab: &Lab, trial: &MatrixTrial, cancel: &CancellationToke
         let hits = Hits::of(&result.events);
         return Ok(match (hits.no_target.clone(), hits.too_late.clone()) {
             (Some(why), _) => TrialResult { coverage: Coverage::NotApplicable, why: Some(why), ..result },
-            (None, Some(_)) if attempts < MAX_ATTEMPTS => {
+            (None, Some(_)) if attempts < MAX_RACE_ATTEMPTS => {
                 attempts += 1;
                 continue;
             }
@@ -245,7 +245,7 @@ fn stored_name(coverage: Coverage) -> String {
 }
 
 /// Parses a `Coverage` from its name in the database.
-pub fn coverage(name: &str) -> Result<Coverage, LabError> {
+pub fn parse_coverage(name: &str) -> Result<Coverage, LabError> {
     let all = [Coverage::Covered, Coverage::NotCovered, Coverage::NotApplicable, Coverage::Inconclusive];
     let found = all.into_iter().find(|coverage| stored_name(*coverage) == name);
     found.ok_or_else(|| LabError::Lab(format!("a stored matrix cell has the unknown result {name:?}")))

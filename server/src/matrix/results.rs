@@ -16,7 +16,7 @@ use engine::run::export::judged;
 use serde_json::json;
 
 use super::outdated;
-use super::queue::{MatrixQueue, coverage};
+use super::queue::{MatrixQueue, parse_coverage};
 use crate::control::Control;
 use crate::control::archive::RunArchive;
 use crate::control::matrix::{CellKey, LessonRun, MeasuredRow};
@@ -34,7 +34,7 @@ pub(super) struct LearnerResults {
     pub guesses: BTreeMap<CellKey, Guess>,
     pub measured: BTreeMap<CellKey, CellResult>,
     pub pending: BTreeMap<CellKey, PendingRun>,
-    pub lacks: MissingCapabilities,
+    pub missing_capabilities: MissingCapabilities,
 }
 
 impl LearnerResults {
@@ -49,27 +49,27 @@ impl LearnerResults {
         let pending = queue.pending_runs(learner);
         let guesses = control.guesses(learner).await?.into_iter().collect();
         let mut measured = BTreeMap::new();
-        for (key, mut result) in control.lesson_runs(learner).await?.into_iter().filter_map(of_lesson) {
+        for (key, mut result) in control.lesson_runs(learner).await?.into_iter().filter_map(lesson_result) {
             add_outcome(archive, &mut result).await;
             measured.insert(key, result);
         }
         for (key, row) in control.measured(learner).await? {
-            let mut result = read(lab, &key, row)?;
+            let mut result = parse_result(lab, &key, row)?;
             if let Some(run) = add_outcome(archive, &mut result).await {
                 control.save_figures(learner, &run, &json!(result.figures)).await?;
             }
             measured.insert(key, result);
         }
-        Ok(LearnerResults { guesses, measured, pending, lacks: lab.missing_capabilities() })
+        Ok(LearnerResults { guesses, measured, pending, missing_capabilities: lab.missing_capabilities() })
     }
 
     pub fn score(&self) -> Score {
-        let checked = self.guesses.iter().filter_map(|(key, guess)| guess.is_right(self.measured.get(key)?));
-        Score { checked: checked.clone().count(), right: checked.filter(|is_right| *is_right).count() }
+        let correctness = self.guesses.iter().filter_map(|(key, guess)| guess.is_right(self.measured.get(key)?));
+        Score { checked: correctness.clone().count(), right: correctness.filter(|is_right| *is_right).count() }
     }
 }
 
-fn of_lesson(run: LessonRun) -> Option<(CellKey, CellResult)> {
+fn lesson_result(run: LessonRun) -> Option<(CellKey, CellResult)> {
     let key = LESSON_CELLS.get(&run.tag)?;
     let figures = Figures::of(&serde_json::from_value(run.verdict).ok()?);
     let coverage = figures.coverage(key.guard.is_some());
@@ -77,14 +77,20 @@ fn of_lesson(run: LessonRun) -> Option<(CellKey, CellResult)> {
     coverage.is_conclusive().then(|| (key.clone(), result))
 }
 
-fn read(lab: &Lab, key: &CellKey, row: MeasuredRow) -> Result<CellResult, LabError> {
+fn parse_result(lab: &Lab, key: &CellKey, row: MeasuredRow) -> Result<CellResult, LabError> {
     let broken = |error: serde_json::Error| LabError::Lab(error.to_string());
     let figures = row.figures.map(serde_json::from_value).transpose().map_err(broken)?;
     let is_current = match own::find(lab, &key.strategy.as_str().into()) {
         Some(lock) => outdated::is_current_for_own_lock(key, lock, row.script_hash.as_deref()),
         None => outdated::is_current(key, row.script_hash.as_deref()),
     };
-    Ok(CellResult { coverage: coverage(&row.coverage)?, why: row.why, figures, run: row.run, outdated: !is_current })
+    Ok(CellResult {
+        coverage: parse_coverage(&row.coverage)?,
+        why: row.why,
+        figures,
+        run: row.run,
+        outdated: !is_current,
+    })
 }
 
 /// Judges the log of a result that was stored without an outcome. Returns the run's id if that gave it one.
