@@ -185,11 +185,11 @@ impl Summary {
         let single = |tick: &TickResult| {
             Some(Summary::single(tick.outcome?, tick.notes.clone()).with_payments(tick.payments.len() as u32))
         };
-        ticks.into_iter().filter_map(single).reduce(Summary::merge)
+        ticks.into_iter().filter_map(single).reduce(Summary::and)
     }
 
     /// The summary of the ticks of both.
-    pub fn merge(self, other: Summary) -> Summary {
+    pub fn and(self, other: Summary) -> Summary {
         let outcome = self.outcome.max(other.outcome);
         let count = [&self, &other].iter().filter(|part| part.outcome == outcome).map(|part| part.count).sum();
         let worst_times = [&self, &other].into_iter().filter(|part| part.outcome == outcome).map(|part| part.times);

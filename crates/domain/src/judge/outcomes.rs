@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::FactsView;
+use super::facts::Facts;
 use crate::ids::{AttemptId, Slot};
 use crate::item;
 use crate::machine::Outcome;
