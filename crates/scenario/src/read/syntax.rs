@@ -420,7 +420,7 @@ mod tests {
         #[test]
         fn every_syntax_error_is_reported_with_a_remedy(text in r#"[a1ü =.,:;#"'“\\\[\]{}\n\r]{0,14}"#) {
             let problems = problems_of(&text);
-            let is_valid = toml::de::DeTable::parse(&crate::read::typed::normalize(&text)).is_ok();
+            let is_valid = toml::de::DeTable::parse(&crate::read::typos::normalize(&text)).is_ok();
             prop_assert_eq!(problems.is_empty(), is_valid);
             prop_assert!(problems.iter().all(|problem| !problem.allowed.is_empty()));
         }
