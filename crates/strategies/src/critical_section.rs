@@ -15,7 +15,7 @@ pub(super) type AttemptEnd = (Outcome, Why);
 
 pub(super) const CANCELLED: AttemptEnd = (Outcome::Failed, Why::Cancelled);
 /// The grant expired by the replica's own clock.
-pub(super) const GRANT_OVER: AttemptEnd = (Outcome::Lost, Why::GrantExpired);
+pub(super) const GRANT_EXPIRED: AttemptEnd = (Outcome::Lost, Why::GrantExpired);
 /// The store answered that this replica does not hold the lock any more.
 pub(super) const GRANT_LOST: AttemptEnd = (Outcome::Lost, Why::LockLost);
 /// The lock was bound to a connection that was lost.
@@ -66,14 +66,14 @@ pub(super) struct CriticalSection {
     state: SectionState,
     epoch: Option<u64>,
     /// Whether the handler ignores requests to stop.
-    stubborn: bool,
+    is_stubborn: bool,
     /// Whether the strategy must write the slot's idempotency key before the side effect is sent.
     needs_key: bool,
     /// If set, the side effect is written inside this database session's open transaction.
-    within: Option<Session>,
+    effect_session: Option<Session>,
     has_sent_effect: bool,
     /// When the handler must stop. `None` if the grant does not expire, or if the handler ignores deadlines
-    /// (`stubborn`).
+    /// (`is_stubborn`).
     deadline: Option<At>,
     /// The reason for ending the critical section early, if any.
     stop_reason: Option<AttemptEnd>,
@@ -82,19 +82,24 @@ pub(super) struct CriticalSection {
 }
 
 impl CriticalSection {
-    /// Ask the driver to enter the critical section. If `stubborn` is set, the job's handler keeps working past the
+    /// Ask the driver to enter the critical section. If `is_stubborn` is set, the job's handler keeps working past the
     /// grant's deadline once it has started.
-    pub fn enter<O>(attempt: AttemptId, grant: HeldLock, stubborn: bool, out: &mut Vec<Output<O>>) -> CriticalSection {
+    pub fn enter<O>(
+        attempt: AttemptId,
+        grant: HeldLock,
+        is_stubborn: bool,
+        out: &mut Vec<Output<O>>,
+    ) -> CriticalSection {
         let HeldLock { token, epoch, not_after, nodes } = grant;
         out.push(Output::Enter { attempt: attempt.clone(), token, epoch, not_after, nodes });
-        let deadline = not_after.filter(|_| !stubborn);
+        let deadline = not_after.filter(|_| !is_stubborn);
         CriticalSection {
             attempt,
             state: SectionState::Entering,
             epoch,
-            stubborn,
+            is_stubborn,
             needs_key: false,
-            within: None,
+            effect_session: None,
             has_sent_effect: false,
             deadline,
             stop_reason: None,
@@ -110,7 +115,7 @@ impl CriticalSection {
 
     /// Makes the side effect part of the open transaction of `session`.
     pub fn in_transaction(self, session: Option<Session>) -> CriticalSection {
-        CriticalSection { within: session, ..self }
+        CriticalSection { effect_session: session, ..self }
     }
 
     /// The current state's name, as it appears in the strategies' transition tables.
@@ -183,22 +188,22 @@ impl CriticalSection {
     /// Stops the work because the store reports that the lock is lost. Does nothing if no deadline is being enforced.
     pub fn grant_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
         if self.deadline.is_some() {
-            self.stop_for(GRANT_LOST, out);
+            self.stop_early(GRANT_LOST, out);
         }
     }
 
     /// Stops the work because a user-supplied lock reports that it is lost. Unlike `grant_lost`, this also applies to a
     /// grant without a deadline.
     pub fn lock_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
-        if !self.stubborn {
-            self.stop_for(GRANT_LOST, out);
+        if !self.is_stubborn {
+            self.stop_early(GRANT_LOST, out);
         }
     }
 
     /// Stops the work because the connection that held the lock is lost, unless the handler is stubborn.
     pub fn session_lost<O>(&mut self, out: &mut Vec<Output<O>>) {
-        if !self.stubborn {
-            self.stop_for(SESSION_LOST, out);
+        if !self.is_stubborn {
+            self.stop_early(SESSION_LOST, out);
         }
     }
 
@@ -235,16 +240,16 @@ impl CriticalSection {
                 }
             }
             (SectionState::SendingEffect, Input::EffectRefused { .. }) => {
-                self.leave(Some(self.stop_reason.unwrap_or(GRANT_OVER)), true, out);
+                self.leave(Some(self.stop_reason.unwrap_or(GRANT_EXPIRED)), true, out);
             }
             (SectionState::Sent, Input::EffectAnswered { answer, .. }) => {
                 self.leave(Some(end_after_answer(answer)), false, out)
             }
             (SectionState::Leaving, Input::EffectAnswered { answer, .. }) => self.end = Some(end_after_answer(answer)),
             (SectionState::Leaving, Input::Left { .. }) => self.state = SectionState::Outside,
-            (_, Input::Cancel { .. } | Input::Shutdown) => self.stop_for(CANCELLED, out),
+            (_, Input::Cancel { .. } | Input::Shutdown) => self.stop_early(CANCELLED, out),
             (_, Input::Timer) if self.next_timer().is_some_and(|deadline| now >= deadline) => {
-                self.stop_for(GRANT_OVER, out);
+                self.stop_early(GRANT_EXPIRED, out);
             }
             _ => {}
         }
@@ -252,7 +257,7 @@ impl CriticalSection {
 
     /// Ends the critical section early. A running handler is asked to stop. If the side effect was already sent, the
     /// attempt leaves immediately. An attempt that is stopped at a gate ends once it resumes.
-    fn stop_for<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
+    fn stop_early<O>(&mut self, end: AttemptEnd, out: &mut Vec<Output<O>>) {
         self.stop_reason.get_or_insert(end);
         match self.state {
             SectionState::Working => self.stop_handler(out),
@@ -265,7 +270,7 @@ impl CriticalSection {
     fn send_effect<O>(&mut self, out: &mut Vec<Output<O>>) {
         self.state = SectionState::SendingEffect;
         let (attempt, epoch, not_after) = (self.attempt.clone(), self.epoch, self.deadline);
-        out.push(Output::Effect { attempt, epoch, not_after, within: self.within });
+        out.push(Output::Effect { attempt, epoch, not_after, within: self.effect_session });
     }
 
     fn stop_handler<O>(&mut self, out: &mut Vec<Output<O>>) {
@@ -276,7 +281,8 @@ impl CriticalSection {
     fn leave<O>(&mut self, end: Option<AttemptEnd>, forced: bool, out: &mut Vec<Output<O>>) {
         self.state = SectionState::Leaving;
         self.end = end;
-        let why = self.stop_reason.filter(|_| forced).or(end).map_or(Why::Unstated, |(_, why)| why);
+        let cause = if forced { self.stop_reason.or(end) } else { end };
+        let why = cause.map_or(Why::Unstated, |(_, why)| why);
         out.push(Output::Leave { attempt: self.attempt.clone(), not_after: self.deadline, forced, why });
     }
 }

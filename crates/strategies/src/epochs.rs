@@ -45,17 +45,17 @@ impl EpochStatement {
 
     /// Returns the SQL text and parameters to send. See [`Op::wire`](crate::Op::wire).
     pub fn wire(&self) -> WireCommand {
-        let name_of = |lock: &LockName| Param::Text(lock.clone());
+        let lock_param = |lock: &LockName| Param::Text(lock.clone());
         let (name, text, params) = match self {
             EpochStatement::Mint => (CommandName::Mint, MINT, Vec::new()),
-            EpochStatement::MintAndRead { lock } => (CommandName::Mint, MINT_AND_READ, vec![name_of(lock)]),
+            EpochStatement::MintAndRead { lock } => (CommandName::Mint, MINT_AND_READ, vec![lock_param(lock)]),
             EpochStatement::Publish { lock, epoch } => {
-                (CommandName::Publish, PUBLISH, vec![name_of(lock), int(*epoch)])
+                (CommandName::Publish, PUBLISH, vec![lock_param(lock), int(*epoch)])
             }
             EpochStatement::PublishIfUnchanged { lock, epoch, seen } => (
                 CommandName::Publish,
                 PUBLISH_IF_UNCHANGED,
-                vec![name_of(lock), int(*epoch), seen.map_or(Param::Null, int)],
+                vec![lock_param(lock), int(*epoch), seen.map_or(Param::Null, int)],
             ),
         };
         WireCommand { name, language: CommandLanguage::Sql, text, params }
@@ -98,15 +98,15 @@ fn int(epoch: u64) -> Param {
 
 /// The new epoch in the reply to [`EpochStatement::Mint`] or [`EpochStatement::MintAndRead`].
 pub(crate) fn minted_epoch(reply: &Reply) -> Option<u64> {
-    epoch_in(reply, 0)
+    epoch_in_column(reply, 0)
 }
 
 /// The published epoch in the reply to [`EpochStatement::MintAndRead`].
 pub(crate) fn published_epoch(reply: &Reply) -> Option<u64> {
-    epoch_in(reply, 1)
+    epoch_in_column(reply, 1)
 }
 
-fn epoch_in(reply: &Reply, column: usize) -> Option<u64> {
+fn epoch_in_column(reply: &Reply, column: usize) -> Option<u64> {
     match reply {
         Reply::Rows { row, .. } => match row.get(column) {
             Some(Param::Int(epoch)) => u64::try_from(*epoch).ok(),

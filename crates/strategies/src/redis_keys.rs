@@ -74,7 +74,7 @@ pub struct KeyLockModel {
     /// All keys that were set and not deleted, expired ones included.
     pub keys: BTreeMap<(Endpoint, LockName), StoredKey>,
     /// The simulated reply to `WAIT`: the number of Redis replicas that acknowledged all writes.
-    pub acknowledge: i64,
+    pub standby_acks: i64,
     pub epochs: EpochTables,
 }
 
@@ -147,14 +147,14 @@ impl KeyCommand {
     }
 
     fn apply(&self, store: &mut KeyLockModel, now: At) -> Reply {
-        let place = (self.node, self.lock.clone());
+        let map_key = (self.node, self.lock.clone());
         let current = store.key(self.node, &self.lock, now).cloned();
         let is_ours = current.as_ref().is_some_and(|key| key.token == self.token);
-        let count = |yes: bool| Reply::Redis(Param::Int(i64::from(yes)));
+        let bool_reply = |value: bool| Reply::Redis(Param::Int(i64::from(value)));
         let ok = || Reply::Redis(Param::Text("OK".to_owned()));
-        let mut put = |ms: Option<u64>| {
-            let key = StoredKey { token: self.token.clone(), expires_at: ms.map(|ms| now.plus(ms)) };
-            store.keys.insert(place.clone(), key);
+        let mut set_key = |ttl_ms: Option<u64>| {
+            let key = StoredKey { token: self.token.clone(), expires_at: ttl_ms.map(|ttl_ms| now.plus(ttl_ms)) };
+            store.keys.insert(map_key.clone(), key);
         };
         match self.action {
             KeyAction::Set { lease_ms: 0 }
@@ -167,44 +167,44 @@ impl KeyCommand {
             KeyAction::Set { .. } | KeyAction::SetSeconds { .. } if current.is_some() => Reply::Redis(Param::Null),
             KeyAction::SetOrSame { .. } if current.is_some() && !is_ours => Reply::Redis(Param::Null),
             KeyAction::Set { lease_ms } | KeyAction::Overwrite { lease_ms } | KeyAction::SetOrSame { lease_ms } => {
-                put(Some(lease_ms));
+                set_key(Some(lease_ms));
                 ok()
             }
             KeyAction::Look => Reply::Redis(current.map_or(Param::Null, |key| Param::Text(key.token.0))),
             KeyAction::SetSeconds { lease_s } => {
-                put(Some(lease_s * 1000));
+                set_key(Some(lease_s * 1000));
                 ok()
             }
             KeyAction::SetWithoutExpiry => {
                 if current.is_none() {
-                    put(None);
+                    set_key(None);
                 }
-                count(current.is_none())
+                bool_reply(current.is_none())
             }
             KeyAction::Expire { lease_ms } | KeyAction::Shorten { rest_ms: lease_ms } => {
-                if let Some(key) = store.keys.get_mut(&place).filter(|_| current.is_some()) {
+                if let Some(key) = store.keys.get_mut(&map_key).filter(|_| current.is_some()) {
                     key.expires_at = Some(now.plus(lease_ms));
                 }
-                count(current.is_some())
+                bool_reply(current.is_some())
             }
             KeyAction::ExtendOwn { lease_ms } | KeyAction::ShortenOwn { rest_ms: lease_ms } => {
                 if is_ours {
-                    put(Some(lease_ms));
+                    set_key(Some(lease_ms));
                 }
-                count(is_ours)
+                bool_reply(is_ours)
             }
             // The model omits the key that wakes waiting replicas, because nothing reads it.
             KeyAction::DeleteOwn | KeyAction::DeleteOwnAndSignal => {
                 if is_ours {
-                    store.keys.remove(&place);
+                    store.keys.remove(&map_key);
                 }
-                count(is_ours)
+                bool_reply(is_ours)
             }
             KeyAction::Delete => {
-                store.keys.remove(&place);
-                count(current.is_some())
+                store.keys.remove(&map_key);
+                bool_reply(current.is_some())
             }
-            KeyAction::Wait { .. } => Reply::Redis(Param::Int(store.acknowledge)),
+            KeyAction::Wait { .. } => Reply::Redis(Param::Int(store.standby_acks)),
         }
     }
 }

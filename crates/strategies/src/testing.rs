@@ -154,21 +154,21 @@ impl<S: Strategy> FakeDriver<S> {
 
 /// Formats a strategy's outputs as short strings for assertions.
 pub(super) fn short<O: Op>(outputs: &[Output<O>]) -> Vec<String> {
-    let one = |output: &Output<O>| match output {
+    let format_output = |output: &Output<O>| match output {
         Output::Send { op, retry, .. } => format!("send {}{}", op.wire().name, if *retry { " again" } else { "" }),
         Output::Discard { .. } => "discard".to_owned(),
-        Output::Enter { not_after, .. } => format!("enter until {}", until(*not_after)),
+        Output::Enter { not_after, .. } => format!("enter until {}", format_deadline(*not_after)),
         Output::Extended { not_after, .. } => format!("extended until {}", not_after.0),
         Output::Takes { slot, .. } => format!("take {slot}"),
         Output::Stop { .. } => "stop".to_owned(),
-        Output::Effect { not_after, .. } => format!("effect until {}", until(*not_after)),
+        Output::Effect { not_after, .. } => format!("effect until {}", format_deadline(*not_after)),
         Output::Leave { forced: true, why, .. } => format!("leave at once: {why}"),
-        Output::Leave { not_after, why, .. } => format!("leave until {}: {why}", until(*not_after)),
+        Output::Leave { not_after, why, .. } => format!("leave until {}: {why}", format_deadline(*not_after)),
         Output::Finish { outcome, why, .. } => format!("{}: {why}", outcome.name()),
     };
-    outputs.iter().map(one).collect()
+    outputs.iter().map(format_output).collect()
 }
 
-fn until(at: Option<At>) -> String {
+fn format_deadline(at: Option<At>) -> String {
     at.map_or_else(|| "ever".to_owned(), |at| at.0.to_string())
 }

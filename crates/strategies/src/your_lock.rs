@@ -21,7 +21,7 @@ pub struct ScriptCall {
 }
 
 /// The script gets the key, the token and the `numbers`.
-fn call(script: Script, request: &LeaseRequest, numbers: &[u64]) -> ScriptCall {
+fn script_call(script: Script, request: &LeaseRequest, numbers: &[u64]) -> ScriptCall {
     let mut params = vec![Param::Key(request.lock.clone()), Param::Text(request.token.0.clone())];
     params.extend(numbers.iter().map(|number| Param::Int(number.cast_signed())));
     ScriptCall { script, params }
@@ -60,20 +60,20 @@ impl LeaseStrategy for ScriptCalls {
     }
 
     fn acquire(&self, request: &LeaseRequest, lease_ms: u64, _: Endpoint) -> ScriptCall {
-        call(Script::Acquire, request, &[lease_ms])
+        script_call(Script::Acquire, request, &[lease_ms])
     }
 
     fn renew(&self, request: &LeaseRequest, lease_ms: u64, now: At, _: Endpoint) -> ScriptCall {
-        call(Script::Renew, request, &[lease_ms, now.0])
+        script_call(Script::Renew, request, &[lease_ms, now.0])
     }
 
     fn release(&self, request: &LeaseRequest, _: Endpoint) -> ScriptCall {
-        call(Script::Release, request, &[])
+        script_call(Script::Release, request, &[])
     }
 
     /// No night keeps the lock for a minimum time.
-    fn release_after(&self, request: &LeaseRequest, _: u64, at: Endpoint) -> ScriptCall {
-        self.release(request, at)
+    fn release_after(&self, request: &LeaseRequest, _: u64, store: Endpoint) -> ScriptCall {
+        self.release(request, store)
     }
 
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {

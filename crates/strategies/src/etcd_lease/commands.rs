@@ -5,9 +5,11 @@ use domain::ids::{At, Token};
 use domain::strategy::etcd_lease::*;
 
 use crate::contract::{CommandLanguage, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
+use crate::recipe::{RecipeAction, RecipeRequest, int, no_rows, one_row, text};
 use crate::wait_queue::WaitQueue;
 
+/// The requests that an attempt sends to etcd. `Look` reads the oldest key of the lock if the attempt's own key still
+/// exists. `LookUnchecked` omits that check.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum EtcdAction {
     Grant {
@@ -26,16 +28,19 @@ pub enum EtcdAction {
 /// Derives an etcd lease id from a token: its FNV-1a hash, cut to 63 bits. Because the replica chooses the id, it can
 /// revoke the lease even if etcd's reply is lost.
 fn lease_id(token: &Token) -> u64 {
-    token
-        .0
-        .bytes()
-        .fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
-        >> 1
+    const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+    const FNV_PRIME: u64 = 0x100_0000_01b3;
+    let hash = token.0.bytes().fold(FNV_OFFSET_BASIS, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(FNV_PRIME));
+    hash >> 1
 }
 
-fn first_key(line: &WaitQueue) -> Reply {
-    let first = line.places.iter().take(1).flat_map(|(revision, token)| [text(token), int(*revision)]);
-    found([int(line.last_number)].into_iter().chain(first).collect())
+/// Builds etcd's reply to a read of the oldest key: the store's revision, then that key's value and revision.
+fn first_key_reply(queue: &WaitQueue) -> Reply {
+    let mut row = vec![int(queue.last_sequence_number)];
+    if let Some((revision, token)) = queue.waiters.first_key_value() {
+        row.extend([text(token), int(*revision)]);
+    }
+    one_row(row)
 }
 
 impl RecipeAction for EtcdAction {
@@ -56,21 +61,21 @@ impl RecipeAction for EtcdAction {
         WireCommand { name, language: CommandLanguage::Etcd, text, params }
     }
 
-    fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, line: &mut WaitQueue, now: At) -> Reply {
-        line.drop_expired(now);
+    fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, queue: &mut WaitQueue, now: At) -> Reply {
+        queue.drop_expired(now);
         match *self {
-            Self::Grant { seconds } if !line.has_lease(token) => line.grant(token, seconds * 1000, now),
-            Self::Acquire if line.has_lease(token) && !line.has_place(token) => {
-                line.join(token);
-                return first_key(line);
+            Self::Grant { seconds } if !queue.has_lease(token) => queue.grant(token, seconds * 1000, now),
+            Self::Acquire if queue.has_lease(token) && !queue.has_waiter(token) => {
+                queue.join(token);
+                return first_key_reply(queue);
             }
-            Self::Look if line.has_place(token) => return first_key(line),
-            Self::LookUnchecked => return first_key(line),
-            Self::Renew if line.extend(token, now) => {}
-            Self::Release | Self::Rollback if line.revoke(token) => {}
-            Self::DeleteAll => line.places.clear(),
-            _ => return nothing(),
+            Self::Look if queue.has_waiter(token) => return first_key_reply(queue),
+            Self::LookUnchecked => return first_key_reply(queue),
+            Self::Renew if queue.extend(token, now) => {}
+            Self::Release | Self::Rollback if queue.revoke(token) => {}
+            Self::DeleteAll => queue.waiters.clear(),
+            _ => return no_rows(),
         }
-        found(Vec::new())
+        one_row(Vec::new())
     }
 }

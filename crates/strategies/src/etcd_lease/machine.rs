@@ -9,7 +9,7 @@ use domain::strategy::etcd_lease::*;
 use crate::contract::{Param, SessionSpec};
 use crate::etcd_lease::EtcdAction;
 use crate::recipe::{
-    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, took_effect, values,
+    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, reply_values, took_effect,
 };
 
 pub type EtcdLease = RecipeMachine<EtcdRecipe>;
@@ -20,14 +20,14 @@ pub struct EtcdRecipe {
     host: String,
     lease_ms: u64,
     /// When the lease was requested, or when it was last renewed while the replica waited for the lock.
-    renewed: At,
+    renewed_at: At,
     /// The etcd revision at which this attempt's key was created.
     revision: i64,
-    is_first: bool,
+    has_oldest_key: bool,
 }
 
 impl EtcdRecipe {
-    fn look(&self) -> EtcdAction {
+    fn look_action(&self) -> EtcdAction {
         if self.variant == Some(OWN_KEY_UNCHECKED) { EtcdAction::LookUnchecked } else { EtcdAction::Look }
     }
 
@@ -42,7 +42,7 @@ impl LockRecipe for EtcdRecipe {
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
         let (host, lease_ms) = (host.to_owned(), setup.lease_ms);
-        EtcdRecipe { variant, host, lease_ms, renewed: At(0), revision: 0, is_first: false }
+        EtcdRecipe { variant, host, lease_ms, renewed_at: At(0), revision: 0, has_oldest_key: false }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
@@ -54,38 +54,40 @@ impl LockRecipe for EtcdRecipe {
     }
 
     fn start(&mut self) -> EtcdAction {
-        self.is_first = false;
+        self.has_oldest_key = false;
         EtcdAction::Grant { seconds: self.lease_ms.div_ceil(1000) }
     }
 
     fn retry(&mut self, now: At, _: u64) -> EtcdAction {
-        if now >= self.renewed.plus(self.lease_ms / 3) { EtcdAction::Renew } else { self.look() }
+        if now >= self.renewed_at.plus(self.lease_ms / 3) { EtcdAction::Renew } else { self.look_action() }
     }
 
     fn next(&mut self, action: &EtcdAction, answer: &AcquireResult) -> NextStep<EtcdAction> {
-        let Some(has_worked) = took_effect(answer.reply) else { return NextStep::after_error(answer.reply) };
-        match (action, values(answer.reply)) {
-            (EtcdAction::Grant { .. }, _) if has_worked || self.variant == Some(HOST_LEASE) => {
-                self.renewed = answer.sent;
+        let Some(succeeded) = took_effect(answer.reply) else { return NextStep::after_error(answer.reply) };
+        match (action, reply_values(answer.reply)) {
+            (EtcdAction::Grant { .. }, _) if succeeded || self.variant == Some(HOST_LEASE) => {
+                self.renewed_at = answer.sent;
                 NextStep::Send(EtcdAction::Acquire)
             }
-            (EtcdAction::Renew, _) if has_worked || self.variant == Some(OWN_KEY_UNCHECKED) => {
-                self.renewed = answer.sent;
-                if self.is_first { self.granted(answer.sent) } else { NextStep::Send(self.look()) }
+            (EtcdAction::Renew, _) if succeeded || self.variant == Some(OWN_KEY_UNCHECKED) => {
+                self.renewed_at = answer.sent;
+                if self.has_oldest_key { self.granted(answer.sent) } else { NextStep::Send(self.look_action()) }
             }
-            (EtcdAction::Acquire, [Param::Int(own), _, Param::Int(first)]) => {
-                self.revision = *own;
-                if own == first { self.granted(self.renewed) } else { NextStep::Busy(Why::Busy) }
+            (EtcdAction::Acquire, [Param::Int(own_revision), _, Param::Int(oldest_revision)]) => {
+                self.revision = *own_revision;
+                if own_revision == oldest_revision { self.granted(self.renewed_at) } else { NextStep::Busy(Why::Busy) }
             }
             // Either the key exists already, or the lease has expired. Read the keys to find out which.
             (EtcdAction::Acquire, _) => NextStep::Send(EtcdAction::Look),
             // This attempt's key is now the oldest. Renew the lease first, so that the work starts with a full lease.
-            (EtcdAction::Look, [_, Param::Text(first), Param::Int(revision)]) if *first == answer.request.token.0 => {
-                (self.is_first, self.revision) = (true, *revision);
+            (EtcdAction::Look, [_, Param::Text(oldest_token), Param::Int(revision)])
+                if *oldest_token == answer.request.token.0 =>
+            {
+                (self.has_oldest_key, self.revision) = (true, *revision);
                 NextStep::Send(EtcdAction::Renew)
             }
-            (EtcdAction::Look, _) if has_worked => NextStep::Busy(Why::Busy),
-            (EtcdAction::LookUnchecked, [_, _, Param::Int(first)]) if *first < self.revision => {
+            (EtcdAction::Look, _) if succeeded => NextStep::Busy(Why::Busy),
+            (EtcdAction::LookUnchecked, [_, _, Param::Int(oldest_revision)]) if *oldest_revision < self.revision => {
                 NextStep::Busy(Why::Busy)
             }
             (EtcdAction::LookUnchecked, _) => self.granted(answer.sent),
@@ -101,8 +103,8 @@ impl LockRecipe for EtcdRecipe {
         EtcdAction::Renew
     }
 
-    fn release(&self, ending: AttemptProgress) -> Option<EtcdAction> {
-        Some(match ending {
+    fn release(&self, progress: AttemptProgress) -> Option<EtcdAction> {
+        Some(match progress {
             AttemptProgress::NotGranted => EtcdAction::Rollback,
             _ if self.variant == Some(UNLOCK_BY_NAME) => EtcdAction::DeleteAll,
             _ => EtcdAction::Release,

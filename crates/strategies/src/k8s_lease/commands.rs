@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::contract::{CommandLanguage, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, found, int, text};
+use crate::recipe::{RecipeAction, RecipeRequest, int, one_row, text};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -37,7 +37,7 @@ impl LeaseObject {
         self.metadata["annotations"]["attempt"].as_str()
     }
 
-    fn json(request: &RecipeRequest, spec: &LeaseSpec) -> String {
+    fn to_json(request: &RecipeRequest, spec: &LeaseSpec) -> String {
         let metadata = json!({ "name": request.lock, "annotations": { "attempt": request.attempt } });
         json!({ "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": spec })
             .to_string()
@@ -49,15 +49,15 @@ pub(super) fn timestamp(wall_us: i64) -> String {
     let (seconds, micros) = (wall_us.max(0) / 1_000_000, wall_us.max(0) % 1_000_000);
     let (mut year, mut month, mut day) = (1970, 1, seconds / 86_400);
     loop {
-        let length = match month {
+        let days_in_month = match month {
             2 => 28 + i64::from(year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)),
             4 | 6 | 9 | 11 => 30,
             _ => 31,
         };
-        if day < length {
+        if day < days_in_month {
             break;
         }
-        (year, month, day) = (year + month / 12, month % 12 + 1, day - length);
+        (year, month, day) = (year + month / 12, month % 12 + 1, day - days_in_month);
     }
     let (hour, minute, second) = (seconds / 3600 % 24, seconds / 60 % 60, seconds % 60);
     format!("{year}-{month:02}-{:02}T{hour:02}:{minute:02}:{second:02}.{micros:06}Z", day + 1)
@@ -89,7 +89,7 @@ impl RecipeAction for LeaseObjectAction {
         let (name, text, params) = match self {
             Self::Look => (CommandName::Look, LOOK, vec![text(&request.lock)]),
             Self::Write { name, revision, spec } => {
-                (*name, WRITE, vec![text(&request.lock), int(*revision), text(LeaseObject::json(request, spec))])
+                (*name, WRITE, vec![text(&request.lock), int(*revision), text(LeaseObject::to_json(request, spec))])
             }
         };
         WireCommand { name, language: CommandLanguage::Etcd, text, params }
@@ -99,9 +99,9 @@ impl RecipeAction for LeaseObjectAction {
         if let Self::Write { revision, spec, .. } = self
             && *revision == stored.revision
         {
-            let (json, holder) = (LeaseObject::json(request, spec), spec.holder_identity.clone());
+            let (json, holder) = (LeaseObject::to_json(request, spec), spec.holder_identity.clone());
             *stored = StoredLease { revision: revision + 1, json, holder };
-            return found(vec![int(stored.revision)]);
+            return one_row(vec![int(stored.revision)]);
         }
         let mut row = vec![int(stored.revision)];
         if stored.revision > 0 {

@@ -11,8 +11,8 @@ use super::commands::timestamp;
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::k8s_lease::{LeaseObject, LeaseObjectAction, LeaseSpec};
 use crate::recipe::{
-    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, RenewalResult, lock_session, took_effect,
-    values,
+    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, RenewalResult, lock_session, reply_values,
+    took_effect,
 };
 
 pub type K8sLease = RecipeMachine<ElectionRecipe>;
@@ -25,19 +25,21 @@ pub struct ElectionRecipe {
     identity: String,
     lease_ms: u64,
     wall_us: i64,
-    /// The revision and content of the Lease, as this replica has seen it last.
-    seen: (u64, LeaseSpec),
+    /// The revision of the Lease when this replica last saw it.
+    seen_revision: u64,
+    /// The content of the Lease at that revision.
+    seen_spec: LeaseSpec,
     /// When this replica first saw that revision.
     seen_since: At,
 }
 
 impl ElectionRecipe {
     fn is_leader(&self) -> bool {
-        !self.identity.is_empty() && self.seen.1.holder_identity == self.identity
+        !self.identity.is_empty() && self.seen_spec.holder_identity == self.identity
     }
 
     fn may_write(&self, now: At) -> bool {
-        let spec = &self.seen.1;
+        let spec = &self.seen_spec;
         let duration_ms = spec.lease_duration_seconds.saturating_mul(1000);
         let has_expired = match self.variant {
             Some(TRUSTS_TIMES) => {
@@ -48,8 +50,9 @@ impl ElectionRecipe {
         has_expired || spec.holder_identity.is_empty() || self.is_leader()
     }
 
-    fn write(&self, name: CommandName, holder: &str) -> LeaseObjectAction {
-        let (revision, mut spec) = self.seen.clone();
+    fn write_action(&self, name: CommandName, holder: &str) -> LeaseObjectAction {
+        let revision = self.seen_revision;
+        let mut spec = self.seen_spec.clone();
         spec.renew_time = timestamp(self.wall_us);
         if !self.is_leader() {
             spec.acquire_time.clone_from(&spec.renew_time);
@@ -65,7 +68,7 @@ impl ElectionRecipe {
     /// not contain that information.
     fn observe(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> Option<bool> {
         let has_written = took_effect(reply)? && *action != LeaseObjectAction::Look;
-        let seen = match (action, values(reply)) {
+        let (revision, spec) = match (action, reply_values(reply)) {
             (LeaseObjectAction::Write { spec, .. }, [Param::Int(revision)]) if has_written => {
                 (revision.unsigned_abs(), spec.clone())
             }
@@ -74,8 +77,10 @@ impl ElectionRecipe {
             }
             _ => Default::default(),
         };
-        if seen != self.seen {
-            (self.seen, self.seen_since) = (seen, now);
+        if revision != self.seen_revision || spec != self.seen_spec {
+            self.seen_revision = revision;
+            self.seen_spec = spec;
+            self.seen_since = now;
         }
         Some(has_written)
     }
@@ -92,7 +97,8 @@ impl LockRecipe for ElectionRecipe {
             identity: String::new(),
             lease_ms: setup.lease_ms,
             wall_us: 0,
-            seen: Default::default(),
+            seen_revision: 0,
+            seen_spec: LeaseSpec::default(),
             seen_since: At(0),
         }
     }
@@ -118,9 +124,9 @@ impl LockRecipe for ElectionRecipe {
 
     fn next(&mut self, action: &LeaseObjectAction, answer: &AcquireResult) -> NextStep<LeaseObjectAction> {
         match self.observe(action, answer.reply, answer.now) {
-            Some(true) => NextStep::Granted { since: answer.sent, epoch: Some(self.seen.0), slot: None },
+            Some(true) => NextStep::Granted { since: answer.sent, epoch: Some(self.seen_revision), slot: None },
             Some(false) if self.may_write(answer.now) => {
-                NextStep::Send(self.write(CommandName::Acquire, &self.identity))
+                NextStep::Send(self.write_action(CommandName::Acquire, &self.identity))
             }
             Some(false) => NextStep::Busy(Why::NotLeader),
             None => NextStep::after_error(answer.reply),
@@ -132,7 +138,7 @@ impl LockRecipe for ElectionRecipe {
     }
 
     fn renew(&self) -> LeaseObjectAction {
-        self.write(CommandName::Renew, &self.identity)
+        self.write_action(CommandName::Renew, &self.identity)
     }
 
     fn read_renewal(&mut self, action: &LeaseObjectAction, reply: &Reply, now: At) -> RenewalResult {
@@ -155,7 +161,7 @@ impl LockRecipe for ElectionRecipe {
 
     fn resign(&self, is_working: bool) -> Option<LeaseObjectAction> {
         (self.is_leader() && (!is_working || self.variant == Some(RELEASES_FIRST)))
-            .then(|| self.write(CommandName::Release, ""))
+            .then(|| self.write_action(CommandName::Release, ""))
     }
 
     fn set_wall_clock(&mut self, wall_us: i64) {

@@ -64,7 +64,7 @@ pub(super) enum Phase {
         /// answered.
         is_renewal: bool,
         /// The stores that have not confirmed the release.
-        remaining: Vec<usize>,
+        unreleased_stores: Vec<usize>,
     },
     /// The lock is released, but the job's side effect has no answer yet.
     Settling,
@@ -77,12 +77,12 @@ pub(super) struct LeaseAttempt {
     /// The number of retries of the current operation (acquire, renew or release).
     pub tries: u16,
     /// How many times this attempt failed to publish its epoch because another replica had published first.
-    pub overtaken: u16,
+    pub overtaken_count: u16,
     /// The epoch (fencing token) taken from the Postgres sequence for the current `acquire`.
-    pub minted: Option<u64>,
-    /// The epoch that `lock_epochs` held for this lock when `minted` was generated. The compare-and-set that publishes
-    /// `minted` expects this value.
-    pub published: Option<u64>,
+    pub minted_epoch: Option<u64>,
+    /// The epoch that `lock_epochs` held for this lock when `minted_epoch` was generated. The compare-and-set that
+    /// publishes `minted_epoch` expects this value.
+    pub published_epoch: Option<u64>,
     /// The attempt sends no `acquire` after this time.
     pub give_up_at: At,
     /// The attempt sends no `release` after this time, because the lease has expired.

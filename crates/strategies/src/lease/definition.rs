@@ -72,17 +72,17 @@ pub trait LeaseStrategy: Clone + Eq + Hash + Debug + Send + 'static {
     fn token(&self, fresh: Token) -> Token {
         fresh
     }
-    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, at: Endpoint) -> Self::Op;
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, store: Endpoint) -> Self::Op;
     /// Returns an optional command to send after `acquire`, on the same connection. The lock is held only if it
     /// succeeds.
     fn confirm(&self, _request: &LeaseRequest, _lease_ms: u64) -> Option<Self::Op> {
         None
     }
     /// Extend the lease to `lease_ms` from now.
-    fn renew(&self, request: &LeaseRequest, lease_ms: u64, now: At, at: Endpoint) -> Self::Op;
-    fn release(&self, request: &LeaseRequest, at: Endpoint) -> Self::Op;
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, now: At, store: Endpoint) -> Self::Op;
+    fn release(&self, request: &LeaseRequest, store: Endpoint) -> Self::Op;
     /// Takes the place of the release while `lock_at_least_ms` lasts: lets the lease expire `rest_ms` from now.
-    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, at: Endpoint) -> Self::Op;
+    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, store: Endpoint) -> Self::Op;
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply;
     fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
         self.read_acquire_reply(reply)
@@ -166,9 +166,9 @@ impl LeaseSettings {
     /// Returns the delay before the next retry. The base delay is a fraction of the lease, so that retries fit into a
     /// short lease. `backoff` doubles the delay on each of the first five retries. `jitter` keeps replicas from all
     /// retrying at the same time.
-    pub(crate) fn pause_ms(&self, tries: u16, jitter: Option<u16>, backoff: bool) -> u64 {
+    pub(crate) fn retry_delay_ms(&self, tries: u16, jitter: Option<u16>, backoff: bool) -> u64 {
         let base = (self.lease_ms / 4).clamp(1, 50);
-        let pause = if backoff { base << tries.min(5) } else { base };
-        pause + jitter.map_or(0, |jitter| u64::from(jitter.rotate_left(u32::from(tries))) % base)
+        let delay = if backoff { base << tries.min(5) } else { base };
+        delay + jitter.map_or(0, |jitter| u64::from(jitter.rotate_left(u32::from(tries))) % base)
     }
 }

@@ -15,8 +15,8 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             (PendingCall::InFlight(call), Input::Reply { command, sent, reply }) => {
                 let Some(store) = call.store_of(*command) else { return };
                 record_answer::<L>(call, (*command, store), *sent, read_change_reply(reply), out);
-                let Some(sent) = call.completed() else { return };
-                let result = decision(call, self.settings.quorum, L::STORES.len());
+                let Some(sent) = call.sent_at_if_complete() else { return };
+                let result = combine_replies(call, self.settings.quorum, L::STORES.len());
                 let may_be_renewed =
                     call.count(|reply| matches!(reply, ChangeReply::Applied | ChangeReply::Unknown)) > 0;
                 if result == ChangeReply::Applied
@@ -28,17 +28,17 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
                 if result == ChangeReply::NotOwner {
                     section.grant_lost(out);
                 }
-                let next = match result {
+                let next_renewal = match result {
                     ChangeReply::Applied => PendingCall::Scheduled(self.renew_at(sent)),
                     ChangeReply::NotOwner => PendingCall::Idle,
                     ChangeReply::NotExecuted | ChangeReply::Unknown => {
-                        PendingCall::Scheduled(now.plus(self.pause_ms(attempt, true)))
+                        PendingCall::Scheduled(now.plus(self.retry_delay_ms(attempt, true)))
                     }
                 };
                 attempt.tries = if result == ChangeReply::Applied { 0 } else { attempt.tries.wrapping_add(1) };
                 self.extend_lease_end(attempt, sent, may_be_renewed);
                 if let Phase::Inside { renewal, .. } = &mut attempt.phase {
-                    *renewal = next;
+                    *renewal = next_renewal;
                 }
             }
             (_, Input::Reply { .. }) => {}
@@ -74,10 +74,11 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             return;
         }
         let lease_ms = self.settings.lease_ms;
-        let all: Vec<usize> = (0..L::STORES.len()).collect();
+        let all_stores: Vec<usize> = (0..L::STORES.len()).collect();
         let is_retry = attempt.tries > 0;
-        let calls =
-            self.send_to(attempt, &all, is_retry, out, |lease, request, at| lease.renew(request, lease_ms, now, at));
+        let calls = self.send_to_stores(attempt, &all_stores, is_retry, out, |strategy, request, store| {
+            strategy.renew(request, lease_ms, now, store)
+        });
         if let Phase::Inside { renewal, .. } = &mut attempt.phase {
             *renewal = PendingCall::InFlight(QuorumCall::new(calls));
         }
@@ -99,10 +100,10 @@ pub(super) fn record_answer<L: LeaseStrategy>(
 }
 
 /// Combine the answers of all stores into one result.
-fn decision(call: &QuorumCall<ChangeReply>, quorum: usize, stores: usize) -> ChangeReply {
+fn combine_replies(call: &QuorumCall<ChangeReply>, quorum: usize, store_count: usize) -> ChangeReply {
     if call.count(|reply| reply == ChangeReply::Applied) >= quorum {
         ChangeReply::Applied
-    } else if call.count(|reply| reply == ChangeReply::NotOwner) > stores - quorum {
+    } else if call.count(|reply| reply == ChangeReply::NotOwner) > store_count - quorum {
         ChangeReply::NotOwner
     } else if call.count(|reply| reply == ChangeReply::Unknown) > 0 {
         ChangeReply::Unknown

@@ -20,16 +20,15 @@ use crate::epochs::{EpochStatement, minted_epoch, published_epoch};
 const EPOCHS: Session = Session("epochs");
 /// The maximum number of times that an attempt retries because another replica published a newer epoch. These retries
 /// ignore the acquire timeout.
-const MAX_OVERTAKEN: u16 = 3;
+const MAX_OVERTAKEN_RETRIES: u16 = 3;
 const OVERTAKEN: AttemptEnd = (Outcome::Skipped, Why::Overtaken);
 
 /// The state machine of the lease strategy `L`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LeaseMachine<L> {
-    pub(super) lease: L,
+    pub(super) strategy: L,
     pub(super) settings: LeaseSettings,
-    /// A counter that generates command ids. It holds the id of the latest command.
-    commands: u32,
+    last_command_id: u32,
     attempt: Option<LeaseAttempt>,
 }
 
@@ -43,28 +42,28 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
     }
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
-        let lease = L::new(setup, variant, host);
-        let mut settings = lease.settings(setup);
+        let strategy = L::new(setup, variant, host);
+        let mut settings = strategy.settings(setup);
         settings.epochs &= L::INFO.epochs == EpochSource::Minted;
-        LeaseMachine { lease, settings, commands: 0, attempt: None }
+        LeaseMachine { strategy, settings, last_command_id: 0, attempt: None }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let for_lock = |(to, session): &(Endpoint, Session)| SessionSpec {
+        let lock_session = |(to, session): &(Endpoint, Session)| SessionSpec {
             session: *session,
             to: *to,
-            prepare: self.lease.texts(),
+            prepare: self.strategy.texts(),
             settings: Vec::new(),
-            needs_all_keys: self.lease.needs_all_keys(),
+            needs_all_keys: self.strategy.needs_all_keys(),
         };
-        let for_epochs = self.settings.epochs.then(|| SessionSpec {
+        let epoch_session = self.settings.epochs.then(|| SessionSpec {
             session: EPOCHS,
             to: Endpoint::Postgres,
             prepare: EpochStatement::texts(),
             settings: Vec::new(),
             needs_all_keys: false,
         });
-        L::STORES.iter().map(for_lock).chain(for_epochs).collect()
+        L::STORES.iter().map(lock_session).chain(epoch_session).collect()
     }
 
     fn on(&mut self, now: At, input: Input) -> Vec<Output<L::Op>> {
@@ -72,19 +71,19 @@ impl<L: LeaseStrategy> Strategy for LeaseMachine<L> {
         match (self.attempt.take(), input) {
             (None, Input::Due { attempt, lock, token, jitter, .. }) => {
                 let mut attempt = LeaseAttempt {
-                    request: LeaseRequest { attempt, lock, token: self.lease.token(token) },
+                    request: LeaseRequest { attempt, lock, token: self.strategy.token(token) },
                     jitter,
                     tries: 0,
-                    overtaken: 0,
-                    minted: None,
-                    published: None,
+                    overtaken_count: 0,
+                    minted_epoch: None,
+                    published_epoch: None,
                     give_up_at: now.plus(self.settings.acquire_timeout_ms),
                     lease_end: now,
                     keep_until: None,
                     is_cancelled: false,
                     phase: Phase::Waiting(now),
                 };
-                self.begin_try(&mut attempt, false, &mut out);
+                self.begin_acquisition(&mut attempt, false, &mut out);
                 self.attempt = Some(attempt);
             }
             (None, _) => {}
@@ -151,12 +150,12 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             }
             (Phase::Acquiring(call), Input::Reply { command, sent, reply }) => {
                 let store = call.store_of(*command)?;
-                let answer = self.lease.read_acquire_reply(reply);
+                let answer = self.strategy.read_acquire_reply(reply);
                 call.add_answer(*command, *sent, answer);
                 if answer == AcquireReply::Unknown {
                     out.push(Output::Discard { session: L::STORES[store].1 });
                 }
-                let (sent, call) = (call.completed()?, call.clone());
+                let (sent, call) = (call.sent_at_if_complete()?, call.clone());
                 self.on_all_answered(attempt, now, sent, &call, out)
             }
             (Phase::Confirming(command, grant), Input::Reply { command: answered, reply, .. })
@@ -175,7 +174,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             }
             (Phase::Waiting(_), Input::Cancel { .. } | Input::Shutdown) => Some((Outcome::Skipped, Why::Cancelled)),
             (Phase::Waiting(until), Input::Timer) if now >= *until => {
-                self.begin_try(attempt, true, out);
+                self.begin_acquisition(attempt, true, out);
                 None
             }
             (Phase::Inside { .. }, _) => {
@@ -189,10 +188,10 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     }
 
     /// Starts acquiring the lock. First takes a new epoch from Postgres if a guard checks epochs.
-    fn begin_try(&mut self, attempt: &mut LeaseAttempt, is_retry: bool, out: &mut Outputs<L::Op>) {
+    fn begin_acquisition(&mut self, attempt: &mut LeaseAttempt, is_retry: bool, out: &mut Outputs<L::Op>) {
         let mint = EpochStatement::MintAndRead { lock: attempt.request.lock.clone() };
-        match self.lease.epoch_command(mint).filter(|_| self.settings.epochs) {
-            Some(op) => attempt.phase = Phase::Minting(self.send_about_epoch(attempt, op, is_retry, out)),
+        match self.strategy.epoch_command(mint).filter(|_| self.settings.epochs) {
+            Some(op) => attempt.phase = Phase::Minting(self.send_epoch_statement(attempt, op, is_retry, out)),
             None => self.acquire(attempt, is_retry, out),
         }
     }
@@ -205,17 +204,18 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             return Some((Outcome::Skipped, Why::Cancelled));
         }
         let Some(epoch) = minted_epoch(reply) else { return Some((Outcome::Skipped, Why::NoEpoch)) };
-        let is_retry = attempt.minted.replace(epoch).is_some();
-        attempt.published = published_epoch(reply);
+        let is_retry = attempt.minted_epoch.replace(epoch).is_some();
+        attempt.published_epoch = published_epoch(reply);
         self.acquire(attempt, is_retry, out);
         None
     }
 
     fn acquire(&mut self, attempt: &mut LeaseAttempt, is_retry: bool, out: &mut Outputs<L::Op>) {
         let lease_ms = self.settings.lease_ms;
-        let all: Vec<usize> = (0..L::STORES.len()).collect();
-        let calls =
-            self.send_to(attempt, &all, is_retry, out, |lease, request, at| lease.acquire(request, lease_ms, at));
+        let all_stores: Vec<usize> = (0..L::STORES.len()).collect();
+        let calls = self.send_to_stores(attempt, &all_stores, is_retry, out, |strategy, request, store| {
+            strategy.acquire(request, lease_ms, store)
+        });
         attempt.phase = Phase::Acquiring(QuorumCall::new(calls));
     }
 
@@ -229,26 +229,27 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         out: &mut Outputs<L::Op>,
     ) -> Option<AttemptEnd> {
         let epoch = call.find_map(|answer| if let AcquireReply::Granted(epoch) = answer { epoch } else { None });
-        let granted = call.stores(|answer| matches!(answer, AcquireReply::Granted(_)));
-        let unknown = call.count(|answer| answer == AcquireReply::Unknown);
-        let has_quorum = granted.len() >= self.settings.quorum;
-        if has_quorum || (unknown > 0 && self.lease.defects().takes_timeout_for_grant) {
-            let all: Vec<usize> = (0..L::STORES.len()).collect();
-            let nodes = if has_quorum { granted } else { all }.iter().map(|store| L::STORES[*store].0).collect();
-            let sent = if self.lease.defects().counts_lease_from_reply { now } else { sent };
-            self.on_granted(attempt, now, ReceivedGrant { sent, epoch: epoch.or(attempt.minted), nodes }, out);
+        let granting_stores = call.stores(|answer| matches!(answer, AcquireReply::Granted(_)));
+        let unanswered_count = call.count(|answer| answer == AcquireReply::Unknown);
+        let has_quorum = granting_stores.len() >= self.settings.quorum;
+        if has_quorum || (unanswered_count > 0 && self.strategy.defects().takes_timeout_for_grant) {
+            let all_stores: Vec<usize> = (0..L::STORES.len()).collect();
+            let stores = if has_quorum { granting_stores } else { all_stores };
+            let nodes = stores.iter().map(|store| L::STORES[*store].0).collect();
+            let sent = if self.strategy.defects().counts_lease_from_reply { now } else { sent };
+            self.on_granted(attempt, now, ReceivedGrant { sent, epoch: epoch.or(attempt.minted_epoch), nodes }, out);
             return None;
         }
         let why = if L::STORES.len() > 1 {
             Why::NoQuorum
-        } else if unknown > 0 {
+        } else if unanswered_count > 0 {
             Why::NoAnswer
         } else {
             call.find_map(|answer| if let AcquireReply::NotGranted(why) = answer { Some(why) } else { None })
                 .unwrap_or(Why::NotSent)
         };
-        let end = (Outcome::Skipped, if attempt.is_cancelled && unknown == 0 { Why::Cancelled } else { why });
-        if granted.is_empty() && unknown == 0 {
+        let end = (Outcome::Skipped, if attempt.is_cancelled && unanswered_count == 0 { Why::Cancelled } else { why });
+        if granting_stores.is_empty() && unanswered_count == 0 {
             if call.count(|answer| answer == AcquireReply::NotSent) == L::STORES.len() {
                 return Some(if attempt.is_cancelled { end } else { (Outcome::Skipped, Why::NotSent) });
             }
@@ -256,7 +257,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         }
         // The acquisition failed, but some stores may have granted the lock, so a release is still needed.
         attempt.lease_end = sent.plus(self.settings.lease_ms);
-        if self.lease.defects().keeps_lock_after_failed_try {
+        if self.strategy.defects().keeps_lock_after_failed_try {
             return self.retry_later(attempt, now, end);
         }
         let after = if L::STORES.len() > 1 { AfterRelease::RetryOrEnd(end) } else { AfterRelease::End(end) };
@@ -266,15 +267,15 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
 
     /// Schedules a retry of the acquisition. Returns `end` instead if the attempt is cancelled or out of time.
     pub(super) fn retry_later(&mut self, attempt: &mut LeaseAttempt, now: At, end: AttemptEnd) -> Option<AttemptEnd> {
-        let again = now.plus(self.pause_ms(attempt, false));
-        // If another replica published its epoch first, retry even past the acquire timeout, up to `MAX_OVERTAKEN`
-        // times.
-        let replaces_overtaken_try = end == OVERTAKEN && attempt.overtaken <= MAX_OVERTAKEN;
-        if attempt.is_cancelled || (again > attempt.give_up_at && !replaces_overtaken_try) {
+        let retry_at = now.plus(self.retry_delay_ms(attempt, false));
+        // If another replica published its epoch first, retry even past the acquire timeout, up to
+        // `MAX_OVERTAKEN_RETRIES` times.
+        let replaces_overtaken_try = end == OVERTAKEN && attempt.overtaken_count <= MAX_OVERTAKEN_RETRIES;
+        if attempt.is_cancelled || (retry_at > attempt.give_up_at && !replaces_overtaken_try) {
             return Some(end);
         }
         attempt.tries = attempt.tries.wrapping_add(1);
-        attempt.phase = Phase::Waiting(again);
+        attempt.phase = Phase::Waiting(retry_at);
         None
     }
 
@@ -284,7 +285,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         if self.release_if_unusable(attempt, now, &grant, out) {
             return;
         }
-        match self.lease.confirm(&attempt.request, self.settings.lease_ms) {
+        match self.strategy.confirm(&attempt.request, self.settings.lease_ms) {
             Some(op) => {
                 let command = self.send(attempt, op, L::STORES[0], self.settings.timeout_ms, false, out);
                 attempt.phase = Phase::Confirming(command, grant);
@@ -301,7 +302,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         reply: &Reply,
         out: &mut Outputs<L::Op>,
     ) {
-        let why = match self.lease.read_confirm_reply(reply) {
+        let why = match self.strategy.read_confirm_reply(reply) {
             AcquireReply::Granted(_) if self.release_if_unusable(attempt, now, &grant, out) => return,
             AcquireReply::Granted(_) => return self.publish(attempt, grant, out),
             AcquireReply::NotGranted(why) => why,
@@ -316,13 +317,13 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
 
     /// Stores the grant's epoch in Postgres if a guard checks epochs. Otherwise enters the critical section at once.
     fn publish(&mut self, attempt: &mut LeaseAttempt, grant: ReceivedGrant, out: &mut Outputs<L::Op>) {
-        let (lock, seen) = (attempt.request.lock.clone(), attempt.published);
+        let (lock, seen) = (attempt.request.lock.clone(), attempt.published_epoch);
         let publish = grant
             .epoch
             .filter(|_| self.settings.epochs)
-            .and_then(|epoch| self.lease.epoch_command(EpochStatement::PublishIfUnchanged { lock, epoch, seen }));
+            .and_then(|epoch| self.strategy.epoch_command(EpochStatement::PublishIfUnchanged { lock, epoch, seen }));
         match publish {
-            Some(op) => attempt.phase = Phase::Publishing(self.send_about_epoch(attempt, op, false, out), grant),
+            Some(op) => attempt.phase = Phase::Publishing(self.send_epoch_statement(attempt, op, false, out), grant),
             None => self.enter(attempt, grant, out),
         }
     }
@@ -339,7 +340,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
             ChangeReply::Applied if self.release_if_unusable(attempt, now, &grant, out) => return,
             ChangeReply::Applied => return self.enter(attempt, grant, out),
             ChangeReply::NotOwner => {
-                attempt.overtaken = attempt.overtaken.saturating_add(1);
+                attempt.overtaken_count = attempt.overtaken_count.saturating_add(1);
                 AfterRelease::RetryOrEnd(OVERTAKEN)
             }
             ChangeReply::NotExecuted => AfterRelease::End((Outcome::Skipped, Why::EpochNotPublished)),
@@ -384,15 +385,15 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     /// Until when the replica trusts a grant or renewal that it requested at `sent`.
     pub(super) fn deadline(&self, sent: At) -> Option<At> {
         let deadline = sent.plus(self.settings.lease_ms).minus(self.settings.margin_ms);
-        (!self.lease.defects().ignores_deadline).then_some(deadline)
+        (!self.strategy.defects().ignores_deadline).then_some(deadline)
     }
 
-    pub(super) fn pause_ms(&self, attempt: &LeaseAttempt, backoff: bool) -> u64 {
-        let jitter = (!self.lease.defects().skips_jitter).then_some(attempt.jitter);
-        self.settings.pause_ms(attempt.tries, jitter, backoff)
+    pub(super) fn retry_delay_ms(&self, attempt: &LeaseAttempt, backoff: bool) -> u64 {
+        let jitter = (!self.strategy.defects().skips_jitter).then_some(attempt.jitter);
+        self.settings.retry_delay_ms(attempt.tries, jitter, backoff)
     }
 
-    fn send_about_epoch(
+    fn send_epoch_statement(
         &mut self,
         attempt: &LeaseAttempt,
         op: L::Op,
@@ -403,7 +404,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     }
 
     /// Send a command to several stores at once. Returns pairs of command id and store index.
-    pub(super) fn send_to(
+    pub(super) fn send_to_stores(
         &mut self,
         attempt: &LeaseAttempt,
         stores: &[usize],
@@ -413,7 +414,7 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
     ) -> Vec<(CommandId, usize)> {
         let mut calls = Vec::new();
         for &store in stores {
-            let op = command(&self.lease, &attempt.request, L::STORES[store].0);
+            let op = command(&self.strategy, &attempt.request, L::STORES[store].0);
             let timeout_ms = self.settings.timeout_ms;
             calls.push((self.send(attempt, op, L::STORES[store], timeout_ms, is_retry, out), store));
         }
@@ -429,8 +430,8 @@ impl<L: LeaseStrategy> LeaseMachine<L> {
         retry: bool,
         out: &mut Outputs<L::Op>,
     ) -> CommandId {
-        self.commands = self.commands.wrapping_add(1);
-        let command = CommandId(self.commands);
+        self.last_command_id = self.last_command_id.wrapping_add(1);
+        let command = CommandId(self.last_command_id);
         let attempt = Some(attempt.request.attempt.clone());
         out.push(Output::Send { command, attempt, to, session, op, timeout_ms, retry });
         command
@@ -441,6 +442,6 @@ impl<L> LeaseMachine<L> {
     /// Modify the wrapped strategy. The model checker uses this to give each replica its own settings.
     #[must_use]
     pub fn map(self, change: impl FnOnce(L) -> L) -> Self {
-        LeaseMachine { lease: change(self.lease), ..self }
+        LeaseMachine { strategy: change(self.strategy), ..self }
     }
 }

@@ -9,31 +9,31 @@ pub(super) struct QuorumCall<T> {
     unanswered: Vec<(CommandId, usize)>,
     answers: Vec<(usize, T)>,
     /// The earliest time at which any of the answered commands was sent.
-    sent: Option<At>,
+    first_sent_at: Option<At>,
 }
 
 impl<T: Copy + PartialEq> QuorumCall<T> {
     /// Starts tracking `commands`, given as pairs of command id and store index.
     pub fn new(commands: Vec<(CommandId, usize)>) -> Self {
-        QuorumCall { unanswered: commands, answers: Vec::new(), sent: None }
+        QuorumCall { unanswered: commands, answers: Vec::new(), first_sent_at: None }
     }
 
     /// Returns the index of the store that `command` was sent to, or `None` if the command is not pending in this call.
     pub fn store_of(&self, command: CommandId) -> Option<usize> {
-        self.unanswered.iter().find(|open| open.0 == command).map(|open| open.1)
+        self.unanswered.iter().find(|(id, _)| *id == command).map(|(_, store)| *store)
     }
 
     pub fn add_answer(&mut self, command: CommandId, sent: At, answer: T) {
-        if let Some(place) = self.unanswered.iter().position(|open| open.0 == command) {
-            let (_, store) = self.unanswered.remove(place);
+        if let Some(index) = self.unanswered.iter().position(|(id, _)| *id == command) {
+            let (_, store) = self.unanswered.remove(index);
             self.answers.push((store, answer));
-            self.sent = Some(self.sent.map_or(sent, |first| first.min(sent)));
+            self.first_sent_at = Some(self.first_sent_at.map_or(sent, |first| first.min(sent)));
         }
     }
 
     /// Once all stores have answered, returns the earliest send time. Returns `None` until then.
-    pub fn completed(&self) -> Option<At> {
-        self.sent.filter(|_| self.unanswered.is_empty())
+    pub fn sent_at_if_complete(&self) -> Option<At> {
+        self.first_sent_at.filter(|_| self.unanswered.is_empty())
     }
 
     /// Returns the sorted indices of the stores whose reply satisfies `matches`.

@@ -60,8 +60,8 @@ pub trait ModelCommand: Op {
     /// Removes expired entries from the store, so that the model checker recognizes equivalent states.
     fn drop_expired(_store: &mut Self::Store, _now: At) {}
 
-    /// Moves a node's clock ahead by `by_ms`, or deletes its keys if `by_ms` is `None`. Returns whether the node had
-    /// keys.
+    /// Moves a node's clock ahead by `clock_jump_ms`, or deletes its keys if `clock_jump_ms` is `None`. Returns whether
+    /// the node had keys.
     fn inject_fault(_store: &mut Self::Store, _node: Endpoint, _by_ms: Option<u64>) -> bool {
         false
     }
@@ -110,19 +110,19 @@ impl ModelCommand for KeyLockCommand {
     /// Runs the command with a simplified `WAIT`: the standby acknowledges if it has the key with this token.
     fn execute(&self, store: &mut KeyLockModel, standby: Option<&KeyLockModel>, now: At) -> Reply {
         let KeyLockCommand::Key(command) = self else { return self.apply(store, now) };
-        let has = |standby: &KeyLockModel| {
+        let has_key = |standby: &KeyLockModel| {
             standby.key(command.node, &command.lock, now).is_some_and(|key| key.token == command.token)
         };
-        store.acknowledge = i64::from(standby.is_some_and(has));
+        store.standby_acks = i64::from(standby.is_some_and(has_key));
         let reply = self.apply(store, now);
-        store.acknowledge = 0;
+        store.standby_acks = 0;
         reply
     }
 
     fn promote(store: &mut KeyLockModel, mut standby: KeyLockModel, node: Endpoint) -> bool {
         let before = store.keys.clone();
-        standby.keys.retain(|(at, _), _| *at == node);
-        store.keys.retain(|(at, _), _| *at != node);
+        standby.keys.retain(|(key_node, _), _| *key_node == node);
+        store.keys.retain(|(key_node, _), _| *key_node != node);
         store.keys.append(&mut standby.keys);
         store.keys != before
     }
@@ -131,17 +131,17 @@ impl ModelCommand for KeyLockCommand {
         store.keys.retain(|_, key| key.expires_at.is_none_or(|at| at > now));
     }
 
-    fn inject_fault(store: &mut KeyLockModel, node: Endpoint, by_ms: Option<u64>) -> bool {
-        let there = store.keys.keys().any(|(at, _)| *at == node);
-        match by_ms {
-            None => store.keys.retain(|(at, _), _| *at != node),
+    fn inject_fault(store: &mut KeyLockModel, node: Endpoint, clock_jump_ms: Option<u64>) -> bool {
+        let had_keys = store.keys.keys().any(|(key_node, _)| *key_node == node);
+        match clock_jump_ms {
+            None => store.keys.retain(|(key_node, _), _| *key_node != node),
             Some(ms) => {
-                for (_, key) in store.keys.iter_mut().filter(|((at, _), _)| *at == node) {
+                for (_, key) in store.keys.iter_mut().filter(|((key_node, _), _)| *key_node == node) {
                     key.expires_at = key.expires_at.map(|at| at.minus(ms));
                 }
             }
         }
-        there
+        had_keys
     }
 }
 
@@ -197,8 +197,9 @@ impl ModelCommand for RowLockStatement {
     }
 
     fn has_session(store: &RowLockTables, host: &str, now: At) -> bool {
-        let is_open =
-            |held: &OpenTransaction| held.bound_ms.is_none_or(|bound_ms| held.idle_since.plus(bound_ms) > now);
+        let is_open = |transaction: &OpenTransaction| {
+            transaction.idle_limit_ms.is_none_or(|idle_limit_ms| transaction.idle_since.plus(idle_limit_ms) > now)
+        };
         store.open.get(host).is_some_and(is_open)
     }
 

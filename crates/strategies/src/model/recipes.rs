@@ -58,8 +58,8 @@ impl<A: ModelAction> ModelCommand for RecipeCommand<A> {
     }
 
     /// Simulates the store losing its data. Clock jumps are not modelled for these strategies.
-    fn inject_fault(store: &mut Self::Store, _: Endpoint, by_ms: Option<u64>) -> bool {
-        by_ms.is_none() && std::mem::take(&mut store.lock) != A::Store::default()
+    fn inject_fault(store: &mut Self::Store, _: Endpoint, clock_jump_ms: Option<u64>) -> bool {
+        clock_jump_ms.is_none() && std::mem::take(&mut store.lock) != A::Store::default()
     }
 }
 
@@ -75,7 +75,7 @@ impl ModelAction for AdvisoryAction {
     }
 
     fn has_session(store: &Self::Store, replica: &str, now: At) -> bool {
-        store.holder(now) == Some(replica) || store.is_shared(now)
+        store.holder(now) == Some(replica) || store.is_held_by_pooler(now)
     }
 }
 
@@ -92,7 +92,7 @@ impl ModelAction for JobAction {
     }
 
     fn has_session(store: &Self::Store, replica: &str, now: At) -> bool {
-        store.open.get(replica).is_some_and(|open| open.ends > now)
+        store.open.get(replica).is_some_and(|open| open.idle_deadline > now)
     }
 }
 

@@ -34,14 +34,14 @@ pub struct Bounds {
     /// How many replicas may die.
     pub deaths: u8,
     /// The Redis nodes that each replica can reach. An empty list means all nodes.
-    pub reach: [&'static [u8]; 2],
+    pub reachable_nodes: [&'static [u8]; 2],
     /// A fault that may happen to a store, once.
     pub fault: Option<NodeFault>,
     /// If true, every message arrives before the clock advances. Checks that measure durations need this.
     pub no_delays: bool,
     /// If true, a dead replica's connections close at once, as after a process crash. If false, the stores do not
     /// notice the death, as after a machine or network failure.
-    pub closes: bool,
+    pub death_closes_connections: bool,
     /// The longest that a replica may wait to take over a dead replica's lock.
     pub takeover_ms: u64,
 }
@@ -54,10 +54,10 @@ impl Bounds {
             moment_ms: 1,
             no_pauses: false,
             deaths: 0,
-            reach: [&[], &[]],
+            reachable_nodes: [&[], &[]],
             fault: None,
             no_delays: false,
-            closes: false,
+            death_closes_connections: false,
             takeover_ms: 0,
         }
     }
@@ -104,8 +104,8 @@ impl<S> ModelRules<'_, S>
 where
     S: Strategy<Op: ModelCommand>,
 {
-    pub fn attempt(&self, r: usize) -> AttemptId {
-        AttemptId { replica: NAMES[r].to_owned(), incarnation: 1, n: 1 }
+    pub fn attempt(&self, replica_index: usize) -> AttemptId {
+        AttemptId { replica: NAMES[replica_index].to_owned(), incarnation: 1, n: 1 }
     }
 
     /// How many stores must grant the lock.
@@ -124,115 +124,119 @@ where
         }
     }
 
-    fn reaches(&self, r: usize, to: Endpoint) -> bool {
+    fn can_reach(&self, replica_index: usize, to: Endpoint) -> bool {
         match to {
-            Endpoint::Redis(node) => self.bounds.reach[r].is_empty() || self.bounds.reach[r].contains(&node),
+            Endpoint::Redis(node) => {
+                self.bounds.reachable_nodes[replica_index].is_empty()
+                    || self.bounds.reachable_nodes[replica_index].contains(&node)
+            }
             _ => true,
         }
     }
 
-    /// Feeds an input to the strategy of replica `r`, and performs the resulting outputs. Entering the critical section
-    /// and sending the effect are left to later steps.
-    pub fn feed(&self, world: &mut World<S>, r: usize, input: Input) {
+    /// Feeds an input to the strategy of replica `replica_index`, and performs the resulting outputs. Entering the
+    /// critical section and sending the effect are left to later steps.
+    pub fn feed(&self, world: &mut World<S>, replica_index: usize, input: Input) {
         let now = world.now;
-        for output in world.replicas[r].strategy.on(now, input) {
-            self.perform(world, r, output);
+        for output in world.replicas[replica_index].strategy.on(now, input) {
+            self.perform(world, replica_index, output);
         }
     }
 
-    fn perform(&self, world: &mut World<S>, r: usize, output: Output<S::Op>) {
+    fn perform(&self, world: &mut World<S>, replica_index: usize, output: Output<S::Op>) {
         let now = world.now;
-        let attempt = self.attempt(r);
-        let replica = &mut world.replicas[r];
+        let attempt = self.attempt(replica_index);
+        let replica = &mut world.replicas[replica_index];
         match output {
-            Output::Send { command, to, op, .. } if !self.reaches(r, to) => {
-                let no = if op.wire().name == CommandName::Acquire { Param::Null } else { Param::Int(0) };
-                self.feed(world, r, Input::Reply { command, sent: now, reply: Reply::Redis(no) });
+            Output::Send { command, to, op, .. } if !self.can_reach(replica_index, to) => {
+                let refusal = if op.wire().name == CommandName::Acquire { Param::Null } else { Param::Int(0) };
+                self.feed(world, replica_index, Input::Reply { command, sent: now, reply: Reply::Redis(refusal) });
             }
-            Output::Send { command, to, op, .. } if !self.reaches(1 - r, to) => {
-                let reply = self.execute(world, r, to, &op);
-                self.feed(world, r, Input::Reply { command, sent: now, reply });
+            Output::Send { command, to, op, .. } if !self.can_reach(1 - replica_index, to) => {
+                let reply = self.execute(world, replica_index, to, &op);
+                self.feed(world, replica_index, Input::Reply { command, sent: now, reply });
             }
             Output::Send { command, to, session, op, timeout_ms, retry, .. } => {
                 replica.unanswered.push((command, now, now.plus(timeout_ms)));
-                let id = MessageId { replica: r, direction: Direction::Request, command: Some(command) };
+                let id = MessageId { replica: replica_index, direction: Direction::Request, command: Some(command) };
                 world.in_flight.insert(id, ModelMessage::Command { op, to, session, sent: now, retry });
             }
             // Commands that were already sent may still arrive, but their replies are lost with the connection.
             Output::Discard { session: closed } => {
                 world.in_flight.retain(|id, message| {
                     let lost = matches!(message, ModelMessage::Reply { session, .. } if *session == closed);
-                    id.replica != r || !lost
+                    id.replica != replica_index || !lost
                 });
                 if S::Op::LOCK_SESSION == Some(closed) {
-                    let id = MessageId { replica: r, direction: Direction::Request, command: Some(CLOSE) };
+                    let id = MessageId { replica: replica_index, direction: Direction::Request, command: Some(CLOSE) };
                     world.in_flight.insert(id, ModelMessage::Close { session: closed });
                 }
             }
             Output::Enter { epoch, not_after, .. } => {
                 replica.position = AttemptStage::AtEnter { not_after };
-                world.observed.awaits_lock_of_dead = None;
-                world.observed.latest = Some(r);
-                world.observed.granted[r] = true;
+                world.observed.pending_takeover = None;
+                world.observed.latest_holder = Some(replica_index);
+                world.observed.granted[replica_index] = true;
                 world.observed.newest_epoch = world.observed.newest_epoch.max(epoch);
             }
             Output::Extended { .. } => {}
-            Output::Takes { slot, .. } => replica.taken = Some(slot),
+            Output::Takes { slot, .. } => replica.taken_slot = Some(slot),
             Output::Stop { .. }
                 if replica.position == AttemptStage::Working && self.setup.handler == Handler::Cooperative =>
             {
                 replica.position = AttemptStage::Nowhere;
-                self.feed(world, r, Input::WorkEnded { attempt, how: WorkEnd::Stopped });
+                self.feed(world, replica_index, Input::WorkEnded { attempt, how: WorkEnd::Stopped });
             }
             Output::Stop { .. } => {}
             Output::Effect { epoch, not_after, within, .. } if not_after.is_none_or(|until| now < until) => {
                 replica.position = AttemptStage::AtEffect { epoch, within };
             }
-            Output::Effect { .. } => self.feed(world, r, Input::EffectRefused { attempt }),
+            Output::Effect { .. } => self.feed(world, replica_index, Input::EffectRefused { attempt }),
             Output::Leave { .. } => {
-                replica.inside = false;
-                self.feed(world, r, Input::Left { attempt });
+                replica.is_inside = false;
+                self.feed(world, replica_index, Input::Left { attempt });
             }
             Output::Finish { outcome, why, .. } => {
                 replica.plans_retry = self.setup.retry && outcome == Outcome::Skipped && why.is_worth_a_retry();
                 replica.outcome = Some(outcome);
                 replica.unanswered.clear();
-                world.drop_replies(r);
+                world.drop_replies(replica_index);
             }
         }
     }
 
-    /// Moves replica `r` into its critical section, and records any violation. The caller must have checked the grant's
-    /// deadline.
-    pub fn enter(&self, world: &mut World<S>, r: usize) {
+    /// Moves replica `replica_index` into its critical section, and records any violation. The caller must have checked
+    /// the grant's deadline.
+    pub fn enter(&self, world: &mut World<S>, replica_index: usize) {
         world.observed.sections_overlapped |= world.inside() > 0;
-        let has_votes = world.observed.votes_for(r, world.now) >= self.quorum();
-        world.observed.entered_without_lock |= !S::Op::holds(&world.store, NAMES[r], world.now).unwrap_or(has_votes);
-        world.replicas[r].inside = true;
-        world.replicas[r].position = AttemptStage::Working;
-        self.feed(world, r, Input::Entered { attempt: self.attempt(r) });
+        let has_votes = world.observed.votes_for(replica_index, world.now) >= self.quorum();
+        world.observed.entered_without_lock |=
+            !S::Op::holds(&world.store, NAMES[replica_index], world.now).unwrap_or(has_votes);
+        world.replicas[replica_index].is_inside = true;
+        world.replicas[replica_index].position = AttemptStage::Working;
+        self.feed(world, replica_index, Input::Entered { attempt: self.attempt(replica_index) });
     }
 
     /// Runs a command on a store, and records how the command changed the lock.
-    fn execute(&self, world: &mut World<S>, r: usize, at: Endpoint, op: &S::Op) -> Reply {
+    fn execute(&self, world: &mut World<S>, replica_index: usize, at: Endpoint, op: &S::Op) -> Reply {
         let now = world.now;
         let reply = op.execute(&mut world.store, world.standby.as_ref(), now);
         let until = now.plus(self.grant_ms());
         let observed = &mut world.observed;
-        let has_vote = |who: usize| observed.votes.get(&(who, at)).is_some_and(|until| *until > now);
-        let is_foreign = has_vote(1 - r) && !has_vote(r) && S::Op::LOCK_SESSION.is_none();
+        let has_vote = |voter: usize| observed.votes.get(&(voter, at)).is_some_and(|until| *until > now);
+        let is_foreign = has_vote(1 - replica_index) && !has_vote(replica_index) && S::Op::LOCK_SESSION.is_none();
         match op.lock_change(&reply) {
             LockChange::Granted => {
-                observed.votes.insert((r, at), until);
-                let others = observed.votes_for(1 - r, now);
-                if observed.votes_for(r, now) >= self.quorum() && others >= self.quorum() {
+                observed.votes.insert((replica_index, at), until);
+                let other_votes = observed.votes_for(1 - replica_index, now);
+                if observed.votes_for(replica_index, now) >= self.quorum() && other_votes >= self.quorum() {
                     observed.grants_overlapped = true;
-                    observed.wide_grants_overlapped |= others > self.quorum();
+                    observed.wide_grants_overlapped |= other_votes > self.quorum();
                 }
             }
             LockChange::Extended | LockChange::Released if is_foreign => observed.foreign_change = true,
-            LockChange::Extended => drop(observed.votes.insert((r, at), until)),
-            LockChange::Released => drop(observed.votes.remove(&(r, at))),
+            LockChange::Extended => drop(observed.votes.insert((replica_index, at), until)),
+            LockChange::Released => drop(observed.votes.remove(&(replica_index, at))),
             LockChange::None => {}
         }
         reply
@@ -240,11 +244,11 @@ where
 
     /// Delivers the job's write (effect) to every modelled sink. Each accepts or rejects it by its own guard, with
     /// the same code as the real bank service.
-    fn settle(&self, world: &mut World<S>, id: MessageId, epoch: Option<u64>) {
+    fn deliver_effect(&self, world: &mut World<S>, id: MessageId, epoch: Option<u64>) {
         let current_epoch = S::Op::epoch(&world.store, LOCK);
         let stale = match epoch {
             Some(_) => epoch < world.observed.newest_epoch,
-            None => world.observed.latest != Some(id.replica),
+            None => world.observed.latest_holder != Some(id.replica),
         };
         for (sink, guard) in world.sinks.iter_mut().zip(GUARDS) {
             let seen = SinkState { highest_epoch: sink.highest_epoch, current_epoch, effects_of_slot: sink.effects };
@@ -256,37 +260,37 @@ where
         }
         // Deliver the sink's reply at once. Delaying it would find nothing new, because the model can already delay the
         // request.
-        if std::mem::take(&mut world.replicas[id.replica].effect_open) {
+        if std::mem::take(&mut world.replicas[id.replica].awaits_effect_reply) {
             let answer = EffectAnswer::Accepted;
             self.feed(world, id.replica, Input::EffectAnswered { attempt: self.attempt(id.replica), answer });
         }
     }
 
     pub fn arrive(&self, world: &mut World<S>, id: MessageId, message: ModelMessage<S::Op>) {
-        let r = id.replica;
+        let replica_index = id.replica;
         match message {
             ModelMessage::Command { op, .. } if !op.can_arrive(&world.store, world.now) => {}
             ModelMessage::Command { op, to, session, sent, .. } => {
-                let reply = self.execute(world, r, to, &op);
-                if world.replicas[r].unanswered.iter().any(|(command, ..)| Some(*command) == id.command) {
-                    let back = MessageId { direction: Direction::Reply, ..id };
-                    world.in_flight.insert(back, ModelMessage::Reply { reply, from: to, session, sent });
+                let reply = self.execute(world, replica_index, to, &op);
+                if world.replicas[replica_index].unanswered.iter().any(|(command, ..)| Some(*command) == id.command) {
+                    let reply_id = MessageId { direction: Direction::Reply, ..id };
+                    world.in_flight.insert(reply_id, ModelMessage::Reply { reply, from: to, session, sent });
                 }
             }
-            ModelMessage::Effect { epoch } => self.settle(world, id, epoch),
+            ModelMessage::Effect { epoch } => self.deliver_effect(world, id, epoch),
             // Commands that were sent earlier on this connection are lost with it.
             ModelMessage::Close { session: closed } => {
                 world.in_flight.retain(|id, message| {
                     let lost = matches!(message, ModelMessage::Command { session, .. } if *session == closed);
-                    id.replica != r || !lost
+                    id.replica != replica_index || !lost
                 });
-                S::Op::close_connection(&mut world.store, NAMES[r]);
-                world.observed.votes.retain(|(of, _), _| *of != r);
+                S::Op::close_connection(&mut world.store, NAMES[replica_index]);
+                world.observed.votes.retain(|(voter, _), _| *voter != replica_index);
             }
             ModelMessage::Reply { reply, sent, .. } => {
                 let Some(command) = id.command else { return };
-                world.replicas[r].unanswered.retain(|(unanswered, ..)| *unanswered != command);
-                self.feed(world, r, Input::Reply { command, sent, reply });
+                world.replicas[replica_index].unanswered.retain(|(unanswered, ..)| *unanswered != command);
+                self.feed(world, replica_index, Input::Reply { command, sent, reply });
             }
         }
     }

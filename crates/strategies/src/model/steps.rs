@@ -21,37 +21,41 @@ where
 {
     /// The step that a replica can take immediately, if any. Finishing the work is not such a step, because the work
     /// may take any time.
-    pub fn own_step(&self, world: &World<S>, r: usize) -> Option<ModelStep> {
-        let replica = &world.replicas[r];
+    pub fn immediate_step(&self, world: &World<S>, replica_index: usize) -> Option<ModelStep> {
+        let replica = &world.replicas[replica_index];
         match replica.position {
-            _ if !replica.alive => None,
-            _ if replica.strategy.next_timer().is_some_and(|at| at <= world.now) => Some(ModelStep::Timer(r)),
-            AttemptStage::AtEnter { .. } => Some(ModelStep::Enter(r)),
-            AttemptStage::AtEffect { .. } => Some(ModelStep::SendEffect(r)),
-            _ if replica.unanswered.iter().any(|(.., until)| *until <= world.now) => Some(ModelStep::TimedOut(r)),
+            _ if !replica.is_alive => None,
+            _ if replica.strategy.next_timer().is_some_and(|at| at <= world.now) => {
+                Some(ModelStep::Timer(replica_index))
+            }
+            AttemptStage::AtEnter { .. } => Some(ModelStep::Enter(replica_index)),
+            AttemptStage::AtEffect { .. } => Some(ModelStep::SendEffect(replica_index)),
+            _ if replica.unanswered.iter().any(|(.., until)| *until <= world.now) => {
+                Some(ModelStep::TimedOut(replica_index))
+            }
             _ => None,
         }
     }
 
     /// Whether both attempts have ended and no effect is in flight, so that nothing relevant can follow.
     fn is_finished(&self, world: &World<S>) -> bool {
-        world.replicas.iter().all(|replica| !replica.alive || replica.outcome.is_some())
+        world.replicas.iter().all(|replica| !replica.is_alive || replica.outcome.is_some())
             && !world.in_flight.values().any(|message| matches!(message, ModelMessage::Effect { .. }))
     }
 
-    fn fault(&self, world: &mut World<S>) -> Option<()> {
+    fn inject_fault(&self, world: &mut World<S>) -> Option<()> {
         let (node, by_ms) = match self.bounds.fault? {
             NodeFault::LosesKeys { node, away_ms } => {
-                world.away = (away_ms > 0).then(|| (Endpoint::Redis(node), world.now.plus(away_ms)));
+                world.offline_node = (away_ms > 0).then(|| (Endpoint::Redis(node), world.now.plus(away_ms)));
                 (node, None)
             }
             NodeFault::Jumps { node, by_ms } => (node, Some(by_ms)),
             NodeFault::FailsOver { node } => return self.fail_over(world, Endpoint::Redis(node)),
         };
         world.faults += 1;
-        let disturbed = S::Op::inject_fault(&mut world.store, Endpoint::Redis(node), by_ms);
+        let had_keys = S::Op::inject_fault(&mut world.store, Endpoint::Redis(node), by_ms);
         S::Op::drop_expired(&mut world.store, world.now);
-        disturbed.then_some(())
+        had_keys.then_some(())
     }
 
     /// Promotes the node's standby, and gives it a new, empty standby. Messages on the old connections are lost.
@@ -72,16 +76,16 @@ where
         !self.bounds.no_delays || world.in_flight.is_empty()
     }
 
-    pub fn first_world(&self) -> World<S> {
+    pub fn initial_world(&self) -> World<S> {
         let replica = |strategy: &S| ModelReplica {
             strategy: strategy.clone(),
-            alive: true,
-            fired: false,
-            inside: false,
+            is_alive: true,
+            has_fired: false,
+            is_inside: false,
             position: AttemptStage::Nowhere,
-            taken: None,
+            taken_slot: None,
             unanswered: Vec::new(),
-            effect_open: false,
+            awaits_effect_reply: false,
             outcome: None,
             plans_retry: false,
         };
@@ -95,7 +99,7 @@ where
             observed: Observations::default(),
             deaths: 0,
             faults: 0,
-            away: None,
+            offline_node: None,
         }
     }
 
@@ -104,26 +108,30 @@ where
             return;
         }
         if self.bounds.no_pauses
-            && let Some(step) = (0..NAMES.len()).find_map(|r| self.own_step(world, r))
+            && let Some(step) = (0..NAMES.len()).find_map(|replica_index| self.immediate_step(world, replica_index))
         {
             return steps.push(step);
         }
-        let is_away = |message: &ModelMessage<S::Op>| match (message, world.away) {
+        let is_for_offline_node = |message: &ModelMessage<S::Op>| match (message, world.offline_node) {
             (ModelMessage::Command { to, .. }, Some((node, _))) => *to == node,
             _ => false,
         };
         steps.extend(
-            world.in_flight.iter().filter(|(_, message)| !is_away(message)).map(|(at, _)| ModelStep::Arrive(*at)),
+            world
+                .in_flight
+                .iter()
+                .filter(|(_, message)| !is_for_offline_node(message))
+                .map(|(at, _)| ModelStep::Arrive(*at)),
         );
-        let alive = || world.replicas.iter().enumerate().filter(|(_, replica)| replica.alive);
-        for (r, replica) in alive() {
+        let live_replicas = || world.replicas.iter().enumerate().filter(|(_, replica)| replica.is_alive);
+        for (replica_index, replica) in live_replicas() {
             match replica.position {
-                AttemptStage::AtEnter { .. } => steps.push(ModelStep::Enter(r)),
-                AttemptStage::Working => steps.push(ModelStep::Finish(r)),
+                AttemptStage::AtEnter { .. } => steps.push(ModelStep::Enter(replica_index)),
+                AttemptStage::Working => steps.push(ModelStep::Finish(replica_index)),
                 AttemptStage::Nowhere | AttemptStage::AtEffect { .. } => {}
             }
             if replica.strategy.next_timer().is_some_and(|at| at <= world.now) {
-                steps.push(ModelStep::Timer(r));
+                steps.push(ModelStep::Timer(replica_index));
             }
         }
         if world.faults == 0 && self.bounds.fault.is_some() {
@@ -132,33 +140,33 @@ where
         if world.standby.as_ref().is_some_and(|standby| *standby != world.store) {
             steps.push(ModelStep::CatchUp);
         }
-        for (r, replica) in alive() {
-            if world.deaths < self.bounds.deaths && replica.fired && replica.outcome.is_none() {
-                steps.push(ModelStep::Die(r));
+        for (replica_index, replica) in live_replicas() {
+            if world.deaths < self.bounds.deaths && replica.has_fired && replica.outcome.is_none() {
+                steps.push(ModelStep::Die(replica_index));
             }
         }
         if world.now.0 < self.bounds.last_moment * self.bounds.moment_ms
-            && world.replicas[0].fired
+            && world.replicas[0].has_fired
             && self.may_time_pass(world)
         {
             steps.push(ModelStep::Time);
         }
-        for (r, replica) in alive() {
+        for (replica_index, replica) in live_replicas() {
             // Replica A always starts its attempt first, at time 0. The replicas are symmetric, so starting with B
             // would only add mirror images of the same states.
-            if !replica.fired && (r == 0 || world.replicas[0].fired) {
-                steps.push(ModelStep::Fire(r));
+            if !replica.has_fired && (replica_index == 0 || world.replicas[0].has_fired) {
+                steps.push(ModelStep::Fire(replica_index));
             }
         }
-        for (r, replica) in alive() {
+        for (replica_index, replica) in live_replicas() {
             if matches!(replica.position, AttemptStage::AtEffect { .. }) {
-                steps.push(ModelStep::SendEffect(r));
+                steps.push(ModelStep::SendEffect(replica_index));
             }
             if replica.unanswered.iter().any(|(.., until)| *until <= world.now) {
-                steps.push(ModelStep::TimedOut(r));
+                steps.push(ModelStep::TimedOut(replica_index));
             }
-            if replica.effect_open && !self.bounds.no_delays {
-                steps.push(ModelStep::EffectTimedOut(r));
+            if replica.awaits_effect_reply && !self.bounds.no_delays {
+                steps.push(ModelStep::EffectTimedOut(replica_index));
             }
         }
     }
@@ -168,65 +176,77 @@ where
     pub fn take_step(&self, world: &mut World<S>, step: ModelStep) -> Option<()> {
         match step {
             ModelStep::Time => self.set_clock(world, world.now.plus(self.bounds.moment_ms)),
-            ModelStep::Fault => self.fault(world)?,
+            ModelStep::Fault => self.inject_fault(world)?,
             ModelStep::CatchUp => world.standby = Some(world.store.clone()),
-            ModelStep::Fire(r) => {
-                world.replicas[r].fired = true;
+            ModelStep::Fire(replica_index) => {
+                world.replicas[replica_index].has_fired = true;
                 let slot = Slot { schedule: LOCK.to_owned(), fire_ms: 0 };
-                let token = Token(format!("token of {}", NAMES[r]));
-                let due = Input::Due { attempt: self.attempt(r), slot, lock: LOCK.to_owned(), token, jitter: 0 };
-                self.feed(world, r, due);
+                let token = Token(format!("token of {}", NAMES[replica_index]));
+                let due =
+                    Input::Due { attempt: self.attempt(replica_index), slot, lock: LOCK.to_owned(), token, jitter: 0 };
+                self.feed(world, replica_index, due);
             }
-            ModelStep::Timer(r) => self.feed(world, r, Input::Timer),
-            ModelStep::Enter(r) => {
-                let AttemptStage::AtEnter { not_after } = world.replicas[r].position.clone() else { return None };
+            ModelStep::Timer(replica_index) => self.feed(world, replica_index, Input::Timer),
+            ModelStep::Enter(replica_index) => {
+                let AttemptStage::AtEnter { not_after } = world.replicas[replica_index].position.clone() else {
+                    return None;
+                };
                 if not_after.is_none_or(|until| world.now < until) {
-                    self.enter(world, r);
+                    self.enter(world, replica_index);
                 } else {
-                    world.replicas[r].position = AttemptStage::Nowhere;
-                    self.feed(world, r, Input::EnterRefused { attempt: self.attempt(r) });
+                    world.replicas[replica_index].position = AttemptStage::Nowhere;
+                    self.feed(world, replica_index, Input::EnterRefused { attempt: self.attempt(replica_index) });
                 }
             }
-            ModelStep::Finish(r) => {
-                world.replicas[r].position = AttemptStage::Nowhere;
-                self.feed(world, r, Input::WorkEnded { attempt: self.attempt(r), how: WorkEnd::Done });
+            ModelStep::Finish(replica_index) => {
+                world.replicas[replica_index].position = AttemptStage::Nowhere;
+                self.feed(
+                    world,
+                    replica_index,
+                    Input::WorkEnded { attempt: self.attempt(replica_index), how: WorkEnd::Done },
+                );
             }
-            ModelStep::SendEffect(r) => {
-                let AttemptStage::AtEffect { epoch, .. } = world.replicas[r].position.clone() else { return None };
-                world.replicas[r].position = AttemptStage::Nowhere;
-                world.replicas[r].effect_open = true;
-                let id = MessageId { replica: r, direction: Direction::Request, command: None };
+            ModelStep::SendEffect(replica_index) => {
+                let AttemptStage::AtEffect { epoch, .. } = world.replicas[replica_index].position.clone() else {
+                    return None;
+                };
+                world.replicas[replica_index].position = AttemptStage::Nowhere;
+                world.replicas[replica_index].awaits_effect_reply = true;
+                let id = MessageId { replica: replica_index, direction: Direction::Request, command: None };
                 world.in_flight.insert(id, ModelMessage::Effect { epoch });
-                self.feed(world, r, Input::EffectSent { attempt: self.attempt(r) });
+                self.feed(world, replica_index, Input::EffectSent { attempt: self.attempt(replica_index) });
             }
             ModelStep::Arrive(id) => {
                 let message = world.in_flight.remove(&id)?;
                 self.arrive(world, id, message);
             }
-            ModelStep::TimedOut(r) => {
-                let late = world.replicas[r].unanswered.iter().position(|(.., until)| *until <= world.now)?;
-                let (command, sent, _) = world.replicas[r].unanswered.remove(late);
-                let back = MessageId { replica: r, direction: Direction::Reply, command: Some(command) };
-                world.in_flight.remove(&back);
-                self.feed(world, r, Input::Reply { command, sent, reply: Reply::Unknown });
+            ModelStep::TimedOut(replica_index) => {
+                let overdue =
+                    world.replicas[replica_index].unanswered.iter().position(|(.., until)| *until <= world.now)?;
+                let (command, sent, _) = world.replicas[replica_index].unanswered.remove(overdue);
+                let reply_id =
+                    MessageId { replica: replica_index, direction: Direction::Reply, command: Some(command) };
+                world.in_flight.remove(&reply_id);
+                self.feed(world, replica_index, Input::Reply { command, sent, reply: Reply::Unknown });
             }
-            ModelStep::EffectTimedOut(r) => {
-                world.replicas[r].effect_open = false;
+            ModelStep::EffectTimedOut(replica_index) => {
+                world.replicas[replica_index].awaits_effect_reply = false;
                 let answer = EffectAnswer::Unknown;
-                self.feed(world, r, Input::EffectAnswered { attempt: self.attempt(r), answer });
+                self.feed(world, replica_index, Input::EffectAnswered { attempt: self.attempt(replica_index), answer });
             }
-            ModelStep::Die(r) => {
+            ModelStep::Die(replica_index) => {
                 world.deaths += 1;
-                let replica = &mut world.replicas[r];
-                (replica.alive, replica.inside, replica.effect_open) = (false, false, false);
+                let replica = &mut world.replicas[replica_index];
+                (replica.is_alive, replica.is_inside, replica.awaits_effect_reply) = (false, false, false);
                 replica.position = AttemptStage::Nowhere;
                 replica.unanswered.clear();
-                world.drop_replies(r);
-                let other = &world.replicas[1 - r];
-                let waits = other.fired && other.outcome.is_none() && !world.observed.granted[1 - r];
-                world.observed.awaits_lock_of_dead = waits.then_some((1 - r, world.now));
-                if let Some(session) = S::Op::LOCK_SESSION.filter(|_| self.bounds.closes) {
-                    let id = MessageId { replica: r, direction: Direction::Request, command: Some(CLOSE) };
+                world.drop_replies(replica_index);
+                let other = &world.replicas[1 - replica_index];
+                let is_waiting =
+                    other.has_fired && other.outcome.is_none() && !world.observed.granted[1 - replica_index];
+                world.observed.pending_takeover = is_waiting.then_some((1 - replica_index, world.now));
+                if let Some(session) = S::Op::LOCK_SESSION.filter(|_| self.bounds.death_closes_connections) {
+                    let id = MessageId { replica: replica_index, direction: Direction::Request, command: Some(CLOSE) };
                     world.in_flight.insert(id, ModelMessage::Close { session });
                 }
             }
@@ -242,6 +262,6 @@ where
         if let Some(standby) = &mut world.standby {
             S::Op::drop_expired(standby, now);
         }
-        world.away = world.away.filter(|(_, until)| *until > now);
+        world.offline_node = world.offline_node.filter(|(_, until)| *until > now);
     }
 }

@@ -30,25 +30,24 @@ pub struct World<S: Strategy> {
     pub deaths: u8,
     pub faults: u8,
     /// The node that is offline, and the time at which it comes back.
-    pub away: Option<(Endpoint, At)>,
+    pub offline_node: Option<(Endpoint, At)>,
 }
 
 /// A replica in the model: the state machine of its lock strategy, and the progress of its attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ModelReplica<S> {
     pub strategy: S,
-    pub alive: bool,
+    pub is_alive: bool,
     /// Whether the slot has fired on this replica.
-    pub fired: bool,
+    pub has_fired: bool,
     /// Whether the replica is in its critical section.
-    pub inside: bool,
+    pub is_inside: bool,
     pub position: AttemptStage,
     /// The slot that a job queue handed to the replica, if it differs from the one that was due.
-    pub taken: Option<Slot>,
+    pub taken_slot: Option<Slot>,
     /// The id, send time and deadline of each pending command.
     pub unanswered: Vec<(CommandId, At, At)>,
-    /// Whether the replica has sent its effect and still awaits the sink's reply.
-    pub effect_open: bool,
+    pub awaits_effect_reply: bool,
     pub outcome: Option<Outcome>,
     /// Whether the replica has skipped the slot, and would ask again because the set-up has `retry`.
     pub plans_retry: bool,
@@ -121,8 +120,7 @@ pub struct ModelSink {
 pub struct Observations {
     /// When each grant expires, keyed by replica and store. An entry remains even if the store loses its data.
     pub votes: BTreeMap<(usize, Endpoint), At>,
-    /// The replica that received the latest grant.
-    pub latest: Option<usize>,
+    pub latest_holder: Option<usize>,
     /// The replicas that ever received a grant.
     pub granted: [bool; NAMES.len()],
     /// The highest epoch in any grant that was received.
@@ -139,13 +137,13 @@ pub struct Observations {
     pub foreign_change: bool,
     /// Set if one replica crashed while the other was waiting for the lock. Contains the waiting replica and the time
     /// of the crash.
-    pub awaits_lock_of_dead: Option<(usize, At)>,
+    pub pending_takeover: Option<(usize, At)>,
 }
 
 impl Observations {
     /// The number of stores whose grant to a replica is still valid.
-    pub fn votes_for(&self, r: usize, now: At) -> usize {
-        self.votes.iter().filter(|((of, _), until)| *of == r && **until > now).count()
+    pub fn votes_for(&self, replica_index: usize, now: At) -> usize {
+        self.votes.iter().filter(|((voter, _), until)| *voter == replica_index && **until > now).count()
     }
 }
 
@@ -174,16 +172,16 @@ pub enum ModelStep {
 impl<S: Strategy> World<S> {
     /// How many replicas are in their critical sections.
     pub fn inside(&self) -> usize {
-        self.replicas.iter().filter(|replica| replica.alive && replica.inside).count()
+        self.replicas.iter().filter(|replica| replica.is_alive && replica.is_inside).count()
     }
 
     pub fn sink(&self, guard: Option<Guard>) -> &ModelSink {
-        let place = GUARDS.iter().position(|other| *other == guard);
-        &self.sinks[place.unwrap_or_default()]
+        let index = GUARDS.iter().position(|other| *other == guard);
+        &self.sinks[index.unwrap_or_default()]
     }
 
     /// Drop all messages on their way to a replica.
-    pub fn drop_replies(&mut self, r: usize) {
-        self.in_flight.retain(|id, _| id.replica != r || id.direction == Direction::Request);
+    pub fn drop_replies(&mut self, replica_index: usize) {
+        self.in_flight.retain(|id, _| id.replica != replica_index || id.direction == Direction::Request);
     }
 }

@@ -120,14 +120,14 @@ impl Strategy for OwnLockMachine {
     fn on(&mut self, now: At, input: Input) -> Outputs {
         let mut out = Vec::new();
         self.attempt = match (self.attempt.take(), input) {
-            (None, Input::Due { attempt, lock, token, .. }) => Some(self.begin(attempt, lock, token, &mut out)),
+            (None, Input::Due { attempt, lock, token, .. }) => Some(self.begin_attempt(attempt, lock, token, &mut out)),
             (current, Input::Due { attempt, .. }) => {
                 out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::AnotherAttempt });
                 current
             }
             (Some(mut attempt), input) if input.attempt().is_none_or(|id| *id == attempt.id) => {
-                self.handle(&mut attempt, now, &input, &mut out);
-                self.proceed(attempt, now, &mut out)
+                self.handle_input(&mut attempt, now, &input, &mut out);
+                self.send_next_request(attempt, now, &mut out)
             }
             (current, _) => current,
         };
@@ -153,7 +153,7 @@ impl Strategy for OwnLockMachine {
 }
 
 impl OwnLockMachine {
-    fn begin(&mut self, id: AttemptId, lock: LockName, token: Token, out: &mut Outputs) -> OwnAttempt {
+    fn begin_attempt(&mut self, id: AttemptId, lock: LockName, token: Token, out: &mut Outputs) -> OwnAttempt {
         let OwnLockMachine { lease_ms, wait_ms, renew, .. } = *self;
         let grant = HeldLock { token: Some(token), epoch: None, not_after: None, nodes: self.stores.to_vec() };
         let request = OwnCommand::Acquire { lock: lock.clone(), lease_ms, wait_ms, renew };
@@ -163,13 +163,13 @@ impl OwnLockMachine {
         attempt
     }
 
-    fn handle(&mut self, attempt: &mut OwnAttempt, now: At, input: &Input, out: &mut Outputs) {
+    fn handle_input(&mut self, attempt: &mut OwnAttempt, now: At, input: &Input, out: &mut Outputs) {
         match (&mut attempt.phase, input) {
             (_, Input::Reply { command, sent, reply }) if *command == self.last_command => match attempt.pending.take()
             {
-                Some(CommandName::Acquire) => self.acquired(attempt, now, reply, out),
-                Some(CommandName::Publish) => self.published(attempt, reply, out),
-                Some(CommandName::Renew) => attempt.renewed(*sent, reply, out),
+                Some(CommandName::Acquire) => self.on_acquire_reply(attempt, now, reply, out),
+                Some(CommandName::Publish) => self.on_publish_reply(attempt, reply, out),
+                Some(CommandName::Renew) => attempt.on_renew_reply(*sent, reply, out),
                 // A release that was never sent is tried again. Any other reply completes the release.
                 Some(_) if *reply != Reply::NotSent => attempt.phase = Phase::Settling,
                 _ => {}
@@ -190,7 +190,7 @@ impl OwnLockMachine {
     }
 
     /// Sends the next request if one is due. Returns `None` if the attempt has finished.
-    fn proceed(&mut self, mut attempt: OwnAttempt, now: At, out: &mut Outputs) -> Option<OwnAttempt> {
+    fn send_next_request(&mut self, mut attempt: OwnAttempt, now: At, out: &mut Outputs) -> Option<OwnAttempt> {
         if let Phase::Inside(section) = &attempt.phase
             && let Some(end) = section.exit()
         {
@@ -214,8 +214,8 @@ impl OwnLockMachine {
         Some(attempt)
     }
 
-    fn acquired(&mut self, attempt: &mut OwnAttempt, now: At, reply: &Reply, out: &mut Outputs) {
-        let (answer, valid_until) = read("acquire", reply);
+    fn on_acquire_reply(&mut self, attempt: &mut OwnAttempt, now: At, reply: &Reply, out: &mut Outputs) {
+        let (answer, valid_until) = parse_adapter_reply("acquire", reply);
         if answer.success != Some(true) {
             attempt.end.get_or_insert((Outcome::Skipped, if answer.is_error { Why::AdapterError } else { Why::Busy }));
             attempt.phase = Phase::Settling;
@@ -241,7 +241,7 @@ impl OwnLockMachine {
 
     /// Handles the reply to `publish`. The replica enters even if its fencing token is outdated, because rejecting old
     /// tokens is the guard's job.
-    fn published(&self, attempt: &mut OwnAttempt, reply: &Reply, out: &mut Outputs) {
+    fn on_publish_reply(&self, attempt: &mut OwnAttempt, reply: &Reply, out: &mut Outputs) {
         if !matches!(reply, Reply::Rows { .. }) {
             out.push(Output::Discard { session: EPOCHS });
             attempt.end.get_or_insert((Outcome::Skipped, Why::FenceNotPublished));
@@ -286,8 +286,8 @@ impl OwnAttempt {
         after.plus((self.lease_ms / 3).max(SHORTEST_INTERVAL_MS))
     }
 
-    fn renewed(&mut self, sent: At, reply: &Reply, out: &mut Outputs) {
-        let (answer, valid_until) = read("renew", reply);
+    fn on_renew_reply(&mut self, sent: At, reply: &Reply, out: &mut Outputs) {
+        let (answer, valid_until) = parse_adapter_reply("renew", reply);
         self.renew_at = (!answer.is_unsupported && answer.success != Some(false)).then(|| self.next_renewal(sent));
         let Phase::Inside(section) = &mut self.phase else { return };
         match answer.success {
@@ -300,7 +300,7 @@ impl OwnAttempt {
     }
 }
 
-fn read(op: &str, reply: &Reply) -> (AdapterReply, Option<At>) {
+fn parse_adapter_reply(op: &str, reply: &Reply) -> (AdapterReply, Option<At>) {
     match reply {
         Reply::Adapter { line, valid_until } => (AdapterReply::parse(op, line).unwrap_or_default(), *valid_until),
         _ => Default::default(),

@@ -5,7 +5,7 @@ use domain::ids::At;
 use domain::strategy::pg_advisory::CONFIRM;
 
 use crate::contract::{CommandLanguage, Reply, Session, WireCommand};
-use crate::recipe::{LOCK, RecipeAction, RecipeRequest, found, int, nothing, text};
+use crate::recipe::{LOCK, RecipeAction, RecipeRequest, int, no_rows, one_row, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum AdvisoryAction {
@@ -28,8 +28,7 @@ pub enum AdvisoryAction {
 pub struct AdvisoryLock {
     /// The replica whose session holds the lock, and the time at which that session's idle timeout expires.
     pub held: Option<(String, At)>,
-    /// Set while the pooler's session holds the lock.
-    shared: Option<SharedHold>,
+    pooler_hold: Option<SharedHold>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -41,28 +40,27 @@ struct SharedHold {
 }
 
 impl AdvisoryLock {
-    /// Whether the pooler's session holds the lock.
-    pub fn is_shared(&self, now: At) -> bool {
-        self.shared.is_some_and(|hold| hold.until.is_none_or(|until| until > now))
+    pub fn is_held_by_pooler(&self, now: At) -> bool {
+        self.pooler_hold.is_some_and(|hold| hold.until.is_none_or(|until| until > now))
     }
 
     fn apply_in_shared_session(&mut self, action: &AdvisoryAction, now: At) -> Reply {
-        match (action, self.shared.filter(|_| self.is_shared(now))) {
+        match (action, self.pooler_hold.filter(|_| self.is_held_by_pooler(now))) {
             (AdvisoryAction::Acquire { idle_ms, .. }, hold) if self.holder(now).is_none() => {
                 let depth = hold.map_or(0, |hold| hold.depth) + 1;
-                self.shared = Some(SharedHold { depth, until: Some(now.plus(*idle_ms)) });
-                found(vec![int(1)])
+                self.pooler_hold = Some(SharedHold { depth, until: Some(now.plus(*idle_ms)) });
+                one_row(vec![int(1)])
             }
             (AdvisoryAction::Confirm { idle_ms }, Some(hold)) => {
-                self.shared = Some(SharedHold { until: hold.until.map(|_| now.plus(*idle_ms)), ..hold });
-                found(vec![int(1)])
+                self.pooler_hold = Some(SharedHold { until: hold.until.map(|_| now.plus(*idle_ms)), ..hold });
+                one_row(vec![int(1)])
             }
             (AdvisoryAction::Release { .. }, Some(hold)) => {
-                self.shared = (hold.depth > 1).then_some(SharedHold { depth: hold.depth - 1, until: None });
-                found(vec![text(0)])
+                self.pooler_hold = (hold.depth > 1).then_some(SharedHold { depth: hold.depth - 1, until: None });
+                one_row(vec![text(0)])
             }
             (AdvisoryAction::Confirm { .. }, None) => Reply::Unknown,
-            _ => nothing(),
+            _ => no_rows(),
         }
     }
 
@@ -88,18 +86,18 @@ impl RecipeAction for AdvisoryAction {
         let replica = &request.attempt.replica;
         match (self, lock.holder(now).map(|holder| holder == replica)) {
             (Self::Pooled(action), _) => lock.apply_in_shared_session(action, now),
-            (Self::Acquire { .. }, _) if lock.is_shared(now) => nothing(),
+            (Self::Acquire { .. }, _) if lock.is_held_by_pooler(now) => no_rows(),
             (Self::Acquire { idle_ms, .. }, None | Some(true)) | (Self::Confirm { idle_ms }, Some(true)) => {
                 lock.held = Some((replica.clone(), now.plus(*idle_ms)));
-                found(vec![int(1)])
+                one_row(vec![int(1)])
             }
             (Self::Release { session: LOCK, .. }, Some(true)) => {
                 lock.held = None;
-                found(vec![text(0)])
+                one_row(vec![text(0)])
             }
             // The lock is gone because Postgres closed the connection, so no reply arrives.
             (Self::Confirm { .. }, _) => Reply::Unknown,
-            _ => nothing(),
+            _ => no_rows(),
         }
     }
 

@@ -25,7 +25,7 @@ pub struct AdvisoryRecipe {
 }
 
 impl AdvisoryRecipe {
-    fn routed(&self, action: AdvisoryAction) -> AdvisoryAction {
+    fn via_pooler_if_shared(&self, action: AdvisoryAction) -> AdvisoryAction {
         if self.variant == Some(SHARED_SESSION) { AdvisoryAction::Pooled(Box::new(action)) } else { action }
     }
 }
@@ -39,16 +39,17 @@ impl LockRecipe for AdvisoryRecipe {
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let own = lock_session(
+        let main_session = lock_session(
             Endpoint::Postgres,
             INFO.texts(self.variant, &[CommandName::Acquire, CommandName::Confirm, CommandName::Release]),
         );
-        let pool = (self.variant == Some(POOLED)).then(|| SessionSpec { session: POOL, ..own.clone() });
-        [own].into_iter().chain(pool).collect()
+        let pool_session =
+            (self.variant == Some(POOLED)).then(|| SessionSpec { session: POOL, ..main_session.clone() });
+        [main_session].into_iter().chain(pool_session).collect()
     }
 
     fn start(&mut self) -> AdvisoryAction {
-        self.routed(AdvisoryAction::Acquire {
+        self.via_pooler_if_shared(AdvisoryAction::Acquire {
             sql: INFO.text_of(self.variant, CommandName::Acquire),
             idle_ms: self.idle_ms,
         })
@@ -71,13 +72,14 @@ impl LockRecipe for AdvisoryRecipe {
     }
 
     fn renew(&self) -> AdvisoryAction {
-        self.routed(AdvisoryAction::Confirm { idle_ms: self.idle_ms })
+        self.via_pooler_if_shared(AdvisoryAction::Confirm { idle_ms: self.idle_ms })
     }
 
-    fn release(&self, ending: AttemptProgress) -> Option<AdvisoryAction> {
+    fn release(&self, progress: AttemptProgress) -> Option<AdvisoryAction> {
         let session = if self.variant == Some(POOLED) { POOL } else { LOCK };
         let sql = INFO.text_of(self.variant, CommandName::Release);
-        (ending != AttemptProgress::NotGranted).then(|| self.routed(AdvisoryAction::Release { sql, session }))
+        (progress != AttemptProgress::NotGranted)
+            .then(|| self.via_pooler_if_shared(AdvisoryAction::Release { sql, session }))
     }
 
     fn keeps_connection(&self) -> bool {

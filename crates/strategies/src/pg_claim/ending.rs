@@ -25,7 +25,7 @@ pub(super) struct ClaimEnding {
     command: PendingCommand,
     /// Whether `command` was sent during the critical section and is still pending. The replica must wait for its reply
     /// before closing the claim.
-    waits_for_section: bool,
+    awaits_earlier_reply: bool,
     /// Whether the reply to `complete` was lost. The replica must then read the slot's row to learn the result.
     needs_lookup: bool,
 }
@@ -72,9 +72,13 @@ impl PgClaim {
         out: &mut Outputs,
     ) {
         let action = if has_sent_effect { closing_action(attempt.answer.as_ref()) } else { ClosingAction::Release };
-        let waits_for_section = matches!(command, PendingCommand::InFlight(_));
-        let command = if waits_for_section { command } else { PendingCommand::Idle };
-        self.begin(attempt, ClaimEnding { action, end, command, waits_for_section, needs_lookup: false }, out);
+        let awaits_earlier_reply = matches!(command, PendingCommand::InFlight(_));
+        let command = if awaits_earlier_reply { command } else { PendingCommand::Idle };
+        self.begin_ending(
+            attempt,
+            ClaimEnding { action, end, command, awaits_earlier_reply, needs_lookup: false },
+            out,
+        );
     }
 
     /// Release a claim that the attempt never used.
@@ -83,15 +87,15 @@ impl PgClaim {
             action: ClosingAction::Release,
             end: Some(end),
             command: PendingCommand::Idle,
-            waits_for_section: false,
+            awaits_earlier_reply: false,
             needs_lookup: false,
         };
-        self.begin(attempt, ending, out);
+        self.begin_ending(attempt, ending, out);
     }
 
-    fn begin(&mut self, attempt: &mut ClaimAttempt, mut ending: ClaimEnding, out: &mut Outputs) {
+    fn begin_ending(&mut self, attempt: &mut ClaimAttempt, mut ending: ClaimEnding, out: &mut Outputs) {
         attempt.tries = 0;
-        if !ending.waits_for_section {
+        if !ending.awaits_earlier_reply {
             ending.command = self.send_closing(attempt, &ending, false, out);
         }
         attempt.phase = Phase::Ending(ending);
@@ -127,7 +131,7 @@ impl PgClaim {
                 attempt.answer = Some(answer.clone());
                 if ending.action == ClosingAction::AwaitAnswer {
                     ending.action = closing_action(Some(answer));
-                    if !ending.waits_for_section {
+                    if !ending.awaits_earlier_reply {
                         ending.command = self.send_closing(attempt, &ending, false, out);
                     }
                 }
@@ -139,8 +143,8 @@ impl PgClaim {
                 if *reply == Reply::Unknown {
                     out.push(Output::Discard { session: SESSION });
                 }
-                if ending.waits_for_section {
-                    ending.waits_for_section = false;
+                if ending.awaits_earlier_reply {
+                    ending.awaits_earlier_reply = false;
                     attempt.lease_end = attempt.lease_end.max(sent.plus(self.settings.lease_ms));
                     ending.command = self.send_closing(attempt, &ending, false, out);
                     false
@@ -173,8 +177,8 @@ impl PgClaim {
         reply: &Reply,
         out: &mut Outputs,
     ) -> bool {
-        if let (Reply::Rows { .. }, true) = (reply, ending.needs_lookup) {
-            let is_ours = ObservedClaim::of(reply).is_some_and(|claim| {
+        if ending.needs_lookup && matches!(reply, Reply::Rows { .. }) {
+            let is_ours = ObservedClaim::from_reply(reply).is_some_and(|claim| {
                 claim.version == attempt.version && matches!(claim.state, SlotState::Claimed | SlotState::Sending)
             });
             ending.needs_lookup = false;
@@ -187,8 +191,8 @@ impl PgClaim {
             return true;
         }
         ending.needs_lookup |= *reply == Reply::Unknown && matches!(ending.action, ClosingAction::Complete(_));
-        let again = self.next_try_at(attempt, now);
-        ending.command = PendingCommand::Scheduled(again);
-        again >= attempt.lease_end
+        let retry_at = self.next_try_at(attempt, now);
+        ending.command = PendingCommand::Scheduled(retry_at);
+        retry_at >= attempt.lease_end
     }
 }

@@ -7,7 +7,7 @@ use domain::ids::At;
 use super::machine::{ClaimAttempt, Outputs, PendingCommand, PgClaim, Phase, SESSION};
 use super::statements::{ClaimAction, ObservedClaim, SlotState};
 use crate::contract::{Input, Output, Reply};
-use crate::critical_section::{GRANT_LOST, GRANT_OVER};
+use crate::critical_section::{GRANT_EXPIRED, GRANT_LOST};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum CallPurpose {
@@ -48,7 +48,7 @@ impl PgClaim {
         &mut self,
         attempt: &mut ClaimAttempt,
         now: At,
-        answered: CallPurpose,
+        answered_purpose: CallPurpose,
         sent: At,
         reply: &Reply,
         out: &mut Outputs,
@@ -56,11 +56,11 @@ impl PgClaim {
         if *reply == Reply::Unknown {
             out.push(Output::Discard { session: SESSION });
         }
-        let again = self.next_try_at(attempt, now);
+        let retry_at = self.next_try_at(attempt, now);
         let (lease_end, version) = (attempt.lease_end, attempt.version);
         let Phase::Inside { section, next_heartbeat, command, purpose } = &mut attempt.phase else { return };
         *command = PendingCommand::Idle;
-        match (answered, reply) {
+        match (answered_purpose, reply) {
             (CallPurpose::Heartbeat, Reply::Rows { affected: 0, .. }) => {
                 *next_heartbeat = None;
                 section.grant_lost(out);
@@ -73,10 +73,10 @@ impl PgClaim {
                 attempt.tries = 0;
                 attempt.lease_end = lease_end.max(sent.plus(self.settings.lease_ms));
             }
-            (CallPurpose::Heartbeat, _) => *next_heartbeat = Some(again),
+            (CallPurpose::Heartbeat, _) => *next_heartbeat = Some(retry_at),
             (CallPurpose::Key, Reply::Rows { affected: 1.., .. }) => section.key_written(out),
             (CallPurpose::Key, Reply::Rows { .. }) => section.key_refused(GRANT_LOST, out),
-            (CallPurpose::KeyLookup, Reply::Rows { .. }) => match ObservedClaim::of(reply) {
+            (CallPurpose::KeyLookup, Reply::Rows { .. }) => match ObservedClaim::from_reply(reply) {
                 Some(claim) if claim.version == version && claim.state == SlotState::Sending => {
                     section.key_written(out);
                 }
@@ -86,13 +86,13 @@ impl PgClaim {
                 }
                 _ => section.key_refused(GRANT_LOST, out),
             },
-            (CallPurpose::Key | CallPurpose::KeyLookup, _) if again >= lease_end => {
-                section.key_refused(GRANT_OVER, out);
+            (CallPurpose::Key | CallPurpose::KeyLookup, _) if retry_at >= lease_end => {
+                section.key_refused(GRANT_EXPIRED, out);
             }
             (CallPurpose::Key, Reply::Unknown) => {
                 (*command, *purpose) = (PendingCommand::Scheduled(now), CallPurpose::KeyLookup);
             }
-            (CallPurpose::Key | CallPurpose::KeyLookup, _) => *command = PendingCommand::Scheduled(again),
+            (CallPurpose::Key | CallPurpose::KeyLookup, _) => *command = PendingCommand::Scheduled(retry_at),
         }
     }
 
@@ -116,9 +116,9 @@ impl PgClaim {
         if !is_retry {
             attempt.tries = 0;
         }
-        let sent = self.send(attempt, action, is_retry, out);
+        let command_id = self.send(attempt, action, is_retry, out);
         if let Phase::Inside { command, purpose, .. } = &mut attempt.phase {
-            (*command, *purpose) = (PendingCommand::InFlight(sent), next_purpose);
+            (*command, *purpose) = (PendingCommand::InFlight(command_id), next_purpose);
         }
     }
 }

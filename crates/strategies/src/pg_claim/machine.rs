@@ -14,7 +14,7 @@ use domain::strategy::pg_claim::{CLAIMS_BY_ID, COMMANDS, EFFECT_BEFORE_KEY, INFO
 use super::ending::ClaimEnding;
 use super::inside::CallPurpose;
 use super::statements::{
-    ClaimAction, ClaimStatement, Claimer, CompletionCheck, FinalState, ObservedClaim, SlotState, number,
+    ClaimAction, ClaimStatement, Claimer, CompletionCheck, FinalState, ObservedClaim, SlotState, read_version,
 };
 use crate::contract::{EffectAnswer, Input, Output, Param, Reply, Session, SessionSpec, Strategy};
 use crate::critical_section::{AttemptEnd, CriticalSection, HeldLock};
@@ -22,7 +22,7 @@ use crate::lease::LeaseSettings;
 
 pub(super) const SESSION: Session = Session("lock");
 /// The maximum number of immediate retries if reading the slot's row returns nothing.
-const MAX_EMPTY_LOOKS: u16 = 3;
+const MAX_EMPTY_READS: u16 = 3;
 /// The outcome when an earlier holder may already have sent the effect. Such a slot is never run again.
 const IN_DOUBT: AttemptEnd = (Outcome::Skipped, Why::InDoubt);
 
@@ -30,8 +30,7 @@ const IN_DOUBT: AttemptEnd = (Outcome::Skipped, Why::InDoubt);
 pub struct PgClaim {
     pub(super) settings: LeaseSettings,
     variant: Option<&'static str>,
-    /// A counter that generates command ids. It holds the id of the latest command.
-    commands: u32,
+    last_command_id: u32,
     attempt: Option<ClaimAttempt>,
 }
 
@@ -52,13 +51,13 @@ pub(super) enum Phase {
         until: At,
         /// Whether the previous read found a claim with an overdue heartbeat. If the next read confirms that, the claim
         /// is taken over.
-        is_second_look: bool,
+        confirms_overdue_heartbeat: bool,
     },
     Claiming(CommandId),
-    /// The claim statement timed out, so the replica reads the row to see whether the claim succeeded. `claimed` is
-    /// when the claim statement was sent.
+    /// The claim statement timed out, so the replica reads the row to see whether the claim succeeded. `claim_sent_at`
+    /// is when the claim statement was sent.
     LookingUp {
-        claimed: At,
+        claim_sent_at: At,
         command: PendingCommand,
     },
     Inside {
@@ -86,7 +85,7 @@ pub(super) struct ClaimAttempt {
     is_cancelled: bool,
     /// The row's version, if the last read found an overdue heartbeat. The claim is taken over only if the next read
     /// finds the same version still overdue.
-    dead_version: Option<u64>,
+    overdue_version: Option<u64>,
     /// The version of this attempt's claim.
     pub version: u64,
     pub answer: Option<EffectAnswer>,
@@ -103,7 +102,7 @@ impl Strategy for PgClaim {
     }
 
     fn new(setup: &Setup, variant: Option<&'static str>, _: &str) -> Self {
-        PgClaim { settings: LeaseSettings::of(setup), variant, commands: 0, attempt: None }
+        PgClaim { settings: LeaseSettings::of(setup), variant, last_command_id: 0, attempt: None }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
@@ -131,12 +130,12 @@ impl Strategy for PgClaim {
                     give_up_at: now.plus(self.settings.acquire_timeout_ms),
                     lease_end: now,
                     is_cancelled: false,
-                    dead_version: None,
+                    overdue_version: None,
                     version: 0,
                     answer: None,
-                    phase: Phase::Waiting { until: now, is_second_look: false },
+                    phase: Phase::Waiting { until: now, confirms_overdue_heartbeat: false },
                 };
-                self.look(&mut attempt, false, &mut out);
+                self.read_row(&mut attempt, false, &mut out);
                 self.attempt = Some(attempt);
             }
             (None, _) => {}
@@ -187,7 +186,7 @@ impl Strategy for PgClaim {
 }
 
 impl PgClaim {
-    fn is(&self, variant: &str) -> bool {
+    fn is_variant(&self, variant: &str) -> bool {
         self.variant == Some(variant)
     }
 
@@ -201,16 +200,16 @@ impl PgClaim {
     ) -> Option<AttemptEnd> {
         match (&attempt.phase, input) {
             (Phase::Looking(command), Input::Reply { command: answered, reply, .. }) if command == answered => {
-                self.on_looked(attempt, now, reply, out)
+                self.on_row_read(attempt, now, reply, out)
             }
             (Phase::Claiming(command), Input::Reply { command: answered, sent, reply }) if command == answered => {
                 self.on_claimed(attempt, now, *sent, reply, out)
             }
-            (Phase::Waiting { until, is_second_look }, Input::Timer) if now >= *until => {
+            (Phase::Waiting { until, confirms_overdue_heartbeat }, Input::Timer) if now >= *until => {
                 // Reading the slot again to confirm an overdue heartbeat does not count as a retry. Retries skip their
                 // gate, but this read must stop at its gate.
-                let is_retry = !is_second_look;
-                self.look(attempt, is_retry, out);
+                let is_retry = !confirms_overdue_heartbeat;
+                self.read_row(attempt, is_retry, out);
                 None
             }
             (Phase::Waiting { .. }, Input::Cancel { .. } | Input::Shutdown) => Some((Outcome::Skipped, Why::Cancelled)),
@@ -228,11 +227,11 @@ impl PgClaim {
         }
     }
 
-    fn look(&mut self, attempt: &mut ClaimAttempt, is_retry: bool, out: &mut Outputs) {
+    fn read_row(&mut self, attempt: &mut ClaimAttempt, is_retry: bool, out: &mut Outputs) {
         attempt.phase = Phase::Looking(self.send(attempt, ClaimAction::Look, is_retry, out));
     }
 
-    fn on_looked(
+    fn on_row_read(
         &mut self,
         attempt: &mut ClaimAttempt,
         now: At,
@@ -245,13 +244,13 @@ impl PgClaim {
         if attempt.is_cancelled {
             return Some((Outcome::Skipped, Why::Cancelled));
         }
-        let dead_before = attempt.dead_version.take();
-        let Some(claim) = ObservedClaim::of(reply) else {
+        let previous_overdue_version = attempt.overdue_version.take();
+        let Some(claim) = ObservedClaim::from_reply(reply) else {
             let why = match reply {
                 // Another replica inserted the row at the same moment. Reading again will return it.
-                Reply::Rows { .. } | Reply::Busy if attempt.tries < MAX_EMPTY_LOOKS => {
+                Reply::Rows { .. } | Reply::Busy if attempt.tries < MAX_EMPTY_READS => {
                     attempt.tries += 1;
-                    self.look(attempt, true, out);
+                    self.read_row(attempt, true, out);
                     return None;
                 }
                 Reply::Rows { .. } | Reply::Busy => Why::Busy,
@@ -259,18 +258,25 @@ impl PgClaim {
                 Reply::NotSent => Why::NotSent,
                 Reply::Unknown | Reply::Adapter { .. } | Reply::Redis(_) => Why::NoAnswer,
             };
-            return self.wait(attempt, now, why);
+            return self.schedule_read(attempt, now, why);
         };
         let by = Claimer { token: attempt.token.clone(), owner: attempt.id.clone(), lease_ms: self.settings.lease_ms };
         let action = match claim.state {
-            SlotState::Due => ClaimAction::Claim { by, version: (!self.is(CLAIMS_BY_ID)).then_some(claim.version) },
-            SlotState::Claimed | SlotState::Sending if !claim.is_dead => return self.wait(attempt, now, Why::Busy),
-            SlotState::Claimed | SlotState::Sending if dead_before == Some(claim.version) || self.is(RESCUES_LIVE) => {
+            SlotState::Due => {
+                ClaimAction::Claim { by, version: (!self.is_variant(CLAIMS_BY_ID)).then_some(claim.version) }
+            }
+            SlotState::Claimed | SlotState::Sending if !claim.is_dead => {
+                return self.schedule_read(attempt, now, Why::Busy);
+            }
+            SlotState::Claimed | SlotState::Sending
+                if previous_overdue_version == Some(claim.version) || self.is_variant(RESCUES_LIVE) =>
+            {
                 ClaimAction::Rescue { by, version: claim.version }
             }
             SlotState::Claimed | SlotState::Sending => {
-                attempt.dead_version = Some(claim.version);
-                attempt.phase = Phase::Waiting { until: now.plus(self.heartbeat_ms()), is_second_look: true };
+                attempt.overdue_version = Some(claim.version);
+                attempt.phase =
+                    Phase::Waiting { until: now.plus(self.heartbeat_ms()), confirms_overdue_heartbeat: true };
                 return None;
             }
             SlotState::Ended(FinalState::Done) => return Some((Outcome::Skipped, Why::AlreadyDone)),
@@ -282,13 +288,13 @@ impl PgClaim {
     }
 
     /// Schedule another read of the slot's row. Ends the attempt if there is no time left.
-    fn wait(&mut self, attempt: &mut ClaimAttempt, now: At, why: Why) -> Option<AttemptEnd> {
-        let until = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), false));
+    fn schedule_read(&mut self, attempt: &mut ClaimAttempt, now: At, why: Why) -> Option<AttemptEnd> {
+        let until = now.plus(self.settings.retry_delay_ms(attempt.tries, Some(attempt.jitter), false));
         if until > attempt.give_up_at {
             return Some((Outcome::Skipped, why));
         }
         attempt.tries = attempt.tries.wrapping_add(1);
-        attempt.phase = Phase::Waiting { until, is_second_look: false };
+        attempt.phase = Phase::Waiting { until, confirms_overdue_heartbeat: false };
         None
     }
 
@@ -302,13 +308,15 @@ impl PgClaim {
     ) -> Option<AttemptEnd> {
         let cancelled = attempt.is_cancelled.then_some((Outcome::Skipped, Why::Cancelled));
         match reply {
-            Reply::Rows { affected: 0, .. } | Reply::Busy => cancelled.or_else(|| self.wait(attempt, now, Why::Busy)),
+            Reply::Rows { affected: 0, .. } | Reply::Busy => {
+                cancelled.or_else(|| self.schedule_read(attempt, now, Why::Busy))
+            }
             Reply::Rows { row, .. } => {
                 let doubtful = SlotState::Ended(FinalState::Doubtful).name();
                 if row.get(1) == Some(&Param::Text(doubtful.to_owned())) {
                     return Some(IN_DOUBT);
                 }
-                attempt.version = row.first().and_then(number).unwrap_or_default();
+                attempt.version = row.first().and_then(read_version).unwrap_or_default();
                 self.enter(attempt, now, sent, out);
                 None
             }
@@ -318,7 +326,7 @@ impl PgClaim {
                 out.push(Output::Discard { session: SESSION });
                 attempt.lease_end = sent.plus(self.settings.lease_ms);
                 let command = PendingCommand::InFlight(self.send(attempt, ClaimAction::Look, true, out));
-                attempt.phase = Phase::LookingUp { claimed: sent, command };
+                attempt.phase = Phase::LookingUp { claim_sent_at: sent, command };
                 None
             }
         }
@@ -333,7 +341,7 @@ impl PgClaim {
         input: &Input,
         out: &mut Outputs,
     ) -> Option<AttemptEnd> {
-        let Phase::LookingUp { claimed, command } = attempt.phase.clone() else { return None };
+        let Phase::LookingUp { claim_sent_at, command } = attempt.phase.clone() else { return None };
         match (command, input) {
             (_, Input::Cancel { .. } | Input::Shutdown) => attempt.is_cancelled = true,
             (PendingCommand::InFlight(command), Input::Reply { command: answered, reply, .. })
@@ -342,27 +350,28 @@ impl PgClaim {
                 if *reply == Reply::Unknown {
                     out.push(Output::Discard { session: SESSION });
                 }
-                match ObservedClaim::of(reply) {
+                match ObservedClaim::from_reply(reply) {
                     Some(claim) if claim.picked_by.as_ref() != Some(&attempt.token) => {
                         return Some((Outcome::Skipped, Why::ClaimFailed));
                     }
                     Some(ObservedClaim { state: SlotState::Claimed, version, .. }) => {
                         attempt.version = version;
-                        self.enter(attempt, now, claimed, out);
+                        self.enter(attempt, now, claim_sent_at, out);
                     }
                     Some(_) => return Some(IN_DOUBT),
                     None => {
-                        let again = self.next_try_at(attempt, now);
-                        if again >= attempt.lease_end {
+                        let retry_at = self.next_try_at(attempt, now);
+                        if retry_at >= attempt.lease_end {
                             return Some((Outcome::Skipped, Why::NoAnswer));
                         }
-                        attempt.phase = Phase::LookingUp { claimed, command: PendingCommand::Scheduled(again) };
+                        attempt.phase =
+                            Phase::LookingUp { claim_sent_at, command: PendingCommand::Scheduled(retry_at) };
                     }
                 }
             }
             (PendingCommand::Scheduled(at), Input::Timer) if now >= at => {
                 let command = PendingCommand::InFlight(self.send(attempt, ClaimAction::Look, true, out));
-                attempt.phase = Phase::LookingUp { claimed, command };
+                attempt.phase = Phase::LookingUp { claim_sent_at, command };
             }
             _ => {}
         }
@@ -388,7 +397,7 @@ impl PgClaim {
             nodes: vec![Endpoint::Postgres],
         };
         let section = CriticalSection::enter(attempt.id.clone(), grant, self.settings.stubborn, out);
-        let section = if self.is(EFFECT_BEFORE_KEY) { section } else { section.with_key() };
+        let section = if self.is_variant(EFFECT_BEFORE_KEY) { section } else { section.with_key() };
         let next_heartbeat = self.settings.renew.then(|| sent.plus(self.heartbeat_ms()));
         attempt.phase =
             Phase::Inside { section, next_heartbeat, command: PendingCommand::Idle, purpose: CallPurpose::Heartbeat };
@@ -401,9 +410,9 @@ impl PgClaim {
 
     /// Counts a retry and returns when to send it, with exponential backoff.
     pub(super) fn next_try_at(&self, attempt: &mut ClaimAttempt, now: At) -> At {
-        let again = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), true));
+        let retry_at = now.plus(self.settings.retry_delay_ms(attempt.tries, Some(attempt.jitter), true));
         attempt.tries = attempt.tries.wrapping_add(1);
-        again
+        retry_at
     }
 
     /// The interval between heartbeats.
@@ -426,8 +435,8 @@ impl PgClaim {
         retry: bool,
         out: &mut Outputs,
     ) -> CommandId {
-        self.commands = self.commands.wrapping_add(1);
-        let command = CommandId(self.commands);
+        self.last_command_id = self.last_command_id.wrapping_add(1);
+        let command = CommandId(self.last_command_id);
         out.push(Output::Send {
             command,
             attempt: Some(attempt.id.clone()),

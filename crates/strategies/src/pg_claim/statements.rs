@@ -141,12 +141,12 @@ impl ClaimRow {
         self.ended.push(how);
     }
 
-    fn assign(&mut self, by: &Claimer, now: At) {
+    fn assign(&mut self, claimer: &Claimer, now: At) {
         self.version += 1;
-        self.picked_by = Some(by.token.clone());
-        self.owner = Some(by.owner.clone());
+        self.picked_by = Some(claimer.token.clone());
+        self.owner = Some(claimer.owner.clone());
         self.heartbeat_at = Some(now);
-        self.lease_ms = by.lease_ms;
+        self.lease_ms = claimer.lease_ms;
     }
 }
 
@@ -161,12 +161,12 @@ pub(super) struct ObservedClaim {
 
 impl ObservedClaim {
     /// Parses the reply to `look`. Returns `None` if the reply contains no valid row.
-    pub fn of(reply: &Reply) -> Option<ObservedClaim> {
+    pub fn from_reply(reply: &Reply) -> Option<ObservedClaim> {
         let Reply::Rows { row, .. } = reply else { return None };
         let [Param::Text(state), version, picked_by, dead] = &row[..] else { return None };
         Some(ObservedClaim {
             state: SlotState::ALL.into_iter().find(|known| known.name() == state)?,
-            version: number(version)?,
+            version: read_version(version)?,
             picked_by: match picked_by {
                 Param::Text(token) => Some(Token(token.clone())),
                 _ => None,
@@ -177,7 +177,7 @@ impl ObservedClaim {
 }
 
 /// Reads a version from a reply.
-pub(super) fn number(param: &Param) -> Option<u64> {
+pub(super) fn read_version(param: &Param) -> Option<u64> {
     match param {
         Param::Int(n) => u64::try_from(*n).ok(),
         _ => None,
@@ -194,8 +194,8 @@ fn text(text: &str) -> Param {
     Param::Text(text.to_owned())
 }
 
-fn claimer_params(by: &Claimer) -> [Param; 3] {
-    [text(&by.token.0), text(&by.owner.to_string()), int(by.lease_ms)]
+fn claimer_params(claimer: &Claimer) -> [Param; 3] {
+    [text(&claimer.token.0), text(&claimer.owner.to_string()), int(claimer.lease_ms)]
 }
 
 impl Op for ClaimStatement {
@@ -245,10 +245,10 @@ impl Op for ClaimStatement {
                 None => return Reply::Rows { affected: 0, row: Vec::new() },
             },
         };
-        let mut publish = |version| {
+        let mut publish_epoch = |version| {
             epochs.insert(self.slot.clone(), version);
         };
-        let returned = match &self.action {
+        let returned_row = match &self.action {
             ClaimAction::Look => Some(vec![
                 text(row.state.name()),
                 int(row.version),
@@ -260,7 +260,7 @@ impl Op for ClaimStatement {
                 is_free.then(|| {
                     row.state = SlotState::Claimed;
                     row.assign(by, now);
-                    publish(row.version);
+                    publish_epoch(row.version);
                     vec![int(row.version)]
                 })
             }
@@ -271,7 +271,7 @@ impl Op for ClaimStatement {
                         row.end(FinalState::Doubtful);
                     }
                     row.assign(by, now);
-                    publish(row.version);
+                    publish_epoch(row.version);
                     vec![int(row.version), text(row.state.name())]
                 })
             }
@@ -300,7 +300,7 @@ impl Op for ClaimStatement {
                 Vec::new()
             }),
         };
-        match returned {
+        match returned_row {
             Some(row) => Reply::Rows { affected: 1, row },
             None => Reply::Rows { affected: 0, row: Vec::new() },
         }

@@ -20,8 +20,8 @@ pub type PgLease = LeaseMachine<PgLeaseCommands>;
 pub struct PgLeaseCommands {
     /// Set if leases are measured on the replica's clock. The value is how many milliseconds that clock is ahead of the
     /// store's. Only the model checker uses a value other than 0.
-    replica_clock: Option<i64>,
-    zone_less: bool,
+    replica_clock_ahead_ms: Option<i64>,
+    ignores_time_zone: bool,
     skips_owner_check: bool,
     host_token: Option<Token>,
     defects: Defects,
@@ -31,7 +31,10 @@ impl PgLease {
     /// For the model checker: set how far this replica's wall clock is ahead of the store's clock.
     #[must_use]
     pub fn with_clock_ahead(self, ms: i64) -> Self {
-        self.map(|commands| PgLeaseCommands { replica_clock: commands.replica_clock.map(|_| ms), ..commands })
+        self.map(|commands| PgLeaseCommands {
+            replica_clock_ahead_ms: commands.replica_clock_ahead_ms.map(|_| ms),
+            ..commands
+        })
     }
 }
 
@@ -41,15 +44,17 @@ impl LeaseStrategy for PgLeaseCommands {
     const STORES: &'static [(Endpoint, Session)] = &[(Endpoint::Postgres, Session("lock"))];
 
     fn new(setup: &Setup, variant: Option<&'static str>, host: &str) -> Self {
-        let is = |name| variant == Some(name);
+        let is_variant = |name| variant == Some(name);
         PgLeaseCommands {
-            replica_clock: (is(REPLICA_CLOCK) || setup.clock == Clock::Replica && !is(ZONE_LESS)).then_some(0),
-            zone_less: is(ZONE_LESS),
-            skips_owner_check: is(NO_OWNER_CHECK),
-            host_token: is(HOST_TOKEN).then(|| Token(host.to_owned())),
+            replica_clock_ahead_ms: (is_variant(REPLICA_CLOCK)
+                || setup.clock == Clock::Replica && !is_variant(ZONE_LESS))
+            .then_some(0),
+            ignores_time_zone: is_variant(ZONE_LESS),
+            skips_owner_check: is_variant(NO_OWNER_CHECK),
+            host_token: is_variant(HOST_TOKEN).then(|| Token(host.to_owned())),
             defects: Defects {
-                takes_timeout_for_grant: is(TIMEOUT_AS_GRANTED),
-                ignores_deadline: is(LEADS_ON),
+                takes_timeout_for_grant: is_variant(TIMEOUT_AS_GRANTED),
+                ignores_deadline: is_variant(LEADS_ON),
                 ..Defects::default()
             },
         }
@@ -101,10 +106,10 @@ impl LeaseStrategy for PgLeaseCommands {
 
 impl PgLeaseCommands {
     fn acquire_text(&self) -> &'static str {
-        if self.zone_less {
+        if self.ignores_time_zone {
             return ACQUIRE_ZONE_LESS;
         }
-        match (self.host_token.is_some(), self.replica_clock.is_some()) {
+        match (self.host_token.is_some(), self.replica_clock_ahead_ms.is_some()) {
             (false, false) => ACQUIRE,
             (false, true) => ACQUIRE_REPLICA,
             (true, false) => OR_SAME_TOKEN,
@@ -113,10 +118,10 @@ impl PgLeaseCommands {
     }
 
     fn renew_text(&self) -> &'static str {
-        if self.zone_less {
+        if self.ignores_time_zone {
             return RENEW_ZONE_LESS;
         }
-        match (self.skips_owner_check, self.replica_clock.is_some()) {
+        match (self.skips_owner_check, self.replica_clock_ahead_ms.is_some()) {
             (false, false) => RENEW,
             (false, true) => RENEW_REPLICA,
             (true, false) => RENEW_ANY,
@@ -125,10 +130,10 @@ impl PgLeaseCommands {
     }
 
     fn release_text(&self) -> &'static str {
-        if self.zone_less {
+        if self.ignores_time_zone {
             return RELEASE_ZONE_LESS;
         }
-        match (self.skips_owner_check, self.replica_clock.is_some()) {
+        match (self.skips_owner_check, self.replica_clock_ahead_ms.is_some()) {
             (false, false) => RELEASE,
             (false, true) => RELEASE_REPLICA,
             (true, false) => RELEASE_ANY,
@@ -139,6 +144,12 @@ impl PgLeaseCommands {
     fn statement(&self, request: &LeaseRequest, text: &'static str, action: LeaseAction) -> LeaseStatement {
         let skips_owner_check = self.skips_owner_check && !matches!(action, LeaseAction::Acquire { .. });
         let token = (!skips_owner_check).then(|| request.token.clone());
-        LeaseStatement { action, text, lock: request.lock.clone(), token, replica_clock: self.replica_clock }
+        LeaseStatement {
+            action,
+            text,
+            lock: request.lock.clone(),
+            token,
+            replica_clock_ahead_ms: self.replica_clock_ahead_ms,
+        }
     }
 }

@@ -16,7 +16,7 @@ pub struct LeaseStatement {
     pub token: Option<Token>,
     /// If set, the statement uses the replica's clock instead of the database's. The value is how many milliseconds the
     /// replica's clock is ahead.
-    pub replica_clock: Option<i64>,
+    pub replica_clock_ahead_ms: Option<i64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -80,13 +80,14 @@ impl Op for LeaseStatement {
                 CommandName::Release
             }
         };
-        params.extend(self.replica_clock.map(|_| Param::WallClock));
+        params.extend(self.replica_clock_ahead_ms.map(|_| Param::WallClock));
         WireCommand { name, language: CommandLanguage::Sql, text: self.text, params }
     }
 
     fn apply(&self, store: &mut LeaseTables, store_now: At) -> Reply {
-        let now = i64::try_from(store_now.0).unwrap_or(i64::MAX).saturating_add(self.replica_clock.unwrap_or(0));
-        let until = |lease_ms: u64| now.saturating_add_unsigned(lease_ms);
+        let now =
+            i64::try_from(store_now.0).unwrap_or(i64::MAX).saturating_add(self.replica_clock_ahead_ms.unwrap_or(0));
+        let expiry_after = |lease_ms: u64| now.saturating_add_unsigned(lease_ms);
         let row = store.locks.get_mut(&self.lock);
         let is_ours = |row: &&mut LeaseRow| row.expires_at > now && (self.token.is_none() || row.token == self.token);
         match &self.action {
@@ -98,7 +99,8 @@ impl Op for LeaseStatement {
                 if is_held {
                     return Reply::Rows { affected: 0, row: Vec::new() };
                 }
-                let row = LeaseRow { token: self.token.clone(), owner: owner.clone(), expires_at: until(*lease_ms) };
+                let row =
+                    LeaseRow { token: self.token.clone(), owner: owner.clone(), expires_at: expiry_after(*lease_ms) };
                 store.locks.insert(self.lock.clone(), row);
                 let epoch = store.epochs.entry(self.lock.clone()).or_default();
                 *epoch += 1;
@@ -106,12 +108,15 @@ impl Op for LeaseStatement {
                 Reply::Rows { affected: 1, row: vec![Param::Int(epoch)] }
             }
             LeaseAction::Renew { lease_ms } | LeaseAction::ReleaseAfter { rest_ms: lease_ms } => {
-                let row = row.filter(is_ours).map(|row| row.expires_at = until(*lease_ms));
-                Reply::Rows { affected: row.map_or(0, |()| 1), row: Vec::new() }
+                let Some(row) = row.filter(is_ours) else { return Reply::Rows { affected: 0, row: Vec::new() } };
+                row.expires_at = expiry_after(*lease_ms);
+                Reply::Rows { affected: 1, row: Vec::new() }
             }
             LeaseAction::Release => {
-                let row = row.filter(is_ours).map(|row| (row.token, row.expires_at) = (None, now));
-                Reply::Rows { affected: row.map_or(0, |()| 1), row: Vec::new() }
+                let Some(row) = row.filter(is_ours) else { return Reply::Rows { affected: 0, row: Vec::new() } };
+                row.token = None;
+                row.expires_at = now;
+                Reply::Rows { affected: 1, row: Vec::new() }
             }
         }
     }

@@ -65,7 +65,7 @@ fn replica_clock_takes_a_lock_that_is_still_held() {
     for (setup, variant) in [(setup(), Some("replica-clock")), (Setup { clock: Clock::Replica, ..setup() }, None)] {
         let mut ahead = statement(&setup, variant, "b", &[]);
         assert_eq!(ahead.wire().params.last(), Some(&Param::WallClock));
-        ahead.replica_clock = Some(4000);
+        ahead.replica_clock_ahead_ms = Some(4000);
         let mut store = LeaseTables::default();
         assert_eq!(affected_rows(&mut store, &[(0, acquire(None, "a")), (100, ahead)]), [1, 1]);
     }
@@ -142,7 +142,7 @@ fn every_sql_text_matches_its_parameters() {
                     assert!(typed.iter().any(|one| wire.text.contains(one)), "{shown} has no type: {}", wire.text);
                 }
                 assert!(!wire.text.contains(&format!("${}", wire.params.len() + 1)), "{variant:?}: {}", wire.text);
-                assert_eq!(wire.text.contains("clock_timestamp()"), statement.replica_clock.is_none());
+                assert_eq!(wire.text.contains("clock_timestamp()"), statement.replica_clock_ahead_ms.is_none());
             }
         }
     }

@@ -57,10 +57,10 @@ impl AcquireStep {
 }
 
 const CANCELLED: AttemptEnd = (Outcome::Skipped, Why::Cancelled);
-const NOT_HELD: AttemptEnd = (Outcome::Skipped, SESSION_LOST.1);
+const LOST_BEFORE_ENTERING: AttemptEnd = (Outcome::Skipped, SESSION_LOST.1);
 
 /// Maps the reply of a failed statement to the attempt's outcome. Returns `None` if the statement succeeded.
-fn failure(reply: &Reply) -> Option<AttemptEnd> {
+fn end_if_failed(reply: &Reply) -> Option<AttemptEnd> {
     match reply {
         Reply::Rows { .. } => None,
         Reply::Busy => Some((Outcome::Skipped, Why::Busy)),
@@ -79,7 +79,10 @@ impl PgRowLock {
             AcquireStep::Ensuring(self.send(attempt, RowLockAction::Ensure, out))
         } else {
             attempt.has_lost_session = false;
-            let begin = RowLockAction::Begin { repeatable: self.is(REPEATABLE_READ), bound_ms: self.bound_ms() };
+            let begin = RowLockAction::Begin {
+                repeatable: self.is_variant(REPEATABLE_READ),
+                idle_limit_ms: self.idle_limit_ms(),
+            };
             AcquireStep::Beginning(self.send(attempt, begin, out))
         };
         attempt.phase = Phase::Acquiring(next);
@@ -127,7 +130,7 @@ impl PgRowLock {
                 AcquireStep::Minting(_) | AcquireStep::Publishing(_) => EPOCHS,
                 _ => SESSION,
             };
-            discard(session, attempt, out);
+            discard_session(session, attempt, out);
         }
         let cancelled = attempt.is_cancelled.then_some(CANCELLED);
         match step {
@@ -138,12 +141,12 @@ impl PgRowLock {
                     self.begin_acquisition(attempt, true, out);
                     None
                 }
-                _ => cancelled.or(failure(reply)).or(Some((Outcome::Skipped, Why::NoEpoch))),
+                _ => cancelled.or(end_if_failed(reply)).or(Some((Outcome::Skipped, Why::NoEpoch))),
             },
             AcquireStep::Ensuring(_) => {
                 // `Busy` is not a failure here: it means that another replica has just created the row. At isolation
                 // levels above READ COMMITTED, Postgres reports this as a serialization error (40001).
-                let failure = failure(reply).filter(|_| *reply != Reply::Busy);
+                let failure = end_if_failed(reply).filter(|_| *reply != Reply::Busy);
                 self.row_exists = failure.is_none();
                 let end = cancelled.or(failure);
                 if end.is_none() {
@@ -151,26 +154,29 @@ impl PgRowLock {
                 }
                 end
             }
-            AcquireStep::Beginning(_) => match (failure(reply), cancelled) {
+            AcquireStep::Beginning(_) => match (end_if_failed(reply), cancelled) {
                 (Some(end), cancelled) => cancelled.or(Some(end)),
                 (None, Some(end)) => self.roll_back(attempt, Some(end), Why::Unstated, out),
                 (None, None) => {
-                    let command = self.send(attempt, RowLockAction::Acquire { waits: self.waits() }, out);
+                    let command =
+                        self.send(attempt, RowLockAction::Acquire { waits: self.blocks_on_locked_row() }, out);
                     attempt.phase = Phase::Acquiring(AcquireStep::Acquiring(command));
                     None
                 }
             },
             // No rollback is needed, because cancelling the attempt closed the connection.
             AcquireStep::Acquiring(_) if attempt.is_cancelled => Some(CANCELLED),
-            AcquireStep::Acquiring(_) if attempt.has_lost_session && *reply != Reply::Unknown => Some(NOT_HELD),
+            AcquireStep::Acquiring(_) if attempt.has_lost_session && *reply != Reply::Unknown => {
+                Some(LOST_BEFORE_ENTERING)
+            }
             AcquireStep::Acquiring(_) => self.on_lock_answered(attempt, now, sent, reply, out),
             AcquireStep::Confirming(_) | AcquireStep::Publishing(_) if attempt.has_lost_session => {
-                cancelled.or(Some(NOT_HELD))
+                cancelled.or(Some(LOST_BEFORE_ENTERING))
             }
-            AcquireStep::Confirming(_) => match cancelled.or(failure(reply)) {
+            AcquireStep::Confirming(_) => match cancelled.or(end_if_failed(reply)) {
                 Some(end) => self.roll_back(attempt, Some(end), Why::Unstated, out),
                 None => {
-                    attempt.last_statement = sent;
+                    attempt.last_statement_at = sent;
                     self.publish_or_enter(attempt, now, out)
                 }
             },
@@ -197,13 +203,13 @@ impl PgRowLock {
         out: &mut Outputs,
     ) -> Option<AttemptEnd> {
         match reply {
-            Reply::Rows { affected: 0, .. } if !self.is(NO_ROW) => {
+            Reply::Rows { affected: 0, .. } if !self.is_variant(NO_ROW) => {
                 self.row_exists = false;
                 self.roll_back(attempt, None, Why::NoRow, out)
             }
             Reply::Rows { .. } => {
                 attempt.tries = 0;
-                attempt.last_statement = sent;
+                attempt.last_statement_at = sent;
                 if now <= sent.plus(self.settings.timeout_ms) {
                     return self.publish_or_enter(attempt, now, out);
                 }
@@ -212,14 +218,14 @@ impl PgRowLock {
                 None
             }
             Reply::Busy if self.stops_on_errors() => {
-                self.is_dead = true;
+                self.has_loop_ended = true;
                 out.push(Output::Discard { session: SESSION });
                 Some((Outcome::Skipped, Why::UnhandledError))
             }
             Reply::Busy => self.roll_back(attempt, None, Why::Busy, out),
-            Reply::Unknown | Reply::Adapter { .. } => failure(reply),
+            Reply::Unknown | Reply::Adapter { .. } => end_if_failed(reply),
             Reply::Refused { .. } | Reply::NotSent | Reply::Redis(_) => {
-                self.roll_back(attempt, failure(reply), Why::Unstated, out)
+                self.roll_back(attempt, end_if_failed(reply), Why::Unstated, out)
             }
         }
     }
@@ -248,7 +254,7 @@ impl PgRowLock {
     }
 
     fn retry_later(&mut self, attempt: &mut RowLockAttempt, now: At, why: Why) -> Option<AttemptEnd> {
-        let until = now.plus(self.settings.pause_ms(attempt.tries, Some(attempt.jitter), false));
+        let until = now.plus(self.settings.retry_delay_ms(attempt.tries, Some(attempt.jitter), false));
         if until > attempt.give_up_at {
             return Some((Outcome::Skipped, why));
         }
@@ -259,7 +265,7 @@ impl PgRowLock {
 }
 
 /// Close a connection after a timeout. This also ends the transaction that is open on it.
-fn discard(session: Session, attempt: &mut RowLockAttempt, out: &mut Outputs) {
+fn discard_session(session: Session, attempt: &mut RowLockAttempt, out: &mut Outputs) {
     attempt.has_lost_session |= session == SESSION;
     out.push(Output::Discard { session });
 }

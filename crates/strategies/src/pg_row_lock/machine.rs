@@ -34,11 +34,10 @@ pub struct PgRowLock {
     /// The connection on which to write the effect, if it belongs in the lock's transaction. Otherwise `None`.
     effect_session: Option<Session>,
     host: String,
-    /// A counter that generates command ids. It holds the id of the latest command.
-    commands: u32,
+    last_command_id: u32,
     pub(super) row_exists: bool,
     /// Whether an error has ended the loop that handles slots. This happens only in the variant `unhandled-error`.
-    pub(super) is_dead: bool,
+    pub(super) has_loop_ended: bool,
     attempt: Option<RowLockAttempt>,
 }
 
@@ -71,7 +70,7 @@ pub(super) struct RowLockAttempt {
     pub give_up_at: At,
     pub epoch: Option<u64>,
     /// When the session's latest statement was sent. Postgres' idle timer cannot have started earlier.
-    pub last_statement: At,
+    pub last_statement_at: At,
     pub is_cancelled: bool,
     /// Whether the connection was lost after `BEGIN`, which aborts the transaction.
     pub has_lost_session: bool,
@@ -95,16 +94,16 @@ impl Strategy for PgRowLock {
             needs_epochs: setup.needs_epochs(),
             effect_session: (setup.sink == SinkName::Ledger).then_some(SESSION),
             host: host.to_owned(),
-            commands: 0,
+            last_command_id: 0,
             row_exists: variant == Some(NO_ROW),
-            is_dead: false,
+            has_loop_ended: false,
             attempt: None,
         }
     }
 
     fn sessions(&self) -> Vec<SessionSpec> {
-        let begin = if self.is(REPEATABLE_READ) { BEGIN_REPEATABLE } else { BEGIN };
-        let acquire = if self.waits() { ACQUIRE_WAITING } else { ACQUIRE };
+        let begin = if self.is_variant(REPEATABLE_READ) { BEGIN_REPEATABLE } else { BEGIN };
+        let acquire = if self.blocks_on_locked_row() { ACQUIRE_WAITING } else { ACQUIRE };
         let mut sessions = vec![SessionSpec {
             session: SESSION,
             to: Endpoint::Postgres,
@@ -127,7 +126,7 @@ impl Strategy for PgRowLock {
     fn on(&mut self, now: At, input: Input) -> Outputs {
         let mut out = Vec::new();
         match (self.attempt.take(), input) {
-            (None, Input::Due { attempt, .. }) if self.is_dead => {
+            (None, Input::Due { attempt, .. }) if self.has_loop_ended => {
                 out.push(Output::Finish { attempt, outcome: Outcome::Skipped, why: Why::LoopEnded });
             }
             (None, Input::Due { attempt, lock, token, jitter, .. }) => {
@@ -139,7 +138,7 @@ impl Strategy for PgRowLock {
                     tries: 0,
                     give_up_at: now.plus(self.settings.acquire_timeout_ms),
                     epoch: None,
-                    last_statement: now,
+                    last_statement_at: now,
                     is_cancelled: false,
                     has_lost_session: false,
                     answer: None,
@@ -184,40 +183,41 @@ impl Strategy for PgRowLock {
 }
 
 impl PgRowLock {
-    pub(super) fn is(&self, variant: &str) -> bool {
+    pub(super) fn is_variant(&self, variant: &str) -> bool {
         self.variant == Some(variant)
     }
 
     /// Whether `FOR UPDATE` should block on a locked row instead of failing immediately.
-    pub(super) fn waits(&self) -> bool {
+    pub(super) fn blocks_on_locked_row(&self) -> bool {
         self.settings.acquire_timeout_ms > 0
     }
 
     /// Returns the transaction's idle timeout, or `None` if there is no timeout.
-    pub(super) fn bound_ms(&self) -> Option<u64> {
-        (!self.is(NO_BOUND)).then(|| domain::strategy::pg_row_lock::idle_limit_ms(self.settings.lease_ms))
+    pub(super) fn idle_limit_ms(&self) -> Option<u64> {
+        (!self.is_variant(NO_BOUND)).then(|| domain::strategy::pg_row_lock::idle_limit_ms(self.settings.lease_ms))
     }
 
     /// Returns when the replica stops trusting the lock. The replica measures the idle timeout from the start of its
     /// last statement. This is safe, because Postgres measures from the statement's end.
     fn deadline(&self, attempt: &RowLockAttempt) -> Option<At> {
-        self.bound_ms().map(|bound_ms| attempt.last_statement.plus(bound_ms).minus(self.settings.margin_ms))
+        self.idle_limit_ms()
+            .map(|idle_limit_ms| attempt.last_statement_at.plus(idle_limit_ms).minus(self.settings.margin_ms))
     }
 
     fn session_settings(&self) -> Vec<(&'static str, String)> {
-        let waits_ms = self.settings.acquire_timeout_ms;
+        let wait_ms = self.settings.acquire_timeout_ms;
         let mut settings = vec![
-            ("lock_timeout", format!("{waits_ms}ms")),
-            ("statement_timeout", format!("{}ms", waits_ms.saturating_add(30_000))),
+            ("lock_timeout", format!("{wait_ms}ms")),
+            ("statement_timeout", format!("{}ms", wait_ms.saturating_add(30_000))),
         ];
-        match self.bound_ms() {
-            Some(bound_ms) => {
-                let seconds = bound_ms.div_ceil(1000);
-                settings.push(("idle_in_transaction_session_timeout", format!("{bound_ms}ms")));
+        match self.idle_limit_ms() {
+            Some(idle_limit_ms) => {
+                let seconds = idle_limit_ms.div_ceil(1000);
+                settings.push(("idle_in_transaction_session_timeout", format!("{idle_limit_ms}ms")));
                 settings.push(("tcp_keepalives_idle", seconds.to_string()));
                 settings.push(("tcp_keepalives_interval", "1".to_owned()));
                 settings.push(("tcp_keepalives_count", "3".to_owned()));
-                settings.push(("tcp_user_timeout", format!("{bound_ms}ms")));
+                settings.push(("tcp_user_timeout", format!("{idle_limit_ms}ms")));
             }
             None => settings.push(("idle_in_transaction_session_timeout", "0".to_owned())),
         }
@@ -337,9 +337,9 @@ impl PgRowLock {
     /// Sends a statement. If it times out, the connection is closed and the statement is not resent. So the `retry`
     /// flag is set only when the whole acquisition is retried.
     pub(super) fn send(&mut self, attempt: &RowLockAttempt, action: RowLockAction, out: &mut Outputs) -> CommandId {
-        self.commands = self.commands.wrapping_add(1);
-        let command = CommandId(self.commands);
-        let waits_ms = match &action {
+        self.last_command_id = self.last_command_id.wrapping_add(1);
+        let command = CommandId(self.last_command_id);
+        let wait_ms = match &action {
             RowLockAction::Acquire { .. } => self.settings.acquire_timeout_ms,
             _ => 0,
         };
@@ -349,13 +349,13 @@ impl PgRowLock {
             to: Endpoint::Postgres,
             session: if matches!(action, RowLockAction::Epoch(_)) { EPOCHS } else { SESSION },
             op: RowLockStatement { lock: attempt.lock.clone(), host: self.host.clone(), action },
-            timeout_ms: self.settings.timeout_ms.saturating_add(waits_ms),
+            timeout_ms: self.settings.timeout_ms.saturating_add(wait_ms),
             retry: attempt.tries > 0,
         });
         command
     }
 
     pub(super) fn stops_on_errors(&self) -> bool {
-        self.is(UNHANDLED_ERROR)
+        self.is_variant(UNHANDLED_ERROR)
     }
 }

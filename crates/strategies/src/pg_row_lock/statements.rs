@@ -27,7 +27,7 @@ pub enum RowLockAction {
         /// Whether to use REPEATABLE READ. Only a broken variant does.
         repeatable: bool,
         /// How long the transaction may be idle, in milliseconds. `None`: no limit.
-        bound_ms: Option<u64>,
+        idle_limit_ms: Option<u64>,
     },
     /// Lock the row.
     Acquire {
@@ -61,19 +61,19 @@ pub struct OpenTransaction {
     /// Whether a statement failed. The transaction has then lost its locks, and accepts only `commit` and `rollback`.
     pub has_failed: bool,
     /// How long the transaction may be idle, in milliseconds.
-    pub bound_ms: Option<u64>,
+    pub idle_limit_ms: Option<u64>,
     /// The time of the transaction's latest statement.
     pub idle_since: At,
 }
 
 impl OpenTransaction {
     fn was_ended_by_postgres(&self, now: At) -> bool {
-        self.bound_ms.is_some_and(|bound_ms| self.idle_since.plus(bound_ms) <= now)
+        self.idle_limit_ms.is_some_and(|idle_limit_ms| self.idle_since.plus(idle_limit_ms) <= now)
     }
 }
 
 /// The error that Postgres returns for any statement but `commit` or `rollback` in an aborted transaction.
-fn aborted() -> Reply {
+fn aborted_transaction_error() -> Reply {
     let message = "current transaction is aborted, commands ignored until end of transaction block".to_owned();
     Reply::Refused { code: "25P02".to_owned(), message }
 }
@@ -82,16 +82,16 @@ impl Op for RowLockStatement {
     type Store = RowLockTables;
 
     fn wire(&self) -> WireCommand {
-        let name = || vec![Param::Text(self.lock.clone())];
+        let lock_param = || vec![Param::Text(self.lock.clone())];
         let (command, text, params) = match &self.action {
-            RowLockAction::Ensure => (CommandName::Ensure, sql::ENSURE, name()),
+            RowLockAction::Ensure => (CommandName::Ensure, sql::ENSURE, lock_param()),
             RowLockAction::Begin { repeatable, .. } => {
                 (CommandName::Begin, if *repeatable { sql::BEGIN_REPEATABLE } else { sql::BEGIN }, Vec::new())
             }
             RowLockAction::Acquire { waits } => {
-                (CommandName::Acquire, if *waits { sql::ACQUIRE_WAITING } else { sql::ACQUIRE }, name())
+                (CommandName::Acquire, if *waits { sql::ACQUIRE_WAITING } else { sql::ACQUIRE }, lock_param())
             }
-            RowLockAction::Confirm => (CommandName::Confirm, sql::CONFIRM, name()),
+            RowLockAction::Confirm => (CommandName::Confirm, sql::CONFIRM, lock_param()),
             RowLockAction::Commit => (CommandName::Release, sql::COMMIT, Vec::new()),
             RowLockAction::Undo => (CommandName::Release, sql::ROLLBACK, Vec::new()),
             RowLockAction::Rollback => (CommandName::Rollback, sql::ROLLBACK, Vec::new()),
@@ -106,11 +106,12 @@ impl Op for RowLockStatement {
         let rows = |affected| Reply::Rows { affected, row: Vec::new() };
         match &self.action {
             RowLockAction::Ensure => rows(u64::from(store.rows.insert(self.lock.clone()))),
-            RowLockAction::Begin { bound_ms, .. } => {
-                let fresh = OpenTransaction { bound_ms: *bound_ms, idle_since: now, ..OpenTransaction::default() };
-                let open = store.open.entry(self.host.clone()).or_insert(fresh);
+            RowLockAction::Begin { idle_limit_ms, .. } => {
+                let new_transaction =
+                    OpenTransaction { idle_limit_ms: *idle_limit_ms, idle_since: now, ..OpenTransaction::default() };
+                let open = store.open.entry(self.host.clone()).or_insert(new_transaction);
                 open.idle_since = now;
-                if open.has_failed { aborted() } else { rows(0) }
+                if open.has_failed { aborted_transaction_error() } else { rows(0) }
             }
             RowLockAction::Acquire { .. } => {
                 let is_locked = store
@@ -118,33 +119,33 @@ impl Op for RowLockStatement {
                     .iter()
                     .any(|(host, transaction)| *host != self.host && transaction.locked_rows.contains(&self.lock));
                 let exists = store.rows.contains(&self.lock);
-                let mut own = store.open.get_mut(&self.host);
-                if let Some(own) = &mut own {
-                    own.idle_since = now;
-                    if own.has_failed {
-                        return aborted();
+                let mut own_transaction = store.open.get_mut(&self.host);
+                if let Some(own_transaction) = &mut own_transaction {
+                    own_transaction.idle_since = now;
+                    if own_transaction.has_failed {
+                        return aborted_transaction_error();
                     }
                     if exists && is_locked {
-                        own.has_failed = true;
-                        own.locked_rows.clear();
+                        own_transaction.has_failed = true;
+                        own_transaction.locked_rows.clear();
                     }
                 }
                 match (exists, is_locked) {
                     (false, _) => rows(0),
                     (true, true) => Reply::Busy,
                     (true, false) => {
-                        if let Some(own) = own {
-                            own.locked_rows.insert(self.lock.clone());
+                        if let Some(own_transaction) = own_transaction {
+                            own_transaction.locked_rows.insert(self.lock.clone());
                         }
                         Reply::Rows { affected: 1, row: vec![Param::Text(self.lock.clone())] }
                     }
                 }
             }
             RowLockAction::Confirm => {
-                if let Some(own) = store.open.get_mut(&self.host) {
-                    own.idle_since = now;
-                    if own.has_failed {
-                        return aborted();
+                if let Some(own_transaction) = store.open.get_mut(&self.host) {
+                    own_transaction.idle_since = now;
+                    if own_transaction.has_failed {
+                        return aborted_transaction_error();
                     }
                 }
                 let row: Vec<Param> =

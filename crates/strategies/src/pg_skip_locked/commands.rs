@@ -7,7 +7,7 @@ use domain::ids::{At, Slot};
 use domain::strategy::pg_skip_locked::*;
 
 use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
+use crate::recipe::{RecipeAction, RecipeRequest, int, no_rows, one_row, text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum JobAction {
@@ -38,28 +38,33 @@ pub struct JobTable {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct JobTransaction {
-    locked: Option<Slot>,
+    locked_slot: Option<Slot>,
     idle_ms: u64,
-    pub ends: At,
+    pub idle_deadline: At,
 }
 
 impl JobTable {
     /// Returns a replica whose open transaction has locked a row, if there is one.
     pub fn holder(&self, now: At) -> Option<&str> {
-        self.open.iter().find(|(_, open)| open.locked.is_some() && open.ends > now).map(|(name, _)| name.as_str())
+        self.open
+            .iter()
+            .find(|(_, transaction)| transaction.locked_slot.is_some() && transaction.idle_deadline > now)
+            .map(|(name, _)| name.as_str())
     }
 
     fn is_free(&self, slot: &Slot) -> bool {
-        self.open.values().all(|open| open.locked.as_ref() != Some(slot))
+        self.open.values().all(|transaction| transaction.locked_slot.as_ref() != Some(slot))
     }
 
-    fn due(&self) -> impl Iterator<Item = &Slot> {
+    fn due_slots(&self) -> impl Iterator<Item = &Slot> {
         self.rows.iter().filter(|(_, is_done)| !**is_done).map(|(slot, _)| slot)
     }
 
     fn lock(&mut self, replica: &str, slot: Option<Slot>) -> Reply {
-        let Some((open, slot)) = self.open.get_mut(replica).zip(slot) else { return nothing() };
-        found(vec![text(open.locked.insert(slot))])
+        let Some((transaction, slot)) = self.open.get_mut(replica).zip(slot) else { return no_rows() };
+        let reply = one_row(vec![text(&slot)]);
+        transaction.locked_slot = Some(slot);
+        reply
     }
 }
 
@@ -85,37 +90,40 @@ impl RecipeAction for JobAction {
 
     fn apply(&self, request: &RecipeRequest, table: &mut JobTable, now: At) -> Reply {
         let replica = &request.attempt.replica;
-        table.open.retain(|_, open| open.ends > now);
+        table.open.retain(|_, transaction| transaction.idle_deadline > now);
         match table.open.get_mut(replica) {
-            Some(open) => open.ends = now.plus(open.idle_ms),
+            Some(transaction) => transaction.idle_deadline = now.plus(transaction.idle_ms),
             // The transaction is gone because Postgres closed the connection, so no reply arrives.
             None if self.needs_same_connection() => return Reply::Unknown,
             None => {}
         }
         match self {
-            Self::Ensure if table.rows.contains_key(&request.slot) => nothing(),
+            Self::Ensure if table.rows.contains_key(&request.slot) => no_rows(),
             Self::Ensure => {
                 table.rows.insert(request.slot.clone(), false);
-                found(Vec::new())
+                one_row(Vec::new())
             }
             &Self::Begin { idle_ms } => {
-                table.open.insert(replica.clone(), JobTransaction { locked: None, idle_ms, ends: now.plus(idle_ms) });
-                nothing()
+                table.open.insert(
+                    replica.clone(),
+                    JobTransaction { locked_slot: None, idle_ms, idle_deadline: now.plus(idle_ms) },
+                );
+                no_rows()
             }
-            Self::Look => table.due().next().map_or_else(nothing, |slot| found(vec![text(slot)])),
+            Self::Look => table.due_slots().next().map_or_else(no_rows, |slot| one_row(vec![text(slot)])),
             Self::Acquire { .. } => {
-                let oldest = table.due().find(|slot| table.is_free(slot)).cloned();
+                let oldest = table.due_slots().find(|slot| table.is_free(slot)).cloned();
                 table.lock(replica, oldest)
             }
             Self::AcquireChosen(slot) => table.lock(replica, table.is_free(slot).then(|| slot.clone())),
-            Self::Confirm => found(vec![int(1)]),
+            Self::Confirm => one_row(vec![int(1)]),
             Self::Commit | Self::Undo | Self::Rollback => {
-                if let Some(slot) = table.open.remove(replica).and_then(|open| open.locked)
+                if let Some(slot) = table.open.remove(replica).and_then(|transaction| transaction.locked_slot)
                     && *self == Self::Commit
                 {
                     table.rows.insert(slot, true);
                 }
-                nothing()
+                no_rows()
             }
         }
     }

@@ -9,13 +9,13 @@ use domain::strategy::pg_skip_locked::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::pg_skip_locked::JobAction;
-use crate::recipe::{AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, values};
+use crate::recipe::{AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, reply_values};
 
 pub type PgSkipLocked = RecipeMachine<JobRecipe>;
 
 /// The planner settings that the variant `LIMIT_IN_SUBQUERY` turns off, so that Postgres runs the subquery once per
 /// row. In production, Postgres picks the same plan if its statistics say that the table has one row.
-const OTHER_PLANS: [&str; 5] =
+const DISABLED_PLANNER_SETTINGS: [&str; 5] =
     ["enable_hashagg", "enable_hashjoin", "enable_mergejoin", "enable_material", "enable_sort"];
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -43,7 +43,7 @@ impl LockRecipe for JobRecipe {
             ("lock_timeout", format!("{}ms", self.lock_timeout_ms)),
         ];
         if self.variant == Some(LIMIT_IN_SUBQUERY) {
-            settings.extend(OTHER_PLANS.map(|name| (name, "off".to_owned())));
+            settings.extend(DISABLED_PLANNER_SETTINGS.map(|name| (name, "off".to_owned())));
         }
         let texts = INFO.texts(
             self.variant,
@@ -75,7 +75,7 @@ impl LockRecipe for JobRecipe {
             return NextStep::after_error(answer.reply);
         }
         self.is_in_transaction = !matches!(action, JobAction::Ensure | JobAction::Rollback);
-        let slot = match values(answer.reply) {
+        let slot = match reply_values(answer.reply) {
             [Param::Text(slot)] => slot.parse().ok(),
             _ => None,
         };
@@ -100,8 +100,8 @@ impl LockRecipe for JobRecipe {
         JobAction::Confirm
     }
 
-    fn release(&self, ending: AttemptProgress) -> Option<JobAction> {
-        match ending {
+    fn release(&self, progress: AttemptProgress) -> Option<JobAction> {
+        match progress {
             AttemptProgress::NotGranted => self.is_in_transaction.then_some(JobAction::Rollback),
             AttemptProgress::Unfinished => Some(JobAction::Undo),
             AttemptProgress::Done => Some(JobAction::Commit),

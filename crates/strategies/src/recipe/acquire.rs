@@ -21,7 +21,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
         self.send(attempt, action, out);
     }
 
-    pub(super) fn on_step(
+    pub(super) fn on_acquire_reply(
         &mut self,
         attempt: &mut RecipeAttempt,
         action: &R::Action,
@@ -30,10 +30,8 @@ impl<R: LockRecipe> RecipeMachine<R> {
         out: &mut Outputs<R>,
     ) {
         let remaining_wait_ms = attempt.give_up_at.minus(now.0).0;
-        match self
-            .recipe
-            .next(action, &AcquireResult { request: &attempt.request, reply, sent, now, remaining_wait_ms })
-        {
+        let result = AcquireResult { request: &attempt.request, reply, sent, now, remaining_wait_ms };
+        match self.recipe.next(action, &result) {
             NextStep::Granted { since, epoch, slot } => {
                 (attempt.held_since, attempt.tries) = (Some(since), 0);
                 attempt.epoch = epoch.filter(|_| self.settings.epochs);
@@ -42,7 +40,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
                     attempt.request.slot = slot.clone();
                     out.push(Output::Takes { attempt: attempt.request.attempt.clone(), slot });
                 }
-                match self.why_unusable(attempt, now) {
+                match self.unusable_reason(attempt, now) {
                     Some(why) => self.skip(attempt, now, why, out),
                     None if self.settings.epochs => self.mint_or_publish(attempt, out),
                     None => self.enter(attempt, out),
@@ -50,10 +48,14 @@ impl<R: LockRecipe> RecipeMachine<R> {
             }
             _ if attempt.is_cancelled => self.skip(attempt, now, Why::Cancelled, out),
             NextStep::Send(action) => self.send(attempt, action, out),
-            NextStep::Busy(why) => match self.retry_at(attempt, now, false) {
-                again if again <= attempt.give_up_at => self.timer = Some(again),
-                _ => self.skip(attempt, now, why, out),
-            },
+            NextStep::Busy(why) => {
+                let retry_at = self.retry_at(attempt, now, false);
+                if retry_at <= attempt.give_up_at {
+                    self.next_command_at = Some(retry_at);
+                } else {
+                    self.skip(attempt, now, why, out);
+                }
+            }
             NextStep::Failed(why) => self.skip(attempt, now, why, out),
         }
     }
@@ -61,10 +63,10 @@ impl<R: LockRecipe> RecipeMachine<R> {
     fn mint_or_publish(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
         attempt.phase = Phase::Publishing;
         let publish = |epoch| EpochStatement::Publish { lock: attempt.request.lock.clone(), epoch };
-        self.send_about_epoch(attempt, attempt.epoch.map_or(EpochStatement::Mint, publish), out);
+        self.send_epoch_statement(attempt, attempt.epoch.map_or(EpochStatement::Mint, publish), out);
     }
 
-    pub(super) fn on_epoch_step(
+    pub(super) fn on_epoch_reply(
         &mut self,
         attempt: &mut RecipeAttempt,
         command: &Command<R>,
@@ -72,7 +74,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
         reply: &Reply,
         out: &mut Outputs<R>,
     ) {
-        if let Some(why) = self.why_unusable(attempt, now) {
+        if let Some(why) = self.unusable_reason(attempt, now) {
             return self.skip(attempt, now, why, out);
         }
         match (command, took_effect(reply)) {
@@ -92,7 +94,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
     }
 
     /// The reason why the attempt must not use its grant, or `None` if the grant is usable.
-    fn why_unusable(&self, attempt: &RecipeAttempt, now: At) -> Option<Why> {
+    fn unusable_reason(&self, attempt: &RecipeAttempt, now: At) -> Option<Why> {
         if attempt.is_cancelled {
             Some(Why::Cancelled)
         } else if attempt.has_lost_session {
@@ -111,7 +113,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
         };
         let section = CriticalSection::enter(attempt.request.attempt.clone(), grant, self.settings.stubborn, out);
         attempt.phase = Phase::Inside(section.in_transaction(self.effect_session));
-        self.timer = attempt.held_since.filter(|_| self.settings.renew).map(|since| self.renew_at(since));
+        self.next_command_at = attempt.held_since.filter(|_| self.settings.renew).map(|since| self.renew_at(since));
     }
 
     pub(super) fn skip(&mut self, attempt: &mut RecipeAttempt, now: At, why: Why, out: &mut Outputs<R>) {

@@ -181,7 +181,7 @@ pub trait LockRecipe: Clone + Eq + Hash + Debug + Send + 'static {
     }
 
     /// The command that releases the lock, or leaves the waiting queue. `None` if no command is needed.
-    fn release(&self, ending: AttemptProgress) -> Option<Self::Action>;
+    fn release(&self, progress: AttemptProgress) -> Option<Self::Action>;
 
     /// The command to send between attempts, once every third of the lease duration.
     fn between_slots(&self) -> Option<Self::Action> {
@@ -217,7 +217,7 @@ pub fn took_effect(reply: &Reply) -> Option<bool> {
     }
 }
 
-pub fn values(reply: &Reply) -> &[Param] {
+pub fn reply_values(reply: &Reply) -> &[Param] {
     match reply {
         Reply::Rows { row, .. } => row,
         Reply::Redis(value) => std::slice::from_ref(value),
@@ -225,11 +225,11 @@ pub fn values(reply: &Reply) -> &[Param] {
     }
 }
 
-pub fn found(row: Vec<Param>) -> Reply {
+pub fn one_row(row: Vec<Param>) -> Reply {
     Reply::Rows { affected: 1, row }
 }
 
-pub fn nothing() -> Reply {
+pub fn no_rows() -> Reply {
     Reply::Rows { affected: 0, row: Vec::new() }
 }
 

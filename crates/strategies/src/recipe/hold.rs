@@ -31,7 +31,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
             }
             _ => {}
         }
-        let is_due = *input == Input::Timer && self.is_due(now);
+        let is_due = *input == Input::Timer && self.is_command_due(now);
         let must_stop = attempt.is_cancelled && self.in_flight.is_none();
         match &mut attempt.phase {
             Phase::Acquiring if must_stop => self.skip(attempt, now, Why::Cancelled, out),
@@ -53,7 +53,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
                     && section.is_stopping()
                     && let Some(action) = self.recipe.resign(true)
                 {
-                    self.push(RecipeCommand::Lock(attempt.request.clone(), action), None, out);
+                    self.send_command(RecipeCommand::Lock(attempt.request.clone(), action), None, out);
                 }
             }
             Phase::AwaitingEffect if attempt.end.is_some() => self.begin_release(attempt, now, out),
@@ -62,7 +62,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
         }
     }
 
-    pub(super) fn on_renewal(
+    pub(super) fn on_renewal_reply(
         &mut self,
         attempt: &mut RecipeAttempt,
         action: &R::Action,
@@ -77,16 +77,16 @@ impl<R: LockRecipe> RecipeMachine<R> {
                     section.extend(self.deadline(sent), out);
                 }
                 (attempt.held_since, attempt.tries) = (Some(sent), 0);
-                self.timer = Some(self.renew_at(sent));
+                self.next_command_at = Some(self.renew_at(sent));
             }
             RenewalResult::Lost => section.grant_lost(out),
-            RenewalResult::TryAgain => self.timer = Some(self.retry_at(attempt, now, true)),
+            RenewalResult::TryAgain => self.next_command_at = Some(self.retry_at(attempt, now, true)),
         }
     }
 
     /// Releases the lock, but first waits for any reply that is pending on the lock's connection.
     pub(super) fn begin_release(&mut self, attempt: &mut RecipeAttempt, now: At, out: &mut Outputs<R>) {
-        self.timer = None;
+        self.next_command_at = None;
         attempt.tries = 0;
         attempt.give_up_at = attempt.held_since.unwrap_or(now).plus(self.settings.lease_ms);
         if self.in_flight.is_some() {
@@ -101,14 +101,14 @@ impl<R: LockRecipe> RecipeMachine<R> {
     }
 
     fn release(&mut self, attempt: &mut RecipeAttempt, out: &mut Outputs<R>) {
-        let ending = match attempt.answer {
+        let progress = match attempt.answer {
             // A rejection by the guard `unique-slot` means that the slot is already done. A queue must not retry such a
             // slot.
             Some(EffectAnswer::Accepted | EffectAnswer::Rejected(Guard::UniqueSlot)) => AttemptProgress::Done,
             _ if attempt.held_since.is_some() => AttemptProgress::Unfinished,
             _ => AttemptProgress::NotGranted,
         };
-        match self.recipe.release(ending) {
+        match self.recipe.release(progress) {
             Some(action) => {
                 attempt.phase = Phase::Releasing;
                 self.send(attempt, action, out);
@@ -117,13 +117,21 @@ impl<R: LockRecipe> RecipeMachine<R> {
         }
     }
 
-    pub(super) fn on_released(&mut self, attempt: &mut RecipeAttempt, now: At, reply: &Reply, out: &mut Outputs<R>) {
+    pub(super) fn on_release_reply(
+        &mut self,
+        attempt: &mut RecipeAttempt,
+        now: At,
+        reply: &Reply,
+        out: &mut Outputs<R>,
+    ) {
         if took_effect(reply).is_some() {
             attempt.phase = Phase::Settling;
         } else if R::INFO.has_lease {
-            match self.retry_at(attempt, now, true) {
-                again if again < attempt.give_up_at => self.timer = Some(again),
-                _ => attempt.phase = Phase::Settling,
+            let retry_at = self.retry_at(attempt, now, true);
+            if retry_at < attempt.give_up_at {
+                self.next_command_at = Some(retry_at);
+            } else {
+                attempt.phase = Phase::Settling;
             }
         } else {
             // The release failed. Close the connection, which frees the lock if it is bound to the connection.

@@ -24,14 +24,13 @@ pub struct RecipeMachine<R: LockRecipe> {
     pub(super) settings: LeaseSettings,
     /// The session that holds the lock, if the effect is written through that same session. Otherwise `None`.
     pub(super) effect_session: Option<Session>,
-    /// The id of the latest command. Incremented for each command sent.
-    commands: u32,
+    last_command_id: u32,
     pub(super) in_flight: Option<Command<R>>,
     /// When to send the next command that acquires, renews or releases the lock.
-    pub(super) timer: Option<At>,
+    pub(super) next_command_at: Option<At>,
     attempt: Option<RecipeAttempt>,
     /// The latest attempt's lock request. Commands sent between attempts, such as a leader's renewals, reuse it.
-    previous: Option<RecipeRequest>,
+    last_request: Option<RecipeRequest>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -83,11 +82,11 @@ impl<R: LockRecipe> Strategy for RecipeMachine<R> {
             recipe: R::new(setup, variant, host),
             settings: LeaseSettings { renew: setup.renew && R::INFO.has_lease, ..LeaseSettings::of(setup) },
             effect_session: (!R::INFO.has_lease && setup.sink == SinkName::Ledger).then_some(LOCK),
-            commands: 0,
+            last_command_id: 0,
             in_flight: None,
-            timer: None,
+            next_command_at: None,
             attempt: None,
-            previous: None,
+            last_request: None,
         }
     }
 
@@ -124,8 +123,9 @@ impl<R: LockRecipe> Strategy for RecipeMachine<R> {
         match (&attempt.phase, attempt.end) {
             (Phase::Settling, Some((outcome, why))) => {
                 out.push(Output::Finish { attempt: attempt.request.attempt.clone(), outcome, why });
-                self.previous = self.recipe.between_slots().map(|_| attempt.request);
-                self.timer = self.previous.is_some().then(|| self.renew_at(attempt.held_since.unwrap_or(now)));
+                self.last_request = self.recipe.between_slots().map(|_| attempt.request);
+                self.next_command_at =
+                    self.last_request.is_some().then(|| self.renew_at(attempt.held_since.unwrap_or(now)));
             }
             _ => self.attempt = Some(attempt),
         }
@@ -148,9 +148,9 @@ impl<R: LockRecipe> Strategy for RecipeMachine<R> {
     fn next_timer(&self) -> Option<At> {
         match self.attempt.as_ref().map(|attempt| &attempt.phase) {
             Some(Phase::Inside(section)) => {
-                self.timer.filter(|_| section.needs_grant()).into_iter().chain(section.next_timer()).min()
+                self.next_command_at.filter(|_| section.needs_grant()).into_iter().chain(section.next_timer()).min()
             }
-            _ => self.timer,
+            _ => self.next_command_at,
         }
     }
 
@@ -188,17 +188,17 @@ impl<R: LockRecipe> RecipeMachine<R> {
             Input::Reply { command, sent, reply } => {
                 let Some(RecipeCommand::Lock(_, action)) = self.take_answered(command, &reply, out) else { return };
                 self.recipe.read_renewal(&action, &reply, now);
-                self.timer = self.previous.is_some().then(|| self.renew_at(sent));
+                self.next_command_at = self.last_request.is_some().then(|| self.renew_at(sent));
             }
-            Input::Timer if self.is_due(now) => {
-                if let Some((request, action)) = self.previous.clone().zip(self.recipe.between_slots()) {
-                    self.push(RecipeCommand::Lock(request, action), None, out);
+            Input::Timer if self.is_command_due(now) => {
+                if let Some((request, action)) = self.last_request.clone().zip(self.recipe.between_slots()) {
+                    self.send_command(RecipeCommand::Lock(request, action), None, out);
                 }
             }
             Input::Shutdown if self.in_flight.is_none() => {
-                self.timer = None;
-                if let Some((request, action)) = self.previous.take().zip(self.recipe.resign(false)) {
-                    self.push(RecipeCommand::Lock(request, action), None, out);
+                self.next_command_at = None;
+                if let Some((request, action)) = self.last_request.take().zip(self.recipe.resign(false)) {
+                    self.send_command(RecipeCommand::Lock(request, action), None, out);
                 }
             }
             _ => {}
@@ -207,7 +207,7 @@ impl<R: LockRecipe> RecipeMachine<R> {
 
     /// Returns the command that a reply belongs to. If the command timed out, also closes its connection.
     fn take_answered(&mut self, id: CommandId, reply: &Reply, out: &mut Outputs<R>) -> Option<Command<R>> {
-        let command = self.in_flight.take_if(|_| id.0 == self.commands)?;
+        let command = self.in_flight.take_if(|_| id.0 == self.last_command_id)?;
         if *reply == Reply::Unknown && !self.recipe.keeps_connection() {
             out.push(Output::Discard { session: Self::route(&command).1 });
         }
@@ -228,23 +228,23 @@ impl<R: LockRecipe> RecipeMachine<R> {
                 self.start(attempt, out);
             }
             (Phase::Acquiring, RecipeCommand::Lock(_, action)) => {
-                self.on_step(attempt, action, (sent, now), reply, out)
+                self.on_acquire_reply(attempt, action, (sent, now), reply, out)
             }
-            (Phase::Publishing, _) => self.on_epoch_step(attempt, command, now, reply, out),
+            (Phase::Publishing, _) => self.on_epoch_reply(attempt, command, now, reply, out),
             (Phase::Inside(_), RecipeCommand::Lock(_, action)) => {
-                self.on_renewal(attempt, action, (sent, now), reply, out)
+                self.on_renewal_reply(attempt, action, (sent, now), reply, out)
             }
             (Phase::AwaitingRenewal, RecipeCommand::Lock(_, action)) => {
                 self.recipe.read_renewal(action, reply, now);
                 self.begin_release(attempt, now, out);
             }
-            (Phase::Releasing, _) => self.on_released(attempt, now, reply, out),
+            (Phase::Releasing, _) => self.on_release_reply(attempt, now, reply, out),
             _ => {}
         }
     }
 
-    pub(super) fn is_due(&self, now: At) -> bool {
-        self.timer.is_some_and(|at| at <= now)
+    pub(super) fn is_command_due(&self, now: At) -> bool {
+        self.next_command_at.is_some_and(|at| at <= now)
     }
 
     pub(super) fn renew_at(&self, since: At) -> At {
@@ -258,32 +258,32 @@ impl<R: LockRecipe> RecipeMachine<R> {
 
     /// Increments the attempt's retry count, and returns when the next retry is due.
     pub(super) fn retry_at(&self, attempt: &mut RecipeAttempt, now: At, backoff: bool) -> At {
-        let pause_ms = self.settings.pause_ms(attempt.tries, Some(attempt.jitter), backoff);
+        let retry_delay_ms = self.settings.retry_delay_ms(attempt.tries, Some(attempt.jitter), backoff);
         attempt.tries = attempt.tries.saturating_add(1);
-        now.plus(pause_ms)
+        now.plus(retry_delay_ms)
     }
 
     pub(super) fn send(&mut self, attempt: &RecipeAttempt, action: R::Action, out: &mut Outputs<R>) {
-        self.push(RecipeCommand::Lock(attempt.request.clone(), action), Some(attempt), out);
+        self.send_command(RecipeCommand::Lock(attempt.request.clone(), action), Some(attempt), out);
     }
 
-    pub(super) fn send_about_epoch(
+    pub(super) fn send_epoch_statement(
         &mut self,
         attempt: &RecipeAttempt,
         statement: EpochStatement,
         out: &mut Outputs<R>,
     ) {
-        self.push(RecipeCommand::Epoch(statement), Some(attempt), out);
+        self.send_command(RecipeCommand::Epoch(statement), Some(attempt), out);
     }
 
     /// Sends a command. Only commands that belong to an attempt stop at gates.
-    pub(super) fn push(&mut self, op: Command<R>, attempt: Option<&RecipeAttempt>, out: &mut Outputs<R>) {
+    pub(super) fn send_command(&mut self, op: Command<R>, attempt: Option<&RecipeAttempt>, out: &mut Outputs<R>) {
         let (to, session, blocks_ms) = Self::route(&op);
-        self.commands = self.commands.wrapping_add(1);
+        self.last_command_id = self.last_command_id.wrapping_add(1);
         self.in_flight = Some(op.clone());
-        self.timer = None;
+        self.next_command_at = None;
         out.push(Output::Send {
-            command: CommandId(self.commands),
+            command: CommandId(self.last_command_id),
             attempt: attempt.map(|attempt| attempt.request.attempt.clone()),
             to,
             session,

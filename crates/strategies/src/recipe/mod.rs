@@ -14,5 +14,5 @@ pub use definition::{
     AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeAction, RecipeCommand, RecipeModel, RecipeRequest,
     RenewalResult,
 };
-pub(super) use definition::{LOCK, found, int, lock_session, nothing, text, took_effect, values};
+pub(super) use definition::{LOCK, int, lock_session, no_rows, one_row, reply_values, text, took_effect};
 pub use machine::RecipeMachine;

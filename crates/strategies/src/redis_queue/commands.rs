@@ -12,10 +12,12 @@ use crate::recipe::{RecipeAction, RecipeRequest, int, text};
 /// The age at which the script `REAP_BY_AGE` treats a worker as dead. The script tests `age > 1` in whole seconds.
 const REAPED_AFTER_MS: u64 = 2000;
 
+/// The commands of a worker. It enqueues the slot (`Ensure`), registers itself with a heartbeat (`Begin`), requeues the
+/// slots of dead workers (`Reap`), and moves a slot from the queue to its own list (`Acquire`).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum QueueAction {
     Ensure {
-        replaces: bool,
+        clears_queue: bool,
     },
     Begin {
         lease_ms: u64,
@@ -42,26 +44,26 @@ pub enum QueueAction {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct QueueModel {
-    unique: BTreeSet<Slot>,
+    enqueued_slots: BTreeSet<Slot>,
     /// The slots that wait for a worker. The front one is handed out next.
     queue: VecDeque<Slot>,
     /// The registered workers, each with the times at which it registered and at which its heartbeat expires.
     workers: BTreeMap<Token, (At, At)>,
-    working: BTreeMap<Token, Slot>,
+    slots_in_progress: BTreeMap<Token, Slot>,
 }
 
 impl QueueModel {
     /// The token of a worker that has a slot and whose heartbeat has not expired.
     pub fn holder(&self, now: At) -> Option<&str> {
-        self.working.keys().find(|token| self.is_alive(token, now)).map(|token| token.0.as_str())
+        self.slots_in_progress.keys().find(|token| self.is_alive(token, now)).map(|token| token.0.as_str())
     }
 
     fn is_alive(&self, token: &Token, now: At) -> bool {
         self.workers.get(token).is_some_and(|(_, until)| *until > now)
     }
 
-    fn move_back(&mut self, token: &Token) -> Option<Slot> {
-        self.working.remove(token).inspect(|slot| self.queue.push_front(slot.clone()))
+    fn requeue_slot_of(&mut self, token: &Token) -> Option<Slot> {
+        self.slots_in_progress.remove(token).inspect(|slot| self.queue.push_front(slot.clone()))
     }
 }
 
@@ -71,13 +73,17 @@ impl RecipeAction for QueueAction {
     fn wire(&self, RecipeRequest { slot, token, .. }: &RecipeRequest) -> WireCommand {
         use CommandLanguage::{Lua, Redis};
         let key = |part: &str| Param::Key(key(&slot.schedule, part));
-        let (queue, workers, unique) = (key("queue"), key("workers"), key(&format!("unique:{}", slot.fire_ms)));
-        let (alive, working, token) = (key(&format!("alive:{token}")), key(&format!("working:{token}")), text(token));
+        let queue = key("queue");
+        let workers = key("workers");
+        let unique = key(&format!("unique:{}", slot.fire_ms));
+        let alive = key(&format!("alive:{token}"));
+        let working = key(&format!("working:{token}"));
+        let token = text(token);
         let (name, language, text, params) = match *self {
-            Self::Ensure { replaces } => (
+            Self::Ensure { clears_queue } => (
                 CommandName::Ensure,
                 Lua,
-                if replaces { ENSURE_LATEST } else { ENSURE },
+                if clears_queue { ENSURE_LATEST } else { ENSURE },
                 vec![unique, queue, text(slot)],
             ),
             Self::Begin { lease_ms } => (CommandName::Begin, Lua, BEGIN, vec![workers, alive, token, int(lease_ms)]),
@@ -106,9 +112,9 @@ impl RecipeAction for QueueAction {
 
     fn apply(&self, RecipeRequest { slot, token, .. }: &RecipeRequest, model: &mut QueueModel, now: At) -> Reply {
         Reply::Redis(match *self {
-            Self::Ensure { .. } if !model.unique.insert(slot.clone()) => int(0),
-            Self::Ensure { replaces } => {
-                if replaces {
+            Self::Ensure { .. } if !model.enqueued_slots.insert(slot.clone()) => int(0),
+            Self::Ensure { clears_queue } => {
+                if clears_queue {
                     model.queue.clear();
                 }
                 model.queue.push_back(slot.clone());
@@ -125,25 +131,30 @@ impl RecipeAction for QueueAction {
             }
             Self::Reap { by_age } => {
                 let dies_at = |(since, until): (At, At)| if by_age { since.plus(REAPED_AFTER_MS) } else { until };
-                let dead = model.workers.clone().into_iter().filter(|(_, times)| dies_at(*times) <= now);
-                int(dead.filter_map(|(worker, _)| model.move_back(&worker)).count() as u64)
+                let mut requeued = 0;
+                for (worker, times) in model.workers.clone() {
+                    if dies_at(times) <= now && model.requeue_slot_of(&worker).is_some() {
+                        requeued += 1;
+                    }
+                }
+                int(requeued)
             }
             Self::Acquire | Self::AcquireWaiting { .. } => {
                 let taken = model.queue.pop_front();
-                model.working.extend(taken.clone().map(|slot| (token.clone(), slot)));
+                model.slots_in_progress.extend(taken.clone().map(|slot| (token.clone(), slot)));
                 taken.map_or(Param::Null, text)
             }
             Self::Pop => model.queue.pop_front().map_or(Param::Null, text),
             Self::Complete { unlocks } => {
                 if unlocks {
-                    model.unique.remove(slot);
+                    model.enqueued_slots.remove(slot);
                 }
                 model.workers.remove(token);
-                int(model.working.remove(token).is_some().into())
+                int(model.slots_in_progress.remove(token).is_some().into())
             }
             Self::Release | Self::Rollback => {
                 model.workers.remove(token);
-                model.move_back(token).map_or(Param::Null, text)
+                model.requeue_slot_of(token).map_or(Param::Null, text)
             }
         })
     }

@@ -58,7 +58,7 @@ impl LockRecipe for QueueRecipe {
     }
 
     fn start(&mut self) -> QueueAction {
-        QueueAction::Ensure { replaces: self.variant == Some(LATEST_ONLY) }
+        QueueAction::Ensure { clears_queue: self.variant == Some(LATEST_ONLY) }
     }
 
     fn retry(&mut self, _: At, _: u64) -> QueueAction {
@@ -91,8 +91,8 @@ impl LockRecipe for QueueRecipe {
         QueueAction::Renew { lease_ms: self.lease_ms }
     }
 
-    fn release(&self, ending: AttemptProgress) -> Option<QueueAction> {
-        match ending {
+    fn release(&self, progress: AttemptProgress) -> Option<QueueAction> {
+        match progress {
             AttemptProgress::NotGranted => (!self.is_in_doubt).then_some(QueueAction::Rollback),
             AttemptProgress::Unfinished => Some(QueueAction::Release),
             AttemptProgress::Done => Some(QueueAction::Complete { unlocks: self.variant == Some(UNLOCKS_AT_END) }),

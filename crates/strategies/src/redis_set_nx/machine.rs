@@ -23,13 +23,13 @@ pub struct SetNxCommands {
 }
 
 impl SetNxCommands {
-    fn is(&self, variant: &str) -> bool {
+    fn is_variant(&self, variant: &str) -> bool {
         self.variant == Some(variant)
     }
 
-    fn command(&self, action: KeyAction, request: &LeaseRequest, at: Endpoint) -> KeyLockCommand {
-        let mut command = action.command(request, at);
-        command.by_hash = self.is(NO_EVAL);
+    fn command(&self, action: KeyAction, request: &LeaseRequest, store: Endpoint) -> KeyLockCommand {
+        let mut command = action.command(request, store);
+        command.by_hash = self.is_variant(NO_EVAL);
         KeyLockCommand::Key(command)
     }
 }
@@ -45,20 +45,20 @@ impl LeaseStrategy for SetNxCommands {
 
     fn texts(&self) -> Vec<&'static str> {
         let mut scripts = vec![redis_keys::EXTEND_OWN, redis_keys::DELETE_OWN];
-        scripts.extend(self.is(HOST_TOKEN).then_some(redis_keys::SET_OR_SAME));
-        scripts.extend(self.is(TWO_KEYS).then_some(redis_keys::DELETE_OWN_AND_SIGNAL));
+        scripts.extend(self.is_variant(HOST_TOKEN).then_some(redis_keys::SET_OR_SAME));
+        scripts.extend(self.is_variant(TWO_KEYS).then_some(redis_keys::DELETE_OWN_AND_SIGNAL));
         scripts
     }
 
     fn needs_all_keys(&self) -> bool {
-        !self.is(ANY_POLICY)
+        !self.is_variant(ANY_POLICY)
     }
 
     fn token(&self, fresh: Token) -> Token {
-        if self.is(HOST_TOKEN) { self.host.clone() } else { fresh }
+        if self.is_variant(HOST_TOKEN) { self.host.clone() } else { fresh }
     }
 
-    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, store: Endpoint) -> KeyLockCommand {
         let action = match self.variant {
             Some(LOOK_THEN_TAKE) => KeyAction::Look,
             Some(SETNX_EXPIRE) => KeyAction::SetWithoutExpiry,
@@ -66,7 +66,7 @@ impl LeaseStrategy for SetNxCommands {
             Some(HOST_TOKEN) => KeyAction::SetOrSame { lease_ms },
             _ => KeyAction::Set { lease_ms },
         };
-        self.command(action, request, at)
+        self.command(action, request, store)
     }
 
     fn confirm(&self, request: &LeaseRequest, lease_ms: u64) -> Option<KeyLockCommand> {
@@ -79,37 +79,37 @@ impl LeaseStrategy for SetNxCommands {
         Some(self.command(action, request, Self::STORES[0].0))
     }
 
-    fn renew(&self, request: &LeaseRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
-        self.command(KeyAction::ExtendOwn { lease_ms }, request, at)
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, _: At, store: Endpoint) -> KeyLockCommand {
+        self.command(KeyAction::ExtendOwn { lease_ms }, request, store)
     }
 
-    fn release(&self, request: &LeaseRequest, at: Endpoint) -> KeyLockCommand {
+    fn release(&self, request: &LeaseRequest, store: Endpoint) -> KeyLockCommand {
         let action = match self.variant {
             Some(PLAIN_DEL) => KeyAction::Delete,
             Some(TWO_KEYS) => KeyAction::DeleteOwnAndSignal,
             _ => KeyAction::DeleteOwn,
         };
-        self.command(action, request, at)
+        self.command(action, request, store)
     }
 
-    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, store: Endpoint) -> KeyLockCommand {
         let action =
-            if self.is(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
-        self.command(action, request, at)
+            if self.is_variant(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
+        self.command(action, request, store)
     }
 
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
         match reply {
             // The variant `look-then-take` starts with a GET: nil means that the lock is free.
-            Reply::Redis(Param::Null) if self.is(LOOK_THEN_TAKE) => AcquireReply::Granted(None),
-            Reply::Redis(_) if self.is(LOOK_THEN_TAKE) => AcquireReply::NotGranted(Why::Busy),
+            Reply::Redis(Param::Null) if self.is_variant(LOOK_THEN_TAKE) => AcquireReply::Granted(None),
+            Reply::Redis(_) if self.is_variant(LOOK_THEN_TAKE) => AcquireReply::NotGranted(Why::Busy),
             reply => read_acquire_reply(reply),
         }
     }
 
     fn read_confirm_reply(&self, reply: &Reply) -> AcquireReply {
         match reply {
-            Reply::Redis(Param::Int(0)) if self.is(WAIT_1) => AcquireReply::NotGranted(Why::NotReplicated),
+            Reply::Redis(Param::Int(0)) if self.is_variant(WAIT_1) => AcquireReply::NotGranted(Why::NotReplicated),
             reply => read_acquire_reply(reply),
         }
     }
@@ -120,11 +120,11 @@ impl LeaseStrategy for SetNxCommands {
 
     fn defects(&self) -> Defects {
         Defects {
-            ignores_deadline: self.is(LEADS_ON),
-            counts_lease_from_reply: self.is(LATE_COUNT),
-            retries_foreign_release: self.is(INSISTS),
-            skips_jitter: self.is(NO_JITTER),
-            keeps_lock_when_cancelled: self.is(LEAKS_CANCELLED),
+            ignores_deadline: self.is_variant(LEADS_ON),
+            counts_lease_from_reply: self.is_variant(LATE_COUNT),
+            retries_foreign_release: self.is_variant(INSISTS),
+            skips_jitter: self.is_variant(NO_JITTER),
+            keeps_lock_when_cancelled: self.is_variant(LEAKS_CANCELLED),
             ..Defects::default()
         }
     }

@@ -19,7 +19,7 @@ pub struct RedlockCommands {
 }
 
 impl RedlockCommands {
-    fn is(&self, variant: &str) -> bool {
+    fn is_variant(&self, variant: &str) -> bool {
         self.variant == Some(variant)
     }
 }
@@ -42,7 +42,7 @@ impl LeaseStrategy for RedlockCommands {
     fn settings(&self, setup: &Setup) -> LeaseSettings {
         // Allow for clock drift of 1% of the lease, plus 2 ms because nodes round expiry times to milliseconds.
         let drift_ms = setup.lease_ms / 100 + 2;
-        let quorum = if self.is(ALL_NODES_NEEDED) { NODES.len() } else { usize::from(QUORUM) };
+        let quorum = if self.is_variant(ALL_NODES_NEEDED) { NODES.len() } else { usize::from(QUORUM) };
         LeaseSettings {
             timeout_ms: setup.node_timeout_ms,
             margin_ms: setup.margin_ms + drift_ms,
@@ -59,23 +59,23 @@ impl LeaseStrategy for RedlockCommands {
         true
     }
 
-    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, at: Endpoint) -> KeyLockCommand {
-        KeyLockCommand::Key(KeyAction::Set { lease_ms }.command(request, at))
+    fn acquire(&self, request: &LeaseRequest, lease_ms: u64, store: Endpoint) -> KeyLockCommand {
+        KeyLockCommand::Key(KeyAction::Set { lease_ms }.command(request, store))
     }
 
-    fn renew(&self, request: &LeaseRequest, lease_ms: u64, _: At, at: Endpoint) -> KeyLockCommand {
-        KeyLockCommand::Key(KeyAction::ExtendOwn { lease_ms }.command(request, at))
+    fn renew(&self, request: &LeaseRequest, lease_ms: u64, _: At, store: Endpoint) -> KeyLockCommand {
+        KeyLockCommand::Key(KeyAction::ExtendOwn { lease_ms }.command(request, store))
     }
 
-    fn release(&self, request: &LeaseRequest, at: Endpoint) -> KeyLockCommand {
-        let action = if self.is(PLAIN_DEL) { KeyAction::Delete } else { KeyAction::DeleteOwn };
-        KeyLockCommand::Key(action.command(request, at))
+    fn release(&self, request: &LeaseRequest, store: Endpoint) -> KeyLockCommand {
+        let action = if self.is_variant(PLAIN_DEL) { KeyAction::Delete } else { KeyAction::DeleteOwn };
+        KeyLockCommand::Key(action.command(request, store))
     }
 
-    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, at: Endpoint) -> KeyLockCommand {
+    fn release_after(&self, request: &LeaseRequest, rest_ms: u64, store: Endpoint) -> KeyLockCommand {
         let action =
-            if self.is(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
-        KeyLockCommand::Key(action.command(request, at))
+            if self.is_variant(PLAIN_DEL) { KeyAction::Shorten { rest_ms } } else { KeyAction::ShortenOwn { rest_ms } };
+        KeyLockCommand::Key(action.command(request, store))
     }
 
     fn read_acquire_reply(&self, reply: &Reply) -> AcquireReply {
@@ -88,8 +88,8 @@ impl LeaseStrategy for RedlockCommands {
 
     fn defects(&self) -> Defects {
         Defects {
-            counts_lease_from_reply: self.is(ELAPSED_UNCHECKED),
-            keeps_lock_after_failed_try: self.is(LEAKS_ON_FAILURE),
+            counts_lease_from_reply: self.is_variant(ELAPSED_UNCHECKED),
+            keeps_lock_after_failed_try: self.is_variant(LEAKS_ON_FAILURE),
             ..Defects::default()
         }
     }

@@ -13,7 +13,7 @@ pub(super) const MAX_FAULTS: usize = 2;
 /// counterexample on real stores is quick.
 pub(super) const MAX_WAIT_MS: u64 = 6000;
 /// The store timeout: long enough that commands do not time out merely because the machine is busy.
-const TIMEOUT_MS: u64 = 2000;
+const STORE_TIMEOUT_MS: u64 = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SearchError {
@@ -32,45 +32,45 @@ pub struct SearchScope {
     pub(super) setup: Setup,
     pub(super) info: &'static StrategyInfo,
     pub(super) variant: Option<&'static Variant>,
-    is_shortened: bool,
+    is_scaled_down: bool,
 }
 
 impl SearchScope {
-    pub fn of(wanted: &Setup) -> Result<SearchScope, SearchError> {
-        let (info, variant) = strategy::find(&wanted.strategy)?;
-        if wanted.strategy.own().is_some() {
+    pub fn of(requested: &Setup) -> Result<SearchScope, SearchError> {
+        let (info, variant) = strategy::find(&requested.strategy)?;
+        if requested.strategy.own().is_some() {
             return Err(SearchError::NoModel);
         }
-        if wanted.lease_ms <= wanted.margin_ms {
-            return Err(SearchError::ShortLease(wanted.margin_ms));
+        if requested.lease_ms <= requested.margin_ms {
+            return Err(SearchError::ShortLease(requested.margin_ms));
         }
-        wanted.check_minimum().map_err(SearchError::Minimum)?;
-        let grant_ms = grant_ms(info, wanted.lease_ms).max(wanted.lease_ms);
+        requested.check_minimum().map_err(SearchError::Minimum)?;
+        let grant_ms = grant_ms(info, requested.lease_ms).max(requested.lease_ms);
         // Cap the work time and the lock wait before scaling. All durations share one scale factor, so a huge value
         // would shrink a short lease to almost zero.
-        let [work_ms, wait_ms] =
-            [wanted.work_ms, wanted.acquire_timeout_ms].map(|ms| ms.min(grant_ms.saturating_mul(2).max(MAX_WAIT_MS)));
+        let [work_ms, wait_ms] = [requested.work_ms, requested.acquire_timeout_ms]
+            .map(|ms| ms.min(grant_ms.saturating_mul(2).max(MAX_WAIT_MS)));
         let longest_ms = grant_ms.max(work_ms).max(wait_ms).max(MAX_WAIT_MS);
         let scaled = |ms: u64| (u128::from(ms) * u128::from(MAX_WAIT_MS) / u128::from(longest_ms)) as u64;
         let setup = Setup {
-            strategy: wanted.strategy.clone(),
-            lease_ms: scaled(wanted.lease_ms).max(scaled(wanted.margin_ms) + 1),
-            margin_ms: scaled(wanted.margin_ms),
+            strategy: requested.strategy.clone(),
+            lease_ms: scaled(requested.lease_ms).max(scaled(requested.margin_ms) + 1),
+            margin_ms: scaled(requested.margin_ms),
             work_ms: scaled(work_ms),
             acquire_timeout_ms: scaled(wait_ms),
-            lock_at_least_ms: scaled(wanted.lock_at_least_ms),
-            handler: wanted.handler,
-            renew: wanted.renew,
-            retry: wanted.retry || wanted.retries_by_itself(),
-            guard: Guard::ALL.into_iter().filter(|guard| wanted.guard.contains(guard)).collect(),
-            sink: wanted.sink,
-            clock: wanted.clock,
-            store_timeout_ms: TIMEOUT_MS,
-            node_timeout_ms: TIMEOUT_MS,
+            lock_at_least_ms: scaled(requested.lock_at_least_ms),
+            handler: requested.handler,
+            renew: requested.renew,
+            retry: requested.retry || requested.retries_by_itself(),
+            guard: Guard::ALL.into_iter().filter(|guard| requested.guard.contains(guard)).collect(),
+            sink: requested.sink,
+            clock: requested.clock,
+            store_timeout_ms: STORE_TIMEOUT_MS,
+            node_timeout_ms: STORE_TIMEOUT_MS,
             ..Setup::default()
         };
-        let times = |setup: &Setup| (setup.lease_ms, setup.work_ms, setup.acquire_timeout_ms);
-        Ok(SearchScope { is_shortened: times(&setup) != times(wanted), setup, info, variant })
+        let durations = |setup: &Setup| (setup.lease_ms, setup.work_ms, setup.acquire_timeout_ms);
+        Ok(SearchScope { is_scaled_down: durations(&setup) != durations(requested), setup, info, variant })
     }
 
     pub(super) fn has_lock(&self) -> bool {
@@ -114,7 +114,7 @@ impl SearchScope {
              names, or several ticks at once."
                 .to_owned(),
         ];
-        if self.is_shortened {
+        if self.is_scaled_down {
             lines.push(format!(
                 "Durations are scaled down so that the replay on real stores is quick: lease \
                  {lease_ms} ms, work {work_ms} ms, waiting for the lock {acquire_timeout_ms} ms."

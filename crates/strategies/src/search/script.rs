@@ -14,7 +14,7 @@ use crate::model::world::{LOCK, NAMES};
 /// The time limit of an `advance` step: enough for a replica to wait for the lock and then do the longest work.
 const ADVANCE_LIMIT_MS: u64 = 20_000;
 /// Time for Postgres to notice a closed connection, and to free its locks.
-const CLOSE_MS: u64 = 300;
+const CONNECTION_CLOSE_MS: u64 = 300;
 
 /// One move of a counterexample. Replicas are identified by their index in [`NAMES`].
 #[derive(Clone)]
@@ -61,7 +61,7 @@ pub struct Counterexample {
 
 impl Counterexample {
     pub(super) fn new(scope: &SearchScope, harm: Harm, moves: &[ScriptMove]) -> Counterexample {
-        let actions = moves.iter().enumerate().flat_map(|(index, one)| one.actions(scope, index == 0));
+        let actions = moves.iter().enumerate().flat_map(|(index, script_move)| script_move.actions(scope, index == 0));
         let scenario = Scenario {
             name: format!("search-{}", harm.name()),
             title: format!("How can this break? {}", harm.title()),
@@ -71,24 +71,31 @@ impl Counterexample {
             expect: Expect::default(),
             homework: None,
         };
-        Counterexample { moves: moves.iter().map(|one| one.sentence(scope)).collect(), scenario }
+        Counterexample { moves: moves.iter().map(|script_move| script_move.sentence(scope)).collect(), scenario }
     }
 }
 
 impl ScriptMove {
     fn actions(&self, scope: &SearchScope, is_first: bool) -> Vec<Action> {
-        let name = |r: usize| vec![NAMES[r].to_owned()];
-        let fire = |r, again| Action::Fire(Fire { schedule: LOCK.to_owned(), to: Some(name(r)), again });
-        let advance =
-            |r, gate| Action::Advance(Advance { replica: name(r), until: Some(gate), limit_ms: ADVANCE_LIMIT_MS });
+        let replica_names = |replica_index: usize| vec![NAMES[replica_index].to_owned()];
+        let fire = |replica_index, again| {
+            Action::Fire(Fire { schedule: LOCK.to_owned(), to: Some(replica_names(replica_index)), again })
+        };
+        let advance = |replica_index, gate| {
+            Action::Advance(Advance {
+                replica: replica_names(replica_index),
+                until: Some(gate),
+                limit_ms: ADVANCE_LIMIT_MS,
+            })
+        };
         let outlast_grants = Action::Wait(Wait::Ms(scope.pause_ms()));
         match *self {
             ScriptMove::Run { replica, ref activities, ref until, .. } => {
                 let start = activities.iter().filter_map(|activity| match activity {
-                    ScriptActivity::Resumes => Some(Action::Resume(name(replica))),
+                    ScriptActivity::Resumes => Some(Action::Resume(replica_names(replica))),
                     ScriptActivity::GetsSlot => Some(fire(replica, !is_first)),
                     ScriptActivity::Retries => Some(Action::Advance(Advance {
-                        replica: name(replica),
+                        replica: replica_names(replica),
                         until: None,
                         limit_ms: ADVANCE_LIMIT_MS,
                     })),
@@ -97,16 +104,22 @@ impl ScriptMove {
                 start.chain([advance(replica, until.clone())]).collect()
             }
             ScriptMove::Pause(paused) => (0..NAMES.len())
-                .filter(|r| paused[*r])
-                .map(|r| Action::Pause(name(r)))
+                .filter(|replica_index| paused[*replica_index])
+                .map(|replica_index| Action::Pause(replica_names(replica_index)))
                 .chain([outlast_grants])
                 .collect(),
-            ScriptMove::Crash(r) if scope.info.has_lease => vec![Action::Kill(name(r))],
-            ScriptMove::Crash(r) => vec![Action::Kill(name(r)), Action::Wait(Wait::Ms(CLOSE_MS))],
+            ScriptMove::Crash(replica_index) if scope.info.has_lease => {
+                vec![Action::Kill(replica_names(replica_index))]
+            }
+            ScriptMove::Crash(replica_index) => {
+                vec![Action::Kill(replica_names(replica_index)), Action::Wait(Wait::Ms(CONNECTION_CLOSE_MS))]
+            }
             ScriptMove::RestartRedis => {
                 [NodeAction::Kill, NodeAction::Start].map(|act| Action::Node(act(Endpoint::Redis(1)))).into()
             }
-            ScriptMove::NextSlot(r) => vec![outlast_grants, fire(r, false), advance(r, Gate::Done)],
+            ScriptMove::NextSlot(replica_index) => {
+                vec![outlast_grants, fire(replica_index, false), advance(replica_index, Gate::Done)]
+            }
         }
     }
 
@@ -115,8 +128,8 @@ impl ScriptMove {
         let limit = if scope.info.has_lease { "the lease" } else { "Postgres lets a lock's session stay idle" };
         match self {
             ScriptMove::Run { replica, activities, until, outcome } => {
-                let (name, end) = (NAMES[*replica], ending(until, *outcome));
-                let activities: Vec<String> = activities.iter().map(|activity| activity.words()).collect();
+                let (name, end) = (NAMES[*replica], describe_stop(until, *outcome));
+                let activities: Vec<String> = activities.iter().map(|activity| activity.description()).collect();
                 if activities.is_empty() {
                     format!("{name} {end}.")
                 } else {
@@ -124,25 +137,25 @@ impl ScriptMove {
                 }
             }
             ScriptMove::Pause(paused) => {
-                let what = match paused {
+                let subject = match paused {
                     [false, false] => "Nothing happens",
                     [true, false] => "A is paused",
                     [false, true] => "B is paused",
                     [true, true] => "A and B are paused",
                 };
-                format!("{what} for longer than {limit}.")
+                format!("{subject} for longer than {limit}.")
             }
-            ScriptMove::Crash(r) => format!("{} crashes.", NAMES[*r]),
+            ScriptMove::Crash(replica_index) => format!("{} crashes.", NAMES[*replica_index]),
             ScriptMove::RestartRedis => "Redis restarts and loses its keys.".to_owned(),
-            ScriptMove::NextSlot(r) => {
-                let replica = NAMES[*r];
+            ScriptMove::NextSlot(replica_index) => {
+                let replica = NAMES[*replica_index];
                 format!("Later, {replica} gets the next tick. The first tick stays unpaid.")
             }
         }
     }
 }
 
-fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
+fn describe_stop(gate: &Gate, outcome: Option<Outcome>) -> String {
     let next = match gate {
         Gate::Done if outcome == Some(Outcome::Skipped) => return "skips the work".to_owned(),
         Gate::Done if outcome == Some(Outcome::Lost) => return "finishes without paying".to_owned(),
@@ -167,7 +180,7 @@ fn ending(gate: &Gate, outcome: Option<Outcome>) -> String {
 }
 
 impl ScriptActivity {
-    fn words(self) -> String {
+    fn description(self) -> String {
         match self {
             ScriptActivity::Resumes => "wakes up",
             ScriptActivity::GetsSlot => "gets the tick",

@@ -45,48 +45,49 @@ impl ModelVisitor for Search<'_> {
     fn visit<S: Strategy<Op: ModelCommand>>(self) -> SearchResult {
         let Search { scope, harm, must_stop } = self;
         let strategies = NAMES.map(|host| S::new(&scope.setup, scope.variant.map(|variant| variant.name), host));
-        let bounds = Bounds { closes: true, ..Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }) };
-        let moves = MoveGenerator {
+        let bounds =
+            Bounds { death_closes_connections: true, ..Bounds::faulty(NodeFault::LosesKeys { node: 1, away_ms: 0 }) };
+        let generator = MoveGenerator {
             rules: ModelRules { strategies: &strategies, setup: &scope.setup, bounds: &bounds },
             scope,
         };
         // To save memory, keep full states only for the current depth, and only hashes of earlier states.
-        let (mut seen, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
-        let mut level = vec![(Vec::<ScriptMove>::new(), SearchState::new(&moves.rules))];
+        let (mut seen_hashes, hasher) = (BTreeSet::new(), BuildHasherDefault::<DefaultHasher>::default());
+        let mut frontier = vec![(Vec::<ScriptMove>::new(), SearchState::new(&generator.rules))];
         for safe_moves in 0..MAX_MOVES {
             let mut shortest: Option<(usize, Vec<ScriptMove>)> = None;
-            for (path, before) in std::mem::take(&mut level) {
-                if must_stop(seen.len()) {
+            for (path, before) in std::mem::take(&mut frontier) {
+                if must_stop(seen_hashes.len()) {
                     let counterexample = shortest.map(|(_, path)| Counterexample::new(scope, harm, &path));
-                    return SearchResult { counterexample, states: seen.len(), safe_moves, was_stopped: true };
+                    return SearchResult { counterexample, states: seen_hashes.len(), safe_moves, was_stopped: true };
                 }
-                for (next, mut state) in moves.after(&before) {
+                for (next_move, mut state) in generator.possible_moves(&before) {
                     // Clear the recorded observations before hashing. They do not affect later moves, but would make
                     // equivalent states look different.
                     state.world.observed = Observations::default();
-                    if !seen.insert(hasher.hash_one(&state)) {
+                    if !seen_hashes.insert(hasher.hash_one(&state)) {
                         continue;
                     }
-                    let path = [&path[..], &[next]].concat();
-                    if shortest.as_ref().is_none_or(|(faults, _)| state.faults() < *faults)
-                        && let Some(proof) = moves.proof(&state, harm)
+                    let path = [&path[..], &[next_move]].concat();
+                    if shortest.as_ref().is_none_or(|(faults, _)| state.fault_count() < *faults)
+                        && let Some(proof) = generator.moves_to_prove(&state, harm)
                     {
-                        shortest = Some((state.faults(), [path, proof].concat()));
+                        shortest = Some((state.fault_count(), [path, proof].concat()));
                     } else {
-                        level.push((path, state));
+                        frontier.push((path, state));
                     }
                 }
             }
             if let Some((_, path)) = shortest {
                 return SearchResult {
                     counterexample: Some(Counterexample::new(scope, harm, &path)),
-                    states: seen.len(),
+                    states: seen_hashes.len(),
                     safe_moves,
                     was_stopped: false,
                 };
             }
         }
-        SearchResult { counterexample: None, states: seen.len(), safe_moves: MAX_MOVES, was_stopped: false }
+        SearchResult { counterexample: None, states: seen_hashes.len(), safe_moves: MAX_MOVES, was_stopped: false }
     }
 }
 

@@ -5,7 +5,7 @@ use domain::ids::{At, Token};
 use domain::strategy::zookeeper::*;
 
 use crate::contract::{CommandLanguage, Param, Reply, WireCommand};
-use crate::recipe::{RecipeAction, RecipeRequest, found, int, nothing, text};
+use crate::recipe::{RecipeAction, RecipeRequest, int, no_rows, one_row, text};
 use crate::wait_queue::WaitQueue;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -33,7 +33,7 @@ pub enum ZnodeAction {
     Rollback,
 }
 
-fn name_of((number, token): (&u64, &Token)) -> Param {
+fn node_name((number, token): (&u64, &Token)) -> Param {
     text(format!("{token}-{:010}", number - 1))
 }
 
@@ -55,26 +55,30 @@ impl RecipeAction for ZnodeAction {
         WireCommand { name, language: CommandLanguage::ZooKeeper, text, params }
     }
 
-    fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, line: &mut WaitQueue, now: At) -> Reply {
-        line.drop_expired(now);
+    fn apply(&self, RecipeRequest { token, .. }: &RecipeRequest, queue: &mut WaitQueue, now: At) -> Reply {
+        queue.drop_expired(now);
         match self {
             Self::Connect { timeout_ms } => {
-                line.grant(token, *timeout_ms, now);
-                found(vec![int(*timeout_ms)])
+                queue.grant(token, *timeout_ms, now);
+                one_row(vec![int(*timeout_ms)])
             }
-            _ if !line.extend(token, now) => nothing(),
-            Self::Ensure => found(Vec::new()),
+            _ if !queue.extend(token, now) => no_rows(),
+            Self::Ensure => one_row(Vec::new()),
             Self::Acquire => {
-                let number = line.join(token);
-                found(vec![name_of((&number, token)), int(number)])
+                let number = queue.join(token);
+                one_row(vec![node_name((&number, token)), int(number)])
             }
-            Self::Look | Self::WaitForAny { .. } => found(line.places.iter().map(name_of).collect()),
+            Self::Look | Self::WaitForAny { .. } => one_row(queue.waiters.iter().map(node_name).collect()),
             Self::Wait { node, .. } | Self::Renew { node } => {
-                if line.places.iter().any(|place| name_of(place) == text(node)) { found(Vec::new()) } else { nothing() }
+                if queue.waiters.iter().any(|waiter| node_name(waiter) == text(node)) {
+                    one_row(Vec::new())
+                } else {
+                    no_rows()
+                }
             }
             Self::Release | Self::Rollback => {
-                line.revoke(token);
-                found(Vec::new())
+                queue.revoke(token);
+                one_row(Vec::new())
             }
         }
     }

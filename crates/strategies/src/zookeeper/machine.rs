@@ -8,7 +8,7 @@ use domain::strategy::zookeeper::*;
 
 use crate::contract::{Param, Reply, SessionSpec};
 use crate::recipe::{
-    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, took_effect, values,
+    AcquireResult, AttemptProgress, LockRecipe, NextStep, RecipeMachine, lock_session, reply_values, took_effect,
 };
 use crate::zookeeper::ZnodeAction;
 
@@ -29,19 +29,20 @@ pub struct NodeRecipe {
     /// The id of the ZooKeeper transaction that created the attempt's node. It serves as the epoch.
     zxid: u64,
     /// The name of the preceding node, which the attempt watches.
-    before: String,
+    predecessor: String,
 }
 
 impl NodeRecipe {
-    fn find_place(&mut self, answer: &AcquireResult) -> NextStep<ZnodeAction> {
-        let names =
-            values(answer.reply).iter().filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None });
+    fn check_queue_position(&mut self, answer: &AcquireResult) -> NextStep<ZnodeAction> {
+        let names = reply_values(answer.reply)
+            .iter()
+            .filter_map(|name| if let Param::Text(name) = name { Some(name) } else { None });
         if !names.clone().any(|name| *name == self.node) && self.variant != Some(OLD_NODE) {
             return NextStep::Failed(Why::SessionExpired);
         }
         match names.filter(|name| parse_node(name) < parse_node(&self.node)).max_by_key(|name| parse_node(name)) {
-            Some(before) => {
-                self.before.clone_from(before);
+            Some(predecessor) => {
+                self.predecessor.clone_from(predecessor);
                 NextStep::Busy(Why::Busy)
             }
             None => NextStep::Granted { since: answer.sent, epoch: Some(self.zxid), slot: None },
@@ -72,12 +73,12 @@ impl LockRecipe for NodeRecipe {
         let wait_ms = remaining_wait_ms.min(self.session_ms / 3).min(self.max_wait_ms);
         match self.variant {
             Some(WATCHES_ALL) => ZnodeAction::WaitForAny { wait_ms },
-            _ => ZnodeAction::Wait { node: self.before.clone(), wait_ms },
+            _ => ZnodeAction::Wait { node: self.predecessor.clone(), wait_ms },
         }
     }
 
     fn next(&mut self, action: &ZnodeAction, answer: &AcquireResult) -> NextStep<ZnodeAction> {
-        NextStep::Send(match (action, took_effect(answer.reply), values(answer.reply)) {
+        NextStep::Send(match (action, took_effect(answer.reply), reply_values(answer.reply)) {
             (ZnodeAction::Connect { .. }, Some(true), [Param::Int(granted_ms)]) => {
                 self.session_ms = self.lease_ms.min(granted_ms.unsigned_abs());
                 if self.node.is_empty() { ZnodeAction::Ensure } else { ZnodeAction::Look }
@@ -94,7 +95,7 @@ impl LockRecipe for NodeRecipe {
             {
                 ZnodeAction::Acquire
             }
-            (ZnodeAction::Look, Some(true), _) => return self.find_place(answer),
+            (ZnodeAction::Look, Some(true), _) => return self.check_queue_position(answer),
             (ZnodeAction::Look, ..) if self.variant == Some(OLD_NODE) => {
                 ZnodeAction::Connect { timeout_ms: self.lease_ms }
             }
@@ -115,7 +116,7 @@ impl LockRecipe for NodeRecipe {
         ZnodeAction::Renew { node: self.node.clone() }
     }
 
-    fn release(&self, ending: AttemptProgress) -> Option<ZnodeAction> {
-        Some(if ending == AttemptProgress::NotGranted { ZnodeAction::Rollback } else { ZnodeAction::Release })
+    fn release(&self, progress: AttemptProgress) -> Option<ZnodeAction> {
+        Some(if progress == AttemptProgress::NotGranted { ZnodeAction::Rollback } else { ZnodeAction::Release })
     }
 }

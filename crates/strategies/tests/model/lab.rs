@@ -34,7 +34,7 @@ impl<S: Checkable> Model for ModelCheck<S> {
     type Action = ModelStep;
 
     fn init_states(&self) -> Vec<World<S>> {
-        vec![self.rules().first_world()]
+        vec![self.rules().initial_world()]
     }
 
     fn actions(&self, world: &World<S>, steps: &mut Vec<ModelStep>) {

@@ -76,7 +76,7 @@ fn random_runs_hold<S: Checkable>(setup: Setup, moment_ms: u64, own_invariants: 
         let bounds = Bounds { last_moment: 12, moment_ms, no_pauses: variation.no_pauses, ..Bounds::no_pauses() };
         let invariants = [&invariants_for(variation)[..], own_invariants].concat();
         let world = random_run(&ModelCheck { strategies, setup, bounds, invariants }, &choices)?;
-        entered.set(entered.get() + u32::from(world.observed.latest.is_some()));
+        entered.set(entered.get() + u32::from(world.observed.latest_holder.is_some()));
         Ok(())
     };
     let mut runner = TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
@@ -118,7 +118,7 @@ fn is_likely(step: &ModelStep, choice: u16) -> bool {
 
 /// Checks that each strategy ignores early timer inputs and duplicates of the replies that it just received.
 fn repeated_inputs_are_ignored<S: Checkable>(before: &World<S>, after: &World<S>) -> Result<(), TestCaseError> {
-    for (was, is) in before.replicas.iter().zip(&after.replicas).filter(|(_, is)| is.alive) {
+    for (was, is) in before.replicas.iter().zip(&after.replicas).filter(|(_, is)| is.is_alive) {
         let mut inputs = Vec::new();
         if is.strategy.next_timer().is_none_or(|at| at > after.now) {
             inputs.push(Input::Timer);

@@ -25,7 +25,7 @@ fn setup() -> Setup {
 }
 
 fn bare_quorum(bounds: Bounds) -> Bounds {
-    Bounds { moment_ms: 2, reach: [&[1, 2, 3], &[3, 4, 5]], ..bounds }
+    Bounds { moment_ms: 2, reachable_nodes: [&[1, 2, 3], &[3, 4, 5]], ..bounds }
 }
 
 fn faulty(fault: NodeFault) -> Bounds {
@@ -95,7 +95,7 @@ fn node_that_loses_its_memory_votes_twice() {
 #[ignore = "scripts/test --all"]
 fn memory_loss_is_harmless_if_four_nodes_granted_the_lock() {
     let faulty = Bounds::faulty(NodeFault::LosesKeys { node: 3, away_ms: 0 });
-    let bounds = Bounds { moment_ms: 2, last_moment: 1, reach: [&[1, 2, 3, 4], &[3, 4, 5]], ..faulty };
+    let bounds = Bounds { moment_ms: 2, last_moment: 1, reachable_nodes: [&[1, 2, 3, 4], &[3, 4, 5]], ..faulty };
     check(
         "redlock, four nodes of which one loses its memory",
         lab(bounds, None, vec![wide_grants_never_overlap()]),

@@ -70,9 +70,9 @@ fn report<S: Checkable>(path: &Path<World<S>, ModelStep>) -> String {
             continue;
         }
         let _ = write!(text, "    t={} {}", before.now.0, describe(step, before));
-        for (r, (was, is)) in before.replicas.iter().zip(&after.replicas).enumerate() {
+        for (replica_index, (was, is)) in before.replicas.iter().zip(&after.replicas).enumerate() {
             if was.strategy.state() != is.strategy.state() {
-                let _ = write!(text, "; {} {} → {}", NAMES[r], was.strategy.state(), is.strategy.state());
+                let _ = write!(text, "; {} {} → {}", NAMES[replica_index], was.strategy.state(), is.strategy.state());
             }
             if let (None, Some(outcome)) = (was.outcome, is.outcome) {
                 let _ = write!(text, " ({})", outcome.name());
@@ -109,15 +109,15 @@ fn describe<S: Checkable>(step: &ModelStep, before: &World<S>) -> String {
     };
     match step {
         ModelStep::Time => "time passes".to_owned(),
-        ModelStep::Fire(r) => format!("{} gets the slot", NAMES[*r]),
-        ModelStep::Timer(r) => format!("{} handles a timer", NAMES[*r]),
-        ModelStep::Enter(r) => format!("{} enters", NAMES[*r]),
-        ModelStep::Finish(r) => format!("{} ends its work", NAMES[*r]),
-        ModelStep::SendEffect(r) => format!("{} sends its effect", NAMES[*r]),
+        ModelStep::Fire(replica_index) => format!("{} gets the slot", NAMES[*replica_index]),
+        ModelStep::Timer(replica_index) => format!("{} handles a timer", NAMES[*replica_index]),
+        ModelStep::Enter(replica_index) => format!("{} enters", NAMES[*replica_index]),
+        ModelStep::Finish(replica_index) => format!("{} ends its work", NAMES[*replica_index]),
+        ModelStep::SendEffect(replica_index) => format!("{} sends its effect", NAMES[*replica_index]),
         ModelStep::Arrive(id) => format!("{} arrives", message(id)),
-        ModelStep::TimedOut(r) => format!("{} times out waiting for the store", NAMES[*r]),
-        ModelStep::EffectTimedOut(r) => format!("{} times out waiting for the sink", NAMES[*r]),
-        ModelStep::Die(r) => format!("{} is killed", NAMES[*r]),
+        ModelStep::TimedOut(replica_index) => format!("{} times out waiting for the store", NAMES[*replica_index]),
+        ModelStep::EffectTimedOut(replica_index) => format!("{} times out waiting for the sink", NAMES[*replica_index]),
+        ModelStep::Die(replica_index) => format!("{} is killed", NAMES[*replica_index]),
         ModelStep::Fault => "the fault of the node happens".to_owned(),
         ModelStep::CatchUp => "the node's replica catches up".to_owned(),
     }

@@ -53,11 +53,11 @@ pub fn scenario_for<S: Checkable>(
     for step in path.clone().into_actions() {
         world = script.add(world, step)?;
     }
-    for r in (0..NAMES.len()).rev() {
-        while world.replicas[r].alive && world.replicas[r].outcome.is_none() {
+    for replica_index in (0..NAMES.len()).rev() {
+        while world.replicas[replica_index].is_alive && world.replicas[replica_index].outcome.is_none() {
             let step = lab
-                .next_undisturbed_step(&world, r)
-                .ok_or_else(|| NotScriptable(format!("the attempt of {} does not end", NAMES[r])))?;
+                .next_undisturbed_step(&world, replica_index)
+                .ok_or_else(|| NotScriptable(format!("the attempt of {} does not end", NAMES[replica_index])))?;
             world = script.add(world, step)?;
         }
     }
@@ -90,11 +90,12 @@ fn expected<S: Checkable>(world: &World<S>, setup: &Setup) -> Expect {
 }
 
 impl<S: Checkable> ModelCheck<S> {
-    /// Returns the step that replica `r` takes next if no further fault occurs.
-    fn next_undisturbed_step(&self, world: &World<S>, r: usize) -> Option<ModelStep> {
-        let arrives = world.in_flight.keys().find(|id| id.replica == r).map(|id| ModelStep::Arrive(*id));
-        let works = (world.replicas[r].position == AttemptStage::Working).then_some(ModelStep::Finish(r));
-        arrives.or_else(|| self.rules().own_step(world, r)).or(works)
+    /// Returns the step that replica `replica_index` takes next if no further fault occurs.
+    fn next_undisturbed_step(&self, world: &World<S>, replica_index: usize) -> Option<ModelStep> {
+        let arrives = world.in_flight.keys().find(|id| id.replica == replica_index).map(|id| ModelStep::Arrive(*id));
+        let works = (world.replicas[replica_index].position == AttemptStage::Working)
+            .then_some(ModelStep::Finish(replica_index));
+        arrives.or_else(|| self.rules().immediate_step(world, replica_index)).or(works)
     }
 }
 
@@ -120,41 +121,48 @@ impl<S: Checkable> ScenarioBuilder<'_, S> {
         let of = match &step {
             ModelStep::Time | ModelStep::Fault | ModelStep::CatchUp | ModelStep::Die(_) | ModelStep::Fire(_) => None,
             ModelStep::Arrive(id) => Some(id.replica),
-            ModelStep::Timer(r) | ModelStep::Enter(r) | ModelStep::Finish(r) | ModelStep::SendEffect(r) => Some(*r),
-            ModelStep::TimedOut(r) | ModelStep::EffectTimedOut(r) => Some(*r),
+            ModelStep::Timer(replica_index)
+            | ModelStep::Enter(replica_index)
+            | ModelStep::Finish(replica_index)
+            | ModelStep::SendEffect(replica_index) => Some(*replica_index),
+            ModelStep::TimedOut(replica_index) | ModelStep::EffectTimedOut(replica_index) => Some(*replica_index),
         };
         if self.between_gates.is_some() && self.between_gates != of {
             return Err(not_scriptable("a replica is between two gates"));
         }
         match &step {
-            ModelStep::Fire(r) => self.fire(*r, before.replicas.iter().any(|replica| replica.fired)),
+            ModelStep::Fire(replica_index) => {
+                self.fire(*replica_index, before.replicas.iter().any(|replica| replica.has_fired))
+            }
             ModelStep::Time => self.pass_time(&before, &after),
             ModelStep::Fault => self.fault().ok_or_else(|| not_scriptable("no script can cause this fault"))?,
-            ModelStep::Die(r) => self.actions.push(Action::Kill(vec![NAMES[*r].to_owned()])),
-            ModelStep::Finish(r) if !matches!(after.replicas[*r].position, AttemptStage::AtEffect { .. }) => {
+            ModelStep::Die(replica_index) => self.actions.push(Action::Kill(vec![NAMES[*replica_index].to_owned()])),
+            ModelStep::Finish(replica_index)
+                if !matches!(after.replicas[*replica_index].position, AttemptStage::AtEffect { .. }) =>
+            {
                 return Err(not_scriptable("no script can end the work at this moment"));
             }
-            ModelStep::Timer(r) if before.replicas[*r].strategy.state() != "releasing" => {
+            ModelStep::Timer(replica_index) if before.replicas[*replica_index].strategy.state() != "releasing" => {
                 return Err(not_scriptable("a timer"));
             }
             ModelStep::TimedOut(_) | ModelStep::EffectTimedOut(_) => return Err(not_scriptable("a timeout")),
             ModelStep::CatchUp => return Err(not_scriptable("no script can force the node's replica to catch up")),
             ModelStep::Arrive(id) if id.direction == Direction::Request => self.between_gates = Some(id.replica),
-            ModelStep::SendEffect(r) => self.between_gates = Some(*r),
+            ModelStep::SendEffect(replica_index) => self.between_gates = Some(*replica_index),
             ModelStep::Arrive(_) | ModelStep::Timer(_) | ModelStep::Enter(_) | ModelStep::Finish(_) => {}
         }
-        for r in 0..NAMES.len() {
-            self.advance(r, current_gate(&after, r));
+        for replica_index in 0..NAMES.len() {
+            self.advance(replica_index, current_gate(&after, replica_index));
         }
         Ok(after)
     }
 
-    fn fire(&mut self, r: usize, again: bool) {
-        let replica = vec![NAMES[r].to_owned()];
+    fn fire(&mut self, replica_index: usize, again: bool) {
+        let replica = vec![NAMES[replica_index].to_owned()];
         let to = Some(replica.clone());
         self.actions.push(Action::Fire(Fire { schedule: LOCK.to_owned(), to, again }));
-        self.at[r] = Some(Gate::Send(Some(CommandName::Acquire)));
-        let reach = self.lab.bounds.reach[r];
+        self.at[replica_index] = Some(Gate::Send(Some(CommandName::Acquire)));
+        let reach = self.lab.bounds.reachable_nodes[replica_index];
         let out_of_reach = |node: &u8| !reach.is_empty() && !reach.contains(node);
         let endpoint: Vec<_> = (1..=Endpoint::REDIS_NODES).filter(out_of_reach).map(Endpoint::Redis).collect();
         if !endpoint.is_empty() {
@@ -169,14 +177,16 @@ impl<S: Checkable> ScenarioBuilder<'_, S> {
     /// Adds a wait for the lock's expiry if this clock step ends a grant. Replicas that still believe they hold the
     /// lock are paused during the wait.
     fn pass_time(&mut self, before: &World<S>, after: &World<S>) {
-        let holds = |world: &World<S>, r| world.observed.votes_for(r, world.now) >= self.lab.rules().quorum();
-        if !(0..NAMES.len()).any(|r| holds(before, r) && !holds(after, r)) {
+        let holds = |world: &World<S>, replica_index| {
+            world.observed.votes_for(replica_index, world.now) >= self.lab.rules().quorum()
+        };
+        if !(0..NAMES.len()).any(|replica_index| holds(before, replica_index) && !holds(after, replica_index)) {
             return;
         }
-        for (r, replica) in before.replicas.iter().enumerate() {
-            let believes = replica.inside || matches!(replica.position, AttemptStage::AtEnter { .. });
-            if replica.alive && believes && self.paused.insert(r) {
-                self.actions.push(Action::Pause(vec![NAMES[r].to_owned()]));
+        for (replica_index, replica) in before.replicas.iter().enumerate() {
+            let believes = replica.is_inside || matches!(replica.position, AttemptStage::AtEnter { .. });
+            if replica.is_alive && believes && self.paused.insert(replica_index) {
+                self.actions.push(Action::Pause(vec![NAMES[replica_index].to_owned()]));
             }
         }
         let limit_ms = self.setup.lease_ms + LIMIT_MS;
@@ -199,16 +209,16 @@ impl<S: Checkable> ScenarioBuilder<'_, S> {
         Some(())
     }
 
-    /// Adds an action that runs replica `r` up to the gate `gate`. If the previous action also advances this
-    /// replica, the new action replaces it.
-    fn advance(&mut self, r: usize, gate: Option<Gate>) {
-        if gate.is_none() || gate == self.at[r] {
+    /// Adds an action that runs replica `replica_index` up to the gate `gate`. If the previous action also advances
+    /// this replica, the new action replaces it.
+    fn advance(&mut self, replica_index: usize, gate: Option<Gate>) {
+        if gate.is_none() || gate == self.at[replica_index] {
             return;
         }
-        self.at[r] = gate.clone();
-        self.between_gates = self.between_gates.filter(|between_gates| *between_gates != r);
-        let replica = vec![NAMES[r].to_owned()];
-        if self.paused.remove(&r) {
+        self.at[replica_index] = gate.clone();
+        self.between_gates = self.between_gates.filter(|between_gates| *between_gates != replica_index);
+        let replica = vec![NAMES[replica_index].to_owned()];
+        if self.paused.remove(&replica_index) {
             self.actions.push(Action::Resume(replica.clone()));
         }
         if matches!(self.actions.last(), Some(Action::Advance(last)) if last.replica == replica) {
@@ -218,23 +228,24 @@ impl<S: Checkable> ScenarioBuilder<'_, S> {
     }
 }
 
-/// Returns the gate at which replica `r` waits in the model. Returns `None` if the replica has not started an
-/// attempt, is dead, or is between two gates.
-fn current_gate<S: Checkable>(world: &World<S>, r: usize) -> Option<Gate> {
-    let replica = &world.replicas[r];
+/// Returns the gate at which replica `replica_index` waits in the model. Returns `None` if the replica has not started
+/// an attempt, is dead, or is between two gates.
+fn current_gate<S: Checkable>(world: &World<S>, replica_index: usize) -> Option<Gate> {
+    let replica = &world.replicas[replica_index];
     match replica.position {
-        _ if !replica.alive || !replica.fired => None,
+        _ if !replica.is_alive || !replica.has_fired => None,
         _ if replica.outcome.is_some() => Some(Gate::Done),
         AttemptStage::AtEnter { .. } => Some(Gate::Enter),
         AttemptStage::Working | AttemptStage::AtEffect { .. } => Some(Gate::Effect),
         AttemptStage::Nowhere => {
-            let asks = world.in_flight.iter().filter(|(id, _)| id.replica == r).filter_map(|(id, message)| {
-                let awaited = replica.unanswered.iter().any(|(command, ..)| Some(*command) == id.command);
-                match message {
-                    ModelMessage::Command { op, .. } if awaited => Some(op.wire().name),
-                    _ => None,
-                }
-            });
+            let asks =
+                world.in_flight.iter().filter(|(id, _)| id.replica == replica_index).filter_map(|(id, message)| {
+                    let awaited = replica.unanswered.iter().any(|(command, ..)| Some(*command) == id.command);
+                    match message {
+                        ModelMessage::Command { op, .. } if awaited => Some(op.wire().name),
+                        _ => None,
+                    }
+                });
             asks.last().map(|name| Gate::Send(Some(name.to_owned())))
         }
     }

@@ -22,7 +22,7 @@ const ACQUIRE_TIMEOUT_MS: u64 = 1000;
 /// may instead mark the slot as `doubtful`, but the waiting replica must learn this within the same time.
 fn waiter_is_granted_in_time<S: Checkable>() -> Invariant<S> {
     fn holds<S: Checkable>(lab: &ModelCheck<S>, world: &World<S>) -> bool {
-        let Some((waiter, since)) = world.observed.awaits_lock_of_dead else { return true };
+        let Some((waiter, since)) = world.observed.pending_takeover else { return true };
         match world.replicas[waiter].outcome {
             Some(_) => S::info().lock_at == LockAt::SlotRow,
             None => world.now <= since.plus(lab.bounds.takeover_ms),
@@ -94,7 +94,7 @@ fn pg_claim_is_taken_over_after_a_lease_and_a_heartbeat() {
 #[test]
 fn redlock_is_taken_over_after_a_lease() {
     let setup = Setup { margin_ms: 0, node_timeout_ms: 2, store_timeout_ms: 2, ..setup("redlock", 6) };
-    let bounds = Bounds { moment_ms: 2, reach: [&[1, 2, 3], &[3, 4, 5]], ..Bounds::no_delays(6, 6) };
+    let bounds = Bounds { moment_ms: 2, reachable_nodes: [&[1, 2, 3], &[3, 4, 5]], ..Bounds::no_delays(6, 6) };
     takeover_takes::<Redlock>(&setup, &bounds);
 }
 
@@ -103,14 +103,14 @@ fn redlock_is_taken_over_after_a_lease() {
 #[test]
 fn pg_row_lock_is_taken_over_at_once_or_after_the_idle_limit() {
     let setup = setup("pg-row-lock", 2);
-    takeover_takes::<PgRowLock>(&setup, &Bounds { closes: true, ..Bounds::no_delays(4, 1) });
+    takeover_takes::<PgRowLock>(&setup, &Bounds { death_closes_connections: true, ..Bounds::no_delays(4, 1) });
     takeover_takes::<PgRowLock>(&setup, &Bounds::no_delays(2 * IDLE_LIMIT_LEASES + 3, 2 * IDLE_LIMIT_LEASES));
 }
 
 #[test]
 fn no_bound_of_pg_row_lock_never_releases_the_lock_of_a_lost_machine() {
     let setup = setup("pg-row-lock/no-bound", 2);
-    takeover_takes::<PgRowLock>(&setup, &Bounds { closes: true, ..Bounds::no_delays(4, 1) });
+    takeover_takes::<PgRowLock>(&setup, &Bounds { death_closes_connections: true, ..Bounds::no_delays(4, 1) });
     takeover_never_happens::<PgRowLock>(&setup, &Bounds::no_delays(2 * IDLE_LIMIT_LEASES + 3, 0));
 }
 
@@ -124,6 +124,6 @@ fn setnx_expire_of_redis_set_nx_blocks_the_lock_after_a_crash_between_its_comman
 #[test]
 fn leaks_on_failure_of_redlock_blocks_itself() {
     let setup = Setup { margin_ms: 0, node_timeout_ms: 2, store_timeout_ms: 2, ..setup("redlock/leaks-on-failure", 6) };
-    let bounds = Bounds { moment_ms: 2, reach: [&[1, 2, 3], &[3, 4, 5]], ..Bounds::no_delays(6, 6) };
+    let bounds = Bounds { moment_ms: 2, reachable_nodes: [&[1, 2, 3], &[3, 4, 5]], ..Bounds::no_delays(6, 6) };
     check("redlock/leaks-on-failure, a takeover", lab::<Redlock>(&setup, bounds), &[waiter_is_granted_in_time]);
 }
